@@ -8,12 +8,14 @@ import pytest
 
 from photo_pipeline import extensions, stages, subscribers
 from photo_pipeline.broker.topology import Names, build_topology
+from photo_pipeline.domain import pipeline
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset, make_presets
 from photo_pipeline.domain.stage import Output, Picture
+from photo_pipeline.domain.whole_pictures import whole_pictures
 from photo_pipeline.errors import InvalidPresetError, SetupError
 from photo_pipeline.roles import expand_roles
 from photo_pipeline.worker.sandbox.answers import decode_output, encode_output
@@ -165,6 +167,20 @@ def test_a_picture_is_in_the_srcset_only_if_its_stage_says_so(
     photo = made("watermark", "sepia-watermarked", 1280)  # a copy shows what its source shows
     offered = status_document(photo).srcset["jpeg"].split(", ")
     assert [entry.split()[1] for entry in offered] == widths
+
+
+def test_pictures_of_a_stage_added_to_the_source_are_in_the_srcset(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(pipeline, "PIPELINE", ("resize", "own"))
+    photo = make_photo(pipeline.PIPELINE, width=4000, height=3000)
+    for stage, name, width in (("resize", "640", 640), ("own", "sepia", 1280)):
+        rendition = make_rendition(photo, "recipe", stage, _picture(name, width, same=False))
+        photo = with_slot(photo, stage, renditions=(rendition,))
+
+    offered = status_document(photo).srcset["jpeg"].split(", ")
+    assert [entry.split()[1] for entry in offered] == ["640w", "1280w"]
+    assert [r.name for r in whole_pictures(photo)] == ["640"], "the sources of on-demand sizes"
 
 
 def _picture(name: str, width: int, same: bool) -> Picture:

@@ -1,5 +1,6 @@
 """Which renditions show the whole photo, so that a page may choose from them by width."""
 
+from collections.abc import Collection
 from typing import Final
 
 from photo_pipeline.domain.credentials import is_copy
@@ -9,12 +10,13 @@ _SAME_PICTURE: Final = ("resize", "watermark", "detect")
 """Stages whose renditions show the photo as it is, except for marks and blurred faces."""
 
 
-def whole_pictures(photo: Photo) -> list[Rendition]:
+def whole_pictures(photo: Photo, stages: Collection[str] = _SAME_PICTURE) -> list[Rendition]:
     """Return the uncropped renditions for everybody, in the order of the pipeline.
 
-    Animations are among them only if there are no stills.
+    Renditions of other stages than *stages* count only if they have ``in_srcset``. Animations are
+    among them only if there are no stills.
     """
-    others = [r.name for r in photo.renditions if r.stage not in _SAME_PICTURE and not r.in_srcset]
+    others = [r.name for r in photo.renditions if r.stage not in stages and not r.in_srcset]
     same = [
         r
         for r in photo.renditions

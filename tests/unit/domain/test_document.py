@@ -10,8 +10,13 @@ from photo_pipeline.domain.changes import (
     stage_done,
     stage_started,
 )
-from photo_pipeline.domain.document import MAX_CHANGES, MAX_DECISIONS, status_document
-from photo_pipeline.domain.messages import latest_event
+from photo_pipeline.domain.document import (
+    MAX_CHANGES,
+    MAX_DECISIONS,
+    TimelineDocument,
+    status_document,
+)
+from photo_pipeline.domain.messages import latest_event, outcome_of_run
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo, StageSlot, TimelineEntry, utc_now
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
@@ -42,15 +47,18 @@ def _processed(photo: Photo, runs: int) -> Photo:
     return photo.model_copy(update={"timeline": timeline, "revision": len(timeline)})
 
 
-def test_the_document_has_a_bounded_size_however_often_a_photo_is_processed() -> None:
-    sizes = [
-        len(status_document(_processed(make_photo(), runs)).model_dump_json())
-        for runs in (10, 1000)
-    ]
-    assert sizes[1] - sizes[0] < 300, "revisions have more digits"
+def _event_timeline(photo: Photo) -> list[TimelineDocument]:
+    event = outcome_of_run(photo, 2)
+    assert event is not None
+    return event.photo.timeline
 
 
-def test_the_timeline_keeps_what_people_look_for() -> None:
+def test_events_do_not_grow_with_the_number_of_runs() -> None:
+    few, many = (_event_timeline(_processed(make_photo(), runs)) for runs in (10, 1000))
+    assert len(few) == len(many) == MAX_CHANGES + 2
+
+
+def test_the_timeline_of_an_event_keeps_what_people_look_for() -> None:
     photo = _processed(make_photo(), 2)
     photo = photo.model_copy(
         update={"moderation": Moderation(gate=Gate.HOLD, verdict=Verdict.PENDING)}
@@ -68,7 +76,7 @@ def test_the_timeline_keeps_what_people_look_for() -> None:
     photo = photo.model_copy(update={"timeline": photo.timeline + retries})
     photo = photo.model_copy(update={"revision": len(photo.timeline)})
 
-    shown = status_document(photo).timeline
+    shown = _event_timeline(photo)
     revisions = [entry.revision for entry in shown]
     assert revisions == sorted(revisions)
     assert revisions[-MAX_CHANGES:] == list(
@@ -83,8 +91,9 @@ def test_the_timeline_keeps_what_people_look_for() -> None:
     assert latest_event(photo).revision == photo.revision
 
 
-def test_a_short_timeline_is_complete() -> None:
-    photo = _processed(make_photo(), 3)
+def test_the_timeline_of_the_status_document_is_complete() -> None:
+    photo = _processed(make_photo(), 20)
+    assert photo.revision > 2 * MAX_CHANGES
     shown = status_document(photo).timeline
     assert [entry.revision for entry in shown] == list(range(1, photo.revision + 1))
 
