@@ -24,7 +24,7 @@ KEPT: Final = frozenset(
         *(TiffImagePlugin.SAMPLEFORMAT, TiffImagePlugin.EXTRASAMPLES, TiffImagePlugin.FILLORDER),
         *(TiffImagePlugin.PHOTOMETRIC_INTERPRETATION, TiffImagePlugin.PLANAR_CONFIGURATION),
         *(TiffImagePlugin.X_RESOLUTION, TiffImagePlugin.Y_RESOLUTION),
-        *(TiffImagePlugin.RESOLUTION_UNIT, TiffImagePlugin.XMP),
+        *(TiffImagePlugin.RESOLUTION_UNIT, TiffImagePlugin.XMP, TiffImagePlugin.COLORMAP),
     }
 )
 """Tags that decide about the size, and whether the file can be read. Others can be as large as the
