@@ -87,6 +87,34 @@ def phone_photo(second: bytes | None = None, orientation: int = 1, **options: An
     return first + (gain_map() if second is None else second)
 
 
+def with_gain_map(base: Image.Image, gains: Image.Image, **numbers: str) -> bytes:
+    """Return a JPEG of *base* with any picture as its gain map: *gains*, L or RGB, of its shape.
+
+    *numbers* override NUMBERS. On a plain *base*, an HDR screen shows the picture *gains*.
+    """
+    second = save(gains, "JPEG", xmp=xmp(**NUMBERS | numbers), quality=95)
+    return save(base, "JPEG", xmp=xmp(), quality=95) + second
+
+
+def hidden_in_gain_map(picture: Image.Image) -> bytes:
+    """Return a grey JPEG that shows *picture* on an HDR screen.
+
+    It has grain, because the renditions of a flat picture are WebP files, which have no map.
+    """
+    grain = np.random.default_rng(1).normal(64, 4, picture.size[::-1])
+    base = Image.fromarray(grain.astype(np.uint8)).convert("RGB")
+    return with_gain_map(base, picture, GainMapMax="5")
+
+
+def stored_gain_map(data: bytes) -> Image.Image | None:
+    """Return the gain map of the rendition *data*, or None if it has none."""
+    if b"MPF\0" not in data:
+        return None
+    with MpoImageFile(io.BytesIO(data)) as image:
+        image.seek(1)
+        return image.copy()
+
+
 def shown_light(data: bytes) -> np.ndarray[Any, np.dtype[np.float64]]:
     """Return how bright a screen with enough headroom shows the rendition *data*; white is 1."""
     with MpoImageFile(io.BytesIO(data)) as image:  # ``Image.open`` ignores the map
