@@ -22,7 +22,7 @@ log = structlog.get_logger()
 EXPOSED: Final = (
     *(hdrs.ACCEPT_RANGES, hdrs.ALLOW, hdrs.CONTENT_DISPOSITION, hdrs.CONTENT_RANGE, hdrs.ETAG),
     *("Idempotency-Replayed", hdrs.LINK, hdrs.LOCATION, hdrs.RETRY_AFTER, hdrs.WWW_AUTHENTICATE),
-    *("tdm-policy", "tdm-reservation", hdrs.VARY, REQUEST_ID),
+    *("tdm-policy", "tdm-reservation", hdrs.VARY, REQUEST_ID, "Ignored-Parameters"),
 )
 """Headers of the API that a page may read, besides those that every page may read."""
 

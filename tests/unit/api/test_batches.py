@@ -43,10 +43,7 @@ async def test_a_batch_is_kept_and_found(client: Client, world: World) -> None:
 
 
 @pytest.mark.parametrize("batch", ["a" * 65, "a\nb"])
-async def test_a_wrong_batch_is_refused(client: Client, batch: str) -> None:
-    status, problem = await _upload(client, batch=batch)
-    assert (status, problem["code"]) == (400, "invalid_request")
-    assert problem["detail"].startswith("batch has ")
+async def test_an_upload_url_with_an_invalid_batch_is_refused(client: Client, batch: str) -> None:
     async with client.post("/uploads", json={"batch": batch}) as answer:
         assert answer.status == 400
 

@@ -176,8 +176,3 @@ async def test_an_upload_that_may_wait_says_so(
     server = cast("TestServer[web.Request]", client.server)
     await server.app[SERVICES].background.drain(10)
     assert len(world.publisher.queues["first"]) == (not waits)
-
-
-async def test_a_background_that_is_no_switch_is_refused(client: Client) -> None:
-    async with client.post("/upload/", data=_form([FILE, ("background", "red")])) as response:
-        assert (await response.json())["detail"] == "background must be true or false"

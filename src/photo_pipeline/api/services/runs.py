@@ -1,7 +1,10 @@
 """Start a run of a photo, and answer 202."""
 
+from collections.abc import Sequence
+from typing import Annotated
+
 from aiohttp import hdrs, web
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.domain.document import LinksDocument, links
@@ -12,6 +15,22 @@ from photo_pipeline.http.problems import json_response
 from photo_pipeline.outbox import begin_run
 
 
+class IgnoredField(BaseModel):
+    """A form field of an upload that had no effect."""
+
+    field: str
+    reason: str
+
+
+Ignored = Annotated[
+    Sequence[IgnoredField],
+    Field(
+        exclude_if=lambda fields: not fields,
+        description="Unknown form fields, and values that could not be used. Missing if none.",
+    ),
+]
+
+
 class Accepted(BaseModel):
     """The response to an upload, and to a request for another run."""
 
@@ -19,6 +38,7 @@ class Accepted(BaseModel):
     status: PhotoStatus
     filename: str
     links: LinksDocument
+    ignored: Ignored = ()
 
 
 def start_processing(services: Services, photo: Photo) -> None:
@@ -28,12 +48,13 @@ def start_processing(services: Services, photo: Photo) -> None:
     )
 
 
-def accepted_response(request: web.Request, photo: Photo) -> web.Response:
+def accepted_response(request: web.Request, photo: Photo, ignored: Ignored = ()) -> web.Response:
     """Return the response to a request that started a run."""
     answer = Accepted(
         id=photo.id,
         status=PhotoStatus.QUEUED,
         filename=photo.filename,
         links=links(photo, request.app[PUBLIC_URL]),
+        ignored=ignored,
     )
     return json_response(answer, status=202, headers={hdrs.LOCATION: answer.links.self})

@@ -24,7 +24,7 @@ import structlog
 from aiohttp import web
 
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.api.services.runs import start_processing
+from photo_pipeline.api.services.runs import Ignored, IgnoredField, start_processing
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.form import FileLimits, Form, read_form
 from photo_pipeline.api.uploading.idempotency import REPLAYED, fingerprint_of, idempotency_key
@@ -59,36 +59,37 @@ class AlreadyAccepted:
 
 async def accept(
     request: web.Request,
-    respond: Callable[[Photo], web.Response],
+    respond: Callable[[Photo, Ignored], web.Response],
     sender: Sender,
     address: UploadAddress | None = None,
 ) -> web.Response:
     """Accept one photo, start its first run, and return the response that *respond* builds."""
-    result = "refused"
+    result, form = "refused", Form()
     try:
-        received = await receive(request, sender, address)
+        received = await receive(request, form, sender, address)
         result = "accepted" if isinstance(received, Photo) else "replayed"
     except PhotoPipelineError as error:
         result = error.code
         raise
     finally:
         request.app[METRICS].uploads.labels(result).inc()
+    ignored = [IgnoredField(field=name, reason=reason) for name, reason in form.ignored.items()]
     match received:
         case AlreadyAccepted(photo):
             log.info("photo.replayed", photo_id=photo.id)
-            answer = respond(photo)
+            answer = respond(photo, ignored)
             answer.headers[REPLAYED] = "true"
             return answer
         case photo:
             log.info("photo.accepted", photo_id=photo.id, bytes=photo.bytes, format=photo.format)
             start_processing(request.app[SERVICES], photo)
-            return respond(photo)
+            return respond(photo, ignored)
 
 
 async def receive(
-    request: web.Request, sender: Sender, address: UploadAddress | None = None
+    request: web.Request, form: Form, sender: Sender, address: UploadAddress | None = None
 ) -> Photo | AlreadyAccepted:
-    """Store an upload durably, unless it was accepted before.
+    """Read an upload into *form* and store it durably, unless it was accepted before.
 
     Raises UploadAddressUsedError if another upload was accepted at *address*.
     """
@@ -110,7 +111,7 @@ async def receive(
         ) as body,
         services.blobs.upload() as upload,
     ):
-        form = await read_form(request, body, upload, FileLimits(largest, services.refused_formats))
+        await read_form(request, body, form, upload, FileLimits(largest, services.refused_formats))
         if address is not None:
             _complete(form, address)
         written = await upload.written()
@@ -169,7 +170,9 @@ def _complete(form: Form, address: UploadAddress) -> None:
     if form.preset or form.metadata:
         raise InvalidRequestError("the upload address decides preset and metadata: omit them")
     form.preset, form.metadata = address.preset, address.metadata
-    form.batch = address.batch  # forms of other pages may have a field of this name
+    if form.batch and form.batch != address.batch:  # other pages may have a field of this name
+        form.ignore("batch", "the upload URL decides the batch")
+    form.batch = address.batch
 
 
 @asynccontextmanager

@@ -19,6 +19,7 @@ from photo_pipeline.api.uploading.fields import (
 from photo_pipeline.api.uploading.file_names import plain_name
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.multipart import STALL_S, MultipartReader, Part
+from photo_pipeline.api.uploading.unknown_fields import explain_unknown
 from photo_pipeline.domain.file_names import folder_of
 from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.errors import (
@@ -39,12 +40,15 @@ FORM_OVERHEAD_BYTES: Final = 64 * 1024  # boundaries, part headers and the other
 
 
 MOST_PARTS: Final = 100  # an upload widget adds about ten fields of its own
+MAX_SHOWN_NAME: Final = 100  # characters of an ignored field's name that the response repeats
 
 _FILE: Final = ("file", "filepond", "files[]")
 """Names of the part with the photo: ours, and the defaults of FilePond and jQuery File Upload."""
-_MISSPELT: Final = ("preset", "focal_point", "metadata", "alt_text", "background")
-"""Fields of which a similar name is an error. Forms of others may have a ``folder_id``."""
-_FIELDS: Final = (*_MISSPELT, "folder", "batch")  # besides the file
+_STRICT: Final = ("preset", "focal_point", "metadata", "alt_text")
+"""Fields for which an invalid value, a second value and a similar name are errors. Add none:
+releases have accepted all other names with any value, so clients may already send them."""
+_LENIENT: Final = ("folder", "batch", "background", *SENT)
+"""Fields whose unusable values are ignored, and named in the response."""
 _PATHS: Final = ("relativePath", "resumableRelativePath", "flowRelativePath")
 """The path of the file, as Uppy, Resumable.js and Flow.js send it."""
 _PIECES: Final = frozenset(
@@ -77,10 +81,19 @@ class Form:
     batch: str | None = None
     background: bool = False  # the photo may wait until no other does
     received: list[str] = field(default_factory=list)  # names of all parts
+    used: set[str] = field(default_factory=set)  # lenient fields that have a value
+    ignored: dict[str, str] = field(default_factory=dict)  # reasons by field name
+
+    def ignore(self, name: str, reason: str) -> None:
+        """Record that a value of the field *name* has no effect."""
+        # A name may be long, and may hold bytes that are not UTF-8.
+        self.ignored[name[:MAX_SHOWN_NAME].encode(errors="replace").decode()] = reason
 
 
-async def read_form(request: web.Request, body: Body, upload: Upload, limits: FileLimits) -> Form:
-    """Stream the part ``file`` of *body* into *upload*, and parse the other parts, in any order.
+async def read_form(
+    request: web.Request, body: Body, form: Form, upload: Upload, limits: FileLimits
+) -> None:
+    """Stream the part ``file`` of *body* into *upload*, and parse the other parts into *form*.
 
     Raises InvalidRequestError, FieldTooLargeError, StalledUploadError, EmptyFileError,
     UnsupportedFormatError after the first bytes, BodyTooLargeError as soon as the limit is passed.
@@ -90,7 +103,6 @@ async def read_form(request: web.Request, body: Body, upload: Upload, limits: Fi
     if request.content_type != "multipart/form-data":
         raise InvalidRequestError("send multipart/form-data with a part called 'file'")
     _limit_reads(request.transport)
-    form = Form()
     try:
         with body_errors():
             parts = MultipartReader(request.headers[hdrs.CONTENT_TYPE], body)
@@ -100,7 +112,6 @@ async def read_form(request: web.Request, body: Body, upload: Upload, limits: Fi
         raise StalledUploadError(f"no data received for {STALL_S:g} s") from None
     if not form.filename:
         raise InvalidRequestError("the part 'file' is missing")
-    return form
 
 
 def _limit_reads(transport: Any) -> None:
@@ -123,20 +134,19 @@ async def _read_part(part: Part, form: Form, upload: Upload, limits: FileLimits)
         if await _receive_file(part, upload, limits):
             form.filename = plain_name(part.filename)
             form.folder_of_file = form.folder_of_file or folder_of(part.filename)
-    elif part.name in _FIELDS:
-        _set_field(form, part.name, await _read_text(part))
-    elif part.name in SENT:
-        if text := parse_text(part.name, await _read_text(part)):
-            form.texts[part.name] = text
+    elif part.name in _STRICT:
+        _set_strict(form, part.name, await _read_text(part))
+    elif part.name in _LENIENT:
+        _set_lenient(form, part.name, await _read_text(part))
     elif part.name in _PATHS:
         form.folder_of_file = folder_of(await _read_text(part)) or form.folder_of_file
-    else:
-        await _skip_field(part)
+    elif await _skip_field(part) and (reason := explain_unknown(part.name, _LENIENT)):
+        form.ignore(part.name, reason)
 
 
-async def _skip_field(part: Part) -> None:
-    """Ignore a field that browsers and upload widgets add, but not a misspelt one of ours."""
-    if similar := find_similar(part.name, _MISSPELT, likeness=TYPING_ERROR):
+async def _skip_field(part: Part) -> bool:
+    """Skip an unknown field, unless it is a mistake; return whether it has a value."""
+    if similar := find_similar(part.name, _STRICT, likeness=TYPING_ERROR):
         raise InvalidRequestError(f"unknown field {part.name!r}; did you mean {similar!r}?")
     value = bytearray()
     async for chunk in part.chunks:
@@ -145,6 +155,7 @@ async def _skip_field(part: Part) -> None:
             raise InvalidRequestError(f"unknown field {part.name!r}; send the photo as 'file'")
     if part.name.lower() in _PIECES and bytes(value) not in _WHOLE:
         raise InvalidRequestError("send a photo in one piece: switch off chunked uploads")
+    return bool(value)
 
 
 async def _receive_file(part: Part, upload: Upload, limits: FileLimits) -> bool:
@@ -197,12 +208,12 @@ async def _read_text(part: Part) -> str:
     try:
         return value.decode()
     except UnicodeDecodeError:
-        if part.name in _MISSPELT:
+        if part.name in _STRICT:
             raise InvalidRequestError(f"field {part.name!r} is not UTF-8") from None
         return value.decode("cp1252", "replace")  # the encoding of some pages
 
 
-def _set_field(form: Form, name: str, value: str) -> None:
+def _set_strict(form: Form, name: str, value: str) -> None:
     if form.received.count(name) > 1:
         raise InvalidRequestError(f"field {name!r} was sent twice")
     match name:
@@ -212,11 +223,27 @@ def _set_field(form: Form, name: str, value: str) -> None:
             form.focal_point = parse_focal_point(value)
         case "alt_text":
             form.alt_text = parse_alt_text(value)
-        case "folder":
-            form.folder = parse_folder(value)
-        case "batch":
-            form.batch = parse_batch(value)
-        case "background":
-            form.background = parse_switch(name, value)
         case _:  # metadata
             form.metadata = parse_metadata(value)
+
+
+def _set_lenient(form: Form, name: str, value: str) -> None:
+    if not value.strip():
+        return
+    try:
+        match name:
+            case "folder":
+                form.folder = parse_folder(value)
+            case "batch":
+                form.batch = parse_batch(value)
+            case "background":
+                form.background = parse_switch(name, value)
+            case _:
+                if text := parse_text(name, value):
+                    form.texts[name] = text
+    except (InvalidRequestError, FieldTooLargeError) as error:
+        form.ignore(name, error.message)
+        return
+    if name in form.used:
+        form.ignore(name, "sent more than once; only the last value is used")
+    form.used.add(name)

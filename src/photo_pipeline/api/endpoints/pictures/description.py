@@ -6,13 +6,19 @@ from photo_pipeline.api.contract.endpoint import Answer
 from photo_pipeline.api.contract.parts import EXAMPLES, header, in_header
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints.pictures.caching import VERSIONED_CACHE, redirect_cache
+from photo_pipeline.api.endpoints.pictures.sending import IGNORED_PARAMETERS
 from photo_pipeline.domain.provenance import TDM_POLICY, TDM_RESERVATION
 
 IMAGE: Final = {"image/*": {"type": "string", "format": "binary"}}
 _IN_STORAGE: Final = "https://photos.s3.eu-west-1.amazonaws.com/renditions/9c/1280.jpg"
 _ETAG: Final = f'"{EXAMPLES["getStatus 200"]["sha256"]}"'
 
-_MINING: Final = {
+_NOTICES: Final = {
+    IGNORED_PARAMETERS: header(
+        "Query parameters such as `w` that had no effect. A size belongs in the path: `w480`.",
+        "w, format",
+        required=False,
+    ),
     TDM_RESERVATION: header(
         "Whether the right to mine the picture is reserved (1) or not (0); missing if unknown.",
         "1",
@@ -37,7 +43,7 @@ def file_answers(cache_control: Json, content: Json = IMAGE, **headers: Json) ->
         "Content-Disposition": header("A name to save it by.", 'inline; filename="dogs.jpg"'),
         "Accept-Ranges": header("Range requests are supported.", "bytes"),
         **headers,
-        **_MINING,
+        **_NOTICES,
     }
     content_range = header("The range, and the size of the file.", "bytes 0-1023/214310")
     return {
@@ -58,7 +64,7 @@ def file_answers(cache_control: Json, content: Json = IMAGE, **headers: Json) ->
                     "Sec-Fetch-Mode, Origin",
                 ),
                 **headers,
-                **_MINING,
+                **_NOTICES,
             },
         ),
         304: Answer("Your copy is up to date.", headers=cached),

@@ -15,6 +15,14 @@ from photo_pipeline.storage.interfaces import PictureLinks
 
 _MODE: Final = "Sec-Fetch-Mode"
 
+IGNORED_PARAMETERS: Final = "Ignored-Parameters"
+_TRANSFORMATIONS: Final = (
+    *("w", "h", "width", "height", "size", "resize", "dpr", "fit", "crop", "rotate", "flip"),
+    *("q", "quality", "fm", "format", "auto", "blur", "watermark"),
+)
+"""Query parameters with which image CDNs transform a picture. Here they have no effect. Refusing
+them would break pages that show such URLs."""
+
 
 async def send_file(request: web.Request, file: StoredFile) -> web.StreamResponse:
     """Answer *request* with *file*, or raise MissingBlobError."""
@@ -29,13 +37,16 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
         }
         return web.Response(status=304, headers=headers)
     part = requested_part(request, file.sha256, file.size)
-    mining = tdm_headers(file.data_mining, services.settings.http.tdm_policy_url)
+    notices = {
+        **tdm_headers(file.data_mining, services.settings.http.tdm_policy_url),
+        **_ignored_parameters(request),
+    }
     if services.picture_links is not None and request.method == hdrs.METH_GET:
         redirect = _redirect(request, file, services.picture_links)
-        redirect.headers.update(mining)
+        redirect.headers.update(notices)
         return redirect
     response = web.StreamResponse(status=206 if part.partial else 200, headers=file.headers)
-    response.headers.update(mining)
+    response.headers.update(notices)
     if part.partial:
         response.headers[hdrs.CONTENT_RANGE] = f"bytes {part.start}-{part.stop - 1}/{file.size}"
     response.content_length = part.stop - part.start
@@ -45,6 +56,12 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
         await response.prepare(request)
     await response.write_eof()
     return response
+
+
+def _ignored_parameters(request: web.Request) -> dict[str, str]:
+    sent = {name.lower() for name in request.query}
+    ignored = [name for name in _TRANSFORMATIONS if name in sent]
+    return {IGNORED_PARAMETERS: ", ".join(ignored)} if ignored else {}
 
 
 def _redirect(request: web.Request, file: StoredFile, links: PictureLinks) -> web.Response:

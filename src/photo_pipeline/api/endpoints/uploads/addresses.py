@@ -36,6 +36,7 @@ from photo_pipeline.api.endpoints.uploads.description import (
     form_body,
 )
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.runs import Ignored
 from photo_pipeline.api.uploading.acceptance import accept
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, check_metadata
 from photo_pipeline.api.uploading.idempotency import KEY
@@ -114,6 +115,7 @@ class AcceptedFromPage(BaseModel):
     status: PhotoStatus
     filename: str
     links: FollowLinks
+    ignored: Ignored = ()
 
 
 _QUERY: Final = f"?{TOKEN}=Vb3…"
@@ -229,10 +231,14 @@ async def upload_to_address(request: web.Request) -> web.Response:
     return await accept(request, partial(_accepted, request), Sender.of_address(address), address)
 
 
-def _accepted(request: web.Request, photo: Photo) -> web.Response:
+def _accepted(request: web.Request, photo: Photo, ignored: Ignored) -> web.Response:
     links = _links(photo.id, request.query[TOKEN], request.app[PUBLIC_URL])
     answer = AcceptedFromPage(
-        id=photo.id, status=PhotoStatus.QUEUED, filename=photo.filename, links=links
+        id=photo.id,
+        status=PhotoStatus.QUEUED,
+        filename=photo.filename,
+        links=links,
+        ignored=ignored,
     )
     return json_response(answer, status=202, headers={hdrs.LOCATION: links.self})
 
