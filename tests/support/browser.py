@@ -1,6 +1,8 @@
 """A real browser that notes whatever it complains about."""
 
 import asyncio
+import os
+import time
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
@@ -9,7 +11,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from aiohttp import web
-from playwright.async_api import Browser, Page, Route, async_playwright
+from playwright.async_api import Browser, Page, Route, async_playwright, expect
 
 CHROMIUM = "/usr/lib/chromium/chromium-headless-shell"  # half the CPU time of a whole Chromium
 ARGUMENTS = (
@@ -20,13 +22,23 @@ ARGUMENTS = (
     "--disable-component-update",
     "--disable-sync",
 )
+EXPECT_TIMEOUT_MS = 20_000
+"""Long enough for a busy machine, but too short for the web UI's own refresh after 30 s."""
+
+
+def noon_zone() -> str:
+    """Return a time zone in which it is about noon, so that "today" lasts for a whole test run."""
+    return f"Etc/GMT{time.gmtime().tm_hour - 12:+d}"
 
 
 @asynccontextmanager
 async def chromium() -> AsyncIterator[Browser]:
     """Run Chromium while the block runs."""
+    expect.set_options(timeout=EXPECT_TIMEOUT_MS)
     async with async_playwright() as playwright:
-        browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=ARGUMENTS)
+        browser = await playwright.chromium.launch(
+            executable_path=CHROMIUM, args=ARGUMENTS, env=os.environ | {"TZ": noon_zone()}
+        )
         yield browser
         await browser.close()
 
@@ -97,6 +109,23 @@ async def drop(page: Page, files: Sequence[Path]) -> None:
             "Input.dispatchDragEvent", {"type": kind, "x": 400, "y": 300, "data": data}
         )
     await session.detach()
+
+
+async def swipe(
+    page: Page, begin: tuple[float, float], end: tuple[float, float], fingers: int = 1
+) -> None:
+    """Move one or more fingers over the screen, and let them rest before they are lifted.
+
+    Without the rest the page would scroll on, and the next tap would only stop it.
+    """
+    session = await page.context.new_cdp_session(page)
+    for step in range(6):
+        x, y = (a + (b - a) * step / 5 for a, b in zip(begin, end, strict=True))
+        points = [{"x": x + 60 * n, "y": y, "id": n} for n in range(fingers)]
+        kind = "touchMove" if step else "touchStart"
+        await session.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": points})
+    lifted = {"type": "touchEnd", "touchPoints": [], "timestamp": time.time() + 0.2}
+    await session.send("Input.dispatchTouchEvent", lifted)
 
 
 class Cable:

@@ -12,13 +12,14 @@ from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.changes import Change
-from photo_pipeline.domain.job import Job
+from photo_pipeline.domain.job import Job, JobState
 from photo_pipeline.domain.photo import Photo, utc_now
 from support.api import api_over
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos
 from support.pipeline import World
 from support.stored_photos import finished_photo, small_photo
+from support.waiting import until
 
 SIZES = ((3000, 2000), (2000, 3000), (2400, 2400), (3200, 1800))
 
@@ -59,6 +60,16 @@ class Gallery:
         """Return the jobs, newest first."""
         found: list[Job] = await self.services.jobs.page(None, 100)
         return found
+
+    async def only_job(self, state: JobState | None = None) -> Job:
+        """Wait for the only job, or for its *state*: the web UI shows results in advance."""
+
+        async def found() -> bool:
+            return any(state in (None, job.state) for job in await self.jobs())
+
+        await until(found)
+        (job,) = await self.jobs()
+        return job
 
     async def advance(self, job: Job, **changes: Any) -> None:
         """Store the progress of a job."""

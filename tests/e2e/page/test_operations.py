@@ -2,13 +2,14 @@
 
 from datetime import timedelta
 from pathlib import Path
+from zoneinfo import ZoneInfo
 
 from PIL import Image
 from playwright.async_api import Browser, Page, expect
 
 from photo_pipeline.domain.photo import utc_now
 from support.broken_resize import break_resize
-from support.browser import Seen, watch
+from support.browser import Seen, noon_zone, watch
 from support.operations import operations
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess
@@ -151,22 +152,22 @@ async def test_discarding_comes_first_where_another_try_cannot_help(page: Page) 
 async def test_the_last_hours_are_the_same_for_everybody_and_after_a_reload(
     browser: Browser,
 ) -> None:
+    zone = noon_zone()
     hour, now = timedelta(hours=1), utc_now()
+    first = (now - 7 * hour).astimezone(ZoneInfo(zone))
     async with operations() as service:
         for ago in (0.1, 0.2, 5, 5):
             end = now - ago * hour
             await service.add(created_at=end - timedelta(seconds=12), finished_at=end)
         await service.fail("first.jpg", at=now - 7 * hour)
         for _ in range(2):  # viewers
-            async with await browser.new_context(timezone_id="UTC") as context:
+            async with await browser.new_context(timezone_id=zone) as context:
                 page = await context.new_page()
                 await page.goto(f"{service.url}/#/operations")
                 for _ in range(2):
                     hours = page.get_by_role("region", name="The last 24 hours")
-                    first = now - 7 * hour
-                    when = f"at {first:%H:%M}" if first.date() == now.date() else "yesterday at"
                     latest = "2 photos in the last hour, typically in 12 s"
-                    text = f"{latest}; the first failure was {when}"
+                    text = f"{latest}; the first failure was at {first:%H:%M}"
                     await expect(hours.locator("p")).to_contain_text(text)
                     listed = hours.get_by_role("listitem")
                     await expect(listed).to_have_count(25)

@@ -4,12 +4,12 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
 
 import pytest
-from playwright.async_api import Browser, CDPSession, Page, expect
+from playwright.async_api import Browser, Page, expect
 
 from photo_pipeline.domain.changes import photo_edited
 from photo_pipeline.domain.job import JobState
 from photo_pipeline.domain.photo import utc_now
-from support.browser import watch
+from support.browser import swipe, watch
 from support.gallery import Gallery, gallery
 from support.waiting import until
 
@@ -44,40 +44,24 @@ async def _shows(page: Page, number: int) -> None:
     await expect(page.get_by_role("heading", name=f"IMG_{number:04}.jpg")).to_be_visible()
 
 
-async def _swipe(
-    touch: CDPSession, begin: tuple[int, int], end: tuple[int, int], fingers: int = 1
-) -> None:
-    """Move one or more fingers over the screen."""
-
-    async def send(kind: str, x: float, y: float) -> None:
-        points = [{"x": x + 60 * n, "y": y, "id": n} for n in range(fingers)]
-        points = [] if kind == "touchEnd" else points
-        await touch.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": points})
-
-    await send("touchStart", *begin)
-    for step in range(1, 6):
-        at = [a + (b - a) * step / 5 for a, b in zip(begin, end, strict=True)]
-        await send("touchMove", *at)
-    await send("touchEnd", 0, 0)
-
-
 async def test_a_finger_turns_photos_and_leaves_the_rest_to_the_browser(open_photo: Open) -> None:
     async with gallery(30) as service:
         page = await open_photo(service, 10, **PHONE)
         await expect(page.get_by_role("link", name="Older photo")).to_be_visible()
-        touch = await page.context.new_cdp_session(page)
-        await _swipe(touch, (300, 200), (100, 210))
+        await swipe(page, (300, 200), (100, 210))
         await _shows(page, 11)
-        await _swipe(touch, (100, 200), (300, 190))
+        await expect(page.get_by_role("link", name="Newer photo")).to_be_visible()
+        await swipe(page, (100, 200), (300, 190))
         await _shows(page, 10)
+        await expect(page.get_by_role("heading", name="Here already")).to_be_visible()  # drawn last
         for begin, end, fingers in (
-            ((200, 300), (190, 100), 1),  # scrolls
             ((380, 200), (100, 200), 1),  # the browser's own gesture at the edge
             ((300, 200), (100, 200), 2),  # zooms
             ((200, 200), (170, 200), 1),  # is hardly a movement
+            ((200, 300), (190, 100), 1),  # scrolls the picture away, so it comes last
         ):
-            await _swipe(touch, begin, end, fingers)
-        assert await page.evaluate("scrollY") > 50
+            await swipe(page, begin, end, fingers)
+        await until(lambda: page.evaluate("scrollY > 50"))
         await _shows(page, 10)
 
         await page.get_by_role("link", name="Older photo").tap()  # below the picture
@@ -177,7 +161,7 @@ async def test_an_old_photo_has_neighbours_and_a_deletion_leads_to_the_next(
         await expect(page.get_by_role("link", name="Older photo")).to_be_visible()
         await page.get_by_role("button", name="Delete").click()
         await expect(page.get_by_role("heading", name="IMG_0302.jpg")).to_be_focused()
-        (job,) = await service.jobs()
+        job = await service.only_job()
         assert job.photos == {"ids": [service.ids[301]]}
         await expect(page.get_by_role("link", name="Newer photo")).to_have_attribute(
             "href", f"#/photos/{service.ids[300]}"
@@ -186,7 +170,7 @@ async def test_an_old_photo_has_neighbours_and_a_deletion_leads_to_the_next(
         await expect(page.get_by_role("link", name="Newer photo")).to_have_attribute(
             "href", f"#/photos/{service.ids[301]}"
         )
-        assert (await service.jobs())[0].state is JobState.STOPPED
+        await service.only_job(JobState.STOPPED)
 
 
 async def test_a_photo_is_processed_again_with_another_preset(open_photo: Open) -> None:
@@ -207,6 +191,7 @@ async def test_a_photo_is_processed_again_with_another_preset(open_photo: Open) 
             await page.get_by_role("button", name="Process again").click()
             if preset:
                 await page.get_by_label("Preset", exact=True).select_option(preset)
-            await page.get_by_role("dialog").get_by_role("button", name="Process again").click()
+            async with page.expect_response("**/reprocess"):
+                await page.get_by_role("dialog").get_by_role("button", name="Process again").click()
             await expect(page.get_by_text("is being processed again")).to_be_visible()
         assert sent == [{}, {"preset": "web"}]

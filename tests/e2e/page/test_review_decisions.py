@@ -74,6 +74,7 @@ async def test_a_held_photo_says_who_has_sent_it_and_can_be_enlarged(
     await page.keyboard.press("ArrowRight")  # to another part, not to the next photo
     await page.keyboard.press("a")
     await _shown(page, "photo-1")  # all of it
+    await _decided(held, 1)
     assert held.verdicts == [("photo-0", "approve")]
     assert seen.complaints == []
 
@@ -137,6 +138,7 @@ async def test_decisions_are_found_and_taken_back_after_a_reload(
     await expect(page.get_by_alt_text("photo-0.jpg")).to_be_visible()
     await page.get_by_role("button", name="Undo the decision about photo-3.jpg").click()
     await expect(rows.filter(has_text="photo-3.jpg")).to_contain_text("Waits again")
+    await _decided(held, 4)
     assert held.verdicts[-1] == ("photo-3", "undecided")
     await page.get_by_role("link", name="Rejected").click()
     await expect(page.get_by_role("heading", name="No decision yet")).to_be_visible()

@@ -1,5 +1,6 @@
 """No photo is decided that was not on the screen when the press began."""
 
+import time
 from collections.abc import AsyncIterator
 
 import pytest
@@ -159,9 +160,10 @@ async def test_a_finger_decides_only_what_it_was_put_down_for(
         await held.decide_elsewhere("photo-0")
         await _shown(page, "photo-1")
         await finger.send("Input.dispatchTouchEvent", up)
-        for _ in range(2):
-            await finger.send("Input.dispatchTouchEvent", down)
-            await finger.send("Input.dispatchTouchEvent", up)
+        now = time.time()
+        for at in (now + 0.05, now + 0.15):  # a double tap, however late it is delivered
+            for event in (down, up):
+                await finger.send("Input.dispatchTouchEvent", event | {"timestamp": at})
         await _shown(page, "photo-2")
         await _waiting(page, 4)
         await _verdicts(held, ("photo-1", "approve"))

@@ -16,7 +16,7 @@ from playwright.async_api import Browser, Locator, Page, Route, WebSocketRoute, 
 from photo_pipeline.domain.photo import Photo, first_id
 from photo_pipeline.domain.search import SearchTerms
 from support.api import api_over
-from support.browser import watch
+from support.browser import swipe, watch
 from support.fakes.photos import FakePhotos
 from support.paths import ROOT
 from support.pipeline import World
@@ -204,12 +204,15 @@ async def test_enter_does_what_is_marked(page: Page, gallery: Gallery) -> None:
     # A file name that is typed in full, before and after the answer of the service.
     for answered in (False, True):
         await page.goto(f"{gallery.url}/#/photos")
+        if not answered:  # Enter waits for the response only half a second
+            await page.clock.pause_at(CLOCK)
         await field.fill("img_2041")
         if answered:
             marked = _offers(page).get_by_role("option", name="IMG_2041.jpg", selected=True)
             await expect(marked).to_be_visible()
         await page.keyboard.press("Enter")
         await expect(page.get_by_role("heading", name="IMG_2041.jpg")).to_be_visible()
+        await page.clock.resume()
     await page.goto(f"{gallery.url}/#/photos")
     await field.fill("img_2041")
     await page.keyboard.press("Control+Enter")
@@ -330,14 +333,8 @@ async def test_a_touch_that_scrolls_the_offers_chooses_none(
         box = await option.bounding_box()
         assert box is not None
         assert box["height"] >= 44
-        session = await page.context.new_cdp_session(page)
         x, y = box["x"] + 20, box["y"] + 20
-        for kind, points in (
-            ("touchStart", [{"x": x, "y": y}]),
-            *(("touchMove", [{"x": x, "y": y - by}]) for by in range(10, 100, 10)),
-            ("touchEnd", []),
-        ):
-            await session.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": points})
+        await swipe(page, (x, y), (x, y - 90))
         await until(lambda: offers.evaluate("node => node.scrollTop > 0"))
         assert page.url == f"{gallery.url}/"
         await option.tap()

@@ -90,11 +90,10 @@ async def test_20_deletions_take_two_actions_and_are_taken_back_in_one(open_page
         await expect(phone.locator(".tile").first).to_be_visible()
 
         async def stopped() -> bool:
-            jobs = await service.jobs()
-            assert [(job.total, job.done) for job in jobs] == [(20, 0), (20, 0)]
-            return all(job.state is JobState.STOPPED for job in jobs)
+            return [job.state for job in await service.jobs()] == [JobState.STOPPED] * 2
 
         await until(stopped)
+        assert [(job.total, job.done) for job in await service.jobs()] == [(20, 0), (20, 0)]
 
 
 async def test_photos_are_selected_one_by_one_in_ranges_and_by_day(open_page: Open) -> None:
@@ -151,7 +150,7 @@ async def test_everything_that_a_search_finds_is_selected_but_nothing_later(
         await page.locator(".tile").nth(2).click()
         await page.keyboard.press("Delete")
         await expect(page.get_by_text("230 photos deleted.")).to_be_visible()
-        (job,) = await service.jobs()
+        job = await service.only_job()
         assert job.total == 230
         assert job.photos["q"] == "img"
 
@@ -164,13 +163,13 @@ async def test_what_could_not_be_processed_again_stays_selected(open_page: Open)
         await page.get_by_label("Preset", exact=True).select_option("default")
         await page.get_by_role("dialog").get_by_role("button", name="Process again").click()
         await expect(page.get_by_text("0 of 3")).to_be_visible()
-        (job,) = await service.jobs()
+        job = await service.only_job()
         assert (job.to, job.total) == ("default", 3)
         await service.advance(job, done=1)
         await expect(page.get_by_text("1 of 3")).to_be_visible()
         error = PhotoError(code="unreadable_image", message="broken", stage="resize")
         await service.change(service.ids[1], status=PhotoStatus.FAILED, error=error)
-        (job,) = await service.jobs()
+        job = await service.only_job()
         await service.advance(job, done=2, failed=1, state=JobState.DONE)
         await expect(page.get_by_text("2 photos processed again. 1 photo failed.")).to_be_visible()
         await expect(page.get_by_text("1 selected")).to_be_visible()
@@ -200,6 +199,7 @@ async def test_alt_texts_are_written_one_after_the_other(open_page: Open) -> Non
         await page.keyboard.press("l")
         await page.get_by_role("radio", name="HTML").check()
         await page.keyboard.press("Enter")
+        await expect(page.get_by_text("Copied: 3 links.")).to_be_visible()
         *_, last = await _copied(page)
         assert 'alt="Two &#60;b&#62;dogs&#60;/b&#62;"' in last
 
@@ -270,7 +270,7 @@ async def test_photos_that_are_not_deleted_come_back(open_page: Open) -> None:
         await expect(page.locator(".tile")).to_have_count(0)
         for photo_id in service.ids[1:]:
             await service.change(photo_id, status=PhotoStatus.DELETED)
-        (job,) = await service.jobs()
+        job = await service.only_job()
         assert job.begins_at is not None
         await service.advance(
             job, done=2, failed=1, state=JobState.DONE, last_error="The disk is read-only."

@@ -82,8 +82,8 @@ async def test_links_to_all_photos_take_two_taps(
 
     await page.get_by_label("Which picture").select_option("640")
     await links.click()
+    await until(lambda: page.evaluate(f"{READ}.then(text => text.includes('/640?v=1'))"))
     await expect(page.locator("#toast")).to_contain_text("Copied")
-    assert "/640?v=1" in await page.evaluate(READ)
     await expect(page.get_by_text("IMG_2080.jpg: The file is damaged")).to_be_visible()
     await page.get_by_role("button", name="Copy the list").click()
     await expect(page.get_by_text("Copied: the list.")).to_be_visible()
