@@ -208,6 +208,7 @@ services:
     # Limit the cache: by default mongod plans with the memory of the machine.
     command: [mongod, --replSet, rs0, --keyFile, /tmp/key, --bind_ip_all, --wiredTigerCacheSizeGB, "0.5"]
     environment:
+      GLIBC_TUNABLES: glibc.pthread.rseq=1 # docs/containers.md#mongodb-and-the-kernel
       MONGO_INITDB_ROOT_USERNAME: root
       MONGO_INITDB_ROOT_PASSWORD: ${MONGO_ROOT_PASSWORD:-master-key}
     volumes: [mongo:/data/db]

@@ -49,6 +49,9 @@ spec:
               securityContext: *restricted
           containers:
             - name: mongod
+              env:
+                # docs/containers.md#mongodb-and-the-kernel
+                - {name: GLIBC_TUNABLES, value: glibc.pthread.rseq=1}
               resources:
                 requests: {cpu: "1", memory: 4Gi}
                 limits: {cpu: "2", memory: 4Gi}

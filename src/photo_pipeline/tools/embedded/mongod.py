@@ -26,6 +26,8 @@ USER = "photo_pipeline"
 CACHE_GB = 0.25  # mongod's minimum; its default is half of the machine's memory
 # By default log files are 100 MB each and allocated ahead: 300 MB on disk for an empty database.
 JOURNAL = "log=(prealloc=false,file_max=10MB)"
+# A mongod on PATH may be version 8, whose per-CPU caches crash on Linux 6.19 to 7.0.13.
+NO_PER_CPU_CACHES = {"GLIBC_TUNABLES": "glibc.pthread.rseq=1"}
 
 
 async def find_mongod() -> Path | None:
@@ -83,7 +85,7 @@ def plan(binary: Path, folder: Path, ports: Sequence[int]) -> Launch:
         # Without directConnection the driver first looks for a replica set.
         url=f"mongodb://{LOOPBACK}:{port}/{DATABASE}?directConnection=true",
         command=[str(binary), *flags, *(part for item in options.items() for part in item)],
-        environment=base_environment(),
+        environment=base_environment() | NO_PER_CPU_CACHES,
         folder=folder,
         database=folder / "db",
         log=log,
