@@ -1,10 +1,16 @@
-# The whole pipeline on one machine: docker compose up --build
+# The whole pipeline on one machine:
+#
+#   deploy/compose/make-env >> .env    # before the first start only
+#   docker compose up --build
 #
 #   http://localhost:8000/docs    the API
 #   http://localhost:15672        RabbitMQ's management
 #
-# Both are published on this machine only. To let others call the API, first give it keys and then an
-# address, in the file .env described below; docs/access.md says how to make a key:
+# Both are published on 127.0.0.1. Docker before 28.3.3 may let the local network reach them all the
+# same, so make-env then gives the API a key: docs/containers.md#older-docker.
+#
+# To let others call the API, first give it keys and then an address, in .env; docs/access.md says how
+# to make a key:
 #
 #   PHOTO_API_KEYS=website upload,read 5e88…; staff upload,read,review,operate 9f86…
 #   API_ADDRESS=0.0.0.0
@@ -16,10 +22,8 @@
 # Stop with: docker compose down (with --volumes it also deletes all data)
 #
 # Passwords: the defaults below are public. No other machine can reach the servers, but programs and web
-# pages on this one may reach RabbitMQ's management. For random passwords run this before the first start;
-# git ignores the file:
-#
-#   deploy/compose/make-env >> .env
+# pages on this one may reach RabbitMQ's management. make-env writes random passwords to .env, which git
+# ignores.
 #
 # You can change MONGO_PASSWORD at any `up`. The servers read the others only while their volumes are
 # new: to change them later, also change them in the servers, or start again with
@@ -103,7 +107,7 @@ services:
       context: .
       dockerfile: Containerfile
     command: [--role, api]
-    # Without API_ADDRESS only this machine reaches the API, so that it needs no keys.
+    # Without API_ADDRESS the API is published on 127.0.0.1, and may start without keys.
     env_file: ["deploy/compose/api${API_ADDRESS:+-for-others}.env"]
     environment:
       <<: *environment

@@ -4,7 +4,6 @@ import os
 import re
 import shutil
 import subprocess
-from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -12,6 +11,8 @@ from urllib.parse import urlsplit
 import pytest
 import yaml
 
+from photo_pipeline.api.access.caller import Scope
+from photo_pipeline.api.access.keys import digest_of, parse_keys
 from photo_pipeline.api.serving.app import CUT_S
 from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.metrics import Metrics
@@ -272,31 +273,68 @@ def test_the_broker_stays_within_its_container() -> None:
     assert int(watermark) * 2**20 < int(SERVICES["rabbitmq"]["mem_limit"])
 
 
-def test_a_command_makes_all_passwords_once(tmp_path: Path) -> None:
-    script = "deploy/compose/make-env"
-    copy, docker = tmp_path / script, tmp_path / "docker"
-    copy.parent.mkdir(parents=True)
-    shutil.copy(ROOT / script, copy)
-    make_passwords = partial(
-        subprocess.run,
-        [copy],
-        capture_output=True,
-        env={"PATH": f"{tmp_path}:{os.environ['PATH']}"},
-        text=True,
-    )
-    docker.write_text("#!/bin/sh\nexit 1")  # no such volume
+MAKE_ENV = "deploy/compose/make-env"
+
+
+def _make_env(
+    checkout: Path, *, engine: str = "29.0.1", volume: bool = False
+) -> subprocess.CompletedProcess[str]:
+    """Run the script in *checkout*, with a fake Docker of the version *engine*."""
+    copy, docker = checkout / MAKE_ENV, checkout / "docker"
+    copy.parent.mkdir(parents=True, exist_ok=True)
+    shutil.copy(ROOT / MAKE_ENV, copy)
+    version = f"echo {engine}" if engine else "exit 1"
+    docker.write_text(f'#!/bin/sh\n[ "$1" = version ] || exit {int(not volume)}\n{version}')
     docker.chmod(0o755)
-    run = make_passwords()
+    environment = {"PATH": f"{checkout}:{os.environ['PATH']}"}
+    return subprocess.run([copy], capture_output=True, env=environment, text=True, check=False)
+
+
+@pytest.mark.parametrize("engine", ["20.10.24+dfsg1", "26.1.5", "28.3.2", "5.4.2", ""])
+def test_make_env_makes_a_key_for_an_old_or_unknown_engine(tmp_path: Path, engine: str) -> None:
+    run = _make_env(tmp_path, engine=engine)
     (tmp_path / ".env").write_text(run.stdout)
-    assert make_passwords().returncode == 1
+    shutil.copy(ROOT / "compose.yml", tmp_path)
+    shutil.copy(ROOT / "deploy/compose/api.env", tmp_path / "deploy/compose")
+    compose = read_compose(tmp_path / "compose.yml")
+    (valid,) = parse_keys(compose["services"]["api"]["environment"]["PHOTO_API_KEYS"])
+    (key,) = re.findall(r"^PHOTO_API_KEY=(.+)$", run.stdout, flags=re.MULTILINE)
+    assert (valid.digest, valid.scopes) == (digest_of(key), set(Scope))
+    assert key not in str(compose)
+    assert "PHOTO_API_KEY" in run.stderr
+
+
+@pytest.mark.parametrize(
+    ("engine", "chosen"),
+    [
+        ("28.3.3", ""),
+        ("28.5.1", ""),
+        ("30.0.0", ""),
+        ("26.1.5", "PHOTO_API_KEYS=website read 5e88"),
+        ("26.1.5", "PHOTO_OPEN_TO_EVERYBODY=yes"),
+    ],
+)
+def test_make_env_makes_no_key_for_a_safe_engine_or_against_a_choice(
+    tmp_path: Path, engine: str, chosen: str
+) -> None:
+    (tmp_path / ".env").write_text(chosen)
+    run = _make_env(tmp_path, engine=engine)
+    assert (run.returncode, run.stderr) == (0, "")
+    assert "PHOTO_API_KEY" not in run.stdout
+
+
+def test_a_command_makes_all_passwords_once(tmp_path: Path) -> None:
+    run = _make_env(tmp_path)
+    (tmp_path / ".env").write_text(run.stdout)
+    assert _make_env(tmp_path).returncode == 1
     (tmp_path / ".env").write_text("API_PORT=8001")
-    assert make_passwords().returncode == 0
-    docker.write_text("#!/bin/sh\nexit 0")  # the servers have started with others
-    assert make_passwords().stdout == ""
+    assert _make_env(tmp_path).returncode == 0
+    # The servers have started with other passwords, and clients may have no key.
+    assert _make_env(tmp_path, engine="26.1.5", volume=True).stdout == ""
     passwords = dict(line.split("=") for line in run.stdout.splitlines())
     assert len(set(passwords.values())) == len(passwords)
     text = (ROOT / "compose.yml").read_text()
-    assert f"{script} >> .env" in text
+    assert f"{MAKE_ENV} >> .env" in text
     assert ".env" in (ROOT / ".gitignore").read_text().split()
     defaults = dict(re.findall(r"\$\{(\w*PASSWORD):-(.*?)\}", text))
     assert set(defaults) == set(passwords)

@@ -21,7 +21,7 @@ log = structlog.get_logger()
 _REMEDY: Final = (
     "make a key with `photo-pipeline key` and name its file in PHOTO_API_KEYS_FILE; or set "
     "PHOTO_OPEN_TO_EVERYBODY=yes, if something else keeps others out, such as a port that Docker "
-    "publishes on 127.0.0.1 only. See docs/access.md"
+    "28.3.3 or newer publishes on 127.0.0.1 only. See docs/access.md"
 )
 _DANGER: Final = "everybody who reaches this address may delete photos and see originals"
 
