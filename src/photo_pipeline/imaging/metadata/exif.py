@@ -1,7 +1,6 @@
 """Read EXIF with Pillow, and write the few tags that a rendition keeps (CIPA DC-008)."""
 
 import io
-import re
 import struct
 import warnings
 from collections.abc import Iterator, Mapping
@@ -79,12 +78,6 @@ GROUPS: Final[dict[int, Group]] = {
 }
 """Tag → group; all other tags are technical."""
 
-OF_CAMERAS: Final = re.compile(
-    r"(olympus|minolta|konica minolta|samsung)? *digital camera|sony dsc|exif_jpeg_picture|dcim.*",
-    re.IGNORECASE,
-)
-"""Captions that cameras write into every photo."""
-
 HEAD: Final = b"II*\0\x08\0\0\0"
 NUMBER_BYTES: Final = 8
 """The longest number: a fraction."""
@@ -156,9 +149,7 @@ def _tags(directory: ImageFileDirectory_v2) -> Iterator[Item]:
     for tag in directory:  # Pillow decodes a value only when it is asked for
         if tag in FIELDS:
             field, type_ = FIELDS[tag]
-            text = _text(type_, directory[tag])
-            is_empty = field == "caption" and OF_CAMERAS.fullmatch(text)
-            yield Item(GROUPS[tag], field, "" if is_empty else text)
+            yield Item(GROUPS[tag], field, _text(type_, directory[tag]))
         elif tag == EXIF_VERSION:
             if len(directory[tag]) != len(VERSION):
                 yield Item(Group.TECHNICAL)

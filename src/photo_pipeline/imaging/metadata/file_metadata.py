@@ -4,6 +4,7 @@ Pillow reads EXIF. The containers are read here, because Pillow would decode a P
 follows its pixels, and reads neither extended XMP nor XMP in GIF and JPEG 2000.
 """
 
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
@@ -34,6 +35,12 @@ TEXT_FIELDS: Final = {"author": "creator", "artist": "creator", "copyright": "co
 """Registered PNG keywords, in any case; some programs write ``Artist``."""
 IGNORED: Final = frozenset({Group.TECHNICAL, Group.UNKNOWN, Group.PHOTOSHOP})
 """Groups of an original that say nothing about the photo or its people."""
+
+OF_CAMERAS: Final = re.compile(
+    r"(olympus|minolta|konica minolta|samsung)? *digital camera|sony dsc|exif_jpeg_picture|dcim.*",
+    re.IGNORECASE,
+)
+"""Captions that cameras write into the EXIF of every photo."""
 
 JPEG: Final = b"\xff\xd8\xff"
 TIFF: Final = frozenset({b"II*\0", b"MM\0*", b"II+\0", b"MM\0+"})
@@ -77,12 +84,22 @@ def read_metadata(data: bytes) -> Metadata:
     for block in file_blocks(data, every_byte=False):
         for standard, item in block_items(block):
             groups.add(item.group)
-            if item.field and item.value:
+            if item.field and item.value and not _is_camera_default(standard, item):
                 found.setdefault(item.field, {}).setdefault(_STANDARDS.index(standard), item.value)
     fields = {name: _best(found[name]) for name in FIELDS if name in found}
     for name in LISTS & fields.keys():
         fields[name] = names(fields[name])
     return Metadata(fields, frozenset(groups - IGNORED))
+
+
+def _is_camera_default(standard: Kind, item: Item) -> bool:
+    """Return whether *item* is a caption that nobody wrote.
+
+    The parsers must not filter it: the privacy check compares what they read with what was written.
+    A rendition keeps such a caption, because it has it in XMP too.
+    """
+    is_exif_caption = item.field == "caption" and standard in {Kind.EXIF, Kind.TIFF}
+    return is_exif_caption and OF_CAMERAS.fullmatch(item.value) is not None
 
 
 def _best(values: Mapping[int, str]) -> str:

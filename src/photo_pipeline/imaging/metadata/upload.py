@@ -13,7 +13,7 @@ from photo_pipeline.domain.provenance import AI_SOURCE_TYPES, Origin, ToldBy, ma
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, read_metadata
 from photo_pipeline.imaging.metadata.items import names, one_line
 from photo_pipeline.imaging.metadata.manifests import Manifests, find_manifests
-from photo_pipeline.imaging.metadata.panorama import PIXELS
+from photo_pipeline.imaging.metadata.panorama import PIXELS, read_number
 from photo_pipeline.imaging.metadata.xmp import LISTS
 
 
@@ -30,12 +30,11 @@ class Upload:
         fields = self.metadata.kept(wanted.keep)
         for name, text in wanted.texts.items():  # as they will be read
             fields[name] = names(text) if name in LISTS else one_line(text)
-        fields = {name: text for name, text in fields.items() if text}  # "" is a removed one
         if wanted.data_mining:
             fields["data_mining"] = self.metadata.fields.get("data_mining", wanted.data_mining)
         if wanted.alt_text and Group.ALT_TEXT in with_implied(wanted.keep):
             fields["alt_text"] = one_line(wanted.alt_text)
-        return fields
+        return {name: text for name, text in fields.items() if text}  # "" is a removed one
 
 
 def read_upload(data: bytes) -> Upload:
@@ -68,6 +67,10 @@ def fitted(fields: Mapping[str, str], size: tuple[int, int], *, is_whole: bool) 
     kept = {name: value for name, value in fields.items() if name not in PIXELS}
     area = [float(fields.get(name, 0)) for name in ("area_width", "area_height")]
     if PIXELS.keys() <= fields.keys() and min(area) > 0:
-        for name, (_, axis) in PIXELS.items():
-            kept[name] = str(round(float(fields[name]) * size[axis] / area[axis]))
+        scaled = {
+            name: str(round(float(fields[name]) * size[axis] / area[axis]))
+            for name, (_, axis) in PIXELS.items()
+        }
+        if all(map(read_number, scaled.values())):  # else they would not read back
+            kept |= scaled
     return kept
