@@ -161,11 +161,13 @@ class Fake:
     sums: dict[str, str] = field(default_factory=dict)  # SHA-256 by photo
     searches: int = 0
     may_search: bool = True
+    may_read: bool = True  # false: the key has only the scope upload
     versions: dict[str, str] = field(default_factory=dict)  # of presets that were changed
     bytes: dict[str, int] = field(default_factory=dict)
     polls: int = 0
     waits: list[float] = field(default_factory=list)  # how long each poll waits for the outcome
     url: str = ""
+    first_number: int = 0  # of its photo ids, so that two services can have different ones
     stop_listening: Callable[[], Awaitable[None]] | None = None
 
     photos: dict[str, str] = field(default_factory=dict)  # by idempotency key
@@ -212,7 +214,8 @@ class Fake:
             return waiting.pop(0)
         key = request.headers["Idempotency-Key"]  # not keys[-1]: others may have come meanwhile
         repeated = key in self.photos
-        photo_id = self.photos.setdefault(key, f"01890a5d-ac96-774b-bcce-{len(self.names):012}")
+        number = self.first_number + len(self.names)
+        photo_id = self.photos.setdefault(key, f"01890a5d-ac96-774b-bcce-{number:012}")
         if not repeated:
             self.names[photo_id], self.fields[photo_id] = name, fields
             self.sums[photo_id] = received.hexdigest()
@@ -221,7 +224,7 @@ class Fake:
 
     async def search(self, request: web.Request) -> web.Response:
         self.searches += 1
-        if not self.may_search:
+        if not (self.may_search and self.may_read):
             return problem(403, MissingScopeError.code)
         found = [
             {
@@ -232,6 +235,7 @@ class Fake:
             }
             for photo_id in reversed(self.names)
             if self.sums[photo_id] == request.query["sha256"]
+            and self.lives.get(self.names[photo_id]) != DELETED
         ]
         return web.json_response({"items": found, "next_cursor": None})
 
@@ -265,6 +269,8 @@ class Fake:
     async def status(self, request: web.Request) -> web.Response:
         self.polls += 1
         self.waits.append(float(request.query["wait"]))
+        if not self.may_read:
+            return problem(403, MissingScopeError.code)
         if self.down:
             return problem(503, "store_unavailable")
         if self.polls <= self.cuts and request.transport:

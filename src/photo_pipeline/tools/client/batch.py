@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 from uuid import uuid4
 
+from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.text.typed_text import find_word
 from photo_pipeline.tools.client.errors import RefusedError, UnexpectedAnswerError, UnreachableError
 from photo_pipeline.tools.client.fetching import Fetcher, open_fetcher
@@ -16,11 +17,20 @@ from photo_pipeline.tools.client.result import Ending, SubmitResult
 from photo_pipeline.tools.client.saved import SaveFolder
 from photo_pipeline.tools.client.service import Service, Uploaded, connected
 from photo_pipeline.tools.client.sources import Source
-from photo_pipeline.tools.client.upload import Order, await_outcome, save, unreachable, upload
+from photo_pipeline.tools.client.upload import (
+    Order,
+    await_outcome,
+    confirm,
+    save,
+    unreachable,
+    upload,
+)
 
 CONCURRENCY: Final = 4  # concurrent uploads: they fill a line and do not overload a small service
 FOLLOWED: Final = 50  # photos at a time; the others can wait, because their outcomes stay
 MOST_ACCEPTED: Final = 10_000  # photos without an outcome; before more are uploaded, some must end
+
+_LOST: Final = "this service does not have some photos of earlier commands: they are uploaded again"
 
 Watch = Callable[[int, Progress], None]
 """Called with the index of a file and its latest progress."""
@@ -167,17 +177,14 @@ class _Batch:
             elif self.order.waits:
                 await self.accepted.put((index, source, uploaded))
             else:
-                self._end_accepted(index, source, uploaded)
+                result = await self._follow(index, source, uploaded)
+                self._report(index, Progress(phase=result.status))
+                self._end(index, result)
+                await self._detect_outage(result)
         self.uploaders -= 1
         if not self.uploaders:
             for _ in range(FOLLOWED):
                 await self.accepted.put(None)
-
-    def _end_accepted(self, index: int, source: Source, uploaded: Uploaded) -> None:
-        status = Ending.KNOWN if uploaded.repeated else Ending.UPLOADED
-        self._report(index, Progress(phase=status))
-        result = SubmitResult(file=source.shown, photo_id=uploaded.photo_id, status=status)
-        self._end(index, result)
 
     async def _follow_all(self) -> None:
         """Wait for the outcome of one accepted photo after another."""
@@ -198,13 +205,17 @@ class _Batch:
             saving = self.order.save is not None and progress.phase is Ending.DONE
             self._report(index, replace(progress, phase=Phase.SAVING) if saving else progress)
 
+        get_result = await_outcome if self.order.waits else confirm
         while True:
-            result = await await_outcome(self.service, source, uploaded, self.order, report)
-            if not (uploaded.repeated and result.status is Ending.DELETED):
+            result = await get_result(self.service, source, uploaded, self.order, report)
+            # A deleted photo leaves a tombstone, so an unknown one was never here or is lost.
+            is_lost = result.error is not None and result.error.code == UnknownPhotoError.code
+            if not (uploaded.repeated and (is_lost or result.status is Ending.DELETED)):
                 break
-            if self.order.journal is not None:  # what was deleted since stays deleted
+            if is_lost:
+                report(Progress(notice=_LOST))
+            elif self.order.journal is not None:  # what was deleted since stays deleted
                 return replace(result, status=Ending.KNOWN, error=None)
-            # Deleted before this command began: upload the file again.
             again = await self._upload(index, source, deleted=uploaded.photo_id)
             if isinstance(again, SubmitResult):
                 return again
@@ -228,13 +239,17 @@ class _Batch:
             if isinstance(uploaded, Uploaded):
                 accepted = SubmitResult(file=source.shown, photo_id=uploaded.photo_id)
                 self.begun.results[index] = accepted
-            elif uploaded.status is Ending.UNREACHABLE:
-                # If the service itself is down, fail the others at once: each would retry long.
-                try:
-                    await self.service.ping()
-                except UnreachableError as error:
-                    self.outage = error
+            else:
+                await self._detect_outage(uploaded)
         return uploaded
+
+    async def _detect_outage(self, result: SubmitResult) -> None:
+        """Fail the other files at once if the service is down: each would retry for long."""
+        if result.error is not None and result.error.code == UnreachableError.code:
+            try:
+                await self.service.ping()
+            except UnreachableError as error:
+                self.outage = error
 
 
 async def _with_preset(service: Service, order: Order) -> Order:

@@ -16,10 +16,14 @@ from photo_pipeline.tools.client.sources import Source
 
 @dataclass(frozen=True, slots=True)
 class Journal:
-    """The journal in the file at *path*: a line for each source, with its photo or its error."""
+    """The journal in the file at *path*: a line for each source, with its photo or its error.
+
+    ``service`` is the URL to which this command uploads.
+    """
 
     path: Path
     records: Records
+    service: str
 
     def photo_id(self, source: Source) -> str | None:
         """Return the photo of *source*. Raises OSError if its file cannot be read.
@@ -35,13 +39,19 @@ class Journal:
                 return None
         return str(record["id"])
 
+    def other_service(self, source: Source) -> str | None:
+        """Return the URL to which *source* was uploaded, if it is known to be another one."""
+        service = (self.records.get(source.name) or {}).get("service", self.service)
+        return None if service == self.service else str(service)
+
     def add_photo(self, source: Source, photo_id: str, sha256: str, state: Record) -> None:
         """Write down the photo of *source*, whose file had the *state* then.
 
         Raises JournalError, as the next method.
         """
         own = state if isinstance(source.place, Path) else {}  # that of a temporary file
-        self._add({SOURCE: source.name, "id": photo_id, "sha256": sha256, **own})
+        photo = {"id": photo_id, "sha256": sha256, "service": self.service}
+        self._add({SOURCE: source.name, **photo, **own})
 
     def add_failure(self, source: Source, error: PhotoError) -> None:
         """Write down why *source* is no photo."""
@@ -55,7 +65,7 @@ class Journal:
 
 
 @contextmanager
-def open_journal(path: Path, known: KnownPhotos) -> Iterator[Journal]:
+def open_journal(path: Path, known: KnownPhotos, service: str) -> Iterator[Journal]:
     """Open the journal at *path*, and assign its photos to their sources.
 
     Raises SettingsError if that fails, or if another command uses it.
@@ -71,7 +81,7 @@ def open_journal(path: Path, known: KnownPhotos) -> Iterator[Journal]:
                 known.assign(str(record["id"]), record[SOURCE])
         if not len(records) and path.stat().st_size:
             raise SettingsError(f"--journal: {path} is another file: choose a new name")
-        yield Journal(path, records)
+        yield Journal(path, records, service)
     except BlockingIOError as error:
         raise SettingsError(f"--journal: another command is using {path}") from error
     finally:

@@ -29,13 +29,15 @@ class Phase(StrEnum):
 class Progress:
     """The progress of a file, its current stage and last error code.
 
-    ``hindrance`` says what somebody has to repair before the service accepts the file.
+    ``hindrance`` says what somebody has to repair before the service accepts the file. A ``notice``
+    is printed once, however many files report it.
     """
 
     phase: Phase | Ending = Phase.WAITING
     stage: str | None = None
     code: str | None = None
     hindrance: str | None = None
+    notice: str | None = None
     stages: Mapping[str, StageStatus] = field(default_factory=dict)
     revision: int = 0
 

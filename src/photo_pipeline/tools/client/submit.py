@@ -85,7 +85,7 @@ async def submit(
         order = Order(
             {**(fields or {}), **({"background": "true"} if background else {})},
             save=stack.enter_context(open_save_folder(save, photos, photos.base)) if save else None,
-            journal=stack.enter_context(open_journal(journal, known)) if journal else None,
+            journal=stack.enter_context(open_journal(journal, known, address)) if journal else None,
             known=known,
             series=new_series() if again else "",
             waits=not background,
@@ -102,7 +102,7 @@ async def submit(
                     url=url,
                     headers=headers,
                     concurrency=concurrency,
-                    watch=_with_hindrances(err, show),
+                    watch=_with_messages(err, show),
                     stop=stop.event,
                 )
         except UnreachableError as error:
@@ -146,14 +146,17 @@ class _Results:
             print_table(console, self.tally, self.base)
 
 
-def _with_hindrances(console: Console, watch: Watch | None) -> Watch:
-    """Return *watch* that also prints, once for each kind, why the service accepts no files."""
+def _with_messages(console: Console, watch: Watch | None) -> Watch:
+    """Return *watch* that also prints each notice, and each kind of hindrance, once."""
     printed = set()
 
     def watch_and_print(index: int, progress: Progress) -> None:
         if progress.hindrance and progress.code not in printed:
             printed.add(progress.code)
             print_message(console, f"waiting for the service: {progress.hindrance}")
+        if progress.notice and progress.notice not in printed:
+            printed.add(progress.notice)
+            print_message(console, progress.notice)
         if watch is not None:
             watch(index, progress)
 

@@ -8,9 +8,10 @@ import json
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from hashlib import sha256 as sha256_of
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeVar
 from uuid import uuid4
 
 from photo_pipeline.domain.document import StatusDocument
@@ -40,6 +41,9 @@ UPLOAD_TRIES: Final = 12  # as for the outcome: long enough for a restart of the
 BACKGROUND_TRIES: Final = 150  # some ten minutes: an import at night has time for an upgrade
 LONGEST_RETRY_AFTER_S: Final = 300.0  # report a longer outage instead of waiting
 REPAIR_S: Final = 30.0  # the service asks for shorter pauses when it is only busy or restarting
+
+_UNCHECKED: Final = "known photos are not checked, because the key lacks the scope read"
+_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,7 +80,7 @@ def upload_key(
 ) -> str:
     """Return the idempotency key of an upload: the same for the same source, bytes and form.
 
-    *deleted* is the photo that this upload created before somebody deleted it.
+    *deleted* is the photo that this upload created before it was deleted or lost.
     """
     parts = source.name, sha256, form, order.preset_version, order.series, deleted
     return sha256_of(json.dumps(parts, sort_keys=True).encode()).hexdigest()
@@ -153,7 +157,7 @@ async def _upload_file(
         if order.save and (photo_id := order.save.photo_id(source, key)):
             return Uploaded(photo_id, key, repeated=True)
         tries = UPLOAD_TRIES if order.waits else BACKGROUND_TRIES
-        uploaded = await _with_retries(find_or_send, report, tries)
+        uploaded, seconds = await _with_retries(find_or_send, report, tries)
         if order.known.assign(uploaded.photo_id, source.name):
             break
         deleted = uploaded.photo_id  # it belongs to another source with the same bytes
@@ -161,26 +165,27 @@ async def _upload_file(
         order.journal.add_photo(source, uploaded.photo_id, sha256, state)
     if order.save:
         order.save.remember(source, key, uploaded.photo_id)
-    return uploaded
+    return replace(uploaded, seconds=seconds)
 
 
 async def _with_retries(
-    attempt: Callable[[], Awaitable[Uploaded]], report: Report, most_tries: int
-) -> Uploaded:
+    attempt: Callable[[], Awaitable[_T]], report: Report, most_tries: int
+) -> tuple[_T, float]:
+    """Return the result of the first *attempt* that succeeds, and its duration in seconds."""
     tries = 0
     while True:
         report(Progress(phase=Phase.UPLOADING))
         began = time.monotonic()
         problem: UnreachableError | BusyError
         try:
-            uploaded = await attempt()
+            result = await attempt()
         except BusyError as error:
             problem, code, wait_s = error, error.problem_code, error.retry_after_s
         except UnreachableError as error:
             problem, code, wait_s = error, error.code, None
         else:
             report(Progress(phase=Phase.ACCEPTED))
-            return replace(uploaded, seconds=time.monotonic() - began)
+            return result, time.monotonic() - began
         tries += 1
         if wait_s is None:
             wait_s = backoff_s(tries)
@@ -190,6 +195,37 @@ async def _with_retries(
         hindrance = problem.message if is_long else None
         report(Progress(phase=Phase.BUSY, code=code, hindrance=hindrance))
         await asyncio.sleep(with_jitter_s(wait_s))
+
+
+async def confirm(
+    service: Service, source: Source, uploaded: Uploaded, order: Order, report: Report
+) -> SubmitResult:
+    """Return the result of an upload without waiting for its outcome.
+
+    Ask the service about a photo of an earlier command: the journal may come from another
+    installation, or be newer than a restored backup.
+    """
+    result = partial(SubmitResult, file=source.shown, photo_id=uploaded.photo_id)
+    if not uploaded.repeated:
+        return result(status=Ending.UPLOADED)
+    status = partial(service.status, uploaded.photo_id)
+    try:
+        document, _ = await _with_retries(status, report, BACKGROUND_TRIES)
+    except RefusedError as error:
+        code, message = error.problem_code, error.message
+        if code == MissingScopeError.code:
+            other = order.journal and order.journal.other_service(source)
+            if not other:
+                report(Progress(phase=Phase.ACCEPTED, notice=_UNCHECKED))
+                return result(status=Ending.KNOWN)
+            message = f"was imported into {other}; use another journal, or a key with scope read"
+    except (UnexpectedAnswerError, UnreachableError) as error:
+        code, message = error.code, error.message
+    else:
+        return result(
+            status=Ending.DELETED if document.status is PhotoStatus.DELETED else Ending.KNOWN
+        )
+    return result(status=Ending.UNKNOWN, error=PhotoError(code=code, message=message))
 
 
 async def await_outcome(
@@ -202,9 +238,7 @@ async def await_outcome(
         if uploaded.repeated and (_may_succeed_now(document) or _is_outdated(document, order)):
             document = await _process_again(service, document, report)
     except RefusedError as error:
-        deleted = error.problem_code == "unknown_photo"
-        ending = Ending.DELETED if deleted else Ending.UNKNOWN
-        result = _failed(file, ending, error.problem_code, error.message, report)
+        result = _failed(file, Ending.UNKNOWN, error.problem_code, error.message, report)
     except (UnexpectedAnswerError, UnreachableError) as error:
         result = _failed(file, Ending.UNKNOWN, error.code, error.message, report)
     else:

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import os
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -12,7 +13,7 @@ from photo_pipeline.tools.client import records, upload
 from photo_pipeline.tools.client.batch import submit_all
 from photo_pipeline.tools.client.errors import JournalError
 from photo_pipeline.tools.client.submit import submit
-from support.fake_service import Fake, files_in, problem, serving
+from support.fake_service import DELETED, Fake, files_in, problem, serving
 
 
 def lines_of(journal: Path) -> list[dict[str, object]]:
@@ -32,7 +33,7 @@ async def test_an_import_goes_on_after_its_keys_have_expired(tmp_path: Path) -> 
         }
         assert len(lines) == len(fake.names) == len(fake.keys) == 30
         assert all(each["background"] == "true" for each in fake.fields.values())
-        assert fake.polls == 0
+        assert fake.waits == [0] * (12 + 30)  # one check of each known photo, and no waiting
 
 
 @pytest.mark.parametrize("cut", [1, 40, None])
@@ -109,13 +110,65 @@ async def test_an_import_waits_longer_for_the_service(
     assert capsys.readouterr().err == said
 
 
-async def test_a_photo_that_was_deleted_after_its_import_stays_deleted(tmp_path: Path) -> None:
+@pytest.mark.parametrize("background", [False, True])
+async def test_a_photo_that_was_deleted_after_its_import_stays_deleted(
+    tmp_path: Path, background: bool
+) -> None:
     (file,), journal = files_in(tmp_path, "a.jpg"), tmp_path / "import.jsonl"
     async with serving(Fake()) as fake:
         assert await submit([file], url=fake.url, journal=journal) == 0
-        fake.names.clear()
-        assert await submit([file], url=fake.url, journal=journal) == 0
+        fake.lives["a.jpg"] = DELETED
+        assert await submit([file], url=fake.url, journal=journal, background=background) == 0
         assert len(fake.keys) == 1
+
+
+@pytest.mark.parametrize("mode", ["waiting", "background", "saving"])
+async def test_photos_of_another_installation_are_uploaded(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], mode: str
+) -> None:
+    files, journal = files_in(tmp_path, "a.jpg", "b.jpg", "c.jpg"), tmp_path / "import.jsonl"
+    save = tmp_path / "out" if mode == "saving" else None
+    run = partial(submit, journal=journal, background=mode == "background", save=save)
+    async with serving(Fake()) as trial, serving(Fake(first_number=100)) as real:
+        for file, fake in zip(files, (real, trial, real), strict=True):
+            assert await run([file], url=fake.url) == 0
+        for _ in range(2):
+            assert await run(files, url=real.url) == 0
+            real.photos.clear()
+    latest = {line["source"]: line["id"] for line in lines_of(journal)}
+    assert [real.names.get(str(latest[str(file)])) for file in files] == ["a.jpg", "b.jpg", "c.jpg"]
+    assert len(real.keys) == 3
+    assert capsys.readouterr().err.count("they are uploaded again") == 1
+
+
+async def test_upload_only_key_trusts_the_journal_only_at_its_url(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    files, journal = files_in(tmp_path, "a.jpg"), tmp_path / "import.jsonl"
+    run = partial(submit, files, journal=journal, background=True)
+    async with serving(Fake(may_read=False)) as trial, serving(Fake(may_read=False)) as real:
+        assert await run(url=trial.url) == 0
+        assert await run(url=real.url) == 1
+        assert f"was imported into {trial.url}" in capsys.readouterr().out
+        assert await run(url=trial.url) == 0
+        assert "not checked" in capsys.readouterr().err
+        (line,) = lines_of(journal)
+        del line["service"]  # as earlier releases wrote it
+        journal.write_text(f"{json.dumps(line)}\n")
+        assert await run(url=trial.url) == 0
+    assert (len(trial.keys), real.keys) == (1, [])
+
+
+async def test_failed_check_is_reported_and_keeps_the_journal(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(upload, "BACKGROUND_TRIES", 2)
+    files, journal = files_in(tmp_path, "a.jpg"), tmp_path / "import.jsonl"
+    async with serving(Fake(down=True)) as fake:
+        assert await submit(files, url=fake.url, journal=journal, background=True) == 0
+        before = journal.read_text()
+        assert await submit(files, url=fake.url, journal=journal, background=True) == 1
+    assert (journal.read_text(), len(fake.keys)) == (before, 1)
 
 
 async def test_a_journal_that_cannot_be_used_is_refused_unchanged(tmp_path: Path) -> None:
