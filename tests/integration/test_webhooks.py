@@ -9,6 +9,7 @@ import socket
 import ssl
 import subprocess
 import time
+from base64 import b64encode
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
@@ -347,3 +348,28 @@ async def test_a_self_signed_certificate_is_refused(
         with pytest.raises(WebhookFailedError, match="certificate"):
             await send(f"https://{OUTSIDE}:{port}/?token=t", b"{}", HEADERS)
     assert called == []
+
+
+@pytest.mark.parametrize(
+    ("given", "requested"),
+    [
+        ("/a%2Cb%40%281%29?to=https%3A%2F%2Fa.example&sig=%7e", None),
+        ("/küche?a=100%", "/k%C3%BCche?a=100%25"),
+    ],
+)
+async def test_url_is_requested_as_given(
+    send: Send, outside: Receiver, given: str, requested: str | None
+) -> None:
+    await send(outside.url + given, b"", HEADERS)
+    assert outside.calls[0].target == (requested or given)
+
+
+@pytest.mark.parametrize(
+    ("given", "sent"),
+    [(":token", b":token"), ("u:€%40", "u:€@".encode()), ("u:%FC", b"u:\xfc"), ("u", b"u:")],
+)
+async def test_credentials_are_sent_as_the_bytes_of_the_url(
+    send: Send, outside: Receiver, given: str, sent: bytes
+) -> None:
+    await send(outside.url.replace("://", f"://{given}@"), b"", HEADERS)
+    assert outside.calls[0].headers.get("Authorization") == f"Basic {b64encode(sent).decode()}"

@@ -17,6 +17,7 @@ class Call:
     path: str
     headers: CIMultiDictProxy[str]
     body: bytes
+    target: str = ""  # path and query as they were sent
 
 
 @dataclass
@@ -40,7 +41,7 @@ class Receiver:
 
     async def handle(self, request: web.Request) -> web.StreamResponse:
         body = await request.read()
-        self.calls.append(Call(request.path, request.headers, body))
+        self.calls.append(Call(request.path, request.headers, body, request.raw_path))
         if request.path.startswith("/slow"):
             await self.held.wait()
         answers = self.answers.get(request.path)

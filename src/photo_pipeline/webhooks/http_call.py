@@ -9,6 +9,7 @@ from typing import Final, cast
 from yarl import URL
 
 from photo_pipeline import __version__
+from photo_pipeline.http.request_urls import basic_credentials
 from photo_pipeline.webhooks.answer import Answer, read_answer
 
 MAX_ANSWER_BYTES: Final = 65_536  # beyond that a failure is judged by what has arrived
@@ -24,9 +25,8 @@ def post_request(target: URL, body: bytes, headers: Mapping[str, str]) -> bytes:
         "Content-Length": str(len(body)),
         **headers,
     }
-    if target.user is not None:
-        login = f"{target.user}:{target.password or ''}".encode("latin-1", "replace")
-        lines["Authorization"] = f"Basic {b64encode(login).decode()}"
+    if credentials := basic_credentials(target):
+        lines["Authorization"] = f"Basic {b64encode(credentials).decode()}"
     head = "".join(f"{name}: {value}\r\n" for name, value in lines.items())
     return f"POST {target.raw_path_qs} HTTP/1.1\r\n{head}\r\n".encode() + body
 

@@ -9,7 +9,7 @@ import asyncio
 import socket
 import ssl
 from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from functools import partial
 from http import HTTPStatus
@@ -28,6 +28,7 @@ from photo_pipeline.errors import (
     WebhookTimeoutError,
 )
 from photo_pipeline.http.addresses import is_ip_address
+from photo_pipeline.http.request_urls import request_url
 from photo_pipeline.http.retry_after import retry_after_s
 from photo_pipeline.webhooks.addresses import Network, may_be_reached
 from photo_pipeline.webhooks.answer import REDIRECTION, SUCCESS, Answer
@@ -176,11 +177,10 @@ class _Sender:
 
 def _target(url: str) -> URL:
     """Parse *url*, or raise WebhookRefusedError."""
-    with suppress(ValueError):
-        target = URL(url)
-        if target.scheme in ("http", "https") and target.raw_host:
-            return target
-    raise WebhookRefusedError("invalid URL")
+    try:
+        return request_url(url)
+    except ValueError as error:
+        raise WebhookRefusedError(str(error)) from None
 
 
 def _address_info(address: str, port: int) -> AddrInfoType:

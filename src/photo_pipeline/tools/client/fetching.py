@@ -1,22 +1,30 @@
 """Fetch photos from their addresses, so that the service itself never calls foreign ones."""
 
 import asyncio
+import re
 import tempfile
-from collections.abc import AsyncIterator
+import warnings
+from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
+from functools import partial
 from http import HTTPStatus
 from pathlib import Path, PurePosixPath
 from typing import IO, TYPE_CHECKING, Final, NamedTuple
 
 import aiohttp
+from aiohttp import hdrs
+from yarl import URL
 
 from photo_pipeline import __version__
 from photo_pipeline.errors import PermanentError, PhotoPipelineError
+from photo_pipeline.http.request_urls import basic_credentials, request_url
 from photo_pipeline.http.retry_after import retry_after_s
 from photo_pipeline.settings import MIB
 from photo_pipeline.settings.s3_url import S3Url
-from photo_pipeline.tools.client.errors import TRY_AGAIN, connection_error
+from photo_pipeline.tools.client.errors import REDIRECTS, TRY_AGAIN, connection_error
+from photo_pipeline.tools.client.host_pauses import MAX_PAUSE_S, HostPauses
+from photo_pipeline.tools.client.progress import Phase, Progress, Report
 from photo_pipeline.tools.client.service import CHUNK_BYTES, CONNECT_S, RESPONSE_S
 from photo_pipeline.tools.client.sources import Source
 
@@ -25,9 +33,12 @@ if TYPE_CHECKING:
 
 MOST_BYTES: Final = 100 * MIB  # as the service takes by default
 PAUSE_S: Final = 2.0
-LONGEST_PAUSE_S: Final = 30.0  # that a server may ask for
+MAX_PAUSES: Final = 8  # for one URL; other downloads may use up the host's limit first
+MAX_REDIRECTS: Final = 10
+MAX_HEADER_BYTES: Final = 128 * 1024  # cookies and security policies exceed aiohttp's 8190
 _SERVER_ERRORS: Final = 500
 _PAGES: Final = ("text/html", "application/xhtml+xml")
+_FILE_NAME: Final = re.compile(r'\bfilename\s*=\s*"?([^";]+)', re.IGNORECASE)
 
 
 class FetchError(PermanentError):
@@ -41,10 +52,14 @@ class FetchError(PermanentError):
 
 
 class LocalFile(NamedTuple):
-    """A file of this machine, and the file name of its photo."""
+    """A file of this machine, and the file name of its photo.
+
+    Earlier releases may have given the photo one of the ``other_names``.
+    """
 
     path: Path
     name: str
+    other_names: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,9 +68,12 @@ class Fetcher:
 
     http: aiohttp.ClientSession
     buckets: dict[S3Url, "Bucket"] = field(default_factory=dict)
+    pauses: HostPauses = field(default_factory=HostPauses)
 
     @asynccontextmanager
-    async def fetched(self, source: Source) -> AsyncIterator[LocalFile]:
+    async def fetched(
+        self, source: Source, report: Report = lambda _: None
+    ) -> AsyncIterator[LocalFile]:
         """Yield the file of *source*, a temporary one if it has an address, and its name.
 
         Raises FetchError.
@@ -63,39 +81,69 @@ class Fetcher:
         if isinstance(source.place, Path):
             yield LocalFile(source.place, source.filename or source.place.name)
             return
-        fetch = self._fetch_object if source.place.startswith("s3:") else self._fetch_page
+        is_object = source.place.startswith("s3:")
+        fetch = self._fetch_object if is_object else partial(self._fetch_page, report=report)
         with tempfile.NamedTemporaryFile(prefix="photo-pipeline-") as file:
             try:
-                name = await fetch(source.place, file)
+                names = await fetch(source.place, file)
             except FetchError as error:
                 if error.wait_s is None:
                     raise
                 await asyncio.sleep(error.wait_s)
                 file.truncate(file.seek(0))
-                name = await fetch(source.place, file)  # the second and last try
+                names = await fetch(source.place, file)  # the second and last try
             file.flush()
-            yield LocalFile(Path(file.name), source.filename or name or "photo")
+            name, *others = [source.filename] if source.filename else names
+            yield LocalFile(Path(file.name), name, others)
 
-    async def _fetch_page(self, address: str, file: IO[bytes]) -> str:
-        """Write the answer of a web server to *file*; return the name of the photo."""
+    async def _fetch_page(self, address: str, file: IO[bytes], report: Report) -> Sequence[str]:
+        """Write the response of a web server to *file*; return the names of the photo."""
         try:
-            async with self.http.get(address) as answer:
-                if answer.status != HTTPStatus.OK:
-                    again = answer.status in TRY_AGAIN or answer.status >= _SERVER_ERRORS
-                    wait_s = retry_after_s(answer.headers.get("Retry-After")) or PAUSE_S
-                    raise FetchError(
-                        f"{answer.status} {answer.reason}",
-                        min(wait_s, LONGEST_PAUSE_S) if again else None,
-                    )
-                if answer.content_type in _PAGES:
+            async with await self._follow_redirects(request_url(address), report) as response:
+                if response.status != HTTPStatus.OK:
+                    wait_s = PAUSE_S if _is_temporary(response) else None
+                    raise FetchError(f"{response.status} {response.reason}", wait_s)
+                if response.content_type in _PAGES:
                     raise FetchError("a web page, no photo")
-                await _write(answer.content.iter_chunked(CHUNK_BYTES), file)
-                disposition = answer.content_disposition
-                return (disposition and disposition.filename) or answer.url.name
-        except (aiohttp.ClientError, TimeoutError, ValueError) as error:
+                await _write(response.content.iter_chunked(CHUNK_BYTES), file)
+                return _names(response)
+        except (aiohttp.ClientError, TimeoutError) as error:
             raise FetchError(connection_error(error).message, PAUSE_S) from error
+        except ValueError as error:
+            raise FetchError(str(error)) from error
 
-    async def _fetch_object(self, address: str, file: IO[bytes]) -> str:
+    async def _follow_redirects(self, url: URL, report: Report) -> aiohttp.ClientResponse:
+        """Return the final response; aiohttp would either rewrite ``Location`` or not encode it."""
+        credentials = None
+        for _ in range(MAX_REDIRECTS):
+            credentials = basic_credentials(url) or credentials
+            response = await self._get(_with_credentials(url, credentials), report)
+            if response.status not in REDIRECTS or hdrs.LOCATION not in response.headers:
+                return response
+            response.release()
+            url = request_url(response.headers[hdrs.LOCATION], response.url)
+            if url.origin() != response.url.origin():
+                credentials = None
+        raise FetchError("too many redirects")
+
+    async def _get(self, url: URL, report: Report) -> aiohttp.ClientResponse:
+        """Request *url* when its host is not paused, and again after each ``Retry-After``."""
+        host = url.host_port_subcomponent or ""
+        for _ in range(MAX_PAUSES):
+            if not await self.pauses.wait(host):
+                raise FetchError(f"{host} asks for a pause of more than {MAX_PAUSE_S:.0f} s")
+            report(Progress(phase=Phase.UPLOADING))
+            response = await self.http.get(url, allow_redirects=False)
+            pause_s = retry_after_s(response.headers.get(hdrs.RETRY_AFTER))
+            if not (pause_s and _is_temporary(response)):
+                return response
+            response.release()
+            self.pauses.add(host, pause_s)
+            notice = f"{host} asks for a pause of {pause_s:.0f} s"
+            report(Progress(phase=Phase.THROTTLED, notice=notice))
+        raise FetchError(f"{response.status} {response.reason}")
+
+    async def _fetch_object(self, address: str, file: IO[bytes]) -> Sequence[str]:
         """Write an object in S3 to *file*; return its name."""
         try:
             url = S3Url.parse(address)
@@ -104,7 +152,7 @@ class Fetcher:
             raise FetchError(f"the address {error}") from error
         except PhotoPipelineError as error:
             raise FetchError(error.message, PAUSE_S if error.retryable else None) from error
-        return PurePosixPath(url.folder).name
+        return [PurePosixPath(url.folder).name]
 
     def bucket(self, url: S3Url) -> "Bucket":
         """Return the bucket of *url*. Raises SettingsError if there are no credentials."""
@@ -114,6 +162,29 @@ class Fetcher:
         if own not in self.buckets:
             self.buckets[own] = open_bucket(own)
         return self.buckets[own]
+
+
+def _is_temporary(response: aiohttp.ClientResponse) -> bool:
+    return response.status in TRY_AGAIN or response.status >= _SERVER_ERRORS
+
+
+def _with_credentials(url: URL, credentials: bytes | None) -> URL:
+    """Return *url* such that aiohttp, which encodes them as Latin-1, sends *credentials*."""
+    if credentials is None:
+        return url
+    user, _, password = credentials.decode("latin-1").partition(":")
+    return url.with_user(user).with_password(password)
+
+
+def _names(response: aiohttp.ClientResponse) -> Sequence[str]:
+    """Return the file name of the photo, then the one that earlier releases chose instead."""
+    with warnings.catch_warnings(action="ignore"):  # aiohttp warns about each invalid header
+        disposition = response.content_disposition
+    if disposition and disposition.filename:
+        return [disposition.filename]
+    # Old sites do not quote names with spaces or brackets. Browsers accept that.
+    unquoted = _FILE_NAME.findall(response.headers.get(hdrs.CONTENT_DISPOSITION, ""))
+    return [*filter(None, map(str.strip, unquoted)), response.url.name or "photo"]
 
 
 async def _write(chunks: AsyncIterator[bytes], file: IO[bytes]) -> None:
@@ -134,6 +205,7 @@ async def open_fetcher() -> AsyncIterator[Fetcher]:
     async with aiohttp.ClientSession(
         timeout=timeout,
         trust_env=True,
+        max_field_size=MAX_HEADER_BYTES,
         cookie_jar=aiohttp.DummyCookieJar(),
         headers={"User-Agent": f"photo-pipeline/{__version__}"},
     ) as http:

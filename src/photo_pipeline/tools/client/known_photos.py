@@ -1,7 +1,7 @@
 """Find the photos that earlier commands have created, however long ago."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from photo_pipeline.api.uploading.file_names import decode_file_name, plain_name
@@ -28,13 +28,18 @@ class KnownPhotos:
         return self._sources.setdefault(photo_id, own) == own
 
     async def find(
-        self, service: Service, source: Source, name: str, sha256: str, given: Mapping[str, str]
+        self,
+        service: Service,
+        source: Source,
+        names: Sequence[str],
+        sha256: str,
+        given: Mapping[str, str],
     ) -> str | None:
         """Return the photo that an earlier upload of *source* has created.
 
-        It has the same bytes, the file name *name*, the folder of the source, and the fields that
-        were *given* for all photos. Without permission to list photos nothing is found, and only
-        idempotency keys prevent a second photo.
+        It has the same bytes, one of the file *names*, the folder of the source, and the *given*
+        fields. Without permission to list photos nothing is found, and only idempotency keys
+        prevent a second photo.
         """
         if not self._can_search:
             return None
@@ -46,9 +51,10 @@ class KnownPhotos:
             self._can_search = False
             return None
         folder = plain_folder(source.fields.get("folder", ""))
+        stored_names = {plain_name(decode_file_name(printable(name))) for name in names}
         for photo in answer.get("items", ()):
             if (
-                photo["filename"] == plain_name(decode_file_name(printable(name)))
+                photo["filename"] in stored_names
                 and find_word(given["preset"], [photo["preset"]])
                 and _overlap(photo.get("folder"), folder)
                 and await _has(service, photo["id"], given)

@@ -14,6 +14,7 @@ class Phase(StrEnum):
     """What happens to a file that has no result yet."""
 
     WAITING = "waiting"
+    THROTTLED = "throttled"  #: the host of its URL asked for a pause
     UPLOADING = "uploading"
     BUSY = "busy"  #: the service asked for another try later
     ACCEPTED = "accepted"

@@ -15,7 +15,11 @@ from photo_pipeline.tools.client.result import GOOD, Ending
 
 REFRESH_PER_S: Final = 4
 RATE_OVER_S: Final = 30.0  # long enough to even out photos of different sizes
-TROUBLE: Final = {Phase.RECONNECTING: "reconnecting", Phase.BUSY: "service is busy"}
+TROUBLE: Final = {
+    Phase.RECONNECTING: "reconnecting",
+    Phase.BUSY: "service is busy",
+    Phase.THROTTLED: "a host asks for a pause",
+}
 
 
 @contextmanager

@@ -181,7 +181,10 @@ async def connected(url: str, headers: Mapping[str, str] | None = None) -> Async
     # No limit here, because a long poll must never block an upload. The caller limits both.
     connector = aiohttp.TCPConnector(limit=0)
     async with aiohttp.ClientSession(
-        timeout=timeout, connector=connector, headers=headers
+        timeout=timeout,
+        connector=connector,
+        headers=headers,
+        requote_redirect_url=False,  # a redirect to S3 is signed
     ) as session:
         service = Service(base_url(url), session)
         await service.ping()

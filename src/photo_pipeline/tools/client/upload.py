@@ -106,7 +106,7 @@ async def upload(
             photo_id = await asyncio.to_thread(order.journal.photo_id, source)
             if photo_id is not None:
                 return Uploaded(photo_id, "", repeated=True)
-        async with fetcher.fetched(source) as file:
+        async with fetcher.fetched(source, report) as file:
             return await _upload_file(service, source, file, order, report, deleted)
     except JournalError:
         raise
@@ -143,10 +143,11 @@ async def _upload_file(
     sha256 = await asyncio.to_thread(checksum, file.path)
     fields = await asyncio.to_thread(order.form, source)
     given = {**order.fields, "preset": fields.get("preset", order.preset)}
+    names = file.name, *file.other_names
 
     async def find_or_send() -> Uploaded:
         if not order.series:
-            known = await order.known.find(service, source, file.name, sha256, given)
+            known = await order.known.find(service, source, names, sha256, given)
             if known is not None:
                 return Uploaded(known, key, repeated=True)
         sent = {"batch": order.batch, **fields}  # not in the key: the next command has another one

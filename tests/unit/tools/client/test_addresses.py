@@ -1,6 +1,8 @@
 """Fetch photos from their old addresses."""
 
+import asyncio
 import json
+from base64 import b64decode
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -10,7 +12,7 @@ import pytest
 from aiohttp import hdrs, web
 from aiohttp.test_utils import TestServer
 
-from photo_pipeline.tools.client import fetching
+from photo_pipeline.tools.client import fetching, host_pauses
 from photo_pipeline.tools.client.submit import submit
 from support.fake_service import PICTURE, Fake, serving
 
@@ -21,10 +23,18 @@ class OldSite:
     def __init__(self) -> None:
         self.requests: list[web.Request] = []
         self.elsewhere = ""
+        self.location = ""
+        self.headers: dict[str, str] = {}
+        self.now_s = 0.0  # simulated
+        self.limited_until_s = 0.0
 
     async def answer(self, request: web.Request) -> web.Response:
         again = any(each.path == request.path for each in self.requests)
         self.requests.append(request)
+        if (left_s := self.limited_until_s - self.now_s) > 0:
+            return web.Response(status=429, headers={hdrs.RETRY_AFTER: f"{left_s:.0f}"})
+        if request.path.endswith("/redirect"):
+            return web.Response(status=302, headers={hdrs.LOCATION: self.location})
         if request.path == "/moved.jpg":
             raise web.HTTPFound(f"{self.elsewhere}/photo?id=1")
         busy = {"status": 503, "headers": {hdrs.RETRY_AFTER: "0"}}
@@ -37,7 +47,7 @@ class OldSite:
             "/busy.jpg": {"body": PICTURE} if again else busy,
             "/named": {"body": PICTURE, "headers": {hdrs.CONTENT_DISPOSITION: name}},
         }
-        return web.Response(**answers.get(request.path, {"body": PICTURE}))
+        return web.Response(**answers.get(request.path, {"body": PICTURE, "headers": self.headers}))
 
 
 @asynccontextmanager
@@ -103,3 +113,90 @@ async def test_passwords_go_to_their_own_host_alone(
     sent = [each.headers.get("Authorization") for each in (*site.requests, *other.requests)]
     assert sent == ["Basic bWU6c2VjcmV0", None]
     assert "secret" not in journal.read_text() + capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("given", "requested"),
+    [
+        ("/o/Ada%27s%20%281%29%2C%40.jpg?type=image%2Fjpeg&sig=a%7eb%3D+c", None),
+        ("/thumb/https%3A%2F%2Fold.example%2Fa.jpg", None),
+        ("/thumb/https://old.example/it's(1).jpg?a=b:c/d?", None),
+        ("/Küche 100%.jpg?a=ü b%2F#top", "/K%C3%BCche%20100%25.jpg?a=%C3%BC%20b%2F"),
+        ("/a/../b%3A.jpg", "/b%3A.jpg"),
+    ],
+)
+async def test_urls_and_redirects_are_requested_as_given(given: str, requested: str | None) -> None:
+    async with serving(Fake()) as fake, old_site() as (site, url):
+        assert await submit([url + given], url=fake.url) == 0
+        for site.location in (given, url + given):
+            assert await submit([f"{url}/redirect"], url=fake.url) == 0
+    paths = [each.raw_path for each in site.requests if each.path != "/redirect"]
+    assert paths == [requested or given] * 3
+
+
+async def test_relative_redirect_keeps_the_escapes_of_its_base() -> None:
+    async with serving(Fake()) as fake, old_site() as (site, url):
+        site.location = "../c%3A.jpg"
+        assert await submit([f"{url}/a%2F%28/b/redirect"], url=fake.url) == 0
+    assert site.requests[-1].raw_path == "/a%2F%28/c%3A.jpg"
+
+
+@pytest.mark.parametrize(
+    ("location", "reason"), [("/redirect", "too many redirects"), ("file:///a.jpg", "invalid URL")]
+)
+async def test_redirect_without_a_photo_fails(
+    capsys: pytest.CaptureFixture[str], location: str, reason: str
+) -> None:
+    async with serving(Fake()) as fake, old_site() as (site, url):
+        site.location = location
+        assert await submit([f"{url}/redirect"], url=fake.url) == 1
+    assert reason in capsys.readouterr().out
+
+
+async def test_credentials_follow_a_redirect_within_their_origin() -> None:
+    async with serving(Fake()) as fake, old_site() as (site, url):
+        site.location = f"{url}/a.jpg"
+        assert await submit([f"{url}/redirect".replace("://", "://:€%40@")], url=fake.url) == 0
+    sent = [b64decode(each.headers["Authorization"].split()[1]) for each in site.requests]
+    assert sent == [":€@".encode()] * 2
+
+
+@pytest.mark.parametrize("name", ["IMG(1).jpg", "a b.jpg", "a,b.jpg"])
+async def test_unquoted_file_name_is_read(name: str, recwarn: pytest.WarningsRecorder) -> None:
+    async with serving(Fake()) as fake, old_site() as (site, url):
+        site.headers = {
+            hdrs.CONTENT_DISPOSITION: f"attachment; filename={name}; size=500",
+            "Content-Security-Policy": "x" * 20_000,
+        }
+        assert await submit([f"{url}/get.php"], url=fake.url) == 0
+    assert [*fake.names.values()] == [name]
+    assert not [each for each in recwarn if issubclass(each.category, RuntimeWarning)]
+
+
+async def test_photo_named_after_its_url_by_an_earlier_release_is_known() -> None:
+    async with serving(Fake()) as fake, old_site() as (site, url):
+        assert await submit([f"{url}/get.php"], url=fake.url) == 0
+        fake.photos.clear()
+        site.headers = {hdrs.CONTENT_DISPOSITION: "attachment; filename=a b.jpg"}
+        assert await submit([f"{url}/get.php"], url=fake.url) == 0
+    assert [*fake.names.values()] == ["get.php"]
+
+
+@pytest.mark.parametrize(("pause_s", "imported"), [(60, 6), (86_400, 0)])
+async def test_retry_after_pauses_all_requests_to_the_host(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], pause_s: int, imported: int
+) -> None:
+    async with serving(Fake()) as fake, old_site() as (site, url), old_site() as (other, elsewhere):
+
+        async def sleep(seconds: float) -> None:
+            site.now_s += seconds
+            await asyncio.sleep(0)
+
+        monkeypatch.setattr(host_pauses, "monotonic", lambda: site.now_s)
+        monkeypatch.setattr(host_pauses, "sleep", sleep)
+        site.limited_until_s = pause_s
+        urls = [*(f"{url}/{n}.jpg" for n in range(6)), f"{elsewhere}/other.jpg"]
+        assert await submit(urls, url=fake.url, concurrency=1) == (0 if imported else 1)
+    assert (len(site.requests), len(other.requests)) == (1 + imported, 1)
+    assert len(fake.names) == imported + 1
+    assert f"asks for a pause of {pause_s} s" in "".join(capsys.readouterr())
