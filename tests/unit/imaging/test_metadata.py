@@ -512,6 +512,18 @@ def test_undeclared_text_is_utf8_or_windows_1252(write: Any, encoding: str) -> N
     assert read_metadata(write(STUDIO.encode(encoding))).fields == {"copyright": STUDIO}
 
 
+@pytest.mark.parametrize("write", [with_exif, lambda text: with_iptc(dataset(2, 116, text))])
+@pytest.mark.parametrize(
+    ("text", "encoding"),
+    [
+        *((text, "mac_roman") for text in ("© François Lefèvre", "André", "Müller", "Sánchez")),
+        *((text, "cp1252") for text in ("Miloš Žižka", "O\u2019Neil", "north\u2013south", "CŒURS")),
+    ],
+)
+def test_mac_roman_is_distinguished_from_windows_1252(write: Any, text: str, encoding: str) -> None:
+    assert read_metadata(write(text.encode(encoding))).fields == {"copyright": text}
+
+
 @pytest.mark.parametrize(
     ("declared", "encoding", "text"),
     [
@@ -584,4 +596,23 @@ def test_an_iptc_that_was_edited_after_the_xmp_wins(
     name = dataset(2, 80, iptc.encode())
     digest = md5(b"before" if is_edited else name, usedforsecurity=False).digest()
     data = with_iptc(name, digest=digest, xmp=make_xmp({"creator": xmp}))
+    assert read_metadata(data).fields["creator"] == creator
+
+
+@pytest.mark.parametrize("has_copy", [False, True], ids=["tag", "tag and resource"])
+@pytest.mark.parametrize(
+    ("digested", "creator"),
+    [("other", "Mara Lind"), ("bare", "Old Agency"), ("padded", "Old Agency"), ("", "Old Agency")],
+)
+def test_iptc_digest_of_a_tiff_decides(digested: str, creator: str, has_copy: bool) -> None:
+    """A TIFF has the IPTC in a tag of its own, padded to 32 bits, and the digest in another."""
+    bare = dataset(2, 80, b"Mara Lind")
+    versions = {"other": b"before", "bare": bare, "padded": bare + bytes(2)}
+    resources = b"8BIM\4\4\0\0" + struct.pack(">I", len(bare)) + bare if has_copy else b""
+    if digested:
+        digest = md5(versions[digested], usedforsecurity=False).digest()
+        resources += b"8BIM\4\x25\0\0" + struct.pack(">I", 16) + digest
+    tags = {0x02BC: make_xmp({"creator": "Old Agency"}), 0x83BB: versions["padded"]}
+    tags |= {0x8649: resources} if resources else {}
+    data = save(Image.new("RGB", (8, 8)), "TIFF", tiffinfo=tags)
     assert read_metadata(data).fields["creator"] == creator

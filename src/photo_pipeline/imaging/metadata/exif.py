@@ -12,6 +12,7 @@ from PIL.TiffImagePlugin import IFDRational, ImageFileDirectory_v2
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.imaging.containers.blocks import Block, BrokenContainerError, Kind
 from photo_pipeline.imaging.containers.tiff import BIG_TIFF, MAX_PREVIEWS, is_reduced
+from photo_pipeline.imaging.metadata.iptc import flag_edited, read_digest
 from photo_pipeline.imaging.metadata.items import Item, decoded, one_line
 
 MAX_TAGS: Final = 4096
@@ -46,10 +47,11 @@ FIELDS: Final[dict[int, tuple[str, int]]] = {
 """Tag → metadata field, and the type that we write."""
 IN_IFD0: Final = frozenset({0x010E, 0x010F, 0x0110, 0x013B, 0x8298})
 
+IMAGE_RESOURCES: Final = 0x8649
 NESTED: Final = {
     0x02BC: Kind.XMP,
     0x83BB: Kind.IPTC,
-    0x8649: Kind.PHOTOSHOP,
+    IMAGE_RESOURCES: Kind.PHOTOSHOP,
     0x8773: Kind.ICC,
     0xCD41: Kind.CREDENTIALS,
 }
@@ -112,7 +114,10 @@ def _read(data: bytes, *, is_file: bool) -> Iterator[Item | Block]:
         main = _load(io.BytesIO(data), main.next)
     # Undecoded, because some programs write IPTC as integers, and Pillow decodes only the first.
     raw = main._tagdata  # noqa: SLF001
-    yield from (Block(kind, raw[tag]) for tag, kind in NESTED.items() if tag in raw)
+    digest = read_digest(raw.get(IMAGE_RESOURCES, b""))
+    for tag, kind in NESTED.items():
+        if tag in raw:
+            yield flag_edited(Block(kind, raw[tag]), digest)
     for directory in (main, *previews):
         yield from _tags(directory)
     if main.next not in {0, main.offset}:

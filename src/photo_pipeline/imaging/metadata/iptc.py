@@ -6,7 +6,7 @@ returning what it has read.
 
 import struct
 from collections.abc import Iterator
-from dataclasses import replace
+from contextlib import suppress
 from hashlib import md5
 from typing import Final
 
@@ -97,27 +97,42 @@ def iptc_items(data: bytes) -> Iterator[Item]:
 def resource_blocks(data: bytes) -> Iterator[Block | Item]:
     """Yield the blocks in image resources (Adobe Photoshop File Formats Specification)."""
     yield Item(Group.PHOTOSHOP)
-    blocks, digest = [], b""
-    position = 0
+    digest = read_digest(data)
     try:
-        for _ in range(MAX_RESOURCES):
-            if data[position : position + 4] != b"8BIM":
-                break
-            (number,) = struct.unpack_from(">H", data, position + 4)
-            position += 6 + (data[position + 6] + 2 & ~1)  # the name, padded to an even length
-            (length,) = struct.unpack_from(">I", data, position)
-            content = data[position + 4 : position + 4 + length]
+        for number, content in _resources(data):
             if number in RESOURCES:
-                blocks.append(Block(RESOURCES[number], content))
-            elif number == DIGEST:
-                digest = content
-            position += 4 + length + length % 2
+                yield flag_edited(Block(RESOURCES[number], content), digest)
     except DAMAGE:
         yield Item(Group.UNKNOWN)
-    for block in blocks:
-        is_edited = block.kind is Kind.IPTC and digest not in {b"", _md5(block.data)}
-        yield replace(block, kind=Kind.EDITED_IPTC) if is_edited else block
 
 
-def _md5(data: bytes) -> bytes:
-    return md5(data, usedforsecurity=False).digest()
+def read_digest(resources: bytes) -> bytes:
+    """Return the IPTC digest in image *resources*, or b"" if they have none."""
+    with suppress(*DAMAGE):
+        return next((data for number, data in _resources(resources) if number == DIGEST), b"")
+    return b""
+
+
+def flag_edited(block: Block, digest: bytes) -> Block:
+    """Return *block*, as EDITED_IPTC if it has IPTC datasets that do not match the *digest*.
+
+    A TIFF pads the datasets to 32 bits, and programs hash them with or without that padding.
+    """
+    if block.kind is not Kind.IPTC or not digest:
+        return block
+    versions = (block.data, *(block.data.rstrip(b"\0") + bytes(zeros) for zeros in range(4)))
+    is_current = any(md5(data, usedforsecurity=False).digest() == digest for data in versions)
+    return block if is_current else Block(Kind.EDITED_IPTC, block.data)
+
+
+def _resources(data: bytes) -> Iterator[tuple[int, bytes]]:
+    """Yield the number and content of each image resource; raise one of DAMAGE."""
+    position = 0
+    for _ in range(MAX_RESOURCES):
+        if data[position : position + 4] != b"8BIM":
+            break
+        (number,) = struct.unpack_from(">H", data, position + 4)
+        position += 6 + (data[position + 6] + 2 & ~1)  # the name, padded to an even length
+        (length,) = struct.unpack_from(">I", data, position)
+        yield number, data[position + 4 : position + 4 + length]
+        position += 4 + length + length % 2

@@ -1,6 +1,7 @@
 """One piece of metadata, whatever standard it is written in, and its text."""
 
 import codecs
+import re
 import unicodedata
 from dataclasses import dataclass
 from typing import Final
@@ -10,6 +11,12 @@ from photo_pipeline.domain.presets.metadata import MAX_FIELD, Group
 BIDI_CONTROLS: Final = frozenset("\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069")
 """Can show a text in another order than it is written in."""
 CONTROLS: Final = frozenset({"Cc", "Cs", "Zl", "Zp"})
+MAC_ROMAN: Final = re.compile(
+    rb"[\x81\x8d\x8f\x90\x9d]"  # not defined
+    rb"|[a-z][\x8a\x8c\x8e\x9f]"  # a capital after a small letter: "JosŽ"
+    rb"|[A-Za-z][\x87-\x8c\x8e\x98\x9b\x9f][a-z]"  # a capital or symbol in a word: "S‡nchez"
+)
+"""Letters of Mac Roman that make no sense in Windows-1252."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +54,7 @@ def _is_noncharacter(char: str) -> bool:
 
 
 def decoded(data: bytes) -> str:
-    """Decode text of unknown encoding: as UTF-8 if it is valid, else as Windows-1252.
+    """Decode text of unknown encoding: as UTF-8 if it is valid, else as Windows-1252 or Mac Roman.
 
     The last character of a UTF-8 text may be incomplete: IPTC limits names to 32 bytes, and
     programs cut them off there.
@@ -55,6 +62,10 @@ def decoded(data: bytes) -> str:
     try:
         text, used = codecs.utf_8_decode(data)
     except UnicodeDecodeError:
-        return data.decode("cp1252", "replace")
+        return _decode_legacy(data)
     # In an otherwise plain text, the last letter alone may be Windows-1252.
-    return data.decode("cp1252", "replace") if used < len(data) and text.isascii() else text
+    return _decode_legacy(data) if used < len(data) and text.isascii() else text
+
+
+def _decode_legacy(data: bytes) -> str:
+    return data.decode("mac_roman" if MAC_ROMAN.search(data) else "cp1252")
