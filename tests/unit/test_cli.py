@@ -186,3 +186,15 @@ def test_the_first_process_of_a_container_can_be_stopped_while_it_starts(
     finally:
         signal.signal(signal.SIGTERM, before)
     assert statuses == [128 + signal.SIGTERM]
+
+
+def test_errors_are_printed_without_control_characters(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    for arguments in (
+        ("delete", "--a\x1b[2Jb"),
+        ("submit", "a.jpg", "--a\x1b[2Jb"),
+        ("a\x1b[2Jb",),
+    ):
+        assert run(monkeypatch, *arguments) == 2
+        assert "a\N{REPLACEMENT CHARACTER}[2Jb" in capsys.readouterr().err

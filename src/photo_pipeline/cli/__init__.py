@@ -28,8 +28,9 @@ def main() -> int:
         return FAILED
     except (PhotoPipelineError, OSError) as error:
         from photo_pipeline.running.log.output import LogOutput
+        from photo_pipeline.tools.client.console import printable
 
         text = error.message if isinstance(error, PhotoPipelineError) else str(error)
         for line in text.splitlines():
-            LogOutput(sys.stderr).write(f"photo-pipeline: {line}\n")
+            LogOutput(sys.stderr).write(f"photo-pipeline: {printable(line)}\n")
         return WRONG_USE if isinstance(error, SetupError) else FAILED

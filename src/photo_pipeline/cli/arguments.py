@@ -31,6 +31,8 @@ Url = Annotated[
 
 def _format_error(error: CycloptsError) -> Text:
     """Report wrong arguments without a frame, like all other errors."""
+    from photo_pipeline.tools.client.console import printable  # slow to import
+
     message = str(error)
     if isinstance(error, UnusedCliTokensError):
         words = error.unused_tokens or [""]
@@ -38,7 +40,7 @@ def _format_error(error: CycloptsError) -> Text:
             message = f"unexpected argument {words[0]!r}; see --help"
         else:  # the default command takes no words, so this is a misspelt command
             message = str(UnknownCommandError(app=app, unused_tokens=words, verbose=False))
-    return Text(f"photo-pipeline: {message}")
+    return Text("\n".join(map(printable, f"photo-pipeline: {message}".splitlines())))
 
 
 def _convert(kind: type, tokens: Sequence[Token]) -> Any:
