@@ -54,7 +54,9 @@ class Records:
                     self._places[short_hash(record[SOURCE])] = place
                     yield record
                 place += len(line)
-        if not line.endswith(b"\n") and line.startswith(_START):
+        # Without any record this may be another file, which must not be changed.
+        is_first = place == len(line) and _START.startswith(line.rstrip(b"\0")[: len(_START)])
+        if not line.endswith(b"\n") and (self._places or is_first):
             os.ftruncate(self._file, place - len(line))
 
     def get(self, source: str) -> Record | None:
@@ -95,6 +97,6 @@ def _parse(line: bytes) -> Record | None:
     """Return the record in *line*, or None: it may have been cut off when the disk was full."""
     try:
         record = json.loads(line) if line.endswith(b"\n") else None
-    except ValueError:
+    except (ValueError, RecursionError):
         return None
     return record if isinstance(record, dict) and isinstance(record.get(SOURCE), str) else None

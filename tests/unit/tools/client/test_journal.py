@@ -241,3 +241,16 @@ async def test_a_known_photo_is_processed_again_with_a_changed_preset(tmp_path: 
         fake.versions["default"] = "2"
         await submit_all(files, url=fake.url)
     assert (len(fake.names), fake.reprocessed) == (1, ["a.jpg"])
+
+
+@pytest.mark.parametrize("whole_lines", [0, 1])
+@pytest.mark.parametrize("rest", [b"{", b'{"sou', b'{"source": "/a', bytes(20)])
+async def test_any_cut_line_is_removed(tmp_path: Path, whole_lines: int, rest: bytes) -> None:
+    files, journal = files_in(tmp_path, "a.jpg", "b.jpg"), tmp_path / "import.jsonl"
+    async with serving(Fake()) as fake:
+        if whole_lines:
+            assert await submit(files[:1], url=fake.url, journal=journal) == 0
+        with journal.open("ab") as file:
+            file.write(rest)
+        assert await submit(files, url=fake.url, journal=journal) == 0
+    assert sorted(str(line["id"]) for line in lines_of(journal)) == [*fake.names]
