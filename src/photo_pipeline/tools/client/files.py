@@ -8,7 +8,7 @@ from collections.abc import Set as AbstractSet
 from dataclasses import replace
 from itertools import chain
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from photo_pipeline.domain.file_names import LONGEST_FOLDER, plain_folder
 from photo_pipeline.domain.formats import FORMATS
@@ -40,6 +40,14 @@ STORES: Final = "folders in which the service stores photos"
 
 _PHOTO_ID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _SHARD: Final = re.compile(r"[0-9a-f]{2}")
+
+
+class _Folder(NamedTuple):
+    """A folder to search; ``name`` begins with that of the given folder."""
+
+    path: Path
+    name: str
+    saved: AbstractSet[Path]  # the renditions that the folders above it have recorded
 
 
 class PhotoFiles(Iterable[Source]):
@@ -86,13 +94,27 @@ class PhotoFiles(Iterable[Source]):
         if _is_folder(place):
             start = _absolute(place)
             saved = {file for folder in start.parents for file in saved_files(folder)}
-            return self._below(place, start.name, saved)
+            return self._below(_Folder(place, start.name, saved))
         if place.suffix.lower() in LISTS:
             return read_list(place, place.parent, str(place))
         return iter((Source(place),))
 
-    def _below(self, folder: Path, name: str, saved: AbstractSet[Path]) -> Iterator[Source]:
-        """Yield the photos in *folder* and below; *name* begins with that of the given folder."""
+    def _below(self, top: _Folder) -> Iterator[Source]:
+        """Yield the photos in *top* and below, without recursion: there may be many levels."""
+        levels = [self._entries(*top)]
+        while levels:
+            match next(levels[-1], None):
+                case Source() as source:
+                    yield source
+                case _Folder() as folder:
+                    levels.append(self._entries(*folder))
+                case None:
+                    levels.pop()
+
+    def _entries(
+        self, folder: Path, name: str, saved: AbstractSet[Path]
+    ) -> Iterator[Source | _Folder]:
+        """Yield the photos and the folders in *folder*."""
         try:
             files, folders = _content(folder)
         except OSError:
@@ -112,11 +134,11 @@ class PhotoFiles(Iterable[Source]):
                 if _is_hidden(each):
                     self._pass_over("hidden or system files", here / each)
                 else:
-                    yield from self._below(folder / each, f"{name}/{each}".strip("/"), saved)
+                    yield _Folder(folder / each, f"{name}/{each}".strip("/"), saved)
             elif kind := "saved renditions" if here / each in saved else _file_kind(each):
                 self._pass_over(kind, here / each)
             else:
-                yield Source(folder / each, fields)
+                yield Source(folder / each, fields, derived_folder=True)
 
     def _pass_over(self, kind: str, path: Path) -> None:
         self._count[kind] += 1
@@ -150,7 +172,11 @@ def _photos_at_address(address: str) -> Iterator[Source]:
         if not hidden and _file_kind(name) is None:
             above = url.folder.rpartition("/")[0]
             folder = parent.removeprefix(above).strip("/")
-            yield Source(str(replace(url, folder=key)), {"folder": folder} if folder else {})
+            yield Source(
+                str(replace(url, folder=key)),
+                {"folder": folder} if folder else {},
+                derived_folder=True,
+            )
 
 
 def _absolute(path: Path) -> Path:

@@ -1,6 +1,7 @@
 """Find the photos that earlier commands have created, however long ago."""
 
 import json
+import operator
 from collections.abc import Mapping, Sequence
 from typing import Final
 
@@ -27,6 +28,9 @@ class KnownPhotos:
         own = short_hash(source)
         return self._sources.setdefault(photo_id, own) == own
 
+    def _is_available(self, photo_id: str, source: str) -> bool:
+        return self._sources.get(photo_id) in (None, short_hash(source))
+
     async def find(
         self,
         service: Service,
@@ -37,9 +41,8 @@ class KnownPhotos:
     ) -> str | None:
         """Return the photo that an earlier upload of *source* has created.
 
-        It has the same bytes, one of the file *names*, the folder of the source, and the *given*
-        fields. Without permission to list photos nothing is found, and only idempotency keys
-        prevent a second photo.
+        It has the same bytes, one of the file *names*, and the *given* fields. Without permission
+        to list photos nothing is found, and only idempotency keys prevent a second photo.
         """
         if not self._can_search:
             return None
@@ -50,13 +53,15 @@ class KnownPhotos:
         except (RefusedError, UnexpectedAnswerError):  # earlier releases do not know this search
             self._can_search = False
             return None
-        folder = plain_folder(source.fields.get("folder", ""))
+        folder = plain_folder(given.get("folder", ""))
+        same_folder = _overlap if source.derived_folder or not folder else operator.eq
         stored_names = {plain_name(decode_file_name(printable(name))) for name in names}
         for photo in answer.get("items", ()):
             if (
                 photo["filename"] in stored_names
                 and find_word(given["preset"], [photo["preset"]])
-                and _overlap(photo.get("folder"), folder)
+                and same_folder(photo.get("folder"), folder)
+                and self._is_available(photo["id"], source.name)  # before _has sends a request
                 and await _has(service, photo["id"], given)
                 and self.assign(photo["id"], source.name)
             ):

@@ -74,11 +74,11 @@ def read_list(path: Path, folder: Path, name: str) -> Iterator[Source]:
             for number, row in enumerate(_rows(file), 1):
                 try:
                     yield _source(row, folder)
-                except ValueError as error:
+                except (ValueError, RecursionError) as error:
                     yield Source(f"{name}, photo {number}", problem=str(error))
     except OSError as error:
         raise SettingsError(f"cannot read {name}: {error.strerror}") from error
-    except (ValueError, csv.Error) as error:
+    except (ValueError, RecursionError, csv.Error) as error:
         raise SettingsError(f"{name}: {error}") from error
 
 

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
+from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
@@ -24,6 +25,7 @@ RECORD: Final = ".photo-pipeline.jsonl"
 """The file in the folder that maps uploads to photos. Later lines replace earlier ones."""
 
 DOWNLOAD_TRIES: Final = 12  # as for an upload
+MAX_NAME_BYTES: Final = 249  # 255 in most file systems, less the dot and ".part" of a download
 _UNSAFE: Final = re.compile(r"[^\w.-]+")
 
 
@@ -31,8 +33,8 @@ _UNSAFE: Final = re.compile(r"[^\w.-]+")
 class SaveFolder:
     """The folder, and its record: the idempotency key, the photo and the renditions of each source.
 
-    The names of renditions begin with the path of the file below ``base``, without its suffix
-    unless another file differs only in that (``shared``).
+    The names of renditions begin with the stem of their source. Where that is ``shared`` with
+    another source, a file adds its suffix, and a URL a hash.
     """
 
     folder: Path
@@ -76,11 +78,11 @@ class SaveFolder:
             await _download(service, renditions[name], self.folder / name)
 
     def _stem(self, source: Source) -> str:
-        if isinstance(source.place, str):
-            return _UNSAFE.sub("_", source.place.partition("://")[2]).strip("._")
-        path = Path(os.path.relpath(source.place, self.base))
-        suffix = f"-{path.suffix[1:]}" if _folded(path) in self.shared else ""
-        return f"{path.with_suffix('')}{suffix}"
+        stem = _plain_stem(source, self.base)
+        is_shared = _folded(stem) in self.shared
+        if isinstance(source.place, Path):
+            return f"{stem}-{source.place.suffix[1:]}" if is_shared else stem
+        return f"{stem}-{_tag(source.name)}" if is_shared or "?" in source.name else stem
 
 
 @contextmanager
@@ -97,14 +99,26 @@ def open_save_folder(folder: Path, sources: Iterable[Source], base: Path) -> Ite
         yield SaveFolder(folder, base, _shared_stems(sources, base), records)
 
 
+def _plain_stem(source: Source, base: Path) -> str:
+    """Return a relative path that cannot leave the folder.
+
+    For a file it is the path below *base*, or else the absolute one, without the suffix. For a URL
+    it is host and path: user and query may be secrets.
+    """
+    if isinstance(source.place, str):
+        return _UNSAFE.sub("_", source.name.partition("://")[2].partition("?")[0]).strip("._")
+    path = Path(source.name)
+    root = base if path.is_relative_to(base) else path.anchor
+    return str(path.relative_to(root).parent / path.stem)
+
+
 def _shared_stems(sources: Iterable[Source], base: Path) -> AbstractSet[bytes]:
-    """Return the paths without suffix that several files have."""
+    """Return the stems that several sources have."""
     found: set[bytes] = set()
     shared: set[bytes] = set()
     for source in sources:
-        if isinstance(source.place, Path):
-            stem = _folded(Path(os.path.relpath(source.place, base)))
-            (shared if stem in found else found).add(stem)
+        stem = _folded(_plain_stem(source, base))
+        (shared if stem in found else found).add(stem)
     return shared
 
 
@@ -113,18 +127,27 @@ def saved_files(folder: Path) -> set[Path]:
     return {folder / name for photo in read_records(folder / RECORD) for name in photo["files"]}
 
 
-def _folded(path: Path) -> bytes:
-    """Return what stands for the path without suffix, in any letter case.
+def _folded(stem: str) -> bytes:
+    """Return what stands for *stem* in any letter case.
 
     Some file systems do not distinguish a.jpg from A.jpg.
     """
-    return short_hash(str(path.with_suffix("")).lower())
+    return short_hash(stem.lower())
+
+
+def _tag(text: str) -> str:
+    return short_hash(text).hex()[:12]
 
 
 def _name(stem: str, rendition: RenditionDocument) -> str:
     known = FORMATS.get(rendition.format)
     suffix = known.extension if known else rendition.format
-    return f"{stem}-{_UNSAFE.sub('_', f'{rendition.name}.{suffix}')}"
+    end = f"-{_UNSAFE.sub('_', f'{rendition.name}.{suffix}')}"
+    folder, slash, start = stem.rpartition("/")
+    if len(os.fsencode(start + end)) > MAX_NAME_BYTES:
+        end = f"-{_tag(start)}{end}"
+        start = os.fsencode(start)[: MAX_NAME_BYTES - len(end.encode())].decode(errors="ignore")
+    return f"{folder}{slash}{start}{end}"
 
 
 def _find_missing(
@@ -142,8 +165,14 @@ def _find_missing(
     return missing
 
 
+def _make_parents(file: Path) -> None:
+    """Create the folders above *file*; ``mkdir(parents=True)`` recurses once for each."""
+    for folder in reversed([*takewhile(lambda parent: not parent.is_dir(), file.parents)]):
+        folder.mkdir(exist_ok=True)
+
+
 async def _download(service: Service, rendition: RenditionDocument, target: Path) -> None:
-    await asyncio.to_thread(target.parent.mkdir, parents=True, exist_ok=True)
+    await asyncio.to_thread(_make_parents, target)
     tries = 0
     while True:
         try:

@@ -14,13 +14,15 @@ class Source:
     """The file of a photo, or its address, which is a string.
 
     It brings form fields of its own, and possibly the file name of its photo. A ``problem`` says
-    why the entry of a list is no photo.
+    why the entry of a list is no photo. With ``derived_folder``, the field ``folder`` comes from
+    its path, and begins wherever the command began.
     """
 
     place: Path | str
     fields: Mapping[str, str] = field(default_factory=dict)
     filename: str = ""
     problem: str = ""
+    derived_folder: bool = False
 
     @property
     def shown(self) -> Path | str:

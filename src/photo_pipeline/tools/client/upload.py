@@ -42,6 +42,9 @@ BACKGROUND_TRIES: Final = 150  # some ten minutes: an import at night has time f
 LONGEST_RETRY_AFTER_S: Final = 300.0  # report a longer outage instead of waiting
 REPAIR_S: Final = 30.0  # the service asks for shorter pauses when it is only busy or restarting
 
+IDENTIFYING: Final = ("preset", "folder", "metadata")
+"""Fields of a source that identify its photo. The others, such as a caption, only describe it."""
+
 _UNCHECKED: Final = "known photos are not checked, because the key lacks the scope read"
 _T = TypeVar("_T")
 
@@ -73,6 +76,12 @@ class Order:
             common, own = map(json.loads, (self.fields["metadata"], source.fields["metadata"]))
             fields["metadata"] = json.dumps({**common, **own})
         return fields
+
+    def identity(self, source: Source, form: Mapping[str, str]) -> dict[str, str]:
+        """Return the fields of *form* that an existing photo needs to be that of *source*."""
+        common = self.fields.keys() - source.fields.keys()
+        fields = {name: form[name] for name in form if name in IDENTIFYING or name in common}
+        return {"preset": self.preset, **fields}
 
 
 def upload_key(
@@ -142,7 +151,7 @@ async def _upload_file(
     state = file_state(file.path)  # before the bytes are read, in case they change meanwhile
     sha256 = await asyncio.to_thread(checksum, file.path)
     fields = await asyncio.to_thread(order.form, source)
-    given = {**order.fields, "preset": fields.get("preset", order.preset)}
+    given = order.identity(source, fields)
     names = file.name, *file.other_names
 
     async def find_or_send() -> Uploaded:

@@ -127,3 +127,46 @@ async def test_the_fields_of_an_entry_come_before_those_of_the_command(tmp_path:
         "z.jpg": {"id": 7, "from": "old site"},
         "b.jpg": {"id": 0, "from": "old site"},
     }
+
+
+@pytest.mark.parametrize(
+    ("column", "values", "photos"),
+    [
+        ("metadata.owner", ("7", "8"), 2),
+        ("metadata.owner", ("", "8"), 2),
+        ("folder", ("logos", "8/logos"), 2),
+        ("folder", ("", "8"), 2),
+        ("folder", ("logos", "/logos/"), 1),
+        ("caption", ("A lgoo", "A logo"), 1),
+        ("alt_text", ("A lgoo", "A logo"), 1),
+    ],
+)
+async def test_metadata_and_folder_of_a_row_identify_its_photo(
+    tmp_path: Path, column: str, values: tuple[str, str], photos: int
+) -> None:
+    file = tmp_path / "list.csv"
+    files_in(tmp_path, "0/logo.jpg", "1/logo.jpg")
+    async with serving(Fake()) as fake:
+        for number, value in [*enumerate(values)] * 2:
+            file.write_text(f"path,{column}\n{number}/logo.jpg,{value}\n")
+            assert await submit([file], url=fake.url) == 0
+            fake.photos.clear()  # forgets the idempotency keys
+    assert len(fake.names) == photos
+
+
+async def test_row_that_overrides_the_command_is_found_again(tmp_path: Path) -> None:
+    file = tmp_path / "list.csv"
+    files_in(tmp_path, "a.jpg")
+    file.write_text("path,metadata.owner,alt_text\na.jpg,7,Own\n")
+    fields = {"metadata": '{"owner": "0"}', "alt_text": "Common"}
+    async with serving(Fake()) as fake:
+        for _ in range(2):
+            assert await submit([file], url=fake.url, fields=fields) == 0
+            fake.photos.clear()
+    assert len(fake.names) == 1
+
+
+def test_deeply_nested_json_is_an_invalid_entry(tmp_path: Path) -> None:
+    file = tmp_path / "list.jsonl"
+    file.write_text(f'{{"path": "a.jpg", "metadata": {"[" * 100_000}}}\n{{"path": "b.jpg"}}\n')
+    assert [bool(each.problem) for each in listed(file)] == [True, False]

@@ -1,6 +1,8 @@
 """Save the renditions in a folder."""
 
+import asyncio
 import json
+import sys
 from pathlib import Path
 
 import pytest
@@ -10,6 +12,7 @@ from photo_pipeline.errors import SettingsError
 from photo_pipeline.tools.client.files import PhotoFiles
 from photo_pipeline.tools.client.submit import submit
 from support.fake_service import STAGES, Fake, files_in, serving
+from support.old_site import old_site
 
 
 async def test_saved_renditions_mirror_the_folder_and_are_fetched_once(tmp_path: Path) -> None:
@@ -64,3 +67,50 @@ async def test_a_folder_that_cannot_be_written_is_reported_first(tmp_path: Path)
         with pytest.raises(SettingsError, match=r"--save: cannot write to .*/file: "):
             await submit([photo], url=fake.url, save=file)
     assert fake.keys == []
+
+
+async def test_file_outside_the_base_is_saved_under_its_absolute_path(tmp_path: Path) -> None:
+    photo, _, file = files_in(tmp_path, "card/a.jpg", "work/b.jpg", "work/list.csv")
+    file.write_text(f"path\n{photo}\n../card/../card/a.jpg\nb.jpg\n")
+    out = tmp_path / "work/out"
+    async with serving(Fake()) as fake:
+        assert await submit([file], url=fake.url, save=out) == 0
+    assert {*tmp_path.rglob("*resize*.webp")} == {
+        out / "b-resize-40.webp",
+        out / photo.parent.relative_to("/") / "a-resize-40.webp",
+    }
+
+
+async def test_saved_names_of_urls_are_distinct_and_have_no_secrets(tmp_path: Path) -> None:
+    out, token = tmp_path / "out", "token" * 60
+    async with serving(Fake()) as fake, old_site() as (_, url):
+        paths = ("c.jpg", f"get?id=1&{token}", f"get?id=2&{token}", "a/b.jpg", "a_b.jpg", "ü" * 200)
+        urls = [f"{url}/{path}".replace("://", "://ann:s3cret@") for path in paths]
+        for _ in range(2):
+            assert await submit(urls, url=fake.url, save=out) == 0
+            assert fake.downloads == len(paths) * len(STAGES)
+    names = [path.name for path in out.glob("*resize-40.webp")]
+    assert len(names) == len(paths)
+    assert f"127.0.0.1_{url.rpartition(':')[2]}_c.jpg-resize-40.webp" in names
+    assert not [name for name in names if "ann" in name or "s3cret" in name or "token" in name]
+
+
+async def test_longest_file_names_are_saved(tmp_path: Path) -> None:
+    files_in(tmp_path / "in", *(f"{'a' * 250}{n}.jpg" for n in range(2)))
+    async with serving(Fake()) as fake:
+        assert await submit([tmp_path / "in"], url=fake.url, save=tmp_path / "out") == 0
+    assert len([*(tmp_path / "out").glob("aaa*.webp")]) == 2 * len(STAGES)
+
+
+async def test_deeply_nested_folders_are_imported_and_saved(tmp_path: Path) -> None:
+    below = [Path("d/" * depth) for depth in range(sys.getrecursionlimit() + 100)]
+    photos, out = tmp_path / "in", tmp_path / "out"
+    for folder in below:
+        (photos / folder).mkdir()
+    try:
+        files_in(photos / below[-1], "a.jpg")
+        async with serving(Fake()) as fake:
+            assert await submit([photos], url=fake.url, save=out) == 0
+        assert (out / below[-1] / "a-resize-40.webp").is_file()
+    finally:  # pytest's own cleanup is recursive
+        await (await asyncio.create_subprocess_exec("rm", "-rf", photos, out)).wait()
