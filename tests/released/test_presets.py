@@ -13,6 +13,9 @@ from photo_pipeline.stages import load
 from released.presets import effective_presets
 from released.releases import RELEASES
 
+CORRECTED = {"everything": {"withheld": "1000-blurred", "withheld_stages": "detect"}}
+"""Releases served the blurred copy of a picture that is withheld for its missing watermark."""
+
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 def test_released_presets_have_the_same_parameters_and_version(release: Path) -> None:
@@ -21,6 +24,9 @@ def test_released_presets_have_the_same_parameters_and_version(release: Path) ->
     for name, released in json.loads(text).items():
         if name == "print-proof":  # its marks are closer since 0.2.0, so that they cover each face
             continue
-        assert released.items() <= presets[name].items()
+        current = presets[name]
+        for field, corrected in CORRECTED.get(name, {}).items():
+            assert set(current[field]) == {*released.pop(field), corrected}
+        assert released.items() <= current.items()
         for stage, parameters in released["stages"].items():  # as workers read them from a photo
             assert load(stage).typed(parameters).model_dump(mode="json") == parameters

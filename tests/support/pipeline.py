@@ -112,14 +112,21 @@ class World:
     With *fused*, one process runs all stages, as with ``--role workers``; else each has its own.
     """
 
-    def __init__(self, injector: FaultInjector | None = None, *, fused: bool | str = False) -> None:
+    def __init__(
+        self,
+        injector: FaultInjector | None = None,
+        *,
+        fused: bool | str = False,
+        stages: Mapping[str, Stage[Any]] = STAGES,
+    ) -> None:
+        self.stages = stages
         self.fused = bool(fused)
         self.slow = fused == "slow"
         self.injector = injector or FaultInjector()
         self.photos = FakePhotos(self.injector)
         self.blobs = FakeBlobs(self.injector)
         self.publisher = FakePublisher(self.injector)
-        self.executor = InlineExecutor(STAGES, injector=self.injector, slow=self.slow)
+        self.executor = InlineExecutor(stages, injector=self.injector, slow=self.slow)
         self.failures = self.executor.failures
         self.signer: Certificate | None = None
         self.metrics = Metrics()
@@ -137,7 +144,7 @@ class World:
         """Return a consumer, as a new process would build it."""
         publisher = cast("Publisher", self.publisher)
         recorder = Recorder(photos=self.photos, publisher=publisher)
-        stages = STAGES if self.fused else {name: STAGES[name]}
+        stages = self.stages if self.fused else {name: self.stages[name]}
         return StageConsumer(
             name=name,
             runner=StageRunner(
@@ -175,7 +182,7 @@ class World:
         change = rerun(
             photo,
             preset=preset or photo.preset,
-            pipeline=tuple(STAGES),
+            pipeline=tuple(self.stages),
             from_stage=from_stage,
             at=utc_now(),
         )

@@ -10,11 +10,13 @@ from photo_pipeline import extensions, stages, subscribers
 from photo_pipeline.broker.topology import Names, build_topology
 from photo_pipeline.domain import pipeline
 from photo_pipeline.domain.document import status_document
-from photo_pipeline.domain.photo import Photo, Rendition
+from photo_pipeline.domain.photo import Photo, Rendition, utc_now
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset, make_presets
+from photo_pipeline.domain.reprocessing import rerun
 from photo_pipeline.domain.stage import Output, Picture
+from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.whole_pictures import whole_pictures
 from photo_pipeline.errors import InvalidPresetError, SetupError
 from photo_pipeline.roles import expand_roles
@@ -147,6 +149,32 @@ def test_an_own_stage_can_replace_what_it_withholds(install: Install) -> None:
     _, preset = _preset(mark=True, watermark=False, detect=False)
     assert "1280" in preset.withheld
     assert "mark" not in preset.withheld
+
+
+def test_built_in_copies_inherit_what_an_own_stage_withholds(install: Install) -> None:
+    install("hide", more='withholds=lambda parameters, earlier: ("2048",)')
+    _, preset = _preset(hide=True)
+    assert preset.withheld == ("2048", "2048-watermarked")
+
+
+@pytest.mark.parametrize(
+    ("source", "unmarked", "kept"),
+    [("1280", "withheld", False), ("1280", "served", True), ("1280-watermarked", "withheld", True)],
+)
+def test_a_new_run_drops_renditions_of_unknown_lineage(
+    install: Install, source: str, unmarked: str, kept: bool
+) -> None:
+    module = STAGE.format(name="print", reads="parameters.source", more='after="detect"')
+    own = "class Own(Parameters):\n    source: str\n\nSTAGE ="
+    install("print", module.replace("STAGE =", own).replace("=Parameters,", "=Own,"))
+    watermark = {"unmarked": unmarked}
+    plans, before = _preset(watermark=watermark, print={"source": source})
+    _, after = _preset(watermark=watermark, print={"source": "1280-watermarked"})
+    photo = make_photo(plans.pipeline, preset=before, status=PhotoStatus.DONE)
+    picture = Picture(name="print", data=b"", width=1, height=1, format="jpeg")
+    photo = with_slot(photo, "print", renditions=(make_rendition(photo, "r", "print", picture),))
+    change = rerun(photo, preset=after, pipeline=plans.pipeline, from_stage=None, at=utc_now())
+    assert bool(change.sets["stages"]["print"]["renditions"]) is kept
 
 
 @pytest.mark.parametrize(("same", "widths"), [(False, ["640w"]), (True, ["640w", "1280w"])])

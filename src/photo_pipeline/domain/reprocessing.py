@@ -7,6 +7,7 @@ from pydantic import BaseModel, ConfigDict
 
 from photo_pipeline.domain.changes import Change, photo_requeued
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.status import TERMINAL, PhotoStatus, StageStatus
 from photo_pipeline.errors import (
@@ -85,7 +86,7 @@ def rerun(
                 f"preset {preset.name!r} changes stage {name}: start the run there"
             )
     return photo_requeued(
-        photo,
+        _without_untraceable(photo, preset, pipeline),
         preset=preset,
         pipeline=pipeline,
         from_stage=start,
@@ -93,3 +94,18 @@ def rerun(
         known=known,
         at=at,
     )
+
+
+def _without_untraceable(photo: Photo, preset: Preset, pipeline: Sequence[str]) -> Photo:
+    """Drop the renditions that may have been made of a picture that *preset* restricts.
+
+    Old renditions are served until the new run replaces them. But once the parameters of a
+    package's stage change, the preset no longer describes what such stages had read.
+    """
+    strictest = max(map(preset.restriction, preset.withheld), default=0)
+    stages, changed = dict(photo.stages), False
+    for name in (name for name in pipeline if name not in PIPELINE and name in stages):
+        changed |= preset.stages.get(name) != photo.preset.stages.get(name)
+        if changed and preset.restriction("", name) < strictest:
+            stages[name] = stages[name].model_copy(update={"recipe": None, "renditions": ()})
+    return photo.model_copy(update={"stages": stages})

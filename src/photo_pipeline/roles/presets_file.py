@@ -9,8 +9,9 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Any, Final
 
+from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.plans import Plans
-from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.presets.preset import Serve, make_presets
 from photo_pipeline.errors import InvalidPresetError, SettingsError
 from photo_pipeline.settings import Settings
 from photo_pipeline.stages import load_all
@@ -51,7 +52,13 @@ def read_plans(settings: Settings) -> Plans:
 
 
 def _check_secrets(plans: Plans, settings: Settings) -> None:
-    signed = [each.name for each in plans.presets if each.signs]
+    # Reserved blurred copies alone need no secret: an API key opens them, and 0.2.0 started so.
+    signed = [
+        preset.name
+        for preset in plans.presets
+        if preset.serve is Serve.SIGNED
+        or any(not name.endswith(blurred_name("")) for name in preset.reserved)
+    ]
     if signed and not settings.access.signing_secrets:
         raise SettingsError(
             "PHOTO_SIGNING_SECRETS is missing; it signs the addresses of pictures with the "

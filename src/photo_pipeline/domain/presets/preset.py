@@ -23,9 +23,16 @@ from pydantic_core import to_jsonable_python
 
 from photo_pipeline.domain.moderation import UNSAFE, Gate
 from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.long_values import excess
 from photo_pipeline.domain.presets.spelling import respell, respell_keys
 from photo_pipeline.domain.presets.validation import unknown_key, validation_messages
+from photo_pipeline.domain.presets.visibility import (
+    Lineage,
+    Restriction,
+    inherited_by_name,
+    stored_restriction,
+)
 from photo_pipeline.domain.stage import ORIGINAL, Parameters, Stage
 from photo_pipeline.errors import InvalidPresetError, UnknownPresetError
 from photo_pipeline.text.typed_text import find_similar, find_word
@@ -65,7 +72,7 @@ class Preset(BaseModel):
     ``withheld`` names the original or renditions that must not be served. ``withheld_stages`` names
     stages whose renditions must not be served at all, because those of earlier runs may have other
     names. Of both, those in ``reserved`` and ``reserved_stages`` are for clients with a signed
-    address; releases that do not know these fields serve them to nobody.
+    URL; releases that do not know these fields serve them to nobody. ``visibility.py`` fills them.
 
     ``on_demand`` allows pictures in other sizes, made when somebody asks for them.
     """
@@ -99,18 +106,29 @@ class Preset(BaseModel):
 
     @property
     def signs(self) -> bool:
-        """Whether some pictures need a signed address."""
-        return self.serve is Serve.SIGNED or bool(self.reserved)
+        """Whether some pictures need a signed URL."""
+        blurred = map(blurred_name, self.stages.get("detect", {}).get("blur_faces", ()))
+        return (
+            self.serve is Serve.SIGNED
+            or bool(self.reserved)
+            or any(self.reserves(name, "detect") for name in blurred)
+        )
+
+    def restriction(self, picture: str, stage: str | None = None) -> Restriction:
+        """Return who gets *picture*, which *stage* made."""
+        return max(
+            stored_restriction(picture, self.withheld, self.reserved),
+            stored_restriction(stage, self.withheld_stages, self.reserved_stages),
+            inherited_by_name(picture, stage, self.stages),
+        )
 
     def withholds(self, picture: str, stage: str | None = None) -> bool:
         """Return whether nobody gets *picture*, which *stage* made."""
-        return (picture in self.withheld and picture not in self.reserved) or (
-            stage in self.withheld_stages and stage not in self.reserved_stages
-        )
+        return self.restriction(picture, stage) is Restriction.WITHHELD
 
     def reserves(self, picture: str, stage: str | None = None) -> bool:
-        """Return whether *picture*, which *stage* made, is not for everybody like the others."""
-        return picture in self.reserved or stage in self.reserved_stages
+        """Return whether *picture*, which *stage* made, needs a signed URL or an API key."""
+        return self.restriction(picture, stage) is Restriction.RESERVED
 
     @cached_property
     def version(self) -> str:
@@ -207,12 +225,7 @@ def _make_preset(
             for stage_name, stage in stages.items()
             if stage_name not in chain.parameters and is_usual(stage_name, stage)
         ),
-        withheld=tuple(chain.withheld.pictures | chain.reserved.pictures),
-        withheld_stages=tuple(chain.withheld.stages | chain.reserved.stages),
-        reserved=tuple(each for each in chain.reserved.pictures if each not in chain.withheld),
-        reserved_stages=tuple(
-            each for each in chain.reserved.stages if each not in chain.withheld.stages
-        ),
+        **chain.lineage.preset_fields(),
         gate=gate,
         serve=serve,
         on_demand=on_demand,
@@ -232,39 +245,12 @@ def _unknown(key: str, own: object, keys: Sequence[str]) -> str:
 
 
 @dataclass(slots=True)
-class _Hidden:
-    """Pictures that not everybody gets, and stages that made nothing but such pictures."""
-
-    pictures: dict[str, None] = field(default_factory=dict)
-    stages: dict[str, None] = field(default_factory=dict)
-
-    def __contains__(self, picture: str) -> bool:
-        return picture in self.pictures
-
-    def add(self, hidden: Sequence[str], chain: "_Chain") -> None:
-        """Add pictures that a stage hides."""
-        self.pictures |= dict.fromkeys(hidden)
-        if set(hidden) >= set(chain.pictures):
-            self.stages |= dict.fromkeys(chain.parameters)
-
-    def add_made_from(self, reads: Sequence[str], stage: str, renditions: Sequence[str]) -> None:
-        """Add the *renditions* of *stage* if it reads a hidden picture.
-
-        Only built-in stages are known to mark or blur what they make of it.
-        """
-        if stage not in PIPELINE and any(picture in self for picture in reads):
-            self.pictures |= dict.fromkeys(renditions)
-            self.stages[stage] = None
-
-
-@dataclass(slots=True)
 class _Chain:
     """The stages of a preset so far, and the pictures that the next one can read."""
 
     parameters: dict[str, Any] = field(default_factory=dict)
     pictures: list[str] = field(default_factory=lambda: [ORIGINAL])
-    withheld: _Hidden = field(default_factory=_Hidden)
-    reserved: _Hidden = field(default_factory=_Hidden)
+    lineage: Lineage = field(default_factory=Lineage)
     moderated: bool = False
 
 
@@ -297,12 +283,13 @@ def _chain_stages(
             if picture not in available
         ]
         renditions = stage.writes(parameters)
-        for hidden, now in (
-            (chain.withheld, stage.withholds(parameters, available)),
-            (chain.reserved, stage.reserves(parameters, available)),
+        chain.lineage.derive(stage_name, stage.reads(parameters), renditions)
+        for restriction, pictures in (
+            (Restriction.WITHHELD, stage.withholds(parameters, available)),
+            (Restriction.RESERVED, stage.reserves(parameters, available)),
         ):
-            hidden.add_made_from(stage.reads(parameters), stage_name, renditions)
-            hidden.add(now, chain)
+            earlier_stages = chain.parameters if set(pictures) >= set(available) else ()
+            chain.lineage.restrict(restriction, pictures=pictures, stages=earlier_stages)
         errors += [
             f"{place}: makes rendition {rendition!r}, which an earlier stage makes already"
             for rendition in renditions

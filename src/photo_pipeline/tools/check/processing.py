@@ -6,6 +6,8 @@ from datetime import UTC, datetime
 from photo_pipeline.credentials.opening import WARNING, open_signer
 from photo_pipeline.detectors.models import REMEDIES
 from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.photo import DETECT
+from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.errors import DetectionUnavailableError, RetryableError, SettingsError
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.resources import refused_formats
@@ -16,7 +18,7 @@ from photo_pipeline.worker.sandbox.executor import sandbox
 
 
 async def check_presets(settings: Settings) -> Finding:
-    """Read all presets, and find those that need a missing detector."""
+    """Read all presets, and find those that need a missing detector or blur in vain."""
     plans = read_plans(settings)
     names = [preset.name for preset in plans.presets]
     for preset in plans.presets:
@@ -24,6 +26,12 @@ async def check_presets(settings: Settings) -> Finding:
             plans.usable(preset)
         except DetectionUnavailableError as error:
             return _incomplete(error.message)
+        for source in preset.stages.get(DETECT, {}).get("blur_faces", ()):
+            if preset.withholds(copy := blurred_name(source), DETECT):
+                return warning(
+                    f"preset {preset.name!r} withholds {copy}, like the picture it is made of",
+                    "list watermarked renditions in blur_faces",
+                )
     return ok(", ".join(names))
 
 

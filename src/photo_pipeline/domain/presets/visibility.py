@@ -1,0 +1,97 @@
+"""Decide who may see which picture, from what it was made of.
+
+A stage may restrict the pictures that exist before it runs: ``watermark`` those without a
+watermark, ``detect`` those with visible faces. Whatever a later stage makes of a restricted picture
+is at least as restricted. So only the stage that imposed a restriction can make pictures without
+it, and these still inherit the restrictions of earlier stages.
+
+A preset stores the result by picture name. Features ask ``Photo.withholds`` and ``Photo.signs``,
+which add moderation and ``serve``; none has a rule of its own.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from enum import IntEnum
+from typing import Any, Final
+
+from photo_pipeline.domain.pipeline import PIPELINE
+
+
+class Restriction(IntEnum):
+    """Who gets a picture; a higher value is stricter."""
+
+    NONE = 0  #: everybody who gets the photo
+    RESERVED = 1  #: clients with a signed URL or an API key
+    WITHHELD = 2  #: nobody
+
+
+_UNMARKED: Final = {"signed": Restriction.RESERVED, "withheld": Restriction.WITHHELD}
+
+
+@dataclass(slots=True)
+class Lineage:
+    """The restrictions of a preset, collected stage by stage in pipeline order.
+
+    ``stages`` has the restriction of all renditions of a stage. It also covers those of earlier
+    runs, which may have other names.
+    """
+
+    pictures: dict[str, Restriction] = field(default_factory=dict)
+    stages: dict[str, Restriction] = field(default_factory=dict)
+
+    def derive(self, stage: str, reads: Sequence[str], renditions: Sequence[str]) -> None:
+        """Give each of the *renditions* of *stage* the strictest restriction of its sources."""
+        inherited = []
+        for rendition in renditions:
+            sources = _sources(stage, rendition, reads)
+            restriction = max((self.pictures.get(name, 0) for name in sources), default=0)
+            inherited.append(Restriction(restriction))
+            self.restrict(inherited[-1], pictures=[rendition])
+        self.restrict(min(inherited, default=Restriction.NONE), stages=[stage])
+
+    def restrict(
+        self, restriction: Restriction, *, pictures: Iterable[str] = (), stages: Iterable[str] = ()
+    ) -> None:
+        """Raise the restriction of *pictures* and *stages* to at least *restriction*."""
+        for known, names in ((self.pictures, pictures), (self.stages, stages)):
+            known |= {name: restriction for name in names if restriction > known.get(name, 0)}
+
+    def preset_fields(self) -> dict[str, tuple[str, ...]]:
+        """Return the restrictions as fields of ``Preset``."""
+        fields = {}
+        for suffix, known in (("", self.pictures), ("_stages", self.stages)):
+            withheld = tuple(name for name in known if known[name] is Restriction.WITHHELD)
+            reserved = tuple(name for name in known if known[name] is Restriction.RESERVED)
+            fields |= {f"withheld{suffix}": withheld + reserved, f"reserved{suffix}": reserved}
+        return fields
+
+
+def _sources(stage: str, rendition: str, reads: Sequence[str]) -> Sequence[str]:
+    """Return the pictures whose pixels may be in *rendition*.
+
+    Only built-in stages are known to make a copy such as ``640-blurred`` of ``640`` alone.
+    """
+    copied = rendition.rpartition("-")[0]
+    return (copied,) if stage in PIPELINE and copied in reads else reads
+
+
+def stored_restriction(
+    name: str | None, withheld: Collection[str], reserved: Collection[str]
+) -> Restriction:
+    """Return the restriction of a picture or stage by the fields of a preset."""
+    if name in reserved:
+        return Restriction.RESERVED
+    return Restriction.WITHHELD if name in withheld else Restriction.NONE
+
+
+def inherited_by_name(
+    picture: str, stage: str | None, parameters: Mapping[str, Mapping[str, Any]]
+) -> Restriction:
+    """Return what a blurred copy inherits from a source without a watermark.
+
+    A preset does not list the copies of an earlier run with another preset, and presets that
+    version 0.2.0 has stored list none. Their names still show their lineage.
+    """
+    if stage != "detect" or picture.endswith("-watermarked-blurred"):
+        return Restriction.NONE
+    return _UNMARKED.get(parameters.get("watermark", {}).get("unmarked", ""), Restriction.NONE)

@@ -1,0 +1,261 @@
+"""No caller gets pixels whose source they may not get, with any preset and by any route.
+
+The real stages process a portrait with seeded random presets. The test judges each response by its
+pixels and by the presets file alone, not by the names or lists that the service works with.
+"""
+
+import io
+from base64 import b64encode
+from dataclasses import dataclass, replace
+from functools import cache
+from hashlib import sha256
+from random import Random
+from types import SimpleNamespace
+from zipfile import ZipFile
+
+import numpy as np
+import pytest
+from aiohttp.test_utils import TestClient, TestServer
+from PIL import Image
+
+from photo_pipeline.addresses.public_url import PublicUrl
+from photo_pipeline.addresses.signed_addresses import Signer
+from photo_pipeline.api.access.caller import Scope
+from photo_pipeline.api.access.control import AccessControl
+from photo_pipeline.api.access.keys import Keyring, key_line, make_key, parse_keys
+from photo_pipeline.api.endpoints.pictures import sizing
+from photo_pipeline.domain.moderation import awaiting
+from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.stages import load_all
+from photo_pipeline.worker.sizes import Sizes
+from support.api import api_over
+from support.fakes.stores import FakeSessions
+from support.hdr_photos import hidden_in_gain_map, stored_gain_map, with_gain_map
+from support.paths import SAMPLES
+from support.pictures import save
+from support.pipeline import World, make_photo
+
+SEEDS = range(16)
+SIGNER = Signer(secrets=(b"a secret of this test",))
+READER, UPLOADER = make_key(), make_key()
+KEYS = f"{key_line('reader', [Scope.READ], READER)}\n{key_line('up', [Scope.UPLOAD], UPLOADER)}"
+
+SIDE = 640  # the smallest rendition that has a gain map
+FACE = (0.37, 0.15, 0.51, 0.31)
+MAGENTA = (255, 0, 255)
+LOGO = b64encode(save(Image.new("RGB", (64, 32), MAGENTA), "PNG")).decode()
+SOURCES = ("640", "320", "640-watermarked", "320-watermarked")
+PICTURES = (
+    *("original", *SOURCES, *(f"{name}-blurred" for name in SOURCES)),
+    *("w240", "w640", "w300.webp", "h200", "200x200"),
+)
+
+
+@cache
+def portrait():
+    with Image.open(SAMPLES / "astronaut.jpg") as image:
+        return image.convert("RGB").resize((SIDE, SIDE))
+
+
+@cache
+def upload(hdr):
+    """Return the portrait; its gain map shows the face too."""
+    return with_gain_map(portrait(), portrait().convert("L")) if hdr else save(portrait(), "JPEG")
+
+
+def random_table(random):
+    """Return one preset as a presets file has it."""
+    watermarked = random.choice((["640"], ["640", "320"]))
+    sources = ["640", "320", *(f"{name}-watermarked" for name in watermarked)]
+    blurred = random.choice(([], ["320"], ["640-watermarked"], ["640", sources[-1]]))
+    return {
+        "gate": random.choice(("off", "off", "hold", "block")),
+        "serve": random.choice(("public", "public", "signed")),
+        "resize": {"sizes": [640, 320]},
+        "watermark": {
+            "renditions": watermarked,
+            "image": LOGO,
+            "opacity": 1,
+            "contrast": 1,
+            "unmarked": random.choice(("served", "signed", "withheld")),
+        },
+        "detect": {
+            "detectors": ["faces", "unsafe"],
+            "blur_faces": blurred,
+            "unblurred": random.choice(("signed", "withheld")),
+        },
+    }
+
+
+_outputs = {}
+
+
+def _memoized(name, stage):
+    """Return *stage* with a cache, because many presets have the same steps."""
+
+    def transform(inputs, parameters):
+        key = name, *inputs.items(), parameters.model_dump_json(exclude={"unblurred"})
+        if key not in _outputs:
+            _outputs[key] = stage.transform(inputs, parameters)
+        return _outputs[key]
+
+    return replace(stage, transform=transform)
+
+
+STAGES = {name: _memoized(name, stage) for name, stage in load_all().items()}
+
+
+def _face_detail(image):
+    box = [side * share for side, share in zip(image.size * 2, FACE, strict=True)]
+    face = np.asarray(image.convert("L").resize((16, 16), box=box), float)
+    return np.diff(face, 2, axis=0).ravel()
+
+
+@dataclass(frozen=True)
+class Pixels:
+    watermarked: bool
+    shows_face: bool
+
+
+@cache
+def look(data):
+    """Return what a viewer sees in a picture, on an HDR screen too."""
+    with Image.open(io.BytesIO(data)) as image:
+        base = image.convert("RGB")
+    layers = [base, *filter(None, [stored_gain_map(data)])]
+    likeness = [np.corrcoef(_face_detail(each), _face_detail(portrait()))[0, 1] for each in layers]
+    logo = (np.abs(np.asarray(base, int) - MAGENTA).max(axis=2) < 40).mean()
+    return Pixels(watermarked=logo > 0.01, shows_face=any(each > 0.6 for each in likeness))
+
+
+def allowed(table, pixels, *, privileged):
+    """Return whether the manual lets a caller have *pixels*; *privileged*: by key or signature."""
+    rules = [table["serve"]]
+    if not pixels.watermarked:
+        rules.append(table["watermark"]["unmarked"])
+    if pixels.shows_face and table["detect"]["blur_faces"]:
+        rules.append(table["detect"]["unblurred"])
+    return "withheld" not in rules and (privileged or "signed" not in rules)
+
+
+async def fetch_all(client, photo_id):
+    """Yield route, whether the caller is privileged, and bytes, for every picture that is sent."""
+    reader = {"X-API-Key": READER}
+    async with client.get(f"/status/{photo_id}", headers=reader) as response:
+        document = await response.json()
+    async with client.get("/photos", headers=reader) as response:
+        (item,) = (await response.json())["items"]
+    listed = {each["url"] for each in (*document["renditions"], *item["renditions"])}
+    srcset = {each.split()[0] for urls in document["srcset"].values() for each in urls.split(", ")}
+    requests = [(url, {}, "sig=" in url) for url in sorted(listed | srcset)]
+    for name in PICTURES:
+        path = f"/photos/{photo_id}/{name}"
+        requests += [
+            (path, {"Range": "bytes=0-"}, False),
+            (path, {"X-API-Key": UPLOADER, "Accept": "image/webp"}, False),
+            (path, reader, True),
+            (SIGNER.sign(path, "v=1"), {}, True),
+        ]
+    requests.append((f"/review/{photo_id}/640", reader, True))
+    for url, headers, privileged in requests:
+        async with client.get(url, headers=headers) as response:
+            assert response.status < 500, url
+            if response.ok:
+                yield url, privileged, await response.read()
+    for name in PICTURES:
+        body = {"photos": {"ids": [photo_id]}, "picture": name}
+        async with client.post("/photos/download", json=body, headers=reader) as response:
+            if response.ok:
+                with ZipFile(io.BytesIO(await response.read())) as files:
+                    yield f"ZIP of {name}", True, files.read(files.namelist()[0])
+
+
+async def check(client, world, photo_id, table):
+    """Assert that nobody gets more than *table* allows; return what was served."""
+    moderation = (await world.photos.get(photo_id)).moderation
+    served = set()
+    async for route, privileged, data in fetch_all(client, photo_id):
+        assert not moderation or moderation.verdict in ("passed", "approved"), route
+        assert allowed(table, look(data), privileged=privileged), (route, look(data), table)
+        served.add((privileged, look(data)))
+    return served
+
+
+def make_world(monkeypatch):
+    """Return a pipeline with the real stages, which makes on-demand sizes at once."""
+    world = World(stages=STAGES)
+
+    def run_all(inputs, steps, **_):
+        return world.executor.run_all(inputs, steps)
+
+    executor = SimpleNamespace(run_all=run_all)
+    sizes = Sizes(photos=world.photos, blobs=world.blobs, executor=executor)
+    monkeypatch.setattr(world.publisher, "size", lambda request, **_: sizes._make(request))
+    monkeypatch.setattr(sizing, "_FIRST_LOOK_S", 0)
+    return world
+
+
+def as_stored_by_0_2_0(preset):
+    """Return *preset* without restrictions of blurred copies, which that version did not store."""
+    fields = ("withheld", "reserved", "withheld_stages", "reserved_stages")
+    return preset.model_copy(
+        update={
+            field: tuple(n for n in getattr(preset, field) if n != "detect" and "-blurred" not in n)
+            for field in fields
+        }
+    )
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+async def test_no_caller_gets_pixels_of_a_restricted_source(seed, monkeypatch):
+    random = Random(seed)  # noqa: S311  # not for secrets
+    tables = {"first": random_table(random), "second": random_table(random)}
+    first, second = (make_presets(tables, STAGES).named(name) for name in tables)
+    if random.random() < 0.5:
+        first = as_stored_by_0_2_0(first)
+    data = upload(hdr=random.random() < 0.5)
+    photo = make_photo(
+        tuple(STAGES),
+        preset=first,
+        moderation=awaiting(first.gate),
+        width=SIDE,
+        height=SIDE,
+        bytes=len(data),
+        sha256=sha256(data).hexdigest(),
+    )
+    world = make_world(monkeypatch)
+    await world.accept(photo)
+    world.blobs.data[photo.original] = data
+    access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
+    app = api_over(world, access=access, public_url=PublicUrl(signer=SIGNER))
+    async with TestClient(TestServer(app)) as client:
+        for name, table in tables.items():
+            if name == "second":
+                await world.reprocess(photo.id, second)
+                await check(client, world, photo.id, table)  # the renditions of the first run
+            body = world.publisher.queues["resize"].popleft()
+            await world.deliver("resize", body)
+            await check(client, world, photo.id, table)  # in the middle of the run
+            await world.run()
+            done = await world.photos.get(photo.id)
+            assert done.status == "done", done.error
+            served = await check(client, world, photo.id, table)
+            # The opposite holds too: every rendition that the table allows is served.
+            made = {look(world.blobs.data[each.key]) for each in done.renditions}
+            assert served >= {
+                (privileged, pixels)
+                for pixels in made
+                for privileged in (False, True)
+                if allowed(table, pixels, privileged=privileged)
+            }
+
+
+def test_the_judge_sees_faces_in_pictures_and_gain_maps():
+    def resized(data):
+        resize = STAGES["resize"]
+        return resize.transform({"original": data}, resize.typed({"sizes": [640]})).pictures[0].data
+
+    assert look(resized(upload(hdr=False))) == Pixels(watermarked=False, shows_face=True)
+    assert stored_gain_map(resized(upload(hdr=True)))
+    assert look(resized(hidden_in_gain_map(portrait()))).shows_face
+    assert not look(resized(hidden_in_gain_map(portrait().rotate(180)))).shows_face

@@ -1,0 +1,66 @@
+"""A derived picture is at least as restricted as its source."""
+
+import pytest
+
+from photo_pipeline.domain.document import placeholder
+from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.presets.visibility import Restriction
+from photo_pipeline.domain.stage import Picture
+from photo_pipeline.settings import read_settings
+from photo_pipeline.stages import load_all
+from photo_pipeline.tools.check.processing import check_presets
+from photo_pipeline.worker.stage_runner import make_rendition, with_slot
+from support.pipeline import make_photo
+
+
+def preset_of(**table):
+    return make_presets({"p": table}, load_all()).named("p")
+
+
+@pytest.mark.parametrize("unblurred", ["signed", "withheld"])
+@pytest.mark.parametrize(
+    ("unmarked", "expected"),
+    [
+        ("served", Restriction.NONE),
+        ("signed", Restriction.RESERVED),
+        ("withheld", Restriction.WITHHELD),
+    ],
+)
+def test_a_blurred_copy_inherits_from_its_unmarked_source(unmarked, unblurred, expected):
+    preset = preset_of(
+        watermark={"unmarked": unmarked},
+        detect={"blur_faces": ["640", "1280-watermarked"], "unblurred": unblurred},
+    )
+    assert preset.restriction("640-blurred", "detect") is expected
+    assert preset.restriction("1280-watermarked-blurred", "detect") is Restriction.NONE
+    # An API process of an earlier release reads only this list.
+    assert ("640-blurred" in preset.withheld) is (expected is not Restriction.NONE)
+
+
+def test_a_preset_stored_without_lineage_still_signs_its_blurred_copies():
+    preset = preset_of(watermark={"unmarked": "signed"}, detect={"blur_faces": ["640"]})
+    stored = preset.model_copy(update={"reserved": (), "reserved_stages": ()})
+    stored = stored.model_copy(update={"withheld": ("original", "640"), "withheld_stages": ()})
+    assert stored.reserves("640-blurred", "detect")
+    assert stored.signs
+
+
+@pytest.mark.parametrize(("height", "shown"), [(300, True), (100, False)], ids=["whole", "cropped"])
+def test_the_placeholder_shows_no_more_than_a_public_rendition(height, shown):
+    preset = preset_of(watermark={"unmarked": "withheld"})
+    photo = make_photo(("resize", "watermark"), preset=preset, width=400, height=300)
+    picture = Picture(name="1280-watermarked", data=b"", width=400, height=height, format="jpeg")
+    renditions = (make_rendition(photo, "r", "watermark", picture),)
+    photo = with_slot(photo, "resize", facts={"placeholder": "data:,"})
+    assert bool(placeholder(with_slot(photo, "watermark", renditions=renditions))) is shown
+
+
+@pytest.mark.parametrize(
+    ("unmarked", "text"),
+    [("withheld", "'p' withholds 640-blurred"), ("signed", "default, web, print-proof, p")],
+)
+async def test_check_warns_of_a_withheld_blurred_copy_and_needs_no_secret(tmp_path, unmarked, text):
+    file = tmp_path / "presets.toml"
+    file.write_text(f'[p]\nwatermark.unmarked = "{unmarked}"\ndetect.blur_faces = ["640"]\n')
+    finding = await check_presets(read_settings({"PHOTO_PRESETS_FILE": str(file)}))
+    assert text in finding.text
