@@ -90,13 +90,14 @@ export function merge(said) {
   }
   photo.read = said.revision;
   for (const name of KEPT) photo[name] = said[name];
-  photo.renditions = said.renditions.map(({ name, stage, width, height, format, url }) => ({
+  photo.renditions = said.renditions.map(({ name, stage, width, height, format, url, reserved }) => ({
     name,
     stage,
     width,
     height,
     format,
     url,
+    reserved,
   }));
   photo.stages = said.stages
     ? Object.fromEntries(said.stages.map(({ name, status }) => [name, status]))

@@ -1,24 +1,15 @@
 // Links to many photos at once: which picture, in which form, and copied by Enter.
 
-import { clock, copy, day, el, openDialog, toast } from "../parts/ui.js";
+import { copy, el, openDialog, toast } from "../parts/ui.js";
 import { t } from "../parts/text.js";
 import { readChosen } from "../service/chosen.js";
-import { now } from "../service/stream.js";
 import { FORMS } from "./forms.js";
-import { pictureName, pictureNames, pictureOf, usualPicture } from "./pictures.js";
+import { linkWarnings, pictureOf, pictureOptions, usualPicture } from "./pictures.js";
 import { remember, remembered } from "../parts/stored.js";
 
 const MOST = 10_000;
 const SHOWN = 3; // lines
 const STORED = "links"; // the latest choice
-
-/** When the first of these addresses expires, in words; null if they are for everybody. */
-function expiry(pairs) {
-  const times = pairs.map(([, { url }]) => Number(url.match(/[?&]exp=(\d+)/)?.[1])).filter(Boolean);
-  if (!times.length) return null;
-  const at = times.reduce((a, b) => Math.min(a, b)) * 1000;
-  return `${day(at, now()).name}, ${clock(at)}`;
-}
 
 /** Let people copy links to photos: `{ids: […]}`, photos of the page, or the terms of a search. */
 export async function openLinks(chosen) {
@@ -70,13 +61,12 @@ export async function openLinks(chosen) {
     pairs = photos.map((photo) => [photo, pictureOf(photo, picture.value)]).filter(([, found]) => found);
     const left = photos.length - pairs.length;
     const silent = ["markdown", "html"].includes(choice.form) && pairs.filter(([photo]) => !photo.alt_text).length;
-    const until = expiry(pairs);
     preview.textContent = FORMS[choice.form](pairs.slice(0, SHOWN)) + (pairs.length > SHOWN ? "\n…" : "");
     notes.replaceChildren(
       ...[
         left > 0 && t("sharing.withoutPicture", { n: left }),
         silent > 0 && t("sharing.withoutAltText", { n: silent }),
-        until && t("sharing.expires", { time: until }),
+        ...linkWarnings(pairs),
         photos.length === MOST && t("sharing.most", { n: MOST }),
       ]
         .filter(Boolean)
@@ -93,9 +83,7 @@ export async function openLinks(chosen) {
     dialog.close();
     return toast(t("sharing.unread", { reason: error.message }));
   }
-  const names = pictureNames(photos);
   title.replaceChildren(t("sharing.title", { n: photos.length }));
-  picture.append(...names.map((name) => el("option", { value: name }, pictureName(name))));
-  picture.value = names.includes(choice.picture) ? choice.picture : (usualPicture(names) ?? "");
+  picture.append(...pictureOptions(photos, usualPicture(photos, choice.picture)));
   draw();
 }

@@ -1,7 +1,9 @@
 // Which picture of each photo is meant: people choose one for all, although presets name them differently.
 
 import { t } from "../parts/text.js";
+import { clock, day, el } from "../parts/ui.js";
 import { held } from "../service/photos.js";
+import { now } from "../service/stream.js";
 
 /** The name of a rendition in words: "1280, with mark". */
 export function pictureName(name) {
@@ -20,14 +22,34 @@ export function pictureNames(photos) {
   return [...found].sort(([, a], [, b]) => b.n - a.n || b.width - a.width).map(([name]) => name);
 }
 
+/** Whether some photo keeps its rendition of that name from the public: it has no watermark, or shows faces. */
+const isReserved = (photos, name) =>
+  photos.some(({ renditions }) => renditions.some((one) => one.name === name && one.reserved));
+
+/** The options of a picture menu; reserved renditions are labelled. */
+export const pictureOptions = (photos, selected) =>
+  pictureNames(photos).map((name) =>
+    el(
+      "option",
+      { value: name, selected: name === selected },
+      isReserved(photos, name) ? `${pictureName(name)}, ${t("sharing.reserved")}` : pictureName(name),
+    ),
+  );
+
 const MEDIUM = 1280;
 const sizeOf = (name) => parseInt(name, 10) || MEDIUM;
 
-/** What people most likely want: a medium size, and with its mark, if the photos have one. */
-export function usualPicture(names) {
-  const marked = names.filter((name) => name.includes("-watermarked"));
+/**
+ * The rendition to preselect: the *previous* choice, else a medium size, watermarked if there is one.
+ * A reserved rendition is preselected only if there is no other.
+ */
+export function usualPicture(photos, previous) {
+  const prefer = (names, test) => (names.some(test) ? names.filter(test) : names);
+  const open = pictureNames(photos).filter((name) => !isReserved(photos, name));
+  if (open.includes(previous)) return previous;
+  const names = open.length ? open : prefer(pictureNames(photos), (name) => name.endsWith("-blurred"));
   const apart = (name) => Math.abs(sizeOf(name) - MEDIUM);
-  return [...(marked.length ? marked : names)].sort((a, b) => apart(a) - apart(b))[0];
+  return prefer(names, (name) => name.includes("-watermarked")).sort((a, b) => apart(a) - apart(b))[0];
 }
 
 /** The picture of a photo with that name, else the nearest in size that hides no less; undefined if there is none. */
@@ -36,6 +58,17 @@ export function pictureOf(photo, name) {
   const hides = ["-watermarked", "-blurred"].filter((part) => name.includes(part));
   const apart = (one) => (one.name === name ? -1 : Math.abs(Math.max(one.width, one.height) - sizeOf(name)));
   return photo.renditions
-    .filter((one) => hides.every((part) => one.name.includes(part)))
+    .filter((one) => one.name === name || (!one.reserved && hides.every((part) => one.name.includes(part))))
     .sort((a, b) => apart(a) - apart(b))[0];
+}
+
+/** Warnings about the links to *pairs* of a photo and its picture: that they are reserved, and when they expire. */
+export function linkWarnings(pairs) {
+  const reserved = pairs.filter(([, picture]) => picture.reserved).length;
+  const times = pairs.map(([, { url }]) => Number(url.match(/[?&]exp=(\d+)/)?.[1])).filter(Boolean);
+  const at = times.reduce((a, b) => Math.min(a, b), Infinity) * 1000;
+  return [
+    reserved > 0 && t("sharing.reservedLinks", { n: reserved }),
+    times.length > 0 && t("sharing.expires", { time: `${day(at, now()).name}, ${clock(at)}` }),
+  ].filter(Boolean);
 }

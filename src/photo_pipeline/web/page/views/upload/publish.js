@@ -4,26 +4,25 @@ import { t } from "../../parts/text.js";
 import { button, copy, el, toast } from "../../parts/ui.js";
 import { downloadPhotos } from "../../service/downloads.js";
 import { FORMS } from "../../sharing/forms.js";
-import { pictureName, pictureNames, pictureOf, usualPicture } from "../../sharing/pictures.js";
+import { linkWarnings, pictureOf, pictureOptions, usualPicture } from "../../sharing/pictures.js";
 import { byName, title } from "../../uploads/words.js";
 
-let picked = null; // the name of a rendition, for all uploads
+let picked = {}; // the name of a rendition, and the id of the upload for which it was chosen
 
 /** The ready photos of an upload in the order of their names, each with its picture. */
 function pairsOf(batch) {
   const { ready } = batch.state;
-  const names = pictureNames(ready);
-  const name = names.includes(picked) ? picked : usualPicture(names);
+  const name = picked.batch === batch.id ? picked.name : usualPicture(ready, picked.name);
   const pairs = byName(ready).map((photo) => [photo, pictureOf(photo, name)]);
-  return { names, name, pairs: pairs.filter(([, picture]) => picture) };
+  return { name, pairs: pairs.filter(([, picture]) => picture) };
 }
 
 export function publishNode(batch, redraw) {
-  const { names, name, pairs } = pairsOf(batch);
+  const { name, pairs } = pairsOf(batch);
   const n = pairs.length;
   const links = () => FORMS.addresses(pairsOf(batch).pairs);
   const choose = ({ target }) => {
-    picked = target.value;
+    picked = { name: target.value, batch: batch.id };
     redraw();
   };
   const share = async () => {
@@ -52,7 +51,7 @@ export function publishNode(batch, redraw) {
       el(
         "select",
         { "aria-label": t("uploads.picture"), "data-press": "picture", onchange: choose },
-        names.map((one) => el("option", { value: one, selected: one === name }, pictureName(one))),
+        pictureOptions(batch.state.ready, name),
       ),
     ),
     el(
@@ -66,5 +65,6 @@ export function publishNode(batch, redraw) {
       navigator.share && button(t("uploads.share"), { kind: "big", "data-press": "share", onclick: share }),
       button(t("sharing.save"), { kind: "big", "data-press": "save", onclick: save }),
     ),
+    ...linkWarnings(pairs).map((text) => el("p", { class: "soft" }, text)),
   ];
 }
