@@ -6,6 +6,7 @@ Each is made of a rendition that everybody may see. So it shows nothing that the
 import hashlib
 import json
 import re
+from base64 import b64decode
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final, Self
@@ -14,6 +15,7 @@ from photo_pipeline.domain.formats import FORMATS
 from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
 from photo_pipeline.domain.presets.rendition import RenditionParameters
 from photo_pipeline.domain.presets.resize import ResizeParameters
+from photo_pipeline.domain.stage import PLACEHOLDER, TRANSPARENT
 from photo_pipeline.domain.whole_pictures import whole_pictures
 
 WIDTHS: Final = (160, 240, 320, 480, 640, 800, 960, 1280, 1600, 1920, 2560)
@@ -121,7 +123,8 @@ class SizedPicture:
 def sized_picture(photo: Photo, size: Size, format_: str | None) -> SizedPicture | None:
     """Return what to make for *size*, or None if no rendition shows the whole photo.
 
-    Without a format it has that of its source, or is a JPEG if browsers may not know that.
+    Without a format it has that of its source. If not every client supports that format, it is a
+    JPEG, or a PNG if the photo is transparent.
     """
     width, height = size.width or 0, size.height or 0
     # Of equal ones the last is taken, which has a mark if one of them has.
@@ -133,8 +136,20 @@ def sized_picture(photo: Photo, size: Size, format_: str | None) -> SizedPicture
     formats = (format_,) if format_ else _SHOWN_EVERYWHERE
     same = [r for r in sources if (r.stage, _pixels(r)) == (source.stage, _pixels(source))]
     source = next((r for r in same if r.format in formats), source)
-    usual = source.format if source.format in _SHOWN_EVERYWHERE else "jpeg"
-    return SizedPicture(photo=photo, size=size, source=source, format=format_ or usual)
+    if format_ is None and source.format not in _SHOWN_EVERYWHERE:
+        format_ = "png" if _is_transparent(photo) else "jpeg"
+    return SizedPicture(photo=photo, size=size, source=source, format=format_ or source.format)
+
+
+def _is_transparent(photo: Photo) -> bool:
+    """Return whether some pixels of *photo* are not opaque.
+
+    Photos that version 0.2.0 has resized lack the fact, but their placeholder is a WebP whose
+    header has an alpha flag (RFC 9649, 2.7).
+    """
+    facts = photo.facts(RESIZE)
+    webp = b64decode(facts.get(PLACEHOLDER, "").partition(",")[2])
+    return TRANSPARENT in facts or (webp[12:16] == b"VP8X" and bool(webp[20] & 0x10))
 
 
 def _pixels(rendition: Rendition) -> int:

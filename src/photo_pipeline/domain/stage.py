@@ -21,6 +21,8 @@ PLACEHOLDER: Final = "placeholder"
 """A tiny picture, shown while the photo loads."""
 ANIMATED: Final = "animated"
 """True if the photo is an animation; missing otherwise."""
+TRANSPARENT: Final = "transparent"
+"""True if some pixels of the photo are not opaque; missing otherwise."""
 HDR: Final = "hdr"
 """How many stops brighter than white the light in renditions is; missing if none is."""
 ORIGIN: Final = "origin"
@@ -182,7 +184,7 @@ class Stage(Generic[P]):
 
     withholds: Callable[[P, tuple[str, ...]], tuple[str, ...]] = lambda _, __: ()
     """Select the pictures that must not be served from the original and the renditions of
-    earlier stages (second argument)."""
+    earlier stages (second argument). What later stages make of them is not served either."""
 
     reserves: Callable[[P, tuple[str, ...]], tuple[str, ...]] = lambda _, __: ()
     """Select, in the same way, the pictures that need a signed address, or a key."""

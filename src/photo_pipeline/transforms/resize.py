@@ -22,6 +22,7 @@ from photo_pipeline.domain.stage import (
     HEADLINE,
     KEYWORDS,
     ORIGIN,
+    TRANSPARENT,
     Note,
     Output,
     Picture,
@@ -35,7 +36,7 @@ from photo_pipeline.imaging.encode import encode, encode_animation, no_better_th
 from photo_pipeline.imaging.gain_map.renditions import GainMaps
 from photo_pipeline.imaging.graphics import encode_graphic, encode_photo, is_graphic
 from photo_pipeline.imaging.metadata.upload import Upload, fitted, read_upload
-from photo_pipeline.imaging.modes import on_grey
+from photo_pipeline.imaging.modes import is_transparent, on_grey
 from photo_pipeline.imaging.resize.crop import WHOLE
 from photo_pipeline.imaging.resize.framing import Framed, framed, render
 from photo_pipeline.imaging.resize.ground import on_ground
@@ -54,11 +55,11 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
 
     Renditions are upright, in sRGB, and have only the metadata that ``metadata`` keeps. Each has a
     receipt. Facts: ``width`` and ``height`` in pixels, as displayed; ``placeholder``, a tiny WebP
-    as data URI; ``animated`` (true) if there is more than one frame; ``hdr``, how many stops
-    brighter than white renditions with a gain map are; ``notes``, code and message of each
-    deviation from what was asked; ``origin``, ``data_mining``, ``alt_text``, ``headline``,
-    ``caption`` and ``keywords`` if the file has them; ``credentials``, what its Content Credentials
-    say, and whether they are valid.
+    as data URI; ``animated`` (true) if there is more than one frame; ``transparent`` (true) if some
+    pixels are not opaque; ``hdr``, how many stops brighter than white renditions with a gain map
+    are; ``notes``, code and message of each deviation from what was asked; ``origin``,
+    ``data_mining``, ``alt_text``, ``headline``, ``caption`` and ``keywords`` if the file has them;
+    ``credentials``, what its Content Credentials say, and whether they are valid.
 
     Raises UnreadableImageError, TooManyPixelsError, and the errors of ``certified``.
     """
@@ -262,6 +263,8 @@ def _facts(source: _Source, smallest: Image.Image, notes: Sequence[Note]) -> dic
     }
     if is_animated(source.data):
         facts[ANIMATED] = True
+    if is_transparent(source.image):
+        facts[TRANSPARENT] = True
     if notes:
         facts["notes"] = [asdict(note) for note in notes]
     return facts

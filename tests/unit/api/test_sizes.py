@@ -7,12 +7,13 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.endpoints.pictures import sizing
+from photo_pipeline.domain.document import version
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.sizes import Size, sized_picture
 from photo_pipeline.storage.blobs import size_key
-from support.api import Client, api_over
+from support.api import SETTINGS, Client, api_over
 from support.pipeline import STAGES, World, make_photo
 
 
@@ -103,6 +104,29 @@ async def test_without_a_worker_the_larger_picture_comes(
     async with client.get(f"/photos/{photo.id}/w320") as answer:
         assert (answer.status, await answer.read()) == (200, larger)
         assert answer.headers["Cache-Control"] == "no-store"
+
+
+async def test_no_size_is_made_below_the_storage_reserve(
+    photo: Photo, client: Client, world: World
+) -> None:
+    world.blobs.room = SETTINGS.http.storage_reserve_bytes - 1
+    async with client.get(f"/photos/{photo.id}/w320") as response:
+        assert (response.status, response.headers["Cache-Control"]) == (200, "no-store")
+    assert not world.publisher.queues["sizes"]
+
+
+@pytest.mark.usefixtures("worker")
+async def test_a_size_is_immutable_only_with_the_version_of_its_source(
+    photo: Photo, client: Client
+) -> None:
+    source, other, _ = map(version, photo.renditions)
+    for v, expected in (
+        (source, "public, max-age=31536000, immutable"),
+        (other, "public, max-age=86400"),
+        ("outdated", "no-cache"),
+    ):
+        async with client.get(f"/photos/{photo.id}/w320?v={v}") as response:
+            assert response.headers["Cache-Control"] == expected
 
 
 async def test_a_size_of_a_new_photo_is_not_ready(world: World, client: Client) -> None:

@@ -4,7 +4,12 @@ import pytest
 
 from photo_pipeline.domain.photo import Photo, Rendition, StageSlot
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.sizes import Size, sized_picture
+from photo_pipeline.transforms.resize import resize
+from photo_pipeline.worker.stage_runner import with_slot
+from support.hdr_photos import scene
+from support.pictures import save
 from support.pipeline import make_photo
 
 
@@ -139,6 +144,21 @@ def test_a_format_that_browsers_may_not_know_is_sent_only_to_those_who_ask() -> 
         picture = sized_picture(photo_of(*renditions), size, format_)
         assert picture
         assert (picture.source, picture.is_there) == (source, is_there)
+
+
+@pytest.mark.parametrize("has_fact", [True, False], ids=["current", "stored by 0.2.0"])
+@pytest.mark.parametrize(("alpha", "expected"), [(0, "png"), (255, "jpeg")])
+def test_the_fallback_format_keeps_transparency(alpha: int, expected: str, has_fact: bool) -> None:
+    image = scene((400, 300)).convert("RGBA")
+    side = 1 if has_fact else 40  # one pixel does not show in the placeholder
+    image.paste((0, 0, 0, alpha), (0, 0, side, side))
+    facts = dict(resize(save(image, "PNG"), ResizeParameters(sizes=(320,))).facts)
+    if not has_fact:
+        facts.pop("transparent", None)
+    photo = photo_of(rendition("1280", "resize", 1280, 960, format="webp"))
+    picture = sized_picture(with_slot(photo, "resize", facts=facts), Size(480), None)
+    assert picture
+    assert picture.format == expected
 
 
 def test_its_file_changes_with_all_that_it_depends_on() -> None:

@@ -94,7 +94,8 @@ async def get_original(request: web.Request) -> web.StreamResponse:
     f"A size such as `w800` gives the photo in that width: {', '.join(map(str, WIDTHS))}. Other "
     "widths lead to the next of them. `h600`, and `800x600`, which crops, need a signed address. "
     "A photo is never enlarged. With `.webp`, `.avif` or `.jpg` at its end the picture has that "
-    "format, else the header `Accept` decides.\n\n"
+    "format, else the header `Accept` decides: WebP, or JPEG (PNG for a transparent photo). A size "
+    f"is immutable only with the `{VERSION}` of the rendition that it is made of.\n\n"
     "If the preset reserves the rendition, its `url` is valid for a limited time and has the "
     f"parameters `{EXPIRY}` and `{SIGNATURE}`. A key with the scope `read` replaces them. {_DATES}",
     parameters=(

@@ -1,6 +1,6 @@
 """Find the stored file of a picture, if the client may have it."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
 from typing import Final
 
@@ -11,6 +11,7 @@ from photo_pipeline.api.endpoints.pictures.caching import CONFIRMED_CACHE, rendi
 from photo_pipeline.api.endpoints.pictures.sizing import (
     SUBSTITUTE_CACHE,
     find_sized,
+    negotiated_format,
     redirect_to_step,
 )
 from photo_pipeline.api.endpoints.pictures.stored_file import (
@@ -24,7 +25,7 @@ from photo_pipeline.domain.credentials import EXTENSION, Credentials
 from photo_pipeline.domain.document import VERSION, sidecar_url, version
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, Rendition
-from photo_pipeline.domain.sizes import Size
+from photo_pipeline.domain.sizes import Size, sized_picture
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import TERMINAL, PhotoStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL
@@ -78,18 +79,18 @@ async def _find_rendition(asked: Asked, photo: Photo) -> StoredFile:
             left_s = await asked.signed_for_s()
         if left_s is None:  # whoever signs an address may take any width
             redirect_to_step(request, photo, asked.name)
-        cache_control = SUBSTITUTE_CACHE  # a later stage may mark or blur what it is made of
-        if photo.status in TERMINAL:
-            cache_control = _cache_control(request, photo, left_s, [*photo.renditions])
-        if found := await find_sized(request, photo, size, cache_control, asked.accepted):
-            return found
+        if picture := sized_picture(photo, size, negotiated_format(size, asked.accepted)):
+            cache_control = SUBSTITUTE_CACHE  # a later stage may watermark or blur its source
+            if photo.status in TERMINAL:
+                cache_control = _cache_control(request, photo, left_s, picture.source)
+            return await find_sized(request, picture, cache_control)
     if rendition is None:
         plans = request.app[SERVICES].plans
         if photo.status not in TERMINAL and (size or name in plans.renditions(photo)):
             raise errors.NotReadyError(f"rendition {name!r} is not ready yet")
         raise errors.UnknownRenditionError(f"photo {photo.id} has no rendition {name!r}")
     manifest = _sidecar(rendition) if name != asked.name else None
-    cache_control = _cache_control(request, photo, left_s, [manifest or rendition])
+    cache_control = _cache_control(request, photo, left_s, manifest or rendition)
     if manifest:
         return manifest_file(photo, rendition, manifest, cache_control)
     url = sidecar_url(photo, rendition, request.app[PUBLIC_URL])
@@ -97,16 +98,15 @@ async def _find_rendition(asked: Asked, photo: Photo) -> StoredFile:
 
 
 def _cache_control(
-    request: web.Request,
-    photo: Photo,
-    left_s: int | None,
-    files: Sequence[Rendition | Credentials],
+    request: web.Request, photo: Photo, left_s: int | None, source: Rendition | Credentials
 ) -> str:
-    """Return how to keep a picture whose address may have the version of one of *files*."""
+    """Return the Cache-Control of *source*, or of an on-demand size that is made of it."""
     if photo.moderation is not None:
         return CONFIRMED_CACHE
-    asked, current = request.query.get(VERSION), [version(file) for file in files]
-    return rendition_cache(asked, asked if asked in current else None, left_s)
+    requested, current = request.query.get(VERSION), version(source)
+    if requested != current and requested in map(version, photo.renditions):
+        requested = None  # not outdated, but it would not change with these bytes
+    return rendition_cache(requested, current, left_s)
 
 
 def _sidecar(rendition: Rendition) -> Credentials:

@@ -2,6 +2,7 @@
 
 import asyncio
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 import structlog
@@ -13,12 +14,13 @@ from photo_pipeline.api.endpoints.pictures.stored_file import (
     rendition_file,
     sized_file,
 )
-from photo_pipeline.api.services import SERVICES, Services
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.broker.topology import SIZE_WAITS_S
 from photo_pipeline.domain.formats import FORMATS
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.sizes import Size, SizedPicture, sized_picture
+from photo_pipeline.domain.sizes import Size, SizedPicture
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.storage.blobs import size_key
 
@@ -47,42 +49,40 @@ def redirect_to_step(request: web.Request, photo: Photo, name: str) -> None:
         )
 
 
-async def find_sized(
-    request: web.Request, photo: Photo, size: Size, cache_control: str, accepted: str
-) -> StoredFile | None:
-    """Return the picture of *photo* in this *size*, or None if it cannot have one.
+def negotiated_format(size: Size, accepted: str) -> str | None:
+    """Return the format that *size* names, else WebP if it is among the *accepted* types."""
+    return size.format or ("webp" if FORMATS["webp"].content_type in accepted else None)
 
-    *accepted* content types decide about the format, if the size names none.
-    If no worker makes it in time, return the larger picture that it is made of.
-    """
-    webp = "webp" if FORMATS["webp"].content_type in accepted else None
-    picture = sized_picture(photo, size, size.format or webp)
-    if picture is None:
-        return None
+
+async def find_sized(request: web.Request, picture: SizedPicture, cache_control: str) -> StoredFile:
+    """Return the file of *picture*, or its larger source if no worker makes it in time."""
     if picture.is_there:
-        file = rendition_file(photo, picture.source, cache_control)
+        file = rendition_file(picture.photo, picture.source, cache_control)
     else:
-        file = await _made(picture, request.app[SERVICES], cache_control)
-    return replace(file, by_accept=size.format is None)
+        file = await _made(picture, request.app, cache_control)
+    return replace(file, by_accept=picture.size.format is None)
 
 
-async def _made(picture: SizedPicture, services: Services, cache_control: str) -> StoredFile:
-    async def find() -> int | None:
-        return await _wait_for(picture, services)
-
+async def _made(picture: SizedPicture, app: web.Application, cache_control: str) -> StoredFile:
     # Requests for the same picture take turns: the first waits for a worker, the others find it.
-    found = await services.recent.share(("size", size_key(picture)), find)
+    found = await app[SERVICES].recent.share(
+        ("size", size_key(picture)), partial(_wait_for, picture, app)
+    )
     if found is None:
         larger = rendition_file(picture.photo, picture.source, SUBSTITUTE_CACHE)
         return replace(larger, too_large=True)
     return sized_file(picture, found, cache_control)
 
 
-async def _wait_for(picture: SizedPicture, services: Services) -> int | None:
+async def _wait_for(picture: SizedPicture, app: web.Application) -> int | None:
     """Return the size of the picture's file in bytes, or None if it is not there in time."""
-    key = size_key(picture)
+    services, key = app[SERVICES], size_key(picture)
     if (found := await services.blobs.size(key)) is not None:
         return found
+    try:
+        await app[UPLOAD_LIMITER].check_space()
+    except errors.StorageFullError:  # the reserve is for the renditions of accepted uploads
+        return None
     request = SizeMessage(photo_id=picture.photo.id, size=picture.size.name, format=picture.format)
     try:
         async with asyncio.timeout(SIZE_WAITS_S):
