@@ -58,7 +58,7 @@ class Lineage:
 
     def preset_fields(self) -> dict[str, tuple[str, ...]]:
         """Return the restrictions as fields of ``Preset``."""
-        fields = {}
+        fields: dict[str, tuple[str, ...]] = {}
         for suffix, known in (("", self.pictures), ("_stages", self.stages)):
             withheld = tuple(name for name in known if known[name] is Restriction.WITHHELD)
             reserved = tuple(name for name in known if known[name] is Restriction.RESERVED)

@@ -104,7 +104,7 @@ def _cache_control(
     if photo.moderation is not None:
         return CONFIRMED_CACHE
     requested, current = request.query.get(VERSION), version(source)
-    if requested != current and requested in map(version, photo.renditions):
+    if requested != current and requested in {*map(version, photo.renditions)}:
         requested = None  # not outdated, but it would not change with these bytes
     return rendition_cache(requested, current, left_s)
 
