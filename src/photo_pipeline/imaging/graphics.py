@@ -31,12 +31,18 @@ are flat up to their edges. Photographs have 0 to 0.35, or hardly any equal neig
 EVEN, MIXED = 0.8, 0.25
 """A JPEG surrounds its edges with noise. A share of edges from MIXED on is enough if at least EVEN
 of the neighbours differ by one level at most, as on the ground of a poster."""
+MAX_SHADING: Final = 10
+"""Small differences (2 to NEAR levels) for each edge. Graphics have up to 9, as a JPEG's noise. A
+blurred photograph has far more, even if its only edges are those of a frame or a cut-out."""
 FEW: Final = 32
 """Colours up to which any picture is a graphic, such as a line pattern or a dithered scan."""
 WORTH: Final = 2
 """A lossless file may have this many times the bytes of a lossy one."""
 SMALL_BYTES: Final = 16_384
 """Transparent logos up to this size stay PNG, which every program can open."""
+LARGE_BYTES, MAX_LARGE_RATIO = 65_536, 3
+"""A transparent graphic is lossless unless that takes more than these bytes, and more than this
+many times those of a lossy WebP. Such a picture is mostly a photograph."""
 
 
 def is_graphic(image: Image.Image) -> bool:
@@ -51,8 +57,10 @@ def is_graphic(image: Image.Image) -> bool:
     steps = np.abs(pixels[:, 1:] - pixels[:, :-1]).max(axis=2)
     different = np.count_nonzero(steps > NEAR)
     edges = np.count_nonzero(steps >= EDGE)
-    is_even = np.count_nonzero(steps <= 1) >= EVEN * steps.size
-    least = MIXED if is_even else SHARP
+    even = np.count_nonzero(steps <= 1)
+    if steps.size - even - different > MAX_SHADING * edges:
+        return False
+    least = MIXED if even >= EVEN * steps.size else SHARP
     return bool(different <= (1 - FLAT) * steps.size and edges > least * different)
 
 
@@ -88,6 +96,10 @@ def encode_graphic(
     ):
         return picture
     lossless = encode(name, image, exact.model_copy(update={"format": "webp"}), fields)
+    if picture.format == "png" and len(lossless.data) > LARGE_BYTES:
+        lossy = encode_photo(name, image, encoding, fields)
+        if len(lossless.data) > MAX_LARGE_RATIO * len(lossy.data):
+            return lossy
     return lossless if len(lossless.data) <= WORTH * len(picture.data) else picture
 
 

@@ -190,6 +190,39 @@ def test_a_transparent_photo_is_a_webp() -> None:
     assert len(output.pictures[0].data) < 60_000
 
 
+def cut_corner(image: Image.Image) -> Image.Image:
+    cut = image.convert("RGBA")
+    ImageDraw.Draw(cut).polygon([(0, 0), (cut.width // 4, 0), (0, cut.height // 4)], (0, 0, 0, 0))
+    return cut
+
+
+@pytest.mark.parametrize("mode", ["RGB", "L"])
+def test_blurred_photo_with_a_sharp_outline_is_no_graphic(mode: str) -> None:
+    blurred = noise(7, 10, 3).resize((600, 450), Image.Resampling.BICUBIC).convert(mode)
+    on_white = Image.new("RGB", (900, 600), "white")
+    on_white.paste(blurred, (150, 75))
+    assert not is_graphic(cut_corner(blurred))
+    assert not is_graphic(on_white)
+
+
+def test_transparent_photo_taken_for_a_graphic_stays_small() -> None:
+    image = open_upright((SAMPLES / "rocket-adobe-rgb.jpg").read_bytes())
+    width, height = image.size
+    mask = Image.new("L", image.size)
+    ImageDraw.Draw(mask).ellipse((width // 5, height // 5, width * 4 // 5, height * 4 // 5), 255)
+    image.putalpha(mask)
+    assert is_graphic(image)
+    made, output = only(image, longest_side=width)
+    assert (made.format, made.mode) == ("WEBP", "RGBA")
+    assert len(output.pictures[0].data) < 30_000
+
+
+def test_large_transparent_graphic_stays_lossless() -> None:
+    image = cut_corner(text((1200, 900), "black", "red", "blue"))
+    made, _ = only(image, longest_side=1200)
+    assert (made.format, made.tobytes()) == ("WEBP", image.tobytes())
+
+
 # --- the checks --------------------------------------------------------------------------------
 
 FINE: dict[str, Image.Image] = {
