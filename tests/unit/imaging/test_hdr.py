@@ -4,6 +4,7 @@ The curves here lead from light to values, so they are the inverse of what the p
 (ITU-R BT.2100, tables 4 and 5). The colours are those of BT.2087 and BT.2408.
 """
 
+import io
 import struct
 import zlib
 from collections.abc import Callable
@@ -12,6 +13,7 @@ from typing import Any
 import numpy as np
 import pytest
 from PIL import Image, ImageCms
+from pillow_heif import from_pillow
 
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.imaging.decode.opening import open_upright
@@ -75,6 +77,46 @@ def test_paper_is_white_and_lights_are_not_cut_off(transfer: int, white: float) 
     shown = open_upright(png(bytes(grey for grey in greys for _ in range(3)), transfer))
     paper, light, brightest = (shown.getpixel((8 * place + 4, 4))[0] for place in range(3))
     assert 245 <= paper < light < brightest == 255
+
+
+PAPER = Image.new("RGB", (70, 66), (191, 191, 191))
+"""White in HLG."""
+
+
+def hlg_heic(**options: Any) -> bytes:
+    out = io.BytesIO()
+    codes = {"color_primaries": 9, "transfer_characteristics": 18, "matrix_coefficients": 9}
+    from_pillow(PAPER).save(out, **codes, **options)
+    return out.getvalue()
+
+
+def hlg_avif(**options: Any) -> bytes:
+    """Return an AVIF whose stream declares HLG, while its container declares sRGB."""
+    codes = {"color-primaries": "9", "transfer-characteristics": "18"}
+    return save(PAPER, "AVIF", speed=10, advanced=codes, **options)
+
+
+@pytest.mark.parametrize(
+    ("write", "options"),
+    [
+        (hlg_heic, {}),
+        (hlg_heic, {"chroma": 444}),
+        (hlg_heic, {"tile_size": 64}),
+        (hlg_heic, {"enc_params": {"x265:sar": "5:7", "x265:scaling-list": "default"}}),
+        (hlg_avif, {}),
+        (hlg_avif, {"subsampling": "4:4:4"}),
+        (hlg_avif, {"save_all": True, "append_images": [PAPER]}),
+    ],
+)
+def test_stream_colours_apply_if_the_container_has_none(
+    write: Callable[..., bytes], options: dict[str, Any]
+) -> None:
+    data = write(**options).replace(b"colrnclx", b"freenclx")
+    assert min(open_upright(data).getpixel((9, 9))) >= 245
+
+
+def test_container_colours_override_those_of_the_stream() -> None:
+    assert open_upright(hlg_avif()).getpixel((9, 9)) == pytest.approx((191, 191, 191), abs=2)
 
 
 def test_a_profile_for_hdr_gives_the_same_picture() -> None:

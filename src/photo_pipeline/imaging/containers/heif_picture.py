@@ -26,6 +26,8 @@ SAMPLE_ENTRY_HEAD: Final = 78
 TRACK_SIZE_AT: Final = (76, 88)
 """Where a track header has width and height, with times of 32 and of 64 bits (8.3.2)."""
 
+UNSPECIFIED_COLOUR: Final[tuple[int, int]] = 2, 2
+
 LEFT_RIGHT, TOP_BOTTOM = 1, 0  # what ``imir`` swaps
 ORIENTATIONS: Final = {
     (0, None): 1, (1, None): 8, (2, None): 3, (3, None): 6,
@@ -87,13 +89,17 @@ def _brands(data: Data) -> Sequence[bytes]:
     return [listed[at : at + 4] for at in range(0, len(listed), 4)]
 
 
+def primary_item(data: Data, pitm: Box) -> int:
+    """Return the number of the item that the box ``pitm`` names."""
+    return int.from_bytes(data[pitm.start + 4 : pitm.start + (8 if data[pitm.start] else 6)], "big")
+
+
 def _item(data: Data, meta: Box) -> HeifPicture:
     """Describe the primary item."""
     boxes = boxes_by_kind(data, meta)
     if not {b"pitm", b"iinf", b"iprp"} <= boxes.keys():
         raise BrokenContainerError("a list of items is missing")
-    pitm = boxes[b"pitm"]
-    main = int.from_bytes(data[pitm.start + 4 : pitm.start + (8 if data[pitm.start] else 6)], "big")
+    main = primary_item(data, boxes[b"pitm"])
     references = read_references(data, boxes[b"iref"]) if b"iref" in boxes else {}
     places = read_locations(data, boxes)
     for number in (main, *references.get((b"dimg", main), ())):
@@ -165,7 +171,7 @@ def _described(
     """Add what the transformative properties say, which apply in this order: crop, turn, mirror."""
     crop = (0, 0, *size)
     turns, mirror = 0, None
-    colour = 2, 2
+    colour = UNSPECIFIED_COLOUR
     for box in properties:
         if box.kind == b"clap":
             crop = _aperture(data[box.start : box.end], size) or crop

@@ -5,11 +5,13 @@ from typing import IO, Any, cast
 
 import pillow_heif.options
 from PIL.AvifImagePlugin import AvifImageFile
+from PIL.ImageFile import ImageFile
 from pillow_heif import HeifImageFile
 
 from photo_pipeline.imaging.containers.blocks import DAMAGE
-from photo_pipeline.imaging.containers.file_bytes import FileBytes
-from photo_pipeline.imaging.containers.heif_picture import main_picture
+from photo_pipeline.imaging.containers.file_bytes import Data, FileBytes
+from photo_pipeline.imaging.containers.heif_picture import UNSPECIFIED_COLOUR, main_picture
+from photo_pipeline.imaging.containers.stream_colour import read_stream_colour
 from photo_pipeline.imaging.decode.headers.heif import check_heic
 from photo_pipeline.imaging.decode.icc_profiles import HDR, profile_from_cicp
 from photo_pipeline.imaging.decode.readers.profiles import add_profile
@@ -28,7 +30,7 @@ class Avif(AvifImageFile):
         super()._open()
         self._stored = self._size
         self._part: tuple[int, int, int, int] | None = None
-        self.colour = 2, 2
+        self.colour = UNSPECIFIED_COLOUR
         with suppress(*DAMAGE):
             picture = main_picture(FileBytes(cast("IO[bytes]", self.fp)))
             self.colour = picture.colour
@@ -60,8 +62,7 @@ def open_avif(source: IO[bytes]) -> AvifImageFile:
     """
     image = Avif(source)
     image.info.pop("xmp", None)
-    if "icc_profile" not in image.info or image.colour[1] in HDR:
-        add_profile(image, profile_from_cicp(*image.colour))
+    _add_colours(image, image.colour, FileBytes(source))
     return image
 
 
@@ -70,10 +71,21 @@ def open_heic(source: IO[bytes]) -> HeifImageFile:
 
     Raises the errors of ``check_heic`` before libheif sees the file.
     """
-    check_heic(source.read())
+    data = source.read()
+    check_heic(data)
     source.seek(0)
     image = HeifImageFile(source)
+    colour = UNSPECIFIED_COLOUR
     if codes := image.info.get("nclx_profile"):  # there only if the file has no profile
-        numbers = codes["color_primaries"], codes["transfer_characteristics"]
-        add_profile(image, profile_from_cicp(*numbers))
+        colour = codes["color_primaries"], codes["transfer_characteristics"]
+    _add_colours(image, colour, data)
     return image
+
+
+def _add_colours(image: ImageFile, colour: tuple[int, int], data: Data) -> None:
+    """Add the profile for the container's *colour*, or for the stream's if it declares nothing."""
+    has_profile = "icc_profile" in image.info
+    if colour == UNSPECIFIED_COLOUR and not has_profile:
+        colour = read_stream_colour(data)
+    if not has_profile or colour[1] in HDR:
+        add_profile(image, profile_from_cicp(*colour))

@@ -1,0 +1,187 @@
+"""Read the colour space that the video stream of a HEIC or AVIF declares.
+
+The decoders know it, but their Python bindings report only that of the container. It follows many
+fields of variable length, which the parsers here skip: comments name them as the standards do
+(ITU-T H.265, 7.3.2.2 and E.2.1; AV1 Bitstream Specification, 5.5).
+"""
+
+from contextlib import suppress
+from typing import Final
+
+from photo_pipeline.imaging.containers.blocks import DAMAGE, BrokenContainerError
+from photo_pipeline.imaging.containers.file_bytes import Data
+from photo_pipeline.imaging.containers.heif_items import (
+    read_locations,
+    read_properties,
+    read_references,
+)
+from photo_pipeline.imaging.containers.heif_picture import (
+    UNSPECIFIED_COLOUR,
+    boxes_by_kind,
+    primary_item,
+    read_metas,
+)
+
+MAX_HEADER_BYTES: Final = 4096
+"""The headers have some dozen bytes. The limit also ends every loop over a forged count."""
+HEVC_SPS: Final = 33
+AV1_SEQUENCE_HEADER: Final = 1
+CHROMA_444: Final = 3
+EXTENDED_SAR: Final = 255
+
+
+def read_stream_colour(data: Data) -> tuple[int, int]:
+    """Return primaries and transfer (ITU-T H.273) of the main picture, or of its first tile."""
+    with suppress(*DAMAGE, KeyError):
+        boxes = boxes_by_kind(data, read_metas(data)[0][-1])
+        main = primary_item(data, boxes[b"pitm"])
+        references = read_references(data, boxes[b"iref"]) if b"iref" in boxes else {}
+        item = references.get((b"dimg", main), (main,))[0]
+        for box in read_properties(data, boxes[b"iprp"], item):
+            if box.kind == b"hvcC":
+                return _hevc_colour(_find_sps(_Bits(data, box.start, box.end)))
+            if box.kind == b"av1C":
+                bits = _Bits(data, *read_locations(data, boxes)[item][0])
+                return _av1_colour(_find_sequence_header(bits))
+    return UNSPECIFIED_COLOUR
+
+
+class _Bits:
+    """Read numbers from a header, the highest bit first."""
+
+    def __init__(self, data: Data, start: int, end: int) -> None:
+        header = data[start : min(end, start + MAX_HEADER_BYTES)]
+        self._value, self._left = int.from_bytes(header, "big"), 8 * len(header)
+
+    def read(self, count: int = 1) -> int:
+        """Return the next *count* bits."""
+        self._left -= count
+        if self._left < 0:
+            raise BrokenContainerError("a header is cut short")
+        return self._value >> self._left & (1 << count) - 1
+
+    def golomb(self, count: int = 1) -> int:
+        """Read *count* Exp-Golomb codes, and return the last."""
+        value = 0
+        for _ in range(count):
+            zeros = 0
+            while not self.read():
+                zeros += 1
+            value = (1 << zeros) - 1 + self.read(zeros)
+        return value
+
+
+def _find_sps(bits: _Bits) -> _Bits:
+    """Return the sequence parameter set in the box ``hvcC`` (ISO/IEC 14496-15, 8.3.3.1)."""
+    bits.read(8 * 22)
+    for _ in range(bits.read(8)):
+        kind = bits.read(8) & 0x3F
+        for _ in range(bits.read(16)):
+            size = bits.read(16)
+            unit = bits.read(8 * size).to_bytes(size, "big")
+            if kind == HEVC_SPS:
+                return _Bits(unit.replace(b"\0\0\3", b"\0\0"), 2, size)  # emulation prevention
+    raise BrokenContainerError("no sequence parameter set")
+
+
+def _hevc_colour(bits: _Bits) -> tuple[int, int]:
+    sub_layers = bits.read(8) >> 1 & 7
+    bits.read(96)  # profile_tier_level
+    present = [bits.read(2) for _ in range(8 if sub_layers else 0)]
+    bits.read(sum(88 * (flags >> 1) + 8 * (flags & 1) for flags in present[:sub_layers]))
+    bits.read(bits.golomb(2) == CHROMA_444)  # id, chroma_format_idc, separate_colour_plane_flag
+    bits.golomb(2)  # size
+    bits.golomb(4 * bits.read())  # conformance window
+    order_bits = bits.golomb(3) + 4  # bit depths, log2_max_pic_order_cnt_lsb_minus4
+    bits.golomb(3 * (1 + sub_layers * bits.read()) + 6)  # sub-layer ordering, block sizes
+    if bits.read() and bits.read():
+        _skip_scaling_lists(bits)
+    if bits.read(3) & 1:  # amp, sample_adaptive_offset, pcm
+        bits.read(8)
+        bits.golomb(2)
+        bits.read()
+    _skip_short_term_references(bits)
+    if bits.read():  # long-term references
+        bits.read(bits.golomb() * (order_bits + 1))
+    if not bits.read(3) & 1:  # temporal_mvp, strong_intra_smoothing, vui_parameters_present_flag
+        return UNSPECIFIED_COLOUR
+    if bits.read() and bits.read(8) == EXTENDED_SAR:
+        bits.read(32)
+    bits.read(bits.read())  # overscan
+    if bits.read() and bits.read(5) & 1:  # video_signal_type, colour_description_present_flag
+        return bits.read(8), bits.read(8)
+    return UNSPECIFIED_COLOUR
+
+
+def _skip_scaling_lists(bits: _Bits) -> None:
+    for coefficients in 6 * (16,) + 6 * (64,) + 8 * (65,):
+        bits.golomb(coefficients if bits.read() else 1)
+
+
+def _skip_short_term_references(bits: _Bits) -> None:
+    pictures = 0
+    for index in range(bits.golomb()):
+        if index and bits.read():  # predicted from the set before
+            bits.read()
+            bits.golomb()
+            pictures = sum(bits.read() or bits.read() for _ in range(pictures + 1))
+            continue
+        pictures = bits.golomb() + bits.golomb()
+        for _ in range(pictures):
+            bits.golomb()
+            bits.read()
+
+
+def _find_sequence_header(bits: _Bits) -> _Bits:
+    """Skip the OBUs before the sequence header, and its own head (5.3)."""
+    while True:
+        head, size = bits.read(8), 0
+        bits.read(8 if head & 4 else 0)  # extension
+        for shift in range(0, 56 if head & 2 else 0, 7):  # LEB128
+            more, part = bits.read(), bits.read(7)
+            size |= part << shift
+            if not more:
+                break
+        if head >> 3 == AV1_SEQUENCE_HEADER:
+            return bits
+        bits.read(8 * size)
+
+
+def _av1_colour(bits: _Bits) -> tuple[int, int]:
+    profile, is_reduced = bits.read(3), bits.read(2) & 1
+    if is_reduced:
+        bits.read(5)  # level
+    else:
+        _skip_operating_points(bits)
+    bits.read(bits.read(4) + bits.read(4) + 2)  # size
+    if not is_reduced and bits.read():  # frame ids
+        bits.read(7)
+    bits.read(3)  # superblocks, intra filters
+    if not is_reduced:
+        has_order_hints = bits.read(5) & 1
+        bits.read(2 * has_order_hints)
+        if (bits.read() or bits.read()) and not bits.read():  # screen content tools, integer_mv
+            bits.read()
+        bits.read(3 * has_order_hints)
+    if bits.read(4) & 1 and profile > 1:  # superres, cdef, restoration, high_bitdepth
+        bits.read()  # twelve_bit
+    bits.read(profile != 1)  # mono_chrome
+    return (bits.read(8), bits.read(8)) if bits.read() else UNSPECIFIED_COLOUR
+
+
+def _skip_operating_points(bits: _Bits) -> None:
+    delay_bits = 0
+    if bits.read():  # timing_info
+        bits.read(64)
+        bits.golomb(bits.read())
+        if bits.read():  # decoder_model_info
+            delay_bits = bits.read(5) + 1
+            bits.read(42)
+    has_display_delay = bits.read()
+    for _ in range(bits.read(5) + 1):
+        bits.read(12)
+        bits.read(bits.read(5) >> 3 > 0)  # level, and the tier from level 4 on
+        if delay_bits and bits.read():
+            bits.read(2 * delay_bits + 1)
+        if has_display_delay and bits.read():
+            bits.read(4)
