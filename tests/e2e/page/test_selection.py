@@ -282,7 +282,7 @@ async def test_photos_that_are_not_deleted_come_back(open_page: Open) -> None:
 
 
 async def test_links_come_as_addresses_markdown_html_and_csv(open_page: Open) -> None:
-    texts = {"filename": '=1+1, "new".jpg', "alt_text": "A [red] door & a <b>wall</b>"}
+    texts = {"filename": '=1+1, "new";=2; @3.jpg', "alt_text": "A [red] door & a <b>wall</b>"}
     async with gallery(1, changes={0: texts}) as service:
         page = await open_page(service.url)
         await page.locator(".tile").focus()
@@ -308,4 +308,4 @@ async def test_links_come_as_addresses_markdown_html_and_csv(open_page: Open) ->
     assert 'alt="A [red] door &#38; a &#60;b&#62;wall&#60;/b&#62;"' in lines["HTML"]
     head, row = lines["CSV"].split("\n")
     assert head == "file,address,alt_text,width,height"
-    assert row.startswith(f'"\'=1+1, ""new"".jpg",{address},A [red] door')
+    assert row.startswith(f'"\'=1+1, ""new"";\'=2;\' @3.jpg",{address},A [red] door')

@@ -9,9 +9,12 @@ const plain = (text) => (text ?? "").replace(/\s+/g, " ").trim();
 const html = (text) => plain(text).replace(/[&<>"]/g, (sign) => `&#${sign.charCodeAt(0)};`);
 const markdown = (text) => plain(text).replace(/[\\[\]*_`<>!]/g, "\\$&");
 
-/** A value of CSV. Spreadsheets run what begins like a formula, so it gets an apostrophe, as they have it for text. */
+/**
+ * A value of CSV. Spreadsheets run what begins like a formula, so it gets an apostrophe, which marks text. Those that
+ * split at ";" or tabs ignore our quotes, so a cell may also begin after one of these or after a line break.
+ */
 function csv(value) {
-  const text = String(value ?? "").replace(/^[=+\-@\t\r]/, "'$&");
+  const text = String(value ?? "").replace(/^(?=[\t\r])|(^|[;\t\r\n])(?=[ "]*[=+\-@])/g, "$1'");
   return /[",\n\r]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
