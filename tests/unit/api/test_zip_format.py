@@ -1,5 +1,6 @@
 """The format of ZIP files, also where numbers need more than 32 bits."""
 
+import os
 import subprocess
 from datetime import UTC, datetime
 from pathlib import Path
@@ -9,7 +10,7 @@ from zlib import crc32
 import pytest
 
 from photo_pipeline.api.endpoints.pictures.zipping.format import ZipWriter
-from photo_pipeline.api.endpoints.pictures.zipping.names import FileNames
+from photo_pipeline.api.endpoints.pictures.zipping.names import MAX_PATH, FileNames
 
 AT = datetime(2026, 12, 24, 17, 30, 12, tzinfo=UTC)
 LARGE = 5 * 2**30
@@ -77,3 +78,35 @@ def test_names_are_unique_and_valid_on_every_system() -> None:
         f"{'日' * 48}.jpeg",
         f"{'twenty characters ok/' * 4}deep.jpg",
     ]
+
+
+def test_names_differ_from_folders_and_in_every_unicode_form() -> None:
+    names = FileNames()
+    given = [
+        ("cafe\u0301.jpg", None, "caf\xe9.jpg"),
+        ("CAF\xc9.jpg", None, "CAF\xc9 (2).jpg"),
+        ("a.jpg", "caf\xe9.jpg/day", "caf\xe9 (3).jpg/day/a.jpg"),
+        ("b.jpg", "caf\xe9.jpg", "caf\xe9 (3).jpg/b.jpg"),
+        ("a.jpg", "Trip.jpg", "Trip.jpg/a.jpg"),
+        ("trip.jpg", None, "trip (2).jpg"),
+        ("a.jpg", "trip.jpg", "Trip.jpg/a (2).jpg"),
+    ]
+    assert [names.add(name, folder) for name, folder, _ in given] == [path for *_, path in given]
+
+
+@pytest.mark.parametrize("letter", ["a", "日", "😀"])
+def test_whole_path_is_short_enough_for_windows(letter: str) -> None:
+    names = FileNames()
+    paths = {names.add(f"{letter * 250}.jpg", "/".join([letter * 24] * 4)) for _ in range(12)}
+    assert len(paths) == 12
+    assert all(path.endswith(".jpg") and "/" in path for path in paths)
+    assert max(len(path.encode("utf-16-le")) // 2 for path in paths) <= MAX_PATH
+
+
+def test_unpacked_time_is_right_in_every_time_zone(tmp_path: Path) -> None:
+    path, zipped = tmp_path / "photos.zip", ZipWriter()
+    path.write_bytes(zipped.begin("a.jpg", AT, size=0, crc=0) + zipped.end())
+    subprocess.run(
+        ["unzip", "-q", path], cwd=tmp_path, env=os.environ | {"TZ": "JST-9"}, check=True
+    )
+    assert (tmp_path / "a.jpg").stat().st_mtime == AT.timestamp()

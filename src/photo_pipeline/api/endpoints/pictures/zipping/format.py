@@ -13,6 +13,8 @@ _ZIP64: Final = 45  # version 4.5
 _ON_UNIX: Final = 3 << 8
 _UTF_8: Final = 1 << 11
 _READABLE_FILE: Final = 0o100644 << 16
+_EXTENDED_TIMESTAMP: Final = 0x5455
+_HAS_MODIFIED_TIME: Final = 1
 _LARGE: Final = 0xFFFFFFFF
 _MANY: Final = 0xFFFF
 
@@ -33,13 +35,14 @@ class ZipWriter:
             *(_UTF_8, 0, *_dos_time(at), crc),
             *(min(size, _LARGE), min(size, _LARGE), len(encoded)),
         )
-        extra = _large_numbers(sizes)
-        version = _ZIP64 if extra else _BASIC
+        extra = _large_numbers(sizes) + _utc_time(at)
+        version = _ZIP64 if sizes else _BASIC
         header = pack("<4s5H3L2H", b"PK\3\4", version, *shared, len(extra)) + encoded + extra
         self._length += len(header) + size
 
-        extra = _large_numbers([*sizes, start] if start >= _LARGE else sizes)
-        version = _ZIP64 if extra else _BASIC
+        large = [*sizes, start] if start >= _LARGE else sizes
+        extra = _large_numbers(large) + _utc_time(at)
+        version = _ZIP64 if large else _BASIC
         numbers = (len(extra), 0, 0, 0, _READABLE_FILE, min(start, _LARGE))
         self._directory += pack(
             "<4s6H3L5H2L", b"PK\1\2", _ON_UNIX | version, version, *shared, *numbers
@@ -64,6 +67,11 @@ class ZipWriter:
 def _large_numbers(numbers: list[int]) -> bytes:
     """Return the extra field with the numbers that do not fit into 32 bits."""
     return pack(f"<HH{len(numbers)}Q", 1, 8 * len(numbers), *numbers) if numbers else b""
+
+
+def _utc_time(at: datetime) -> bytes:
+    """Return Info-ZIP's extra field with the time: programs read the DOS time as local time."""
+    return pack("<HHBL", _EXTENDED_TIMESTAMP, 5, _HAS_MODIFIED_TIME, int(at.timestamp()))
 
 
 def _dos_time(at: datetime) -> tuple[int, int]:

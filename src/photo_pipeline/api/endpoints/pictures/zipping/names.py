@@ -4,6 +4,7 @@ import re
 from collections import Counter
 from pathlib import PurePosixPath
 from typing import Final
+from unicodedata import normalize
 
 _FORBIDDEN: Final = re.compile(r'[<>:"/\\|?*\x00-\x1f\x7f]')
 _DEVICE: Final = re.compile(
@@ -12,41 +13,64 @@ _DEVICE: Final = re.compile(
 """Windows opens a device instead of a file with such a name, whatever its ending."""
 
 _LONGEST_NAME: Final = 150  # bytes; file systems allow 255, and a number may follow
-_LONGEST_FOLDER: Final = 100  # characters: Windows allows 260 for a path, with that of the ZIP
+_LONGEST_FOLDER: Final = 100  # UTF-16 code units, as Windows counts
+MAX_PATH: Final = 180
+"""UTF-16 code units. Windows allows 259, which leaves 79 for the folder that it is unpacked in."""
+_LONGEST_NUMBER: Final = len(" (10000)")
 
 
 class FileNames:
-    """The names in one ZIP; each is given once, whatever its letter case."""
+    """The paths in one ZIP. No two files or folders differ only in letter case or Unicode form."""
 
     def __init__(self) -> None:
         self._given: set[str] = set()
+        self._folders: dict[str, str] = {}
         self._same = Counter[str]()
 
     def add(self, name: str, folder: str | None = None) -> str:
         """Return the path for a file that is called *name*, in *folder*."""
         parts = [_usable(part) for part in (folder or "").split("/") if part]
-        while len("/".join(parts)) > _LONGEST_FOLDER:
+        while _length("/".join(parts)) > _LONGEST_FOLDER:
             parts.pop(0)
-        usable = PurePosixPath(_usable(name))
-        place = "/".join((*parts, ""))
-        path = f"{place}{usable}"
-        first = path.casefold()
-        while path.casefold() in self._given:
+        place = ""
+        for part in parts:
+            if (key := _key(place + part)) not in self._folders:
+                self._folders[key] = f"{self._unique(place, part)}/"
+            place = self._folders[key]
+        room, limit = MAX_PATH - _LONGEST_NUMBER - _length(place), _LONGEST_NAME
+        while limit > _LONGEST_NUMBER and _length(_usable(name, limit)) > room:
+            limit -= 1
+        return self._unique(place, _usable(name, limit))
+
+    def _unique(self, place: str, name: str) -> str:
+        """Reserve and return the path of *name* in *place*, with a number if it is taken."""
+        path, parts = place + name, PurePosixPath(name)
+        first = _key(path)
+        while _key(path) in self._given:
             self._same[first] += 1
-            path = f"{place}{usable.stem} ({self._same[first] + 1}){usable.suffix}"
-        self._given.add(path.casefold())
+            path = f"{place}{parts.stem} ({self._same[first] + 1}){parts.suffix}"
+        self._given.add(_key(path))
         return path
 
 
-def _usable(name: str) -> str:
-    """Return *name* as Windows, macOS and Linux accept it."""
-    name = _FORBIDDEN.sub("_", name).strip(" ").rstrip(". ")
+def _key(path: str) -> str:
+    """Return what macOS compares of *path*."""
+    return normalize("NFD", normalize("NFD", path).casefold())
+
+
+def _length(text: str) -> int:
+    return len(text.encode("utf-16-le")) // 2
+
+
+def _usable(name: str, limit: int = _LONGEST_NAME) -> str:
+    """Return *name* as Windows, macOS and Linux accept it, in about *limit* bytes."""
+    name = _FORBIDDEN.sub("_", normalize("NFC", name)).strip(" ").rstrip(". ")
     if _DEVICE.match(name):
         name = f"_{name}"
     stem, dot, ending = name.rpartition(".")
-    if not stem or len(ending) > _LONGEST_NAME // 2:
-        return _cut(name, _LONGEST_NAME) or "_"
-    return f"{_cut(stem, _LONGEST_NAME - len(ending.encode()))}{dot}{ending}"
+    if not stem or len(ending.encode()) > limit // 2:
+        return _cut(name, limit) or "_"
+    return f"{_cut(stem, limit - len(ending.encode()))}{dot}{ending}"
 
 
 def _cut(text: str, length: int) -> str:
