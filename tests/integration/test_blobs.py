@@ -10,12 +10,16 @@ import threading
 from collections import Counter
 from contextlib import aclosing
 from datetime import timedelta
+from io import BytesIO
 from pathlib import Path
 from typing import Any
+from zipfile import ZipFile
 
 import pytest
 
-from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile, original_file
+from photo_pipeline.api.endpoints.pictures.zipping.contents import KEPT_BYTES, Zip
+from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import (
     BlobUnavailableError,
     MissingBlobError,
@@ -36,6 +40,7 @@ from photo_pipeline.storage.buffered_upload import BUFFER_BYTES
 from photo_pipeline.storage.local import durable
 from photo_pipeline.storage.local.files import FileBlobs
 from support.fakes.blobs import FakeBlobs
+from support.fakes.photos import FakePhotos
 from support.pipeline import make_photo
 from support.waiting import until
 
@@ -57,6 +62,25 @@ async def test_a_written_blob_can_be_read(blobs: Blobs) -> None:
     await blobs.write(KEY, b"bytes")
     await blobs.write(KEY, b"bytes")
     assert await blobs.read(KEY) == b"bytes"
+
+
+async def test_zip_stays_whole_if_large_files_are_deleted_meanwhile(blobs: Blobs) -> None:
+    data, store = b"0123456789" * KEPT_BYTES, FakePhotos()
+    photos = [make_photo(filename=name, bytes=len(data)) for name in ("begun.jpg", "next.jpg")]
+    for photo in photos:
+        await store.insert(photo)
+        await blobs.write(photo.original, data)
+
+    async def find(photo: Photo) -> StoredFile:
+        return original_file(photo, "")
+
+    chunks = Zip(photos=store, blobs=blobs, photo_ids=[p.id for p in photos], find=find).stream()
+    header = await anext(chunks)
+    for photo in photos:
+        await blobs.delete(photo.original)
+    with ZipFile(BytesIO(b"".join([header, *[chunk async for chunk in chunks]]))) as files:
+        assert files.namelist() == ["begun.jpg", "missing photos.txt"]
+        assert files.read("begun.jpg") == data
 
 
 async def test_an_upload_is_hashed_counted_and_visible_after_commit(blobs: Blobs) -> None:

@@ -1,11 +1,15 @@
 """Many pictures in one ZIP file."""
 
+import asyncio
 import io
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable
+from typing import Any
 from zipfile import ZipFile
 
 import pytest
+from aiohttp import ClientPayloadError
 
+from photo_pipeline.api.endpoints.pictures import downloads
 from photo_pipeline.api.endpoints.pictures.zipping import contents
 from photo_pipeline.api.services import photo_choice
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
@@ -131,3 +135,64 @@ async def test_a_download_ends_without_a_zip_if_the_storage_is_down(
     body = {"photos": {"ids": [photo.id for photo in photos]}}
     async with client.post("/photos/download", json=body) as answer:
         assert (answer.status, (await answer.json())["code"]) == (503, "storage_unavailable")
+
+
+def _after_first_header(monkeypatch: pytest.MonkeyPatch, change: Callable[[], Any]) -> None:
+    """Await *change* when the header of the first file is sent, as if the reader paused there."""
+    stream = contents.Zip.stream
+
+    async def paused(self: contents.Zip) -> AsyncGenerator[bytes]:
+        chunks = stream(self)
+        yield await anext(chunks)
+        await change()
+        async for chunk in chunks:
+            yield chunk
+
+    monkeypatch.setattr(contents.Zip, "stream", paused)
+
+
+@pytest.mark.parametrize("kept", [0, contents.KEPT_BYTES], ids=["large", "small"])
+async def test_each_photo_is_checked_at_its_turn_and_a_begun_file_is_completed(
+    world: World, client: Client, monkeypatch: pytest.MonkeyPatch, kept: int
+) -> None:
+    names = ("begun", "deleted", "rejected", "withheld", "last")
+    photos = [await _finished(world, filename=f"{name}.jpg") for name in names]
+    begun, deleted, rejected, withheld, _ = photos
+
+    async def change() -> None:
+        for photo in (begun, deleted):
+            world.entomb(photo.id)
+            world.erase(photo.id)
+        moderation = Moderation(gate=Gate.HOLD, verdict=Verdict.REJECTED)
+        await world.photos.become(rejected.model_copy(update={"moderation": moderation}))
+        preset = withheld.preset.model_copy(update={"withheld": ("original",)})
+        await world.photos.become(withheld.model_copy(update={"preset": preset}))
+
+    monkeypatch.setattr(contents, "KEPT_BYTES", kept)
+    _after_first_header(monkeypatch, change)
+    body = {"photos": {"ids": [photo.id for photo in photos]}}
+    async with client.post("/photos/download", json=body) as sent:
+        files = ZipFile(io.BytesIO(await sent.read()))
+    assert files.namelist() == ["begun.jpg", "last.jpg", REMARKS]
+    assert files.read("begun.jpg") == b"photo"
+    assert files.read(REMARKS).decode("utf-8-sig").startswith("3 of 5 photos are missing")
+
+
+async def test_stalled_reader_is_disconnected(
+    world: World, client: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    photo, ended = await _finished(world), asyncio.Event()
+
+    async def endless(_: contents.Zip) -> AsyncGenerator[bytes]:
+        try:
+            while True:
+                yield bytes(contents.KEPT_BYTES)
+        finally:
+            ended.set()
+
+    monkeypatch.setattr(contents.Zip, "stream", endless)
+    monkeypatch.setattr(downloads, "MAX_STALL_S", 0.05)
+    async with client.post("/photos/download", json={"photos": {"ids": [photo.id]}}) as sent:
+        await asyncio.wait_for(ended.wait(), 30)
+        with pytest.raises(ClientPayloadError):
+            await sent.read()

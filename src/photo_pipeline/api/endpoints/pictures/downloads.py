@@ -4,7 +4,8 @@ A browser can only save an answer of any size without keeping it in memory if it
 address. So the page sends its choice first, and gets an address for it.
 """
 
-from collections.abc import Sequence
+import asyncio
+from collections.abc import Awaitable, Sequence
 from contextlib import aclosing
 from datetime import datetime, timedelta
 from functools import partial
@@ -42,6 +43,9 @@ from photo_pipeline.storage.interfaces import Download
 
 LIFETIME: Final = timedelta(hours=1)
 """Long enough to try again what a browser lists as interrupted."""
+MAX_STALL_S: Final = 120.0
+"""In which a client must accept a chunk of up to 1 MiB. One that stops reading would keep its
+buffers and a file for ever."""
 
 _ZIP: Final = "application/zip"
 _EXAMPLE: Final = "Vb3kQ9"
@@ -213,8 +217,17 @@ async def _send(request: web.Request, chosen: Zip) -> web.StreamResponse:
     async with aclosing(chosen.stream()) as chunks:
         first = await anext(chunks)  # before the status line, so that an error has its own
         await response.prepare(request)
-        await response.write(first)
+        await _unless_stalled(response.write(first))
         async for chunk in chunks:
-            await response.write(chunk)  # fails once the client has left, which ends the reading
-    await response.write_eof()
+            await _unless_stalled(response.write(chunk))
+    await _unless_stalled(response.write_eof())
     return response
+
+
+async def _unless_stalled(write: Awaitable[None]) -> None:
+    """Await *write*; raise ConnectionError if the client has left or stopped reading."""
+    try:
+        async with asyncio.timeout(MAX_STALL_S):
+            await write
+    except TimeoutError:
+        raise ConnectionAbortedError("the client has stopped reading") from None

@@ -1,16 +1,18 @@
 """Read the pictures of many photos, and write them into a ZIP file.
 
 Each file is read before the ZIP contains anything of it. So its checksum is known, and a file that
-cannot be read leaves no trace but a line in a list at the end.
+cannot be read leaves no trace but a line in a list at the end. It stays in memory or open until it
+is sent, so that deleting its photo meanwhile does not break the ZIP.
 """
 
 import asyncio
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import aclosing
+from contextlib import ExitStack, aclosing, suppress
 from dataclasses import dataclass
+from io import BytesIO
 from pathlib import PurePath
-from typing import Final
+from typing import BinaryIO, Final
 from zlib import crc32
 
 import structlog
@@ -29,7 +31,8 @@ from photo_pipeline.errors import (
     UnknownPhotoError,
 )
 from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs
+from photo_pipeline.storage.local.os_errors import translated
 from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
@@ -37,8 +40,9 @@ log = structlog.get_logger()
 AHEAD: Final = 4
 """Files that are read while another one is sent, so that a distant storage slows nothing down."""
 KEPT_BYTES: Final = 1024 * 1024
-"""Up to this size a file is kept in memory, as most pictures for websites are. Larger ones are read
-twice. A ZIP thus takes 5 MiB at most, and many people with slow connections may download one."""
+"""Up to this size a file is kept in memory, as most pictures for websites are. A larger one is
+opened only at its turn, because from S3 that makes a temporary copy. A ZIP thus takes 5 MiB and one
+file at most, and many people with slow connections may download one."""
 TRIES: Final = 4  # to read a file, if the storage does not answer
 
 _FOR_ALL_PHOTOS: Final = (StoreUnavailableError, StorageDownError)
@@ -52,12 +56,22 @@ Find = Callable[[Photo], Awaitable[StoredFile]]
 
 @dataclass(frozen=True, slots=True)
 class _Read:
-    """A file that can be read; *chunks* are its bytes, unless it is large."""
+    """A file that can be read; *content* has its bytes, and must be closed."""
 
     photo: Photo
     file: StoredFile
     crc: int
-    chunks: Sequence[bytes] | None
+    content: BinaryIO
+
+
+@dataclass(slots=True)
+class _Ahead:
+    """What was found and read of a photo before its turn, by the status document of that time."""
+
+    photo_id: str
+    photo: Photo | None
+    file: StoredFile | None = None
+    read: _Read | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,22 +113,19 @@ class Zip:
         """
         writer, names, missing = ZipWriter(), FileNames(), list[_Missing]()
         too_large: list[str] = []
-        async with aclosing(self._read_ahead()) as found:
+        async with aclosing(self._members()) as found:
             async for each in found:
                 if isinstance(each, _Missing):
                     missing.append(each)
                     continue
-                name = names.add(_name(each), each.photo.folder)
-                if each.file.too_large:
-                    too_large.append(name)
-                yield writer.begin(name, each.photo.created_at, size=each.file.size, crc=each.crc)
-                if each.chunks is not None:
-                    for chunk in each.chunks:
+                with each.content:
+                    name = names.add(_name(each), each.photo.folder)
+                    if each.file.too_large:
+                        too_large.append(name)
+                    at, size = each.photo.created_at, each.file.size
+                    yield writer.begin(name, at, size=size, crc=each.crc)
+                    while chunk := await _next_chunk(each.content):
                         yield chunk
-                else:
-                    async with aclosing(self._chunks(each.file.key, each.file.size)) as chunks:
-                        async for chunk in chunks:
-                            yield chunk
         if missing or too_large:
             text = _remarks(missing, too_large, len(self.photo_ids))
             yield writer.begin(names.add(_REMARKS), utc_now(), size=len(text), crc=crc32(text))
@@ -128,62 +139,92 @@ class Zip:
             for photo_id in ids:
                 yield photo_id, photos.get(photo_id)
 
-    async def _read_ahead(self) -> AsyncGenerator[_Read | _Missing, None]:
+    async def _members(self) -> AsyncGenerator[_Read | _Missing, None]:
         """Yield what became of each photo, in order."""
-        reading = deque[asyncio.Task[_Read | _Missing]]()
+        reading = deque[asyncio.Task[_Ahead]]()
         try:
             async for photo_id, photo in self._documents():
-                reading.append(asyncio.create_task(self._read(photo_id, photo)))
+                reading.append(asyncio.create_task(self._read_ahead(photo_id, photo)))
                 if len(reading) > AHEAD:
-                    yield await reading.popleft()
+                    yield await self._take_turn(await reading.popleft())
             while reading:
-                yield await reading.popleft()
+                yield await self._take_turn(await reading.popleft())
         finally:
             for task in reading:
                 task.cancel()
             await asyncio.gather(*reading, return_exceptions=True)
 
-    async def _read(self, photo_id: str, photo: Photo | None) -> _Read | _Missing:
-        try:
+    async def _read_ahead(self, photo_id: str, photo: Photo | None) -> _Ahead:
+        """Find the file, and read it if it is small. Errors are for ``_take_turn`` to report."""
+        ahead = _Ahead(photo_id, photo)
+        with suppress(PhotoPipelineError):
             existing = _existing(photo_id, photo)
-            try:
-                return await self._examine(existing, await self.find(existing))
-            except MissingBlobError:  # a new run may have replaced the file
-                existing = _existing(photo_id, await self.photos.get(photo_id))
-                return await self._examine(existing, await self.find(existing))
+            ahead.file = await self.find(existing)
+            if ahead.file.size <= KEPT_BYTES:
+                ahead.read = await self._read(existing, ahead.file)
+        return ahead
+
+    async def _take_turn(self, ahead: _Ahead) -> _Read | _Missing:
+        """Return the picture that the status document allows now, or why there is none.
+
+        A slow client may get here long after the photo was read ahead.
+        """
+        photo = ahead.photo
+        try:
+            photo = await self.photos.get(ahead.photo_id)
+            if photo != ahead.photo or ahead.file is None:
+                return await self._find_and_read(photo)
+            return ahead.read or await self._find_and_read(photo, ahead.file)
         except _FOR_ALL_PHOTOS:
             raise
         except PhotoPipelineError as error:
-            log.info("zip.left_out", photo_id=photo_id, code=error.code, error=error.message)
-            return _Missing(photo.filename if photo else photo_id, error.message)
+            log.info("zip.left_out", photo_id=ahead.photo_id, code=error.code, error=error.message)
+            return _Missing(photo.filename if photo else ahead.photo_id, error.message)
 
-    async def _examine(self, photo: Photo, file: StoredFile) -> _Read:
-        crc, kept = 0, list[bytes]() if file.size <= KEPT_BYTES else None
-        async with aclosing(self._chunks(file.key, file.size)) as chunks:
-            async for chunk in chunks:
+    async def _find_and_read(self, photo: Photo, found: StoredFile | None = None) -> _Read:
+        try:
+            return await self._read(photo, found or await self.find(photo))
+        except MissingBlobError:  # a new run may have replaced the file
+            photo = await self.photos.get(photo.id)
+            return await self._read(photo, await self.find(photo))
+
+    async def _read(self, photo: Photo, file: StoredFile) -> _Read:
+        with ExitStack() as on_error:
+            content = on_error.enter_context(await self._open(file))
+            crc = 0
+            while chunk := await _next_chunk(content):
                 crc = crc32(chunk, crc)
-                if kept is not None:
-                    kept.append(chunk)
-        return _Read(photo, file, crc, kept)
+            if (size := content.tell()) != file.size:
+                raise MissingBlobError(f"the stored file has {size} of {file.size} bytes")
+            content.seek(0)
+            on_error.pop_all()
+        return _Read(photo, file, crc, content)
 
-    async def _chunks(self, key: str, size: int) -> AsyncGenerator[bytes, None]:
-        """Yield the bytes of a file; go on after a failure of the storage where that was."""
-        sent = failures = 0
+    async def _open(self, file: StoredFile) -> BinaryIO:
+        """Return a large file opened, and a small one in memory; retry if the storage fails."""
+        kept, failures = BytesIO(), 0
         while True:
             try:
-                async with aclosing(self.blobs.stream(key, sent, size)) as chunks:
+                if file.size > KEPT_BYTES:
+                    return await self.blobs.open(file.key)
+                async with aclosing(self.blobs.stream(file.key, kept.tell(), file.size)) as chunks:
                     async for chunk in chunks:
-                        sent += len(chunk)
-                        yield chunk
+                        kept.write(chunk)
             except BlobUnavailableError:
                 failures += 1
                 if failures >= TRIES:
                     raise
                 await asyncio.sleep(backoff_s(failures))
             else:
-                if sent < size:
-                    raise MissingBlobError(f"the stored file is cut off: {sent} of {size} bytes")
-                return
+                kept.seek(0)
+                return kept
+
+
+async def _next_chunk(content: BinaryIO) -> bytes:
+    if isinstance(content, BytesIO):
+        return content.read(CHUNK_BYTES)
+    with translated("a file for the ZIP"):
+        return await asyncio.to_thread(content.read, CHUNK_BYTES)
 
 
 def _existing(photo_id: str, photo: Photo | None) -> Photo:
