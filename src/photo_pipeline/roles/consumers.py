@@ -1,9 +1,9 @@
 """The roles of stages, and what all consumers of a queue share."""
 
-import asyncio
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
+from typing import Any
 
 import structlog
 
@@ -12,15 +12,19 @@ from photo_pipeline.broker.deliveries import ConsumerLimits, Handler
 from photo_pipeline.broker.topology import SIZES, Topology
 from photo_pipeline.credentials.opening import open_signer
 from photo_pipeline.domain.photo import RESIZE
+from photo_pipeline.domain.stage import Stage
+from photo_pipeline.inference.hub_models import NOT_DOWNLOADED
 from photo_pipeline.roles.resources import Resources
+from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.stages import load
 from photo_pipeline.storage.mongo.installation import MongoStagePauses
 from photo_pipeline.worker.consumer import StageConsumer
 from photo_pipeline.worker.dry_run import DryRuns
 from photo_pipeline.worker.failures import Failures
+from photo_pipeline.worker.model_download import download_missing_models
 from photo_pipeline.worker.pauses import Pauses
 from photo_pipeline.worker.recorder import Recorder
-from photo_pipeline.worker.sandbox.executor import sandbox
+from photo_pipeline.worker.sandbox.executor import Sandbox, sandbox
 from photo_pipeline.worker.sizes import Sizes
 from photo_pipeline.worker.stage_runner import StageRunner
 
@@ -45,16 +49,14 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
         resources.health.expires("content credentials", signer.expires)
         expiry = resources.metrics.certificate_expiry.labels("content credentials")
         expiry.set(signer.expires.timestamp())
-    if any(stage.missing() for stage in stages.values()):
-        # Only now, because it loads the models' libraries, which other roles do without.
-        from photo_pipeline.worker.model_download import download_models  # noqa: PLC0415
-
-        await asyncio.to_thread(download_models)
     pauses = Pauses(MongoStagePauses(resources.database), resources.metrics)
+    # Before the sandbox starts: a model that another process installs meanwhile is not in it.
+    pauses.downloading = frozenset(name for name in stages if _needs_download(stages[name]))
     async with sandbox(names, work) as executor, AsyncExitStack() as stack:
         runner = StageRunner(stages=stages, blobs=resources.blobs, executor=executor, signer=signer)
         for name, stage in stages.items():
-            if missing := stage.missing():
+            missing = stage.missing()  # raises if a setting for a model is invalid
+            if missing and name not in pauses.downloading:
                 log.warning("stage.incomplete", stage=name, missing=dict(missing))
             consumer = StageConsumer(
                 name=name,
@@ -82,7 +84,26 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             await stack.enter_async_context(
                 consuming_queue(resources, SIZES, resources.names.sizes, sizes, prefetch=1)
             )
+        if pauses.downloading:  # last, so that a shutdown cancels it before the consumers drain
+            download = _download_and_resume(stages, executor, pauses)
+            await stack.enter_async_context(run_in_background(download))
         yield
+
+
+def _needs_download(stage: Stage[Any]) -> bool:
+    return any(reason.startswith(NOT_DOWNLOADED) for reason in stage.missing().values())
+
+
+async def _download_and_resume(
+    stages: Mapping[str, Stage[Any]], executor: Sandbox, pauses: Pauses
+) -> None:
+    """Download the models that stages wait for; resume those stages even if that fails."""
+    await download_missing_models()
+    for name in pauses.downloading:
+        executor.pools[name].renew()  # a child process loads models only at its start
+        if missing := stages[name].missing():
+            log.warning("stage.incomplete", stage=name, missing=dict(missing))
+    pauses.downloading = frozenset()
 
 
 async def _require_usable(stage: str, pauses: Pauses, resources: Resources) -> None:

@@ -1,41 +1,72 @@
 """Download the detection models that are on Hugging Face, unless this user has them already.
 
-Its usual variables apply: ``HF_ENDPOINT`` names a mirror, ``HF_HUB_OFFLINE=1`` forbids downloads.
+Each download runs in a process (``hub_download.py``), because huggingface_hub cannot be cancelled
+in a thread, and waits for as long as the hub asks it to.
 """
 
-import os
-from pathlib import Path
+import asyncio
+import sys
+from asyncio.subprocess import DEVNULL, PIPE, Process
+from contextlib import suppress
 from typing import Final
 
 import structlog
 
 from photo_pipeline.detectors.models import LABEL_MODEL
-from photo_pipeline.inference import hub_models
-from photo_pipeline.inference.hub_models import HubModel
+from photo_pipeline.inference.hub_models import NOT_DOWNLOADED, HubModel
 
 log = structlog.get_logger()
 
 MODELS: Final = (LABEL_MODEL,)
-TIMEOUT_S: Final = 10.0  # for the first answer
+TIMEOUT_S: Final = 10.0  # for the first response
+PROGRESS_INTERVAL_S: Final = 30.0  # a download must make progress in each of these
+MAX_DOWNLOAD_S: Final = 3 * 3600.0  # enough for 1 GB at 1 Mbit/s
+MAX_CLEANUP_S: Final = 2.0  # for a terminated process to delete its partial file
 
 
 def download_models() -> None:
+    """Run ``download_missing_models`` from synchronous code."""
+    asyncio.run(download_missing_models())
+
+
+async def download_missing_models() -> None:
     """Download and convert all missing models; log those that fail."""
     for model in MODELS:
-        if model.problem() == hub_models.NOT_DOWNLOADED:
+        if model.problem() == NOT_DOWNLOADED:
             log.info("model.downloading", repository=model.repository)
-            try:
-                model.install(_download(model))
-            except Exception as error:  # noqa: BLE001  # its errors have no class in common
-                reason = " ".join(str(error).split()) or type(error).__name__
-                log.warning("model.download_failed", repository=model.repository, error=reason)
+            if error := await _download(model):
+                log.warning("model.download_failed", repository=model.repository, error=error)
 
 
-def _download(model: HubModel) -> bytes:
-    os.environ.setdefault("HF_HUB_DISABLE_TELEMETRY", "1")  # read once, by the import
-    from huggingface_hub import hf_hub_download  # noqa: PLC0415  # optional
+async def _download(model: HubModel) -> str | None:
+    """Install *model*; return the reason if that fails."""
+    try:
+        process = await asyncio.create_subprocess_exec(
+            *(sys.executable, "-m", "photo_pipeline.worker.hub_download"),
+            *(model.name, str(PROGRESS_INTERVAL_S)),
+            stdin=DEVNULL,
+            stdout=PIPE,
+            start_new_session=True,  # Ctrl-C must not look like a failed download
+        )
+    except OSError as error:
+        return str(error)
+    try:
+        async with asyncio.timeout(MAX_DOWNLOAD_S):
+            output, _ = await process.communicate()
+    except TimeoutError:
+        return f"not finished within {MAX_DOWNLOAD_S:g} s"
+    finally:
+        await _end(process)
+    if process.returncode == 0:
+        return None
+    return " ".join(output.decode(errors="replace").split()) or f"exit status {process.returncode}"
 
-    path = hf_hub_download(
-        model.repository, model.file, revision=model.revision, etag_timeout=TIMEOUT_S
-    )
-    return Path(path).read_bytes()
+
+async def _end(process: Process) -> None:
+    with suppress(ProcessLookupError):  # it has ended already
+        process.terminate()
+        try:
+            await asyncio.wait_for(process.communicate(), MAX_CLEANUP_S)
+        except TimeoutError:
+            process.kill()
+            await process.communicate()

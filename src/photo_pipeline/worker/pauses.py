@@ -7,12 +7,16 @@ from photo_pipeline.storage.interfaces import StagePauses
 
 
 class Pauses:
-    """The paused stages, as this process last read them."""
+    """The paused ``stages``, as this process last read them.
+
+    Stages in ``downloading`` wait for their models, and are paused in this process only.
+    """
 
     def __init__(self, store: StagePauses, metrics: Metrics) -> None:
         self._store = store
         self._metrics = metrics
-        self._known = False
+        self._by_operator: frozenset[str] | None = None
+        self.downloading: frozenset[str] = frozenset()
         self.stages: frozenset[str] = frozenset()
 
     async def require_running(self, stage: str) -> None:
@@ -22,10 +26,13 @@ class Pauses:
         if nothing was.
         """
         try:
-            self.stages, self._known = await self._store.paused(), True
+            self._by_operator = await self._store.paused()
         except StoreUnavailableError:
-            if not self._known:
+            if self._by_operator is None:
                 raise
-        self._metrics.stage_paused.labels(stage).set(stage in self.stages)
-        if stage in self.stages:
+        self.stages = self._by_operator | self.downloading
+        self._metrics.stage_paused.labels(stage).set(stage in self._by_operator)
+        if stage in self._by_operator:
             raise QueuePausedError(f"an operator has paused the stage {stage}")
+        if stage in self.downloading:
+            raise QueuePausedError(f"the stage {stage} waits for the download of a model")

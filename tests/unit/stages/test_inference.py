@@ -7,24 +7,20 @@ import sys
 from importlib import metadata
 from pathlib import Path, PurePosixPath
 from typing import Any
-from unittest.mock import patch
 
 import numpy as np
 import pytest
 import safetensors.numpy
-import structlog
 from huggingface_hub import hf_hub_download
 from huggingface_hub.constants import HF_HOME
 
 from photo_pipeline.detectors import labels, unsafe
-from photo_pipeline.detectors.models import missing
 from photo_pipeline.inference import model_files, session
 from photo_pipeline.inference.bounding_boxes import as_fractions, suppress
 from photo_pipeline.inference.conversion import cache, efficientnet, onnx
 from photo_pipeline.inference.model_files import Model, ModelUnavailableError
 from photo_pipeline.inference.session import open_session, run
 from photo_pipeline.running.cache_folder import cache_folder
-from photo_pipeline.worker.model_download import download_models
 from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.paths import ROOT
 
@@ -96,20 +92,6 @@ def test_a_hub_model_with_another_hash_is_not_installed(
         HUB_MODEL.install(b"something else")
     with pytest.raises(ModelUnavailableError, match="not downloaded"):
         HUB_MODEL.read()
-
-
-def test_without_the_hub_the_stage_starts_and_says_why(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    with (
-        patch("huggingface_hub.hf_hub_download", side_effect=OSError("no route\nto host")),
-        structlog.testing.capture_logs() as logs,
-    ):
-        download_models()
-    assert [line["event"] for line in logs] == ["model.downloading", "model.download_failed"]
-    assert logs[1]["error"] == "no route to host"
-    assert missing() == {"labels": "not downloaded: photo-pipeline download-models"}
 
 
 # -- conversion

@@ -1,6 +1,7 @@
 """Keep a fixed number of warm child processes, and replace those that fail."""
 
 import asyncio
+import time
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from typing import BinaryIO, Final
@@ -37,7 +38,7 @@ class ChildPool:
         self._free: asyncio.Queue[asyncio.Task[ChildProcess]] = asyncio.Queue()
         self._slots: set[asyncio.Task[ChildProcess]] = set()
         self._ending: set[asyncio.Task[None]] = set()
-        self._photo_at = float("-inf")
+        self._photo_at = self._renewed_at = float("-inf")
         for _ in range(settings.concurrency):
             self._free.put_nowait(self._start())
 
@@ -60,6 +61,10 @@ class ChildPool:
         """
         children = await asyncio.gather(*(asyncio.shield(slot) for slot in self._slots))
         return frozenset(name for child in children for name in child.missing_barriers)
+
+    def renew(self) -> None:
+        """Replace each child process before its next photo."""
+        self._renewed_at = time.monotonic()
 
     async def answers(
         self, request: Packet, count: int, files: Sequence[BinaryIO] = (), *, aside: bool = False
@@ -125,7 +130,7 @@ class ChildPool:
         slot = await self._free.get()
         try:
             child = await asyncio.shield(slot)
-            if not child.alive:
+            if not child.alive or child.started_at < self._renewed_at:
                 slot = self._replace(slot)
                 child = await asyncio.shield(slot)
         except asyncio.CancelledError:

@@ -1,0 +1,73 @@
+"""A download ends when it makes no progress, and goes on while it does."""
+
+import asyncio
+from collections.abc import Callable
+from pathlib import Path
+
+import psutil
+import pytest
+import structlog
+
+from photo_pipeline.detectors.models import missing
+from photo_pipeline.worker import model_download
+from photo_pipeline.worker.model_download import download_missing_models
+from support.mock_hub import Fault, MockHub, mock_hub
+
+UseHub = Callable[[MockHub, int], None]
+
+
+@pytest.fixture
+def use_hub(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> UseHub:
+    """Return what points downloads to a hub, with a progress interval in seconds."""
+
+    def use(hub: MockHub, interval_s: int) -> None:
+        for name, value in hub.environment(tmp_path).items():
+            monkeypatch.setenv(name, value)
+        monkeypatch.setenv("HF_HUB_DOWNLOAD_TIMEOUT", str(interval_s))
+        monkeypatch.setattr(model_download, "PROGRESS_INTERVAL_S", 0.1)
+
+    return use
+
+
+async def _failure() -> str:
+    """Return the logged reason of a download that must fail."""
+    before = psutil.Process().children()
+    with structlog.testing.capture_logs() as logs:
+        await download_missing_models()
+    assert set(psutil.Process().children()) <= set(before)
+    assert [line["event"] for line in logs] == ["model.downloading", "model.download_failed"]
+    assert missing() == {"labels": "not downloaded: photo-pipeline download-models"}
+    return str(logs[1]["error"])
+
+
+@pytest.mark.parametrize("fault", ["429", "no body", "trickle"])
+async def test_download_without_progress_fails(fault: Fault, use_hub: UseHub) -> None:
+    async with mock_hub(fault) as hub:
+        use_hub(hub, 1)
+        assert await _failure() == "less than 256 KiB arrived in 1 s"
+
+
+async def test_whole_download_has_a_limit(use_hub: UseHub, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(model_download, "MAX_DOWNLOAD_S", 0.1)
+    async with mock_hub("trickle") as hub:
+        use_hub(hub, 600)
+        assert await _failure() == "not finished within 0.1 s"
+
+
+async def test_wrong_file_is_reported(use_hub: UseHub) -> None:
+    async with mock_hub() as hub:
+        use_hub(hub, 600)
+        hub.data = b"something else"
+        assert await _failure() == "model has another sha256"
+
+
+@pytest.mark.long
+async def test_slow_download_succeeds_also_for_a_process_that_waits_for_it(use_hub: UseHub) -> None:
+    """It takes three intervals or more, and no interval brings one of the library's own chunks."""
+    async with mock_hub() as hub:
+        use_hub(hub, 10)
+        hub.chunk_bytes = 32 * 1024
+        with structlog.testing.capture_logs() as logs:
+            await asyncio.gather(download_missing_models(), download_missing_models())
+    assert [line["event"] for line in logs] == ["model.downloading"] * 2
+    assert missing() == {}
