@@ -1,6 +1,7 @@
 """Texts and metadata of a photo change without another run, and what was written stays."""
 
 import asyncio
+import json
 from typing import Any
 
 import pytest
@@ -170,3 +171,44 @@ def test_the_next_run_writes_edited_texts_into_renditions() -> None:
         "alt_text": "two lines",
         "copyright": "Ada",
     }
+
+
+async def _merge(client: Client, photo: Photo, patch: Any) -> tuple[int, Any]:
+    headers = {"Content-Type": "application/merge-patch+json; charset=utf-8"}
+    async with client.patch(f"/photos/{photo.id}", data=json.dumps(patch), headers=headers) as sent:
+        return sent.status, await sent.json()
+
+
+@pytest.mark.parametrize(
+    ("patch", "merged"),
+    [
+        ({"metadata": {"n": [2]}}, {"owner": "ada", "n": [2], "a": {"b": 1}}),
+        ({"metadata": {"n": None, "a": {"c": 2}}}, {"owner": "ada", "a": {"b": 1, "c": 2}}),
+        ({"metadata": {"n": {"x": None}, "a": 1, "z": None}}, {"owner": "ada", "n": {}, "a": 1}),
+        ({"caption": "Harbour"}, {"owner": "ada", "n": [1], "a": {"b": 1}}),
+        ({"metadata": None}, {}),
+    ],
+)
+async def test_merge_patch_keeps_other_keys(
+    client: Client, world: World, patch: Any, merged: Any
+) -> None:
+    photo = make_photo(metadata={"owner": "ada", "n": [1], "a": {"b": 1}})
+    await world.photos.insert(photo)
+    status, document = await _merge(client, photo, patch)
+    assert (status, document["metadata"]) == (200, merged)
+
+
+async def test_concurrent_merge_patches_lose_no_key(client: Client, world: World) -> None:
+    photo = make_photo(metadata={"owner": "ada"})
+    await world.photos.insert(photo)
+    await asyncio.gather(*(_merge(client, photo, {"metadata": {name: 1}}) for name in "abc"))
+    assert (await world.photos.get(photo.id)).metadata.keys() == {"owner", *"abc"}
+    assert (await _edit(client, photo, {"metadata": {"d": 1}}))[1]["metadata"] == {"d": 1}
+
+
+async def test_merged_metadata_has_the_size_limit(client: Client, world: World) -> None:
+    half = "x" * (FIELD_BYTES // 2)
+    photo = make_photo(metadata={"a": half})
+    await world.photos.insert(photo)
+    assert (await _merge(client, photo, {"metadata": {"b": half}}))[1]["code"] == "field_too_large"
+    assert (await _merge(client, photo, {"metadata": {"a": None, "b": half}}))[0] == 200

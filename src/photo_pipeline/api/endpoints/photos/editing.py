@@ -1,7 +1,8 @@
 """Change the texts and the metadata of a photo, without another run."""
 
 import json
-from typing import Annotated, Any, Final
+from collections.abc import Mapping
+from typing import Annotated, Any, Final, Self
 
 import structlog
 from aiohttp import ETag, hdrs, web
@@ -11,7 +12,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Answer, Endpoint
-from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, in_header, json_body
+from photo_pipeline.api.contract.parts import ID, JSON, NO_CACHE, PHOTOS, in_header, json_body
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.fields import (
     FIELD_BYTES,
@@ -36,6 +37,8 @@ log = structlog.get_logger()
 EDITS_BYTES: Final = BODY_BYTES + 6 * FIELD_BYTES + 4 * 12 * LONGEST_ALT_TEXT
 """JSON may write a character of one byte as six, and one outside the basic plane as twelve."""
 
+MERGE_PATCH: Final = "application/merge-patch+json"
+
 _Text = Annotated[str, Field(max_length=MAX_FIELD)]
 
 
@@ -51,8 +54,16 @@ class Edits(BaseModel):
         None, description=f"At most {MAX_FIELD} characters together."
     )
     metadata: dict[str, Any] | None = Field(
-        None, description="Replaces all of your own data about the photo; limits as for uploads."
+        None,
+        description="Replaces all of your own data about the photo, or is merged into it with "
+        f"`{MERGE_PATCH}`. The result has the same limits as in uploads.",
     )
+
+    def merged_into(self, photo: Photo) -> Self:
+        """Return these edits with ``metadata`` applied to that of *photo* as a merge patch."""
+        if self.metadata is None:
+            return self
+        return self.model_copy(update={"metadata": _merge(photo.metadata, self.metadata)})
 
     def values(self) -> dict[str, Any]:
         """Return the given fields as status documents store them.
@@ -77,6 +88,32 @@ class Edits(BaseModel):
         return {name: value for name, value in values.items() if name in self.model_fields_set}
 
 
+def _merge(target: Any, patch: Any) -> Any:
+    """Apply a JSON merge patch (RFC 7396)."""
+    if not isinstance(patch, dict):
+        return patch
+    merged = dict(target) if isinstance(target, Mapping) else {}
+    for name, value in patch.items():
+        if value is None:
+            merged.pop(name, None)
+        else:
+            merged[name] = _merge(merged.get(name), value)
+    return merged
+
+
+_REPLACING: Final = json_body(
+    Edits,
+    EDITS_BYTES,
+    required=True,
+    texts={"alt_text": "Two spaniels look out of a window", "keywords": ["dogs", "window"]},
+    metadata={"metadata": {"album": "Iceland"}},
+    remove_a_text={"caption": None},
+)
+_MERGING: Final = json_body(
+    Edits, EDITS_BYTES, required=True, merge={"metadata": {"album": "Iceland", "draft": None}}
+)
+
+
 @Endpoint(
     "PATCH /photos/{id}",
     OPERATE,
@@ -84,23 +121,20 @@ class Edits(BaseModel):
     "Change texts and metadata of a photo in any state but `deleted`, without another run. What is "
     "written here stays: later runs do not replace it by what the file says. Renditions that "
     "contain these texts keep the old ones until the next run.\n\n"
+    f"`metadata` replaces all of it. With `Content-Type: {MERGE_PATCH}` it is merged "
+    "instead (RFC 7396): other keys stay, and `null` removes a key.\n\n"
     "Followers get the change `photo.edited`; no outcome is published. With `If-Match`, the photo "
     "is only changed if it still has that revision.",
     parameters=(ID, in_header("If-Match", "The `ETag` or revision of your copy.", '"7"')),
-    body=json_body(
-        Edits,
-        EDITS_BYTES,
-        required=True,
-        texts={"alt_text": "Two spaniels look out of a window", "keywords": ["dogs", "window"]},
-        metadata={"metadata": {"album": "Iceland"}},
-        remove_a_text={"caption": None},
-    ),
+    body=_REPLACING | {"content": _REPLACING["content"] | {MERGE_PATCH: _MERGING["content"][JSON]}},
     answers={200: Answer("The status document with the new values.", StatusDocument, NO_CACHE)},
     errors="photo_deleted field_too_large precondition_failed",
 )
 async def edit_photo(request: web.Request) -> web.Response:
     """Change texts and metadata."""
-    edits = (await read_body(request, Edits, limit=EDITS_BYTES)).values()
+    body = await read_body(request, Edits, limit=EDITS_BYTES)
+    merging = request.content_type == MERGE_PATCH
+    edits = {} if merging else body.values()
     services, by = request.app[SERVICES], caller_of(request).name
     photo = await services.photos.get(request.match_info["id"])
     applied = False
@@ -108,6 +142,8 @@ async def edit_photo(request: web.Request) -> web.Response:
         if photo.status is PhotoStatus.DELETED:
             raise PhotoDeletedError(f"photo {photo.id} was deleted")
         _require_match(request, photo)
+        if merging:
+            edits = body.merged_into(photo).values()
         if not edits:
             break
         change = photo_edited(photo, edits, by=by, at=utc_now())
