@@ -7,6 +7,7 @@ its keys only, and needs to know none of the others.
 import re
 import unicodedata
 from collections.abc import Iterable, Iterator, Mapping
+from functools import cache
 from hashlib import sha256
 from typing import Any, Final
 
@@ -16,8 +17,21 @@ SOURCES: Final = (
 )
 """Fields of a status document. Stored documents rely on their places: add others at the end."""
 
+PRESET: Final = "preset"
+WORD_SOURCES: Final = frozenset(SOURCES) - {PRESET, "batch"}
+UNCHANGED_SOURCES: Final = frozenset({PRESET, "batch"})
+"""Every release with keys has made the same keys from these."""
+_SOURCE_BY_PREFIX: Final = {"/": "folder", "@": "batch", "#": PRESET, "=": "metadata"}
+
+KEYS_VERSION: Final = "!99"
+"""The first key of each source that has any. Count it down whenever keys change.
+
+It sorts before all other keys, so a source that begins with a greater key is outdated. It stands
+among the keys because older processes replace exactly these lists during a rolling upgrade.
+"""
+
 MOST_KEYS: Final = 200
-"""Of each source. A caption has 50 words; data of 16 KiB could have 5,000, each an index entry."""
+"""Words of each source; a caption has 50. Exact values have no limit, or jobs would miss photos."""
 LONGEST_KEY: Final = 64  # characters
 
 _LETTERS: Final = str.maketrans(
@@ -35,22 +49,42 @@ _LETTERS: Final = str.maketrans(
 )
 """Letters that Unicode does not take apart, as people without them on their keyboards type them."""
 _WITHOUT_SPACES: Final = r"\u3040-\u30ff\u3400-\u9fff\U00020000-\U0003ffff"
-_WORD: Final = re.compile(rf"[{_WITHOUT_SPACES}]|\d+|[^\W\d_{_WITHOUT_SPACES}]+")
-"""Chinese and Japanese have no spaces between words, so each of their characters is one."""
+_ACCENT: Final = re.compile(
+    # Of Latin, Greek and Cyrillic. Some make Cyrillic letters of their own, such as й and ї.
+    r"(?!(?<=[ИиУу])\u0306|(?<=[Іі])\u0308|(?<=[ГгКк])\u0301)"  # noqa: RUF001
+    r"[\u0300-\u036f\u0483-\u0489\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff\ufe20-\ufe2f]"
+    # The optional vowel points of Hebrew, Arabic and Syriac.
+    r"|[\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u0610-\u061a\u064b-\u065f\u0670"
+    r"\u06d6-\u06dc\u06df-\u06e4\u06e7\u06e8\u06ea-\u06ed\u0730-\u074a]"
+    r"|[\ufe00-\ufe0f\U000e0100-\U000e01ef]"  # variation selectors
+)
 
 
 def fold(text: str) -> str:
-    """Return *text* in lower case and without accents."""
+    """Return *text* in lower case and without accents.
+
+    Marks that make another word stay, such as the vowel signs of Indian scripts, Thai tone marks
+    and the voicing marks of kana.
+    """
     if text.isascii():
         return text.lower()
-    parts = unicodedata.normalize("NFKD", text)
-    plain = "".join(part for part in parts if not unicodedata.category(part).startswith("M"))
+    plain = _ACCENT.sub("", unicodedata.normalize("NFKD", text))
     return unicodedata.normalize("NFC", plain).casefold().translate(_LETTERS)
 
 
 def split_words(text: str) -> list[str]:
     """Return the words of *text*: ``Été-IMG2041.jpg`` has ete, img, 2041 and jpg."""
-    return list(dict.fromkeys(word[:LONGEST_KEY] for word in _WORD.findall(fold(text))))
+    return list(dict.fromkeys(word[:LONGEST_KEY] for word in _word().findall(fold(text))))
+
+
+@cache
+def _word() -> re.Pattern[str]:
+    """Return the pattern of a word. In Chinese and Japanese, each character is one."""
+    # ``re`` has no class for combining marks, and does not count them as letters.
+    characters = map(chr, range(0x20000))
+    marks = "".join(each for each in characters if unicodedata.category(each).startswith("M"))
+    letter = rf"[^\W\d_{_WITHOUT_SPACES}]"
+    return re.compile(rf"[{_WITHOUT_SPACES}]|\d+|{letter}+(?:(?![\0-\x7f])[{marks}]+{letter}*)*")
 
 
 def keys_of(document: Mapping[str, Any]) -> list[list[str]]:
@@ -64,30 +98,38 @@ def search_keys(source: str, value: Any) -> list[str]:
     The key "" says that there is none. Without any, MongoDB would index the document as one that
     has no keys yet.
     """
+    exact: Iterable[str] = ()
+    text = ""
     match source, value:
         case _, None:
-            keys: Iterable[str] = ()
+            pass
         case "folder", _:
-            keys = (*split_words(value), *_folder_keys(value))
+            exact, text = _folder_keys(value), value
         case "batch", _:
-            keys = (batch_key(value),)
+            exact = (batch_key(value),)
         case "preset", _:
-            keys = (preset_key(value["name"]), preset_key(value["name"], value.get("version", "")))
+            exact = (preset_key(value["name"]), preset_key(value["name"], value.get("version", "")))
         case "metadata", _:
             values = list(_values(value))
-            texts = " ".join(text for _, text in values)
-            keys = (*(metadata_key(name, text) for name, text in values), *split_words(texts))
+            exact = (metadata_key(name, each) for name, each in values)
+            text = " ".join(each for _, each in values)
         case "found", _:
-            keys = split_words(" ".join(value.get("tags", ())))
+            text = " ".join(value.get("tags", ()))
         case "keywords", _:
-            keys = split_words(" ".join(value))
+            text = " ".join(value)
         case _:
-            keys = split_words(value)
-    return list(dict.fromkeys(keys))[:MOST_KEYS] or [""]
+            text = value
+    keys = [*dict.fromkeys(exact), *split_words(text)[:MOST_KEYS]]
+    return [KEYS_VERSION, *keys] if keys else [""]
+
+
+def source_of(key: str) -> str:
+    """Return the source that the *key* of an exact value comes from."""
+    return _SOURCE_BY_PREFIX[key[0]]
 
 
 def folder_key(folder: str) -> str:
-    """Return the key that photos in *folder* and below have."""
+    """Return the key that photos in *folder* and below have, whatever its case and accents."""
     return _short(f"/{fold(folder)}")
 
 
@@ -117,15 +159,16 @@ def _short(key: str) -> str:
     return f"{key[0]}\0{sha256(key.encode(errors='surrogatepass')).hexdigest()}"
 
 
-def _values(value: Any, name: str = "") -> Iterator[tuple[str, str]]:
+def _values(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, str]]:
     """Yield names and values of the client's own data, as they are typed in a query."""
+    name = ".".join(path)
     match value:
         case Mapping():
             for key, inner in value.items():
-                yield from _values(inner, f"{name}.{key}" if name else key)
+                yield from _values(inner, (*path, key))
         case list() | tuple():
             for inner in value:
-                yield from _values(inner, name)
+                yield from _values(inner, path)
         case bool():
             yield name, str(value).lower()
         case float() if value.is_integer():

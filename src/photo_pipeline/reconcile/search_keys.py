@@ -1,4 +1,4 @@
-"""Make photos of earlier releases found by their words."""
+"""Re-index the photos that earlier releases have stored or changed."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -9,12 +9,15 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 
-EVERY_S: Final = 60.0
+EVERY_S: Final = 5.0
+"""Jobs begin slowly while any photo has outdated keys, and finding none costs two lookups."""
 PAUSE_S: Final = 0.05
 """After each batch, so that MongoDB has time for uploads. A million photos take half an hour."""
 
 UPGRADE: Final = timedelta(hours=1)
-"""How long after the start of this process others of an earlier release may still change photos."""
+"""How long after the start of this process a release without keys may still change photos.
+
+Keys of an earlier version are recognised at any time."""
 
 
 def renew_chore(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[int]]:

@@ -35,6 +35,8 @@ class Selection:
     ``words`` begin words of the photo's texts, or of the names of its tags in other languages:
     ``labels`` has these tags by word. ``keys`` has exact values from ``domain.words``; one of each
     tuple must match. ``outdated``: only photos with another version of these presets.
+    ``folders``: only photos in or below one of these, in exactly this spelling; it has no index,
+    so ``keys`` should have them too.
     ``begin`` and ``end`` limit the place, ``end`` is the first one after it. ``oldest_first`` turns
     the order round; ``before`` is then the photo after which the page begins.
     """
@@ -56,6 +58,7 @@ class Selection:
     tags: tuple[str, ...] = ()
     colours: tuple[str, ...] = ()
     keys: tuple[tuple[str, ...], ...] = ()
+    folders: tuple[str, ...] = ()
     outdated: Mapping[str, str] | None = None
     begin: str | None = None
     end: str | None = None
@@ -174,7 +177,10 @@ class Photos(Protocol):
         """Return at most *limit* photos, newest first."""
 
     def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
-        """Yield the ids of all photos of *selection*, some at a time, newest first."""
+        """Yield the ids of all photos of *selection*, some at a time, newest first.
+
+        Unlike ``page``, this is also complete while photos are re-indexed after an upgrade.
+        """
 
     async def runs(self, photo_ids: Sequence[str]) -> Mapping[str, tuple[int, PhotoStatus]]:
         """Return run and status of the photos with these ids, without unknown ones."""

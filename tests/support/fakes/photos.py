@@ -121,6 +121,7 @@ class FakePhotos:
             and _has(photo.found or SearchTerms(), selection)
             and not (selection.ai and not (photo.origin and photo.origin.ai))
             and _has_keys(photo, selection)
+            and _is_in(photo.folder, selection.folders)
             and (selection.begin is None or photo.place >= selection.begin)
             and (selection.end is None or photo.place < selection.end)
             and not (selection.without_alt_text and photo.alt_text is not None)
@@ -349,6 +350,10 @@ def _has(found: SearchTerms, selection: Selection) -> bool:
         and matches(selection.faces, [found.faces])
         and matches(selection.colour, found.colours)
     )
+
+
+def _is_in(folder: str | None, folders: Sequence[str]) -> bool:
+    return not folders or any(f"{folder or ''}/".startswith(f"{each}/") for each in folders)
 
 
 def _has_keys(photo: Photo, selection: Selection) -> bool:

@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.domain.words import (
+    KEYS_VERSION,
     LONGEST_KEY,
     MOST_KEYS,
     folder_key,
@@ -21,9 +22,13 @@ from photo_pipeline.domain.words import (
         ("DSC02041.JPG", ["dsc", "02041", "jpg"]),
         ("Été à Łódź, Ærø: Straße", ["ete", "a", "lodz", "aero", "strasse"]),
         ("Cafe\u0301 café CAFÉ", ["cafe"]),
-        ("東京 2026 ひがし", ["東", "京", "2026", "ひ", "か", "し"]),
+        ("東京 2026 ひがし", ["東", "京", "2026", "ひ", "が", "し"]),
         ("Москва Αθήνα", ["москва", "αθηνα"]),
-        ("नमस्ते", ["नमसत"]),  # without its vowel signs, in photos and in queries
+        ("नमस्ते", ["नमस्ते"]),
+        ("कमल कोमल कमला", ["कमल", "कोमल", "कमला"]),
+        ("ขาว ข้าว", ["ขาว", "ข้าว"]),
+        ("МОЙ мои\u0306 мои Київ ёж ды\u0301ши", ["мой", "мои", "київ", "еж", "дыши"]),
+        ("שָׁלוֹם كَتَبَ", ["שלום", "كتب"]),
         ("-_.,!", []),
     ],
 )
@@ -34,22 +39,27 @@ def test_words(text: str, words: list[str]) -> None:
 @pytest.mark.parametrize(
     ("source", "value", "keys"),
     [
-        ("caption", None, [""]),
-        ("caption", "...", [""]),
         ("keywords", ("Kiel", "old harbour"), ["kiel", "old", "harbour"]),
-        ("folder", "1890/Day 1", ["1890", "day", "1", "/1890", "/1890/day 1"]),
+        ("folder", "1890/Day 1", ["/1890", "/1890/day 1", "1890", "day", "1"]),
         ("batch", "Order 7", ["@Order 7"]),
         ("preset", {"name": "web", "version": "3fa9"}, ["#web", "#web:3fa9"]),
         ("metadata", {"n": 7.0, "a": {"b": [True]}}, ["=n\x007", "=a.b\0true", "7", "true"]),
+        ("metadata", {"": {"n": 7}}, ["=.n\x007", "7"]),
         ("found", {"tags": ("egyptian cat", "cat")}, ["egyptian", "cat"]),
     ],
 )
 def test_keys(source: str, value: Any, keys: list[str]) -> None:
-    assert search_keys(source, value) == keys
+    assert search_keys(source, value) == [KEYS_VERSION, *keys]
+    assert all(key > KEYS_VERSION for key in keys)  # by this, MongoDB finds outdated keys
+
+
+@pytest.mark.parametrize("caption", [None, "..."])
+def test_source_without_words_has_the_empty_key(caption: str | None) -> None:
+    assert search_keys("caption", caption) == [""]
 
 
 def test_keys_are_few_and_short() -> None:
-    assert len(search_keys("caption", " ".join(map(str, range(1000))))) == MOST_KEYS
+    assert len(search_keys("caption", " ".join(map(str, range(1000))))) == 1 + MOST_KEYS
     assert len(split_words("a" * 1000)[0]) == LONGEST_KEY
     long = "a" * 1000
     for key in (folder_key, lambda text: metadata_key("note", text)):

@@ -53,7 +53,9 @@ class JobBody(BaseModel):
     photos: dict[str, Any] = Field(
         description=f"`ids`: a list of at most {MAX_IDS} ids; or parameters of `GET /photos`; "
         "`{}` is all photos. Look at the same search before you delete: `q` also matches "
-        "beginnings of what labels are called in other languages."
+        "beginnings of what labels are called in other languages. `folder` selects only the folder "
+        "with exactly this spelling. If there is none but one with other letter case or accents, "
+        "`delete` is refused and other actions take that."
     )
     to: str | None = Field(
         None,
@@ -165,7 +167,9 @@ async def create_job(request: web.Request) -> web.Response:
     services, now = request.app[SERVICES], utc_now()
     if body.action == JobAction.ARCHIVE and not await services.has_archive():
         raise _invalid("no process runs the role archive with PHOTO_ARCHIVE_URL", "action")
-    shown, photo_ids = choose_photos(body.photos, services)
+    shown, photo_ids = choose_photos(
+        body.photos, services, deleting=body.action == JobAction.DELETE
+    )
     plan, from_stage = _plan(body, services.plans)
     job = Job(
         id=0,  # which the store replaces

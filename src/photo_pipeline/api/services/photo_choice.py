@@ -6,10 +6,11 @@ from typing import Any, Final
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.words import folder_key
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.validation import parse_query
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.photos import Photos, Selection
 from photo_pipeline.text.typed_text import clean
 
 MAX_IDS: Final = 10_000
@@ -21,10 +22,12 @@ _AT_ONCE: Final = 1000  # ids in a query
 Terms = Mapping[str, Any]
 
 
-def choose_photos(photos: Terms, services: Services) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
+def choose_photos(
+    photos: Terms, services: Services, *, deleting: bool = False
+) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
     """Return the choice of photos to show, and the ids of those that exist."""
     if _IDS not in photos:
-        return photos, _found(photos, services)
+        return photos, _found(_selection(photos, services), services.photos, deleting=deleting)
     unique = _chosen_ids(photos)
     return {_IDS: unique[:SHOWN_IDS]}, _existing(unique, services.photos)
 
@@ -37,7 +40,7 @@ async def choose_some(photos: Terms, services: Services) -> list[str]:
     if _IDS in photos:
         return _chosen_ids(photos)
     found = list[str]()
-    async for some in _found(photos, services):
+    async for some in _found(_selection(photos, services), services.photos):
         found += some
         if len(found) > MAX_IDS:
             raise _invalid(f"more than {MAX_IDS} photos match; add a term, such as from or folder")
@@ -56,16 +59,50 @@ def _chosen_ids(photos: Terms) -> list[str]:
     return list(dict.fromkeys(clean(each).lower() for each in ids))
 
 
-def _found(terms: Terms, services: Services) -> AsyncIterator[Sequence[str]]:
+def _selection(terms: Terms, services: Services) -> Selection:
     try:
         query = parse_query(_parameters(terms), PhotoTerms, exact=True)
         selection = selection_of(query, services)
     except InvalidRequestError as error:
         raise _invalid(error.message.removeprefix("invalid query: ")) from None
-    if "outdated" in query.model_fields_set and not query.outdated:  # would select all photos
+    # These two would select all photos.
+    if "outdated" in query.model_fields_set and not query.outdated:
         raise _invalid("outdated: must be true or left out")
+    if query.model_fields_set == {"match"}:
+        raise _invalid("match: needs a label or a color")
     existing = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
-    return services.photos.ids(replace(selection, statuses=existing))
+    return replace(selection, statuses=existing, folders=query.folder)
+
+
+async def _found(
+    selection: Selection, photos: Photos, *, deleting: bool = False
+) -> AsyncIterator[Sequence[str]]:
+    """Yield the ids of *selection*.
+
+    A folder is taken as it is spelt. If it only exists with other letter case or accents, folders
+    match as in lists. A deletion is refused then, because repeating the deletion of ``año`` must
+    not delete ``ano``.
+    """
+    for folder in selection.folders:
+        if other := await _other_spelling(folder, photos):
+            if deleting:
+                raise _invalid(f"folder: no photo is in {folder!r}; did you mean {other!r}?")
+            selection = replace(selection, folders=())
+            break
+    async for some in photos.ids(selection):
+        yield some
+
+
+async def _other_spelling(folder: str, photos: Photos) -> str | None:
+    """Return how a similar folder is spelt, if *folder* itself has no photos."""
+    similar = Selection(statuses=NOT_DELETED, keys=((folder_key(folder),),))
+    if await photos.page(replace(similar, folders=(folder,)), 1):
+        return None
+    for photo in await photos.page(similar, 1):
+        other = "/".join((photo.folder or "").split("/")[: folder.count("/") + 1])
+        if folder_key(other) == folder_key(folder):  # else its stored keys are outdated
+            return other
+    return None
 
 
 def _parameters(terms: Terms) -> Iterator[tuple[str, str]]:
@@ -81,6 +118,8 @@ def _parameters(terms: Terms) -> Iterator[tuple[str, str]]:
                 yield from _parameters({f"{name}.{key}": each for key, each in value.items()})
             case bool():
                 yield name, str(value).lower()
+            case float() if value.is_integer():  # as in the keys of metadata
+                yield name, str(int(value))
             case str() | int() | float():
                 yield name, str(value)
             case _:

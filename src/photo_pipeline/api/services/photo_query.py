@@ -1,9 +1,9 @@
 """The search terms of photos in a query, and what they select."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Annotated, Final
+from typing import Annotated, Final, TypeVar
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
+from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.languages import label_names
@@ -16,6 +16,7 @@ from photo_pipeline.domain.words import batch_key, folder_key, metadata_key, pre
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.validation import (
     ANY_NAME,
+    MAX_VALUES,
     WHOLE_NUMBER,
     OneOf,
     Several,
@@ -33,6 +34,8 @@ ALL: Final = "all"
 MOST_WORDS: Final = 20
 SHA256: Final = matching("[0-9A-Fa-f]{64}", "64 hexadecimal digits")
 MOST_IDS: Final = 100  # with more, the address would be too long for some servers
+MAX_EXACT_VALUES: Final = 1000
+"""Values of ``folder``, of ``batch``, and of all ``metadata`` terms together."""
 _ID: Final = matching("[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}", "the id of a photo")
 _CODE: Final = matching(r"[\w-]{1,100}", "an error code, such as unreadable_image")
 _FINGERPRINT: Final = matching("[0-9A-Fa-f]{16}", "16 hexadecimal digits")
@@ -58,6 +61,24 @@ def _parse_words(texts: Sequence[str]) -> tuple[str, ...]:
     if len(words) > MOST_WORDS:
         raise ValueError(f"must have at most {MOST_WORDS} words")
     return tuple(words)
+
+
+def _limit_values(values: Sequence[str]) -> Sequence[str]:
+    if len(values) > MAX_EXACT_VALUES:
+        raise ValueError(f"must have at most {MAX_EXACT_VALUES} values")
+    return values
+
+
+_T = TypeVar("_T")
+_Exact = Annotated[tuple[_T, ...], BeforeValidator(_limit_values)]
+"""The values of a repeated parameter; a comma belongs to the value."""
+
+
+def _limit_metadata(terms: Mapping[str, Sequence[str]]) -> Mapping[str, Sequence[str]]:
+    if len(terms) > MAX_VALUES:
+        raise ValueError(f"must have at most {MAX_VALUES} names")
+    _limit_values([value for values in terms.values() for value in values])
+    return terms
 
 
 def _first_place(text: str) -> str:
@@ -101,16 +122,18 @@ class PhotoTerms(BaseModel):
         description="Only photos uploaded on this day or earlier, or until this time.",
         examples=["2026-12-24"],
     )
-    folder: tuple[Annotated[str, BeforeValidator(_parse_folder)], ...] = Field(
+    folder: _Exact[Annotated[str, BeforeValidator(_parse_folder)]] = Field(
         (), description="Only photos from this folder and those below.", examples=["1890"]
     )
-    batch: tuple[Annotated[str, BeforeValidator(parse_batch_term)], ...] = Field(
+    batch: _Exact[Annotated[str, BeforeValidator(parse_batch_term)]] = Field(
         (),
         description="Only photos that were uploaded together, with this `batch`.",
         examples=["order-7"],
     )
     metadata: Annotated[
-        Mapping[str, tuple[str, ...]] | None, WithJsonSchema({"type": "string"})
+        Mapping[str, tuple[str, ...]] | None,
+        AfterValidator(_limit_metadata),
+        WithJsonSchema({"type": "string"}),
     ] = Field(
         None,
         alias=f"metadata.{ANY_NAME}",

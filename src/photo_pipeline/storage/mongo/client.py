@@ -17,7 +17,7 @@ from motor.motor_asyncio import (
     AsyncIOMotorCollection,
     AsyncIOMotorDatabase,
 )
-from pymongo import IndexModel
+from pymongo import IndexModel, ReadPreference
 from pymongo.errors import (
     ConfigurationError,
     DocumentTooLarge,
@@ -151,6 +151,7 @@ def _connect(url: str) -> AsyncIOMotorClient[Document]:
     A write is acknowledged once a majority has it in its journal, so it survives the loss of a
     server. A read returns only data that a majority has. Otherwise a worker could acknowledge a
     message because its photo is done, and then lose that status together with the primary.
+    Reads go to the primary whatever *url* says, because a secondary may lack a new photo.
     Works on a standalone server and on a replica set.
     """
     try:
@@ -162,6 +163,7 @@ def _connect(url: str) -> AsyncIOMotorClient[Document]:
             w="majority",
             journal=True,
             readConcernLevel="majority",
+            read_preference=ReadPreference.PRIMARY,
             appname="photo-pipeline",
         )
     except (ConfigurationError, InvalidURI, ValueError):

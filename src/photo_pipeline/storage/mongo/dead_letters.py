@@ -18,6 +18,7 @@ from photo_pipeline.storage.mongo.client import (
     one_or_any,
     translated,
 )
+from photo_pipeline.storage.mongo.paging import read_pages
 
 _INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel([("filed_at", DESCENDING), ("_id", DESCENDING)]),
@@ -27,6 +28,7 @@ _INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel("closed_at", expireAfterSeconds=int(KEPT.total_seconds())),
 )
 _NEWEST: Final = [("filed_at", DESCENDING), ("_id", DESCENDING)]
+_OLDEST: Final = [("filed_at", ASCENDING), ("_id", ASCENDING)]
 
 
 class MongoDeadLetters:
@@ -104,10 +106,8 @@ class MongoDeadLetters:
         ]
 
     async def oldest(self, selection: CaseSelection) -> AsyncIterator[CaseFile]:
-        with translated():
-            async for document in self._collection.find(_filter(selection)).sort(
-                [("filed_at", ASCENDING), ("_id", ASCENDING)]
-            ):
+        async for page in read_pages(self._collection, _filter(selection), _OLDEST):
+            for document in page:
                 yield _case(document)
 
     async def close(self, case_id: str, entry: CaseEntry) -> CaseFile:

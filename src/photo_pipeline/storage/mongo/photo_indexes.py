@@ -6,6 +6,7 @@ from typing import Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
+from photo_pipeline.domain.words import KEYS_VERSION
 from photo_pipeline.storage.mongo.client import Document
 
 # A photo whose run has ended has no position, so these indexes stay small.
@@ -17,6 +18,10 @@ WITHOUT_ALT_TEXT: Final[Document] = {"alt_text": None}  # or without the field
 KEYS: Final = "found_by.keys"
 """Words and exact values by which a photo is found; ``found_by`` has an item for each source."""
 
+WITHOUT_KEYS: Final[Document] = {KEYS: None}
+WITH_OLD_KEYS: Final[Document] = {f"{KEYS}.0": {"$gt": KEYS_VERSION}}
+"""Photos with a source whose keys an earlier release has written."""
+
 SHORT_PLACE: Final = "short_place"
 """The place in lists as 12 bytes. A photo has about 20 keys, so text would double their index."""
 
@@ -24,6 +29,7 @@ DECIDED: Final[Document] = {"moderation.by": {"$gt": ""}}
 """Photos with a moderator's decision: only then is there a name."""
 
 BY_KEY: Final = "by_key"
+OLD_KEYS: Final = f"keys_before_{KEYS_VERSION}"
 BY_END: Final = "by_end"
 LATE_PHOTOS: Final = "late_photos"
 """The name of an index that exists as soon as all others of this release do."""
@@ -59,6 +65,7 @@ INDEXES: Final[Sequence[IndexModel]] = (
     *_newest_first("found.tags", only={"found.tags": {"$exists": True}}),
     # Also photos without keys, so that they are found and get some.
     IndexModel([(KEYS, ASCENDING), (SHORT_PLACE, DESCENDING)], name=BY_KEY),
+    IndexModel("created_at", name=OLD_KEYS, partialFilterExpression=WITH_OLD_KEYS),  # mostly empty
     IndexModel(
         [("batch", ASCENDING), ("status", ASCENDING)],
         partialFilterExpression={"batch": {"$exists": True}},

@@ -39,6 +39,8 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
     conditions: list[Document] = [{KEYS: _any_of(each)} for each in selection.keys]
     conditions += [{TAGS: tag} for tag in selection.tags]
     conditions += [{"found.colours": colour} for colour in selection.colours]
+    if selection.folders:
+        conditions.append(_in_folders(selection.folders))
     for word in selection.words:
         conditions += await _having(word, selection.labels.get(word, ()), photos)
     if selection.outdated is not None:
@@ -58,6 +60,11 @@ def places_of(selection: Selection, cursor: str | None = None) -> Document:
     elif cursor is not None:
         places["$lt"] = min(cursor, selection.end or cursor)
     return {condition: place for condition, place in places.items() if place is not None}
+
+
+def _in_folders(folders: Sequence[str]) -> Document:
+    below = ({"$gte": f"{each}/", "$lt": f"{each}0"} for each in folders)  # "0" follows "/"
+    return {"$or": [{"folder": paths} for paths in (one_or_any(tuple(folders)), *below)]}
 
 
 def _any_of(keys: Sequence[str]) -> object:

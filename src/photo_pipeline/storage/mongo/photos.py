@@ -26,8 +26,10 @@ from photo_pipeline.storage.mongo.client import (
     translated,
 )
 from photo_pipeline.storage.mongo.long_values import LongValues
+from photo_pipeline.storage.mongo.paging import read_pages
 from photo_pipeline.storage.mongo.photo_changes import filter_for, search_fields, update_for
 from photo_pipeline.storage.mongo.photo_counts import UNDER_REVIEW, MongoPhotoCounts
+from photo_pipeline.storage.mongo.photo_ids import MongoPhotoIds
 from photo_pipeline.storage.mongo.photo_indexes import DECIDED, INDEXES
 from photo_pipeline.storage.mongo.photo_selection import places_of, query_for
 from photo_pipeline.storage.mongo.upload_order import UploadOrder, place_of
@@ -37,8 +39,6 @@ log = structlog.get_logger()
 
 _BATCH: Final = 1000
 """Decoding a batch blocks the event loop, so it must be small."""
-
-_IDS: Final = 1000  # read at a time
 
 _STANDINGS: Final[Sequence[Document]] = (
     # {"$gt": ""} instead of {"$exists": True}: only then does the server answer from the index
@@ -65,6 +65,7 @@ class MongoPhotos:
         self._collection = database["photos"]
         self._long_values = LongValues(database)
         self._order = UploadOrder(database)
+        self._ids = MongoPhotoIds(database)
         self.counts = MongoPhotoCounts(database, self._order)
 
     async def ensure_indexes(self) -> None:
@@ -129,14 +130,8 @@ class MongoPhotos:
             cursor = place_of(documents[-1])
         return photos
 
-    async def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
-        matching = await query_for(selection, self._collection)
-        for query, field in self._order.queries(matching, places_of(selection)):
-            wanted = self._collection.find(query, {"_id": True})
-            found = wanted.sort(field, DESCENDING).batch_size(_IDS)
-            with translated():
-                while documents := await found.to_list(_IDS):
-                    yield [document["_id"] for document in documents]
+    def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
+        return self._ids.select(selection)
 
     async def runs(self, photo_ids: Sequence[str]) -> Mapping[str, tuple[int, PhotoStatus]]:
         fields = {"run": True, "status": True}
@@ -187,10 +182,10 @@ class MongoPhotos:
         return self._sorted({"updated_at": {"$gte": since}}, "updated_at")
 
     async def revisions_since(self, since: datetime) -> AsyncIterator[tuple[str, int]]:
-        with translated():
-            async for document in self._collection.find(
-                {"updated_at": {"$gte": since}, "revision": {"$type": "number"}}, {"revision": True}
-            ):
+        changed = {"updated_at": {"$gte": since}, "revision": {"$type": "number"}}
+        order = [("updated_at", ASCENDING)]
+        async for page in read_pages(self._collection, changed, order, ["revision"], size=_BATCH):
+            for document in page:
                 yield document["_id"], document["revision"]
 
     async def standings(self) -> Standings:
@@ -318,8 +313,8 @@ class MongoPhotos:
 
     async def _sorted(self, matching: Document, field: str) -> AsyncIterator[Photo]:
         """Yield the matching photos, one by one in the order of *field*."""
-        with translated():
-            async for document in self._collection.find(matching).sort(field):
+        async for page in read_pages(self._collection, matching, [(field, ASCENDING)]):
+            for document in page:
                 for photo in await self._readable([document]):
                     yield photo
 

@@ -1,26 +1,29 @@
 """Give search keys to photos that earlier releases have stored or changed."""
 
+from collections.abc import Sequence
 from datetime import datetime
 from typing import Any, Final
 
 import structlog
 from bson.errors import InvalidId
-from pymongo import UpdateOne
+from pymongo import ASCENDING, UpdateOne
 from pymongo.errors import OperationFailure
 
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.words import SOURCES
+from photo_pipeline.domain.words import PRESET, SOURCES, keys_of
 from photo_pipeline.storage.mongo.client import Database, Document, translated
 from photo_pipeline.storage.mongo.long_values import LongValues
+from photo_pipeline.storage.mongo.paging import read_pages
 from photo_pipeline.storage.mongo.photo_changes import search_fields
-from photo_pipeline.storage.mongo.photo_indexes import BY_KEY, KEYS
+from photo_pipeline.storage.mongo.photo_indexes import BY_KEY, OLD_KEYS, WITH_OLD_KEYS, WITHOUT_KEYS
 
 log = structlog.get_logger()
 
 AT_ONCE: Final = 200
 """Photos: their documents are read within 20 ms, so that other work hardly waits."""
 
-_FIELDS: Final = dict.fromkeys((*SOURCES, "listed_as", "found_by", "revision"), True)
+_FIELDS: Final = (*SOURCES, "listed_as", "found_by", "revision")
+_UNREADABLE: Final = (ValueError, LookupError, TypeError, AttributeError, InvalidId)
 
 
 class MongoSearchKeys:
@@ -30,24 +33,38 @@ class MongoSearchKeys:
         self._collection = database["photos"]
         self._long_values = LongValues(database)
 
+    async def is_complete(self, *, any_version: bool = False) -> bool:
+        """Return whether all photos are known to have current keys, or keys of *any_version*."""
+        if await self._find(WITHOUT_KEYS, BY_KEY, 1) != []:
+            return False
+        return any_version or await self._find(WITH_OLD_KEYS, OLD_KEYS, 1) == []
+
+    async def compute(self, documents: Sequence[Document]) -> list[set[str]]:
+        """Return the current keys of the sources in each of *documents*, without storing them."""
+        await self._long_values.attach(documents)
+        return [_computed_keys(document) for document in documents]
+
     async def add_missing(self) -> int:
-        """Add keys to photos without any, at most AT_ONCE; return to how many."""
-        found = self._collection.find({KEYS: None}, _FIELDS).hint(BY_KEY)
-        with translated():
-            try:
-                documents = await found.limit(AT_ONCE).to_list(AT_ONCE)
-            except OperationFailure:  # the index is not complete: without it, this would take long
-                return 0
-        return await self._correct(documents)
+        """Give current keys to at most AT_ONCE photos that lack them; return to how many."""
+        documents = await self._find(WITHOUT_KEYS, BY_KEY, AT_ONCE) or await self._find(
+            WITH_OLD_KEYS, OLD_KEYS, AT_ONCE
+        )
+        return await self._correct(documents or [])
 
     async def correct_since(self, since: datetime) -> int:
         """Correct the keys of photos that have changed since *since*; return of how many."""
-        corrected = 0
+        changed, order = {"updated_at": {"$gte": since}}, [("updated_at", ASCENDING)]
+        pages = read_pages(self._collection, changed, order, _FIELDS, size=AT_ONCE)
+        return sum([await self._correct(page) async for page in pages])
+
+    async def _find(self, query: Document, index: str, limit: int) -> list[Document] | None:
+        """Return some documents, or None if *index* is not built: a scan would take too long."""
         with translated():
-            found = self._collection.find({"updated_at": {"$gte": since}}, _FIELDS)
-            while documents := await found.to_list(AT_ONCE):
-                corrected += await self._correct(documents)
-        return corrected
+            try:
+                found = self._collection.find(query, _FIELDS, hint=index, limit=limit)
+                return await found.to_list(limit)
+            except OperationFailure:
+                return None
 
     async def _correct(self, documents: list[Document]) -> int:
         await self._long_values.attach(documents)
@@ -64,6 +81,16 @@ class MongoSearchKeys:
         return len(updates)
 
 
+def _computed_keys(document: Document) -> set[str]:
+    try:
+        if PRESET in document and "version" not in document[PRESET]:
+            document = {**document, PRESET: Preset.model_validate(document[PRESET]).document()}
+        return {key for keys in keys_of(document) for key in keys}
+    except _UNREADABLE as error:
+        log.error("photo.unreadable", photo_id=document["_id"], error=str(error))
+        return set()
+
+
 def _keys_and_version(document: Document) -> dict[str, Any]:
     try:
         preset = Preset.model_validate(document["preset"]).document()
@@ -71,6 +98,6 @@ def _keys_and_version(document: Document) -> dict[str, Any]:
             **search_fields({**document, "preset": preset}),
             "preset.version": preset["version"],
         }
-    except (ValueError, LookupError, TypeError, AttributeError, InvalidId) as error:
+    except _UNREADABLE as error:
         log.error("photo.unreadable", photo_id=document["_id"], error=str(error))
         return {"found_by": [{"keys": [""]}]}  # so that it is not tried for ever

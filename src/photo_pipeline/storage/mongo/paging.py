@@ -1,0 +1,52 @@
+"""Read any number of documents, with a new query for each page.
+
+MongoDB's time limit adds up over all batches of a cursor, so one cursor cannot read a large result.
+"""
+
+from collections.abc import AsyncIterator, Sequence
+from functools import reduce
+from operator import getitem
+from typing import Any, Final
+
+import pymongo
+from pymongo import ASCENDING
+
+from photo_pipeline.storage.mongo.client import Collection, Document, translated
+
+PAGE_SIZE: Final = 200
+"""Decoding a page blocks the event loop, and a whole status document has 10 kB."""
+
+
+async def read_pages(
+    collection: Collection,
+    query: Document,
+    order: Sequence[tuple[str, int]],
+    fields: Sequence[str] | None = None,
+    *,
+    size: int = PAGE_SIZE,
+    timeout_s: float | None = None,
+) -> AsyncIterator[list[Document]]:
+    """Yield the documents that match *query* in *order*, at most *size* at a time.
+
+    Every document must have the first field of *order*; its values need not be unique.
+    *timeout_s* overrides the client's time limit for each page.
+    """
+    field, direction = order[0]
+    projection = None if fields is None else [*fields, field]
+    remaining = query
+    last: Any = None
+    tied: list[Any] = []  # the ids of the documents read so far whose value is *last*
+    while True:
+        cursor = collection.find(remaining, projection, sort=order, limit=size, batch_size=size)
+        with translated(), pymongo.timeout(timeout_s):
+            page = await cursor.to_list(size)
+        for document in page:
+            if (value := reduce(getitem, field.split("."), document)) != last:
+                last, tied = value, []
+            tied.append(document["_id"])
+        if page:
+            yield page
+        if len(page) < size:
+            return
+        from_last = {field: {"$gte" if direction == ASCENDING else "$lte": last}}
+        remaining = {"$and": [query, from_last], "$nor": [{field: last, "_id": {"$in": tied}}]}

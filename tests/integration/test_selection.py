@@ -1,0 +1,161 @@
+"""Jobs and downloads select exactly their photos, whichever release has indexed them."""
+
+import asyncio
+import unicodedata
+from collections.abc import AsyncIterator, Mapping
+from dataclasses import dataclass
+from types import SimpleNamespace
+from typing import Any, cast
+
+import pytest
+
+from photo_pipeline.api.services import Services
+from photo_pipeline.api.services.photo_choice import choose_photos, choose_some
+from photo_pipeline.domain.photo import RESIZE, Photo
+from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.presets.preset import Preset, make_presets
+from photo_pipeline.domain.search import SearchTerms
+from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.words import KEYS_VERSION, SOURCES, folder_key, metadata_key
+from photo_pipeline.errors import InvalidRequestError, StoreUnavailableError
+from photo_pipeline.reconcile.search_keys import renew_chore
+from photo_pipeline.storage.mongo.client import Database, open_database
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
+from photo_pipeline.storage.photos import Selection
+from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from support.pipeline import STAGES, make_photo
+from support.servers.processes import new_space
+
+PLANS = Plans(make_presets({}, STAGES), STAGES)
+WORDS = ("कोमल", "ขาว", "ข้าว", "мой", "мои", "かき", "かぎ")
+FOLDERS = (*WORDS, "कमल", "कमला", "año", "ano", "Ano", "ano 2", "ano0", "m²", "m2")
+DEEP = "/".join(map(str, range(250)))
+MUCH = {**{f"k{n}": n for n in range(1000)}, "a": {"b": [{"c": "x" * 3000}]}, "owner": "ada"}
+PHOTOS: Mapping[str, Mapping[str, Any]] = {
+    **{folder: {"folder": f"{folder}/scans"} for folder in FOLDERS},
+    "deep": {"folder": DEEP},
+    "summer": {"folder": "Été", "batch": "b", "found": SearchTerms(tags=("cat",))},
+    "much": {"metadata": MUCH, "batch": "B"},
+    "little": {"metadata": {"owner": "Ada"}},
+    "outdated": {"preset": Preset(name="default", stages={RESIZE: {"quality": 11}})},
+    "web": {"preset": Preset(name="web", stages={RESIZE: {}})},
+}
+SELECTED = (
+    *(({"folder": folder}, {folder}) for folder in FOLDERS),
+    *(({"q": word}, {word}) for word in WORDS),
+    ({"folder": ["ano", "m2/scans", "none"]}, {"ano", "m2"}),
+    ({"folder": "an\u0303o"}, {"año"}),
+    ({"folder": "ano", "label": "cat"}, set()),
+    ({"folder": DEEP}, {"deep"}),
+    ({"q": "gato ete"}, {"summer"}),
+    ({"metadata.owner": "ada"}, {"much"}),
+    ({"metadata": {"k999": 999.0, "a": {"b": {"c": "x" * 3000}}}}, {"much"}),
+    ({"metadata.a.b.c": "x" * 2999}, set()),
+    ({"batch": "b"}, {"summer"}),
+    ({"preset": "web"}, {"web"}),
+    ({"outdated": True}, {"outdated"}),
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Library:
+    database: Database
+    photos: MongoPhotos
+
+    @property
+    def services(self) -> Services:
+        return cast("Services", SimpleNamespace(photos=self.photos, plans=PLANS))
+
+    async def add(self, name: str, **fields: Any) -> Photo:
+        photo = make_photo(**{"filename": name, "preset": PLANS.presets.named("default"), **fields})
+        await self.photos.insert(photo)
+        return photo
+
+    async def to_delete(self, terms: Any) -> list[str]:
+        _, ids = choose_photos(terms, self.services, deleting=True)
+        return [photo_id async for some in ids for photo_id in some]
+
+    async def index_as_before(self, *sources: str) -> None:
+        """Store keys as an earlier release did: at most 200, without any marks or a version."""
+        async for document in self.database["photos"].find():
+            old = {}
+            for place in map(SOURCES.index, sources):
+                keys = [key for key in document["found_by"][place]["keys"] if key != KEYS_VERSION]
+                old[f"found_by.{place}.keys"] = list(map(_without_marks, keys[:200]))
+            await self.database["photos"].update_one({"_id": document["_id"]}, {"$set": old})
+
+
+def _without_marks(key: str) -> str:
+    parts = unicodedata.normalize("NFKD", key)
+    return "".join(part for part in parts if not unicodedata.category(part).startswith("M"))
+
+
+@pytest.fixture(scope="module")
+async def indexed(
+    servers: EmbeddedServers, tmp_path_factory: pytest.TempPathFactory
+) -> AsyncIterator[Database]:
+    space = new_space(servers, tmp_path_factory.mktemp("selection"))
+    async with open_database(space.environment["PHOTO_MONGO_URL"]) as database:
+        await MongoPhotos(database).ensure_indexes()
+        yield database
+
+
+@pytest.fixture
+async def library(indexed: Database) -> Library:
+    await indexed["photos"].delete_many({})
+    return Library(indexed, MongoPhotos(indexed))
+
+
+@pytest.mark.parametrize("keys", ["current", "earlier", "partly earlier", "none"])
+async def test_job_selects_exactly_its_photos(library: Library, keys: str) -> None:
+    ids = {name: (await library.add("a.jpg", **fields)).id for name, fields in PHOTOS.items()}
+    if keys == "earlier":
+        await library.index_as_before(*SOURCES)
+    elif keys == "partly earlier":  # as after an edit by an older API
+        await library.index_as_before("metadata")
+    elif keys == "none":
+        fields = dict.fromkeys(("found_by", "short_place", "preset.version"), "")
+        await library.database["photos"].update_many({}, {"$unset": fields})
+    for terms, names in SELECTED:
+        assert sorted(await library.to_delete(terms)) == sorted(ids[n] for n in names), terms
+
+
+async def test_job_selects_its_photos_before_indexes_exist(database: Database) -> None:
+    library = Library(database, MongoPhotos(database))
+    much = await library.add("much", metadata=MUCH)
+    await library.add("other")
+    await library.index_as_before(*SOURCES)
+    assert await library.to_delete({"metadata.owner": "ada"}) == [much.id]
+
+
+async def test_other_spelling_finds_a_folder_but_deletes_nothing(library: Library) -> None:
+    photo = await library.add("a.jpg", folder="Été/scans")
+    assert await choose_some({"folder": "ete"}, library.services) == [photo.id]
+    with pytest.raises(InvalidRequestError, match=r"no photo is in 'ete'; did you mean 'Été'\?"):
+        await library.to_delete({"folder": "ete"})
+
+
+async def test_reconcile_indexes_photos_again_whenever_they_were_written(library: Library) -> None:
+    old = (await library.add("old")).created_at.replace(year=2020)
+    photo = await library.add("a.jpg", folder="कोमल", metadata=MUCH, updated_at=old)
+    keys = MongoSearchKeys(library.database)
+    renew = renew_chore(keys)
+    wanted = ((folder_key("कोमल"),), (metadata_key("owner", "ada"),))
+    selection = Selection(statuses=NOT_DELETED, keys=wanted)
+    for sources in (SOURCES, ["metadata"], ["folder"]):
+        await library.index_as_before(*sources)
+        assert not await keys.is_complete()
+        assert await library.photos.page(selection, 10) == []
+        await renew(asyncio.Event())
+        assert await keys.is_complete()
+        assert [each.id for each in await library.photos.page(selection, 10)] == [photo.id]
+
+
+async def test_selection_fails_if_keys_become_outdated_meanwhile(library: Library) -> None:
+    await library.add("a.jpg", folder="कोमल")
+    ids = library.photos.ids(Selection(statuses=NOT_DELETED, keys=((folder_key("कोमल"),),)))
+    await anext(ids)
+    await library.index_as_before("folder")
+    with pytest.raises(StoreUnavailableError, match="try again"):
+        await anext(ids)

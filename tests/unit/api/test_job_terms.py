@@ -1,0 +1,38 @@
+"""Terms that select nothing, or are too many, never reach the database."""
+
+from typing import Any
+
+import pytest
+
+from photo_pipeline.api.services.photo_query import MAX_EXACT_VALUES, PhotoTerms
+from photo_pipeline.http.validation import MAX_VALUES
+from support.api import Client
+from support.pipeline import World, make_photo
+
+TOO_MANY = list(map(str, range(MAX_EXACT_VALUES + 1)))
+
+
+@pytest.mark.parametrize(
+    ("terms", "reason"),
+    [
+        ({"match": "any"}, "match: needs a label or a color"),
+        ({"folder": TOO_MANY}, "folder: must have at most 1000 values"),
+        ({"batch": TOO_MANY}, "batch: must have at most 1000 values"),
+        ({"metadata": {"a": TOO_MANY[1:], "b": 1}}, "must have at most 1000 values"),
+        ({"metadata": dict.fromkeys(TOO_MANY[: MAX_VALUES + 1], 1)}, "must have at most 50 names"),
+    ],
+)
+async def test_unusable_terms_are_refused(client: Client, terms: Any, reason: str) -> None:
+    for path, more in (("/jobs", {"action": "delete"}), ("/downloads", {})):
+        async with client.post(path, json={"photos": terms, **more}) as response:
+            assert response.status == 400
+            assert reason in (await response.json())["detail"]
+
+
+async def test_no_empty_term_selects_a_photo(client: Client, world: World) -> None:
+    await world.photos.insert(make_photo())
+    for name, field in PhotoTerms.model_fields.items():
+        for empty in ("", " ", ",", "/", '""', [], [""], {}, None, False):
+            body = {"action": "delete", "photos": {field.alias or name: empty}}
+            async with client.post("/jobs", json=body) as response:
+                assert response.status == 400 or (await response.json())["total"] == 0, body
