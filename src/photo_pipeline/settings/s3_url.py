@@ -1,8 +1,8 @@
 """Parse the URL of a folder in S3: ``s3://bucket/folder?endpoint=…&region=…&path_style=…``."""
 
 import re
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from typing import Final, Self
 from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
@@ -17,6 +17,7 @@ _AMAZON: Final = re.compile(
     r"(?:(?P<bucket>[^/]+)\.)?s3(?:[.-](?P<region>[a-z]{2}-[a-z-]+-\d))?\.amazonaws\.com"
 )
 """The hosts of https addresses, as the AWS console shows them."""
+_QUERY: Final = re.compile(r"\?(?=[^/?.=]*=|$)")  # any other question mark belongs to a key
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,6 +54,17 @@ class S3Url:
             path_style=_yes(given["path_style"]) if "path_style" in given else None,
         )
 
+    @classmethod
+    def parse_source(cls, text: str) -> Sequence[Self]:
+        """Parse the ``s3://`` URL of something to import; ``folder`` may be any key.
+
+        Return it percent-decoded, then literally if that differs: other tools do not encode keys.
+        """
+        location, *query = _QUERY.split(text.partition("://")[2], maxsplit=1)
+        bucket, _, path = location.partition("/")
+        url, key = cls.parse(f"s3://{bucket}?{''.join(query)}"), path.strip("/")
+        return [replace(url, folder=each) for each in dict.fromkeys((unquote(key), key))]
+
     def __str__(self) -> str:
         """Return the URL in its usual form."""
         options = {
@@ -61,7 +73,8 @@ class S3Url:
             "path_style": None if self.path_style is None else str(self.path_style).lower(),
         }
         query = urlencode({name: value for name, value in options.items() if value}, safe=":/")
-        path = f"/{quote(self.folder)}" if self.folder else ""
+        # Parsing drops plain slashes at both ends, but a key may have them.
+        path = f"/{re.sub('^/|/$', '%2F', quote(self.folder))}" if self.folder else ""
         return f"s3://{self.bucket}{path}{'?' if query else ''}{query}"
 
 

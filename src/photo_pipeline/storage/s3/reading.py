@@ -1,32 +1,116 @@
-"""Read a bucket that another program has filled."""
+"""Read a bucket that another program has filled.
 
-from collections.abc import AsyncIterator, Iterator
+S3 permits any key. The S3 client takes keys for paths: it ends a listing at ``//``, ``/./`` or a
+control character, and drops a leading slash. So listings and such keys get requests of our own.
+"""
+
+import asyncio
+import re
+import time
+from collections.abc import AsyncIterator, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager
 from dataclasses import replace
+from http import HTTPStatus
+from itertools import count
 from typing import Final
+from urllib.parse import unquote_plus
+from xml.etree import ElementTree as ET
 
 import obstore
+from aiohttp import ClientConnectorError, ClientResponse
 
+from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, StorageDownError
+from photo_pipeline.running.backoff import backoff_s
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.storage.blobs import CHUNK_BYTES
-from photo_pipeline.storage.s3.connection import S3Folder
+from photo_pipeline.storage.s3.connection import RETRIES, S3Folder
 from photo_pipeline.storage.s3.errors import translated
+from photo_pipeline.storage.s3.signed_requests import (
+    BUSY,
+    FAILURES,
+    SignedRequests,
+    open_session,
+    refusal_reason,
+)
+from photo_pipeline.text.connection_errors import plain_reason
 
-PAGE: Final = 1000  # keys that S3 lists with one request
+_NEXT: Final = "{*}NextContinuationToken"
+_UNUSUAL: Final = re.compile(r"^/|/$|//|(^|/)\.\.?(/|$)|[\x00-\x1f\x7f]")
 
 
 class S3Bucket:
     """The bucket of *url*."""
 
     def __init__(self, url: S3Url) -> None:
-        self._store = S3Folder.find(replace(url, folder="")).open()
+        bucket = S3Folder.find(replace(url, folder=""))
+        self._store = bucket.open()
+        self._requests = SignedRequests(bucket)
 
     def keys(self, folder: str) -> Iterator[str]:
-        with translated(f"the folder {folder!r}"):
-            for page in obstore.list(self._store, folder or None, chunk_size=PAGE):
-                yield from (found["path"] for found in page)
+        # URL encoding, because XML cannot hold all control characters.
+        query = {"list-type": "2", "encoding-type": "url", "prefix": folder and f"{folder}/"}
+        while True:
+            with ThreadPoolExecutor(1) as thread:  # this one may have a running event loop
+                page = thread.submit(asyncio.run, self._page(folder, query)).result()
+            keys = (key.text or "" for key in page.iterfind("{*}Contents/{*}Key"))
+            yield from map(unquote_plus, keys) if page.findtext("{*}EncodingType") else keys
+            if not (token := page.findtext(_NEXT)):
+                return
+            query["continuation-token"] = token
+
+    async def _page(self, folder: str, query: Mapping[str, str]) -> ET.Element:
+        """Return a page of the listing; retry for as long as the S3 client would."""
+        what = f"the folder {folder!r}"
+        deadline, tries = time.monotonic() + RETRIES.total_seconds(), count(1)
+        while True:
+            try:
+                async with self._get("", query, what) as response:
+                    return _parse_page(await response.read(), what)
+            except StorageDownError:
+                if time.monotonic() > deadline:
+                    raise
+            await asyncio.sleep(backoff_s(next(tries)))
 
     async def stream(self, key: str) -> AsyncIterator[bytes]:
+        if _UNUSUAL.search(key):
+            async with self._get(key, {}, key) as response:
+                async for data in response.content.iter_chunked(CHUNK_BYTES):
+                    yield data
+            return
         with translated(key):
             found = await obstore.get_async(self._store, key)
             async for chunk in found.stream(CHUNK_BYTES):
                 yield bytes(chunk)
+
+    @asynccontextmanager
+    async def _get(
+        self, key: str, query: Mapping[str, str], what: str
+    ) -> AsyncIterator[ClientResponse]:
+        """Yield a successful response; raise StorageDownError if another try may help."""
+        try:
+            async with (
+                open_session() as http,
+                await self._requests.send(http, "GET", key, query) as response,
+            ):
+                if response.status == HTTPStatus.OK:
+                    yield response
+                    return
+                reason = await refusal_reason(response)
+        except ClientConnectorError as error:
+            raise StorageDownError(f"S3: {plain_reason(str(error.os_error))} on {what}") from None
+        except FAILURES as error:
+            raise StorageDownError(f"S3: {type(error).__name__} on {what}") from None
+        if reason == "NoSuchKey":
+            raise MissingBlobError(f"{what} is missing")
+        cls = StorageDownError if response.status in BUSY else BlobUnavailableError
+        raise cls(f"S3: {reason} on {what}")
+
+
+def _parse_page(body: bytes, what: str) -> ET.Element:
+    """Parse a page of a listing; another response must not pass for its end."""
+    page = ET.fromstring(body)  # noqa: S314  # of the user's own server
+    is_cut = page.findtext("{*}IsTruncated") == "true" and not page.findtext(_NEXT)
+    if is_cut or not page.tag.endswith("ListBucketResult"):
+        raise BlobUnavailableError(f"S3: invalid response on {what}")
+    return page

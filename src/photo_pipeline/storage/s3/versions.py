@@ -5,24 +5,22 @@ read its bytes.
 """
 
 import asyncio
-import os
 from collections.abc import Iterator, Mapping
 from typing import Final
 from xml.etree import ElementTree as ET
 
-from aiohttp import ClientError, ClientSession, ClientTimeout, TCPConnector
-from yarl import URL
+from aiohttp import ClientSession
 
-from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StorageDownError
-from photo_pipeline.storage.s3.connection import SILENCE, S3Folder
-from photo_pipeline.storage.s3.credentials import Credentials, find_credentials
-from photo_pipeline.storage.s3.errors import reason_in
-from photo_pipeline.storage.s3.signature import Validity, sign
+from photo_pipeline.storage.s3.connection import S3Folder
+from photo_pipeline.storage.s3.signed_requests import (
+    BUSY,
+    FAILURES,
+    SignedRequests,
+    open_session,
+    refusal_reason,
+)
 
-CONCURRENCY: Final = 8
-VALID_S: Final = 900  # clocks may differ by some minutes
-_BUSY: Final = frozenset({408, 429, 500, 502, 503, 504})
 _GONE: Final = 404
 
 
@@ -35,22 +33,19 @@ class Versions:
 
     def __init__(self, folder: S3Folder) -> None:
         self._folder = folder
-        self._credentials: Credentials | None = None
+        self._requests = SignedRequests(folder)
 
     async def delete(self, path: str) -> str | None:
         """Delete all versions of the object *path*, or below it if it ends with a slash.
 
         Return why S3 keeps some of them, or None. Raises StorageDownError if it does not answer.
         """
-        timeout = ClientTimeout(total=None, sock_connect=5, sock_read=SILENCE.total_seconds())
-        connector = TCPConnector(limit=CONCURRENCY)
         try:
-            async with ClientSession(timeout=timeout, connector=connector, trust_env=True) as http:
+            async with open_session() as http:
                 return await self._delete(http, path)
         except _RefusedError as refusal:
             return str(refusal)
-        except (ClientError, OSError, ValueError, LookupError, ET.ParseError) as error:
-            # The message may contain tokens.
+        except FAILURES as error:
             raise StorageDownError(f"S3: {type(error).__name__} on versions of {path}") from None
 
     async def _delete(self, http: ClientSession, path: str) -> str | None:
@@ -80,16 +75,11 @@ class Versions:
     async def _send(
         self, http: ClientSession, method: str, key: str, query: Mapping[str, str]
     ) -> str:
-        if self._credentials is None or self._credentials.expire_soon:
-            self._credentials = await find_credentials(http, self._folder.region, os.environ)
-        validity = Validity(signed_at=utc_now(), seconds=VALID_S)
-        url = sign(self._folder, self._credentials, key, validity, query, method=method)
-        async with http.request(method, URL(url, encoded=True)) as answer:
-            text = await answer.text()
+        async with await self._requests.send(http, method, key, query) as answer:
             if answer.ok or (method == "DELETE" and answer.status == _GONE):
-                return text
-            reason = reason_in(f"status code: {answer.status} {answer.reason}: {text}")
-            if answer.status in _BUSY:
+                return await answer.text()
+            reason = await refusal_reason(answer)
+            if answer.status in BUSY:
                 raise StorageDownError(f"S3: {reason} on a version of {key}")
             raise _RefusedError(reason)
 

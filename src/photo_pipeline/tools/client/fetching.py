@@ -17,7 +17,7 @@ from aiohttp import hdrs
 from yarl import URL
 
 from photo_pipeline import __version__
-from photo_pipeline.errors import PermanentError, PhotoPipelineError
+from photo_pipeline.errors import MissingBlobError, PermanentError, PhotoPipelineError
 from photo_pipeline.http.request_urls import basic_credentials, request_url
 from photo_pipeline.http.retry_after import retry_after_s
 from photo_pipeline.settings import MIB
@@ -141,18 +141,24 @@ class Fetcher:
             self.pauses.add(host, pause_s)
             notice = f"{host} asks for a pause of {pause_s:.0f} s"
             report(Progress(phase=Phase.THROTTLED, notice=notice))
-        raise FetchError(f"{response.status} {response.reason}")
+        raise FetchError(f"{host} has asked for a pause {MAX_PAUSES} times")
 
     async def _fetch_object(self, address: str, file: IO[bytes]) -> Sequence[str]:
         """Write an object in S3 to *file*; return its name."""
         try:
-            url = S3Url.parse(address)
-            await _write(self.bucket(url).stream(url.folder), file)
+            missing = []
+            for url in S3Url.parse_source(address):
+                try:
+                    await _write(self.bucket(url).stream(url.folder), file)
+                except MissingBlobError as error:
+                    missing.append(error)
+                else:
+                    return [PurePosixPath(url.folder).name]
         except ValueError as error:
             raise FetchError(f"the address {error}") from error
         except PhotoPipelineError as error:
             raise FetchError(error.message, PAUSE_S if error.retryable else None) from error
-        return [PurePosixPath(url.folder).name]
+        raise FetchError(missing[0].message)
 
     def bucket(self, url: S3Url) -> "Bucket":
         """Return the bucket of *url*. Raises SettingsError if there are no credentials."""

@@ -160,23 +160,28 @@ class PhotoFiles(Iterable[Source]):
 
 def _photos_at_address(address: str) -> Iterator[Source]:
     """Yield the photo at *address*, or those below a folder in S3."""
-    if not address.startswith("s3:") or _file_kind(address.partition("?")[0]) is None:
+    urls = S3Url.parse_source(address) if address.startswith("s3:") else ()
+    if not urls or Path(urls[0].folder).suffix.lower() in SUFFIXES:
         yield Source(address)
         return
+    for url in urls:
+        photos = _photos_in_bucket(url)
+        if first := next(photos, None):
+            yield from chain([first], photos)
+            return
+
+
+def _photos_in_bucket(url: S3Url) -> Iterator[Source]:
     from photo_pipeline.storage.backends import open_bucket  # noqa: PLC0415  # others do without
 
-    url = S3Url.parse(address)
+    above = url.folder.rpartition("/")[0]
     for key in open_bucket(url).keys(url.folder):
         parent, _, name = key.rpartition("/")
-        hidden = any(map(_is_hidden, key.removeprefix(url.folder).strip("/").split("/")))
-        if not hidden and _file_kind(name) is None:
-            above = url.folder.rpartition("/")[0]
+        names = {*key.removeprefix(url.folder).split("/")} - {".", ".."}
+        if not any(map(_is_hidden, names)) and _file_kind(name) is None:
             folder = parent.removeprefix(above).strip("/")
-            yield Source(
-                str(replace(url, folder=key)),
-                {"folder": folder} if folder else {},
-                derived_folder=True,
-            )
+            fields = {"folder": folder} if folder else {}
+            yield Source(str(replace(url, folder=key)), fields, derived_folder=True)
 
 
 def _absolute(path: Path) -> Path:

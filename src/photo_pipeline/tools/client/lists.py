@@ -16,9 +16,8 @@ from typing import Any, Final, TextIO
 
 from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.text.typed_text import find_similar, find_word
-from photo_pipeline.tools.client.sources import Source
+from photo_pipeline.tools.client.sources import Source, normalize_s3_url
 
 SUFFIXES: Final = frozenset({".csv", ".json", ".jsonl", ".ndjson", ".tsv"})
 
@@ -40,7 +39,7 @@ _UTF_16: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 def place_of(text: str, folder: Path = Path()) -> Path | str:
     """Return the address *text*, or the path of a file, which may begin at *folder*.
 
-    Raises ValueError for an invalid address in S3. Others are written in one way.
+    Raises ValueError for an invalid URL in S3.
     """
     address = _ADDRESS.match(text.strip())
     if address is None:
@@ -49,7 +48,11 @@ def place_of(text: str, folder: Path = Path()) -> Path | str:
             other = folder / text.replace("\\", "/")
             return other if _exists(other) else path
         return path
-    return str(S3Url.parse(text.strip())) if address[0].lower() == "s3://" else text.strip()
+    if address[0].lower() != "s3://":
+        return text.strip()
+    url = f"s3://{text.strip()[address.end() :]}"
+    normalize_s3_url(url)  # only to check it: the key may be meant literally
+    return url
 
 
 def _exists(path: Path) -> bool:

@@ -8,6 +8,8 @@ from pathlib import Path
 
 from yarl import URL
 
+from photo_pipeline.settings.s3_url import S3Url
+
 
 @dataclass(frozen=True, slots=True)
 class Source:
@@ -34,12 +36,19 @@ class Source:
         """The same text whenever the photo is submitted, also from another folder."""
         if isinstance(self.place, Path):
             return os.path.abspath(self.place)  # noqa: PTH100  # resolve() would follow links
+        if self.place.startswith("s3://"):
+            return normalize_s3_url(self.place)
         if "@" not in self.place:
             return self.place
         try:
             return str(URL(self.place, encoded=True).with_user(None))
         except ValueError:
             return self.place
+
+
+def normalize_s3_url(url: str) -> str:
+    """Return the same text for all spellings of *url*; raise ValueError if it is invalid."""
+    return str(S3Url.parse_source(url)[0])
 
 
 def short_hash(name: str) -> bytes:

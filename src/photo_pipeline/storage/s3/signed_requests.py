@@ -1,0 +1,51 @@
+"""Send the requests that the S3 client cannot make: for versions, and for unusual keys."""
+
+import os
+from collections.abc import Mapping
+from typing import Final
+from xml.etree.ElementTree import ParseError
+
+from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout, TCPConnector
+from yarl import URL
+
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.storage.s3.connection import SILENCE, S3Folder
+from photo_pipeline.storage.s3.credentials import Credentials, find_credentials
+from photo_pipeline.storage.s3.errors import reason_in
+from photo_pipeline.storage.s3.signature import Validity, sign
+
+CONCURRENCY: Final = 8
+VALID_S: Final = 900  # clocks may differ by some minutes
+BUSY: Final = frozenset({408, 429, 500, 502, 503, 504})
+FAILURES: Final = (ClientError, OSError, ValueError, LookupError, ParseError)
+"""Errors of a request, of its credentials and of parsing XML. Their messages may contain tokens."""
+
+
+def open_session() -> ClientSession:
+    """Return a session for requests to S3; it uses the proxy of the environment."""
+    timeout = ClientTimeout(total=None, sock_connect=5, sock_read=SILENCE.total_seconds())
+    return ClientSession(timeout=timeout, connector=TCPConnector(limit=CONCURRENCY), trust_env=True)
+
+
+class SignedRequests:
+    """Requests to the bucket of *folder*."""
+
+    def __init__(self, folder: S3Folder) -> None:
+        self._folder = folder
+        self._credentials: Credentials | None = None
+
+    async def send(
+        self, http: ClientSession, method: str, key: str, query: Mapping[str, str]
+    ) -> ClientResponse:
+        """Return the response, which the caller releases. An empty *key* means the bucket."""
+        if self._credentials is None or self._credentials.expire_soon:
+            self._credentials = await find_credentials(http, self._folder.region, os.environ)
+        validity = Validity(signed_at=utc_now(), seconds=VALID_S)
+        url = sign(self._folder, self._credentials, key, validity, query, method=method)
+        return await http.request(method, URL(url, encoded=True))
+
+
+async def refusal_reason(response: ClientResponse) -> str:
+    """Return why S3 has refused a request, such as ``AccessDenied``."""
+    text = await response.text(errors="replace")
+    return reason_in(f"status code: {response.status} {response.reason}: {text}")
