@@ -24,10 +24,15 @@ MOVED: Final = {
     "client.progress": "tools.client.progress",
     "client.result": "tools.client.result",
     "detectors.faces.Cascade": "inference.session.Session",
+    "detectors.faces.OVERLAP_AT_ONE_SCALE": "detectors.faces.OVERLAP",
+    "detectors.faces.SMALLEST_FACE": "detectors.faces.SMALLEST",
+    "detectors.faces.THOROUGH": "detectors.faces_to_blur.THOROUGH",
+    "detectors.faces.THOROUGH_FACES": "detectors.faces_to_blur.THOROUGH_FACES",
     "detectors.hiding": "detectors.faces_to_blur",
     "detectors.hiding.Known": "detectors.faces_to_blur.KnownFaces",
     "detectors.hiding.ToHide": "detectors.faces_to_blur.FacesToHide",
     "detectors.registry.Findings": "detectors.registry.Detections",
+    "detectors.registry.REMEDIES": "detectors.models.REMEDIES",
     "detectors.registry.look": "detectors.registry.run_detectors",
     "domain.encoding": "domain.presets.encoding",
     "domain.metadata": "domain.presets.metadata",
@@ -67,6 +72,10 @@ MOVED: Final = {
     "imaging.sharpness": "imaging.analysis.sharpness",
     "imaging.sniff": "imaging.decode.sniff",
     "imaging.synthetic": "tools.soak.synthetic_photos",
+    "imaging.watermark.style.CACHED_LOGOS": "imaging.watermark.arrangement.CACHED_LOGOS",
+    "imaging.watermark.style.LEGIBLE_PX": "imaging.watermark.arrangement.LEGIBLE_PX",
+    "imaging.watermark.style.MAX_LOGO_BYTES": "imaging.watermark.arrangement.MAX_LOGO_BYTES",
+    "imaging.watermark.style.MAX_LOGO_PIXELS": "imaging.watermark.arrangement.MAX_LOGO_PIXELS",
     "imaging.watermark.style.arrange": "imaging.watermark.arrangement.arrange",
     "imaging.watermark.style.is_legible": "imaging.watermark.arrangement.is_legible",
     "imaging.watermark.style.make_mark": "imaging.watermark.arrangement.make_mark",
@@ -80,8 +89,19 @@ MOVED: Final = {
     "storage.files.open_blobs": "storage.backends.open_blobs",
     "storage.mongo.open_database": "storage.mongo.client.open_database",
     "storage.mongo_photos": "storage.mongo.photos",
+    "webhooks.sender.QUOTED_BYTES": "webhooks.answer.QUOTED_BYTES",
 }
 """Modules, and single names that have another place or spelling than the rest of their module."""
+
+REMOVED: Final = {
+    f"detectors.faces.{name}": "it belonged to MTCNN, which YuNet has replaced; use "
+    f"{PREFIX}detectors.faces.FACES, or detect() with an Effort"
+    for name in (
+        *("BATCH", "CELL", "CONVERTED_SHA256", "FINAL_SIDE", "PROPOSED", "PYRAMID", "REFINED"),
+        *("REFINED_SIDE", "SMALLEST_BOX", "STRIDE", "STRIP"),
+    )
+}
+"""Names that have no equivalent, with what to use instead."""
 
 
 def find_moved_names(module: str) -> Callable[[str], Any]:
@@ -89,6 +109,9 @@ def find_moved_names(module: str) -> Callable[[str], Any]:
     old = module.removeprefix(PREFIX)
 
     def find(name: str) -> Any:
+        if remedy := REMOVED.get(f"{old}.{name}"):
+            # ``from … import`` would drop the message of an AttributeError.
+            raise ImportError(f"{module}.{name} was removed: {remedy}", name=module)
         new = MOVED.get(f"{old}.{name}") or (f"{MOVED[old]}.{name}" if old in MOVED else None)
         if new is None or name.startswith("__"):
             raise AttributeError(f"module {module!r} has no attribute {name!r}")
