@@ -22,7 +22,7 @@ from aiohttp import FormData
 from bson import json_util
 
 from photo_pipeline.storage.mongo.client import Database
-from released.releases import RELEASES
+from released.releases import LATEST_FIRST, RELEASES
 from support.paths import SAMPLES
 from support.servers.commands import run_command
 from support.servers.processes import Fleet, RoleProcess, Space
@@ -31,6 +31,8 @@ from support.webhook_receiver import Receiver, receiving
 
 SIGNATURE = re.compile(r"[?&]exp=\d+&sig=\w+")
 SHORT_LIVED = ("idempotency_keys", "sessions", "upload_addresses")
+CORRECTED = {"for_sale": ["for_sale.srcset.jpeg"]}
+"""A release offered the blurred copy of a picture without a watermark to everybody."""
 
 
 class Stored:
@@ -147,7 +149,7 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
     api = await fleet.start_api("api,reconcile", environment=stored.settings)
     for name, old in stored.photos.items():
         new = await fleet.status(api, old["id"])
-        assert _missing(old, new, name) == []
+        assert _missing(old, new, name) == CORRECTED.get(name, [])
         for rendition in new["renditions"]:
             assert await _hash(fleet, api, rendition["url"]) == rendition["sha256"]
             if (credentials := rendition.get("credentials")) and (url := credentials["url"]):
@@ -176,6 +178,7 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
     assert verified.status == 0, verified
 
 
+@pytest.mark.parametrize("stored", LATEST_FIRST, indirect=True)
 async def test_photos_and_messages_go_on(stored: Stored, fleet: Fleet, space: Space) -> None:
     api = await fleet.start_api("all", environment=stored.settings)
     ids = {name: photo["id"] for name, photo in stored.photos.items()}

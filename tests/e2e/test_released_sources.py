@@ -93,7 +93,7 @@ async def test_released_stages_and_subscribers_take_a_photo_to_its_outcome(
         # The archive writes its status document last.
         assert await until(lambda: asyncio.to_thread(list, archive.glob("*/*/*/*/*/status.json")))
         if program.exists():
-            assert "monochrome" in names
+            assert "/monochrome?" in document["srcset"]["webp"]
             await until(lambda: asyncio.to_thread(lambda: "palette.found" in api.log.read_text()))
             await until(lambda: asyncio.to_thread(output.read_text))
             assert output.read_text() == "photo.done cat-small.jpg\n"
@@ -103,7 +103,7 @@ async def test_released_stages_and_subscribers_take_a_photo_to_its_outcome(
         await fleet.upload(api, SAMPLES / "cat-small.jpg")
         # Release 0.1.0 promised its subscribers no event for a deletion.
         types = ["photo.done", "photo.deleted", "photo.done"]
-        if "\nEVENTS" not in (release / "sources/subscribers/notify.py").read_text():
+        if release.name == "68c151b":
             types.remove("photo.deleted")
         calls = await until(lambda: receiver.received("/hook", len(types)))
         assert [json.loads(call.body)["type"] for call in calls] == types

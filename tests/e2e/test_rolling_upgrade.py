@@ -4,13 +4,11 @@ Every photo goes from one version to the other and back.
 """
 
 import asyncio
-import io
 import json
 import os
 import re
 import subprocess
 import sys
-import tarfile
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -18,6 +16,7 @@ import pytest
 import yaml
 
 from photo_pipeline.storage.mongo.client import Database
+from released.pin import unpack
 from released.releases import LATEST_FIRST, RELEASES
 from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet, Space
@@ -28,24 +27,15 @@ pytestmark = pytest.mark.usefixtures("photos_in_files")
 PHOTOS = ("cat-small.jpg", "coffee-gps.jpg")
 ROLES = ("api,resize,detect,notify,monitor", "api,watermark,archive,reconcile")
 
-PI_HEIF = """
-import sys, pillow_heif
-sys.modules |= {"pi_heif": pillow_heif, "pi_heif.options": pillow_heif.options}
-"""
-"""The releases read HEIC with this package, which has another name now."""
-
 
 @pytest.fixture(scope="module")
 def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The source folder of a release, from the history of the repository."""
-    call = ["git", "archive", request.param.name, "src"]
-    archive = subprocess.run(call, cwd=ROOT, capture_output=True, check=False)
-    if archive.returncode:
-        pytest.skip("needs the repository with its history")
     folder = tmp_path_factory.mktemp("released")
-    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
-        files.extractall(folder, filter="data")
-    (folder / "src/pi_heif.py").write_text(PI_HEIF)
+    try:
+        unpack(request.param.name, folder)
+    except subprocess.CalledProcessError:
+        pytest.skip("needs the repository with its history")
     return folder / "src"
 
 

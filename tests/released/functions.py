@@ -5,22 +5,32 @@ marks the optional ones, whatever their default is.
 """
 
 import ast
+import dis
 import inspect
 import re
+import warnings
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from enum import Enum
-from functools import cached_property
 from importlib import import_module
 from inspect import Parameter
 from pathlib import Path
 from types import FunctionType, ModuleType
-from typing import Any
+from typing import Any, ParamSpec, TypeVar
 
 PACKAGE = "photo_pipeline"
 
 
+def path_of(line: str) -> str:
+    """Return *line* without its parameters."""
+    return line.partition("(")[0]
+
+
 def find(path: str) -> tuple[Any, bool]:
-    """Return what *path* names, and whether it is called as a method, with ``self``."""
+    """Return what *path* names, and whether it is called as a method, with ``self``.
+
+    A field that only instances have is None.
+    """
     owner: Any = None
     found: Any = import_module(PACKAGE)
     name = ""
@@ -29,13 +39,18 @@ def find(path: str) -> tuple[Any, bool]:
         try:
             found = getattr(owner, name)
         except AttributeError:
-            found = import_module(f"{owner.__name__}.{name}")
+            if not inspect.isclass(owner):
+                found = import_module(f"{owner.__name__}.{name}")
+            elif name in _members(owner):
+                return None, False
+            else:
+                raise
     is_method = inspect.isclass(owner) and inspect.isfunction(inspect.getattr_static(owner, name))
     return found, is_method
 
 
 def function_lines(page: str, sources: Iterable[Path], earlier: Iterable[str]) -> Iterator[str]:
-    """Yield functions and classes of the modules that *page* promises, and what *sources* import.
+    """Yield all names of the modules that *page* promises, and what *sources* import.
 
     What took the place of *earlier* promises belongs to them.
     """
@@ -48,32 +63,69 @@ def function_lines(page: str, sources: Iterable[Path], earlier: Iterable[str]) -
         for node in ast.walk(ast.parse(source.read_text())):
             if isinstance(node, ast.ImportFrom) and f"{node.module}".startswith(f"{PACKAGE}."):
                 module = f"{node.module}".removeprefix(f"{PACKAGE}.")
-                yield from (_describe(f"{module}.{alias.name}") for alias in node.names)
+                for alias in node.names:
+                    yield from _describe_all(f"{module}.{alias.name}", fields_only=True)
     for line in earlier:
-        found, _ = find(line.partition("(")[0])
-        if inspect.isfunction(found) or inspect.isclass(found):
-            path = f"{found.__module__}.{found.__qualname__}"
-            yield _describe(path.removeprefix(f"{PACKAGE}."))
+        with suppress(AttributeError, ImportError):  # this release has broken the promise
+            yield from _describe_all(_new_path(path_of(line)), fields_only=True)
+
+
+def _new_path(path: str) -> str:
+    """Return the path that the deprecation warning for *path* recommends, else *path*."""
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        find(path)
+    for warning in caught:
+        if moved := re.fullmatch(
+            rf"{PACKAGE}\.(\S+) is now {PACKAGE}\.(\S+)", str(warning.message)
+        ):
+            path = path.replace(*moved.groups(), 1)
+    return path
 
 
 def _public_names(module: ModuleType) -> Iterator[str]:
-    """Yield the functions and classes that *module* defines, or says that it passes on."""
-    kinds = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
-    defined = [n.name for n in ast.parse(inspect.getsource(module)).body if isinstance(n, kinds)]
-    for name in (*defined, *getattr(module, "__all__", ())):
-        if not name.startswith("_") and callable(getattr(module, name)):
+    """Yield functions, classes and constants that *module* defines, or says that it passes on."""
+    names = list(getattr(module, "__all__", ()))
+    for node in ast.parse(inspect.getsource(module)).body:
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+            names.append(node.name)
+        elif isinstance(node, ast.Assign | ast.AnnAssign):
+            found = (each for each in ast.walk(node) if isinstance(each, ast.Name))
+            names += [each.id for each in found if isinstance(each.ctx, ast.Store)]
+    for name in names:
+        is_incidental = name == "log" or isinstance(
+            getattr(module, name, None), TypeVar | ParamSpec
+        )
+        if not name.startswith("_") and hasattr(module, name) and not is_incidental:
             yield name
 
 
-def _describe_all(path: str) -> Iterator[str]:
-    """Yield a line for what *path* names, and one for each method and property of a class."""
+def _is_ours(thing: Any) -> bool:
+    return str(thing.__module__).startswith(f"{PACKAGE}.")
+
+
+def _members(class_: type) -> dict[str, Any]:
+    """Return the public members that our own code gives *class_*; instance fields are None."""
+    members: dict[str, Any] = {}
+    for each in filter(_is_ours, reversed(class_.__mro__)):
+        members |= dict.fromkeys(inspect.get_annotations(each))
+        if inspect.isfunction(init := vars(each).get("__init__")):
+            steps = dis.get_instructions(init)
+            members |= {step.argval: None for step in steps if step.opname == "STORE_ATTR"}
+        members |= {**vars(each), **getattr(each, "__members__", {})}
+    return {n: member for n, member in members.items() if not n.startswith(("_", "model_"))}
+
+
+def _describe_all(path: str, *, fields_only: bool = False) -> Iterator[str]:
+    """Yield a line for what *path* names, and one for each member of a class."""
     yield _describe(path)
     found, _ = find(path)
-    if inspect.isclass(found):
-        kinds = FunctionType, staticmethod, classmethod, property, cached_property, Enum
-        for name, member in {**vars(found), **getattr(found, "__members__", {})}.items():
-            if not name.startswith("_") and isinstance(member, kinds):
-                yield _describe(f"{path}.{name}")
+    if not inspect.isclass(found):
+        return
+    inherited = {name for base in found.__bases__ for name in _members(base)}
+    for name, member in _members(found).items():
+        is_method = isinstance(member, FunctionType | staticmethod | classmethod)
+        if name not in inherited and not (fields_only and is_method):
+            yield _describe(f"{path}.{name}") if is_method else f"{path}.{name}"
 
 
 def _describe(path: str) -> str:

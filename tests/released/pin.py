@@ -2,7 +2,9 @@
 
 ``.venv/bin/python tests/released/pin.py COMMIT`` runs the code of the commit, and writes the folder
 of the release: what it offers, which names can be imported, its stages and subscribers with the
-examples of its manual, its presets, and what its processes store.
+examples of its manual, its presets, what its processes store, and which requests it accepts.
+
+For a release that is pinned already, it only adds names, requests and documents.
 """
 
 import io
@@ -20,72 +22,109 @@ from tempfile import TemporaryDirectory
 HERE = Path(__file__).parent
 PROGRAM = r"^```python\n(.*?)^```"
 
+PI_HEIF = """
+import sys, pillow_heif
+sys.modules |= {"pi_heif": pillow_heif, "pi_heif.options": pillow_heif.options}
+"""
+"""The first releases read HEIC with this package, which has another name now."""
+
 
 def pin(commit: str) -> None:
     call = ["git", "rev-parse", "--short=7", commit]
     name = subprocess.run(call, cwd=HERE, check=True, capture_output=True, text=True).stdout.strip()
     release = HERE / name
-    stored = release / "stored"
-    stored.mkdir(parents=True, exist_ok=True)
-    shutil.copy(HERE / "presets.toml", stored)
+    names = (HERE / "releases.txt").read_text().split()
     with TemporaryDirectory() as folder:
         code = Path(folder)
         unpack(name, code)
-        sources = copy_sources(code, release / "sources")
-        environment = {**os.environ, "PYTHONPATH": str(HERE.parent)}
-        call = [sys.executable, str(HERE / "store.py"), str(code / "src"), str(stored)]
-        subprocess.run(call, env=environment, check=True)
-
         # From here on, the package of the release is found before the installed one.
         sys.path[:0] = [str(code / "src"), str(HERE.parent)]
-        from released.functions import function_lines  # noqa: PLC0415
-        from released.presets import effective_presets  # noqa: PLC0415
-        from released.releases import lines_of  # noqa: PLC0415
-        from released.surface import promises  # noqa: PLC0415
+        if name not in names:
+            pin_once(code, release)
+            names.append(name)
+        pin_behaviour(code, release)
+        pin_names(code, release, [HERE / each for each in names[: names.index(name) + 1]])
+    (HERE / "releases.txt").write_text("\n".join(names) + "\n")
 
-        presets = effective_presets(stored / "presets.toml")
-        text = json.dumps(presets, indent=1, ensure_ascii=False)
-        (stored / "effective_presets.json").write_text(f"{text}\n")
-        write_new(release / "surface.txt", promises())
-        page = (code / "docs/extending.md").read_text()
-        earlier = sorted(lines_of("functions.txt"))
-        write_new(release / "functions.txt", function_lines(page, sources, earlier))
-    names = (HERE / "releases.txt").read_text().split()
-    (HERE / "releases.txt").write_text("\n".join(dict.fromkeys([*names, name])) + "\n")
+
+def pin_once(code: Path, release: Path) -> None:
+    """Write what only the latest release can be asked for: its surface, sources and stored data."""
+    from released.presets import effective_presets  # noqa: PLC0415
+    from released.surface import promises  # noqa: PLC0415
+
+    stored = release / "stored"
+    stored.mkdir(parents=True, exist_ok=True)
+    shutil.copy(HERE / "presets.toml", stored)
+    copy_sources(code, release / "sources")
+    run_script("store.py", code / "src", stored)
+    text = json.dumps(effective_presets(stored / "presets.toml"), indent=1, ensure_ascii=False)
+    (stored / "effective_presets.json").write_text(f"{text}\n")
+    add_new(release / "surface.txt", promises())
+
+
+def pin_behaviour(code: Path, release: Path) -> None:
+    """Write which requests the release accepts, and what its status documents show."""
+    from released.documents import document_lines  # noqa: PLC0415
+
+    run_script("record_requests.py", code / "src", accepted := code / "accepted.txt")
+    add_new(release / "requests.txt", accepted.read_text().splitlines())
+    add_new(release / "documents.txt", document_lines())
+
+
+def pin_names(code: Path, release: Path, up_to_it: list[Path]) -> None:
+    """Write the names that can be imported; existing lines may have been edited, and stay."""
+    from released.functions import function_lines, path_of  # noqa: PLC0415
+
+    def read(folder: Path, name: str) -> str:
+        return (folder / name).read_text() if (folder / name).exists() else ""
+
+    own = set(map(path_of, read(release, "functions.txt").splitlines()))
+    earlier = sorted(line for each in up_to_it for line in read(each, "functions.txt").splitlines())
+    sources = sorted(release.glob("sources/**/*.py"))
+    lines = function_lines(read(code, "docs/extending.md"), sources, earlier)
+    add_new(release / "functions.txt", [line for line in lines if path_of(line) not in own])
+
+
+def run_script(name: str, *arguments: Path) -> None:
+    """Run a script with today's package, which starts the processes of the release."""
+    environment = {**os.environ, "PYTHONPATH": str(HERE.parent)}
+    subprocess.run([sys.executable, HERE / name, *arguments], env=environment, check=True)
 
 
 def unpack(commit: str, folder: Path) -> None:
     """Write package and manual of *commit* to *folder*."""
-    call = ["git", "-C", str(HERE.parents[1]), "archive", commit, "src", "docs"]
+    call = ["git", "-C", str(HERE.parents[1]), "archive", commit, "src", "*.md"]
     archive = subprocess.run(call, check=True, capture_output=True).stdout
     with tarfile.open(fileobj=io.BytesIO(archive)) as files:
         files.extractall(folder, filter="data")
+    (folder / "src/pi_heif.py").write_text(PI_HEIF)
 
 
-def copy_sources(code: Path, folder: Path) -> list[Path]:
-    """Copy stages and subscribers, with those that the manual shows, and return their paths."""
+def copy_sources(code: Path, folder: Path) -> None:
+    """Copy stages and subscribers, with those that the manual shows."""
     package = code / "src/photo_pipeline"
     page = (code / "docs/extending.md").read_text()
     section = page.partition("## Your own subscriber")[2]
     texts = {"my_subscriber.py": re.findall(PROGRAM, section, re.MULTILINE | re.DOTALL)[0]}
-    created = r"^Create `src/photo_pipeline/(\S+)`.*?" + PROGRAM.removeprefix("^")
-    texts |= re.findall(created, page, re.MULTILINE | re.DOTALL)
+    created = r"Create\s`\S+/(\w+\.py)`.*?" + PROGRAM
+    for name, text in re.findall(created, page, re.MULTILINE | re.DOTALL):
+        texts[f"{'stages' if 'STAGE = ' in text else 'subscribers'}/{name}"] = text
     for path in (*package.glob("stages/*.py"), *package.glob("subscribers/*.py")):
         if path.name != "__init__.py":
             texts[str(path.relative_to(package))] = path.read_text()
     for name, text in texts.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text)
-    return [folder / name for name in texts]
 
 
-def write_new(path: Path, lines: Iterable[str]) -> None:
-    """Write those *lines* that no other release has."""
+def add_new(path: Path, lines: Iterable[str]) -> None:
+    """Append those *lines* that no release has yet."""
     from released.releases import lines_of  # noqa: PLC0415
 
-    path.unlink(missing_ok=True)
     known = lines_of(path.name)
-    path.write_text("".join(f"{line}\n" for line in dict.fromkeys(lines) if line not in known))
+    if new := [f"{line}\n" for line in dict.fromkeys(lines) if line not in known]:
+        with path.open("a") as file:
+            file.writelines(new)
 
 
 if __name__ == "__main__":

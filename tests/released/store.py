@@ -29,7 +29,7 @@ from support.waiting import until
 from support.webhook_receiver import Receiver, receiving
 
 SECRET = "whsec_c2VjcmV0IG9mIDI0IHJhbmRvbSBieXRl"  # noqa: S105  # of this machine alone
-LISTS = ("/dead", "/counts", "/days", "/labels?prefix=c")
+LISTS = ("/dead", "/counts", "/days", "/labels?prefix=c", "/batches", "/known", "/jobs")
 PERSON = {"by": "an editor"}
 
 
@@ -74,12 +74,7 @@ async def _use(
         "PHOTO_PRESETS_FILE": str(presets),
     }
     fleet.http.headers["Authorization"] = f"Bearer {key['key']}"
-    cat, person, broken = (home / f"{name}.jpg" for name in ("cat", "person", "broken"))
-    for sample, path in (("cat-small.jpg", cat), ("photographer-gray.jpg", person)):
-        with Image.open(SAMPLES / sample) as image:
-            image.thumbnail((320, 320))
-            image.save(path, quality=80)
-    broken.write_bytes(cat.read_bytes()[:5000])
+    cat, person, broken = _make_files(home)
 
     api = await fleet.start_api("all", source=source, environment=environment)
 
@@ -89,12 +84,14 @@ async def _use(
             return await answer.json() if answer.content_type == "application/json" else None
 
     about = {"alt_text": "A cat looks up.", "focal_point": "0.4,0.3", "metadata": '{"order": 7}'}
+    about |= {"folder": "pets/2024", "batch": "order-7", "caption": "Tom", "creator": "Ann Lee"}
     ids = {
         "done": await fleet.upload(api, cat, preset="small", **about),
         "failed": await fleet.upload(api, broken, preset="small"),
         "held": await fleet.upload(api, person, preset="held"),
         "approved": await fleet.upload(api, person, preset="held"),
         "signed": await fleet.upload(api, cat, preset="signed"),
+        "for_sale": await fleet.upload(api, person, preset="for-sale"),
         "deleted": await fleet.upload(api, cat, preset="small"),
         "reprocessed": await fleet.upload(api, cat, preset="signed"),
     }
@@ -109,7 +106,15 @@ async def _use(
         await call("POST", f"/review/{ids['held']}", json={"verdict": verdict, **PERSON})
     await call("POST", f"/review/{ids['approved']}", json={"verdict": "approve", **PERSON})
     await call("DELETE", f"/photos/{ids['deleted']}")
-    await call("POST", f"/photos/{ids['reprocessed']}/reprocess", json={"preset": "small"})
+    await call("PATCH", f"/photos/{ids['done']}", json={"headline": "A cat", "keywords": ["pet"]})
+    await call("POST", "/known", json={"label": "spam", "pictures": [{"sha256": "0" * 64}]})
+    wanted = {"action": "reprocess", "photos": {"id": ids["reprocessed"]}, "to": "small"}
+    job = await call("POST", "/jobs", json=wanted)
+
+    async def job_is_done() -> bool:
+        return bool((await call("GET", f"/jobs/{job['id']}"))["state"] == "done")
+
+    await until(job_is_done)
     await fleet.outcome(api, ids["reprocessed"])
     async with fleet.http.post(f"{api.url}/session") as answer:
         cookie = {name: morsel.value for name, morsel in answer.cookies.items()}
@@ -142,6 +147,17 @@ async def _use(
         "photos": documents,
         "lists": lists,
     }
+
+
+def _make_files(home: Path) -> tuple[Path, Path, Path]:
+    """Write small photos of a cat and of a person, and a truncated one."""
+    cat, person, broken = (home / f"{name}.jpg" for name in ("cat", "person", "broken"))
+    for sample, path in (("cat-small.jpg", cat), ("photographer-gray.jpg", person)):
+        with Image.open(SAMPLES / sample) as image:
+            image.thumbnail((320, 320))
+            image.save(path, quality=80)
+    broken.write_bytes(cat.read_bytes()[:5000])
+    return cat, person, broken
 
 
 def _make_key(source: Path) -> dict[str, str]:
@@ -190,7 +206,9 @@ async def _waiting_messages(servers: EmbeddedServers, space: Space) -> list[dict
 def _write(path: Path, value: Any) -> None:
     text = json_util.dumps(value, indent=1, ensure_ascii=False) + "\n"
     # Tracebacks name the folders of the machine.
-    path.write_text(text.replace(f"{sys.prefix}/", "").replace(f"{Path(sys.argv[1]).parent}/", ""))
+    for folder in (sys.prefix, sys.base_prefix, Path(sys.argv[1]).parent):
+        text = text.replace(f"{folder}/", "")
+    path.write_text(text)
 
 
 if __name__ == "__main__":

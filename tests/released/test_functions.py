@@ -1,4 +1,4 @@
-"""Functions and classes that stages, subscribers and scripts could use can be used as before.
+"""Names that stages, subscribers and scripts could use can be used as before.
 
 ``/`` in ``functions.txt`` stands behind parameters whose names have changed since.
 """
@@ -6,7 +6,6 @@
 import inspect
 import io
 import re
-from importlib import import_module
 
 import pytest
 from PIL import Image
@@ -14,28 +13,39 @@ from PIL import Image
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.imaging import encode
-from photo_pipeline.moved_names import PREFIX
+from photo_pipeline.moved_names import PREFIX, REMOVED
 from photo_pipeline.tools.client.progress import Phase, Progress
 from released.functions import find
 from released.releases import lines_of
 
+OF_MTCNN = {
+    *(f"detectors.faces.Cascade.{network}" for network in ("propose", "refine", "finish")),
+    "detectors.faces.Candidates.moves",
+}
+"""Members that only the former face detector had."""
+PROMISED = lines_of("functions.txt") - OF_MTCNN - REMOVED.keys()
+
 
 @pytest.mark.filterwarnings("ignore:photo_pipeline:DeprecationWarning")
 def test_released_names_can_be_imported_as_before() -> None:
-    found = (re.match(r"([a-z_\d.]+)\.(\w+)", line) for line in lines_of("functions.txt"))
+    found = (re.match(r"([a-z_\d.]+)\.(\w+)", line) for line in PROMISED)
     for module, name in sorted({each.groups() for each in found if each}):
-        assert hasattr(import_module(f"{PREFIX}{module}"), name), f"{module}.{name}"
+        _import(module, name)
 
 
 @pytest.mark.filterwarnings("ignore:photo_pipeline:DeprecationWarning")
 def test_released_functions_can_be_called_as_before() -> None:
     broken = {}
-    for line in sorted(lines_of("functions.txt")):
+    for line in sorted(PROMISED):
         try:
             _call(line)
         except (AssertionError, AttributeError, ImportError, TypeError) as error:
             broken[line] = repr(error)
     assert not broken, "\n".join(f"{line}: {error}" for line, error in broken.items())
+
+
+def _import(module: str, name: str) -> None:
+    exec(f"from {PREFIX}{module} import {name}")  # noqa: S102  # names from our own files
 
 
 def _call(line: str) -> None:
@@ -56,6 +66,14 @@ def _call(line: str) -> None:
         assert all(name == value for name, value in given.items()), given
         call(*owner, **dict.fromkeys(needed))
         call(*owner, **dict.fromkeys(released))
+
+
+@pytest.mark.parametrize("path", REMOVED)
+def test_importing_a_removed_name_names_the_replacement(path: str) -> None:
+    assert path in lines_of("functions.txt")
+    module, _, name = path.rpartition(".")
+    with pytest.raises(ImportError, match=rf"{name} was removed: .* use photo_pipeline\."):
+        _import(module, name)
 
 
 def test_quality_100_is_exact_as_before() -> None:

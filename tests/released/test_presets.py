@@ -13,7 +13,13 @@ from photo_pipeline.stages import load
 from released.presets import effective_presets
 from released.releases import RELEASES
 
-CORRECTED = {"everything": {"withheld": "1000-blurred", "withheld_stages": "detect"}}
+CORRECTED = {
+    "everything": {"withheld": "1000-blurred", "withheld_stages": "detect"},
+    "for-sale": {
+        **dict.fromkeys(("withheld", "reserved"), "160-blurred"),
+        **dict.fromkeys(("withheld_stages", "reserved_stages"), "detect"),
+    },
+}
 """Releases served the blurred copy of a picture that is withheld for its missing watermark."""
 
 

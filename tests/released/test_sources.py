@@ -16,7 +16,7 @@ from photo_pipeline import stages, subscribers
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
 from photo_pipeline.moved_names import MOVED, PREFIX
-from released.releases import FOLDER, RELEASES, lines_of
+from released.releases import FOLDER, LATEST_FIRST, RELEASES, lines_of
 from support.paths import SAMPLES
 
 SAMPLE = SAMPLES / "astronaut.jpg"
@@ -51,7 +51,7 @@ def todays() -> dict[str, Output]:
     return outputs
 
 
-@each_release
+@pytest.mark.parametrize("release", LATEST_FIRST)
 @may_use_old_names
 def test_released_stages_make_what_todays_make(release: Path, todays: dict[str, Output]) -> None:
     pictures = {ORIGINAL: SAMPLE.read_bytes()}
@@ -68,8 +68,11 @@ def test_released_subscribers_can_be_opened(release: Path, monkeypatch: pytest.M
         module = _load(path)
         monkeypatch.setitem(sys.modules, f"photo_pipeline.subscribers.{path.stem}", module)
         subscriber = subscribers.load(path.stem)
-        assert subscriber.open is module.open_subscriber
-        assert subscriber.events == getattr(module, "EVENTS", subscribers.DEFAULT_EVENTS)
+        if hasattr(module, "SUBSCRIBER"):
+            assert subscriber is module.SUBSCRIBER
+        else:
+            assert subscriber.open is module.open_subscriber
+            assert subscriber.events == getattr(module, "EVENTS", subscribers.DEFAULT_EVENTS)
 
 
 def test_the_stage_of_a_released_manual_makes_a_grey_picture() -> None:

@@ -1,0 +1,97 @@
+"""Find out what a photo shows, measure it, and blur faces."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from photo_pipeline.detectors.models import NOT_WANTED, PROBLEMS, chosen, missing
+from photo_pipeline.domain.moderation import UNSAFE
+from photo_pipeline.domain.presets.detect import RENDITION, DetectParameters, blurred_name
+from photo_pipeline.domain.receipt import Receipt
+from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Output, Stage
+
+BLUR: Final = "5"
+"""Raise it, instead of the stage's version, if only blurred copies change."""
+
+
+def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
+    """Return facts about the photo, and copies with blurred faces: ``transforms/detect.py``."""
+    from photo_pipeline.transforms import detect as work
+
+    return work.detect(inputs, parameters)
+
+
+def check(
+    inputs: Mapping[str, bytes], outputs: Mapping[str, bytes], parameters: DetectParameters
+) -> dict[str, Receipt]:
+    """Blur the inputs again, compare the stored copies with them, and return the receipts."""
+    from photo_pipeline.transforms import detect as work
+
+    return work.check(inputs, outputs, parameters)
+
+
+def _warm() -> None:
+    import photo_pipeline.transforms.detect  # noqa: F401
+    from photo_pipeline.detectors.registry import warm
+
+    warm()
+
+
+def _complete(facts: Mapping[str, Any]) -> bool:
+    """Return False if a detector that did not run, or failed, might succeed now.
+
+    Its package may have been installed since, or an object model been configured.
+    """
+    now = {name: problem() for name, problem in PROBLEMS.items()}
+    return all(
+        report["status"] == "run" or report.get("reason") in {NOT_WANTED, now.get(name)}
+        for name, report in facts["detectors"].items()
+    )
+
+
+def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:
+    sizes = sorted((name for name in earlier if name.isdecimal()), key=int)
+    larger = [name for name in sizes if int(name) >= int(RENDITION)]
+    return {"rendition": next(iter(larger or sizes[-1:]), ORIGINAL)}
+
+
+def _reads(parameters: DetectParameters) -> tuple[str, ...]:
+    return tuple(dict.fromkeys((parameters.rendition, *parameters.blur_faces)))
+
+
+def _writes(parameters: DetectParameters) -> tuple[str, ...]:
+    return tuple(map(blurred_name, parameters.blur_faces))
+
+
+def _withholds(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:
+    if not parameters.blur_faces:
+        return ()
+    # It shows a face that fills the photo in more cells than a blurred copy.
+    hidden = (PLACEHOLDER,)
+    return hidden if parameters.unblurred == "signed" else (*earlier, *hidden)
+
+
+def _reserves(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:
+    return earlier if parameters.blur_faces and parameters.unblurred == "signed" else ()
+
+
+def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
+    return {**chosen(parameters.detectors), **({"blur": BLUR} if parameters.blur_faces else {})}
+
+
+STAGE: Final = Stage(
+    version=9,
+    parameters=DetectParameters,
+    transform=detect,
+    reads=_reads,
+    defaults=_defaults,
+    writes=_writes,
+    withholds=_withholds,
+    reserves=_reserves,
+    check=check,
+    warm=_warm,
+    confined=True,
+    complete=_complete,
+    ingredients=_ingredients,
+    missing=missing,
+    judge=lambda parameters: UNSAFE if UNSAFE in parameters.detectors else None,
+)

@@ -1,0 +1,82 @@
+"""Make the renditions of a photo: its sizes, formats and crops."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from photo_pipeline.detectors.models import FACES_VERSION, can_find_faces
+from photo_pipeline.domain.presets.metadata import FIELDS, Group, with_implied
+from photo_pipeline.domain.presets.resize import ResizeParameters
+from photo_pipeline.domain.receipt import Receipt
+from photo_pipeline.domain.stage import CREDENTIALS, ORIGINAL, Output, Stage, Subject
+
+CROPS: Final = "5"
+"""Raise it, instead of the stage's version, if only crops change: other results stay valid."""
+
+
+def resize(inputs: Mapping[str, bytes], parameters: ResizeParameters) -> Output:
+    """Make the renditions of the original, and facts about it: see ``transforms/resize.py``."""
+    from photo_pipeline.transforms import resize as work
+
+    return work.resize(inputs[ORIGINAL], parameters)
+
+
+def check(
+    inputs: Mapping[str, bytes], outputs: Mapping[str, bytes], parameters: ResizeParameters
+) -> dict[str, Receipt]:
+    """Compare stored renditions with their original, and return the receipts."""
+    from photo_pipeline.transforms import resize as work
+
+    return work.check(inputs[ORIGINAL], outputs, parameters)
+
+
+def _warm() -> None:
+    import photo_pipeline.transforms.resize  # noqa: F401
+
+
+def _complete(facts: Mapping[str, Any]) -> bool:
+    from photo_pipeline.imaging.metadata.manifests import could_read_more
+
+    return not could_read_more(facts.get(CREDENTIALS, {}))
+
+
+def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParameters:
+    """Add the photo's texts if renditions keep them, and its subject if one is cropped.
+
+    Otherwise the recipe hash would change with what no picture depends on.
+    """
+    if subject.alt_text and Group.ALT_TEXT in parameters.metadata.keep:
+        metadata = parameters.metadata.model_copy(update={"alt_text": subject.alt_text})
+        parameters = parameters.model_copy(update={"metadata": metadata})
+    groups = with_implied(parameters.metadata.keep)
+    if texts := {name: text for name, text in subject.texts.items() if FIELDS[name] in groups}:
+        metadata = parameters.metadata.model_copy(update={"texts": texts})
+        parameters = parameters.model_copy(update={"metadata": metadata})
+    if not parameters.crops:
+        return parameters
+    known = {
+        "focal_point": subject.focal_point,
+        "faces": () if can_find_faces() else subject.faces,  # of an earlier run
+    }
+    return parameters.model_copy(update={name: value for name, value in known.items() if value})
+
+
+def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:
+    if not parameters.crops or parameters.focal_point is not None:
+        return {}
+    searched = {"faces": str(FACES_VERSION)} if parameters.shows_faces and can_find_faces() else {}
+    return {"crops": CROPS, **searched}
+
+
+STAGE: Final = Stage(
+    version=12,
+    parameters=ResizeParameters,
+    transform=resize,
+    reads=lambda _: (ORIGINAL,),
+    writes=lambda parameters: parameters.names,
+    for_photo=_for_photo,
+    ingredients=_ingredients,
+    complete=_complete,
+    check=check,
+    warm=_warm,
+    confined=True,
+)

@@ -1,0 +1,252 @@
+"""Archive: copy every finished photo to permanent storage, and verify the copy.
+
+Each outcome gets an entry of its own, which later outcomes do not touch::
+
+    <yyyy>/<mm>/<dd>/<photo id>/                day of the upload (UTC)
+        original/<file name>                    shared by all outcomes
+        outcome-<revision>/renditions/<name>.<extension>   withheld ones and manifests too
+        outcome-<revision>/status.json          written last: it marks the entry as complete
+
+Every step can be repeated: files that exist and have the right checksum are not written again.
+"""
+
+import hashlib
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Sequence
+from contextlib import aclosing, asynccontextmanager, contextmanager
+from dataclasses import dataclass
+from functools import partial
+from pathlib import PurePosixPath
+from typing import Final, Literal
+
+import structlog
+
+from photo_pipeline.domain.document import unsigned
+from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.errors import ArchiveCorruptError, BlobUnavailableError, MissingBlobError
+from photo_pipeline.metrics import Metrics
+from photo_pipeline.settings import Settings
+from photo_pipeline.storage.blobs import Blobs, archived_folder, archived_original_key
+from photo_pipeline.storage.identity.purpose import ARCHIVE
+from photo_pipeline.storage.photos import Photos
+from photo_pipeline.subscribers import ALL_EVENTS, Handle, Subscriber, Tools
+
+log = structlog.get_logger()
+
+_REVISION_DIGITS: Final = 4  # so that folder listings sort by revision
+
+Bytes = AsyncGenerator[bytes, None]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class File:
+    """A file to archive under *key*; ``read`` returns its bytes."""
+
+    kind: Literal["original", "rendition", "status"]
+    key: str
+    bytes: int
+    sha256: str
+    read: Callable[[], Bytes]
+
+
+def missing_setting(settings: Settings) -> str | None:
+    """Return PHOTO_ARCHIVE_URL if it is not set."""
+    return "PHOTO_ARCHIVE_URL" if settings.archive.archive_url is None else None
+
+
+@asynccontextmanager
+async def open_subscriber(tools: Tools) -> AsyncIterator[Handle]:
+    """Yield the handler; without PHOTO_ARCHIVE_URL it ignores every event."""
+    settings = tools.settings.archive
+    url = settings.archive_url
+    if url is None:
+        log.info("archive.off", reason="PHOTO_ARCHIVE_URL is not set")
+        yield _ignore
+        return
+    async with tools.open_storage(url, ARCHIVE) as archive:
+        yield Archive(
+            archive=archive,
+            photos=tools.photos,
+            blobs=tools.blobs,
+            metrics=tools.metrics,
+            erases=settings.archive_erase,
+        )
+
+
+async def _ignore(event: OutcomeEvent) -> None:
+    log.debug("archive.ignored", event_id=event.event_id)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Archive:
+    """Copies the files of outcomes from *blobs* to *archive*; *erases* those of deleted photos."""
+
+    archive: Blobs
+    photos: Photos
+    blobs: Blobs
+    metrics: Metrics
+    erases: bool = False
+
+    async def __call__(self, event: OutcomeEvent) -> None:
+        """Copy all files of the outcome that the archive does not have yet.
+
+        Raises ArchiveCorruptError, MissingBlobError and UnknownPhotoError, which are permanent,
+        and BlobUnavailableError if either storage fails.
+        """
+        photo = await self.photos.get(event.photo_id)
+        while (reason := _reason_to_skip(event, photo)) is None:
+            try:
+                copied = await self._keep_all(event, photo)
+            except (MissingBlobError, ArchiveCorruptError):
+                # A deletion or another run may have removed the files meanwhile, or stored them
+                # under other keys. It is an error only if the photo has not changed.
+                before, photo = photo, await self.photos.get(event.photo_id)
+                if photo == before:
+                    raise
+            else:
+                log.info("archive.kept", event_id=event.event_id, copied=copied)
+                photo = await self.photos.get(event.photo_id)
+                break
+        else:
+            log.info("archive.skipped", event_id=event.event_id, reason=reason)
+        if self.erases and photo.status is PhotoStatus.DELETED:  # maybe while it was copied
+            await self.archive.delete_under(archived_folder(photo))
+            log.info("archive.erased", photo_id=photo.id)
+
+    async def fill(self, photo: Photo, events: Sequence[OutcomeEvent]) -> bool:
+        """Copy the files of the last event unless the archive has one of *events*.
+
+        Return whether they were copied. Raises what the handling of an event raises.
+        """
+        for event in events:
+            if await self.archive.size(_status_key(event, photo)) is not None:
+                return False
+        await self(events[-1])
+        return await self.archive.size(_status_key(events[-1], photo)) is not None
+
+    async def _keep_all(self, event: OutcomeEvent, photo: Photo) -> int:
+        """Copy the files that the archive does not have; return how many."""
+        copied = 0
+        for file in _files(event, photo, self.blobs):
+            with _naming(file):
+                copied += await self._keep(file)
+        return copied
+
+    async def _keep(self, file: File) -> bool:
+        """Copy *file* unless the archive has it; return whether it was copied."""
+        if await self._has(file):
+            return False
+        async with self.archive.upload() as upload:
+            async with aclosing(file.read()) as chunks:
+                async for chunk in chunks:
+                    await upload.write(chunk)
+            written = await upload.written()
+            if (written.size, written.sha256) != (file.bytes, file.sha256):
+                raise ArchiveCorruptError(
+                    f"{file.kind} {PurePosixPath(file.key).name} has {written.size} bytes with "
+                    f"SHA-256 {written.sha256}; the status document says {file.bytes} bytes "
+                    f"with {file.sha256}"
+                )
+            await upload.commit(file.key)
+        if not await self._has(file):
+            await self.archive.delete(file.key)
+            raise BlobUnavailableError("the archive returns other bytes than were written")
+        self.metrics.archived_files.labels(file.kind).inc()
+        self.metrics.archived_bytes.labels(file.kind).inc(file.bytes)
+        return True
+
+    async def _has(self, file: File) -> bool:
+        digest, size = hashlib.sha256(), 0
+        try:
+            async with aclosing(self.archive.stream(file.key)) as chunks:
+                async for chunk in chunks:
+                    digest.update(chunk)
+                    size += len(chunk)
+        except MissingBlobError:
+            return False
+        return (size, digest.hexdigest()) == (file.bytes, file.sha256)
+
+
+@contextmanager
+def _naming(file: File) -> Iterator[None]:
+    """Name *file* in the errors of either storage."""
+    try:
+        yield
+    except BlobUnavailableError as error:
+        raise type(error)(f"archiving {file.key}: {error}") from error
+
+
+def _reason_to_skip(event: OutcomeEvent, photo: Photo) -> str | None:
+    """Return why the outcome must not or cannot be copied, or None."""
+    if photo.status is PhotoStatus.DELETED:
+        return "deleted"
+    for version in (event.photo, photo):
+        gate = version.moderation
+        # Only done photos: their approval publishes another event. For failed ones none follows.
+        if version.status is PhotoStatus.DONE and gate is not None and not gate.released:
+            return "held"
+    in_event = {(r.name, r.sha256) for r in event.photo.renditions}
+    stored = {(r.name, r.sha256) for r in photo.renditions}
+    if photo.revision > event.revision and not in_event <= stored:
+        return "reprocessed"  # the later outcome has an event of its own
+    return None
+
+
+def _folder(event: OutcomeEvent, photo: Photo) -> str:
+    return f"{archived_folder(photo)}/outcome-{event.revision:0{_REVISION_DIGITS}}"
+
+
+def _status_key(event: OutcomeEvent, photo: Photo) -> str:
+    return f"{_folder(event, photo)}/status.json"
+
+
+def _files(event: OutcomeEvent, photo: Photo, blobs: Blobs) -> Iterator[File]:
+    """Yield the files of the outcome, the status document last.
+
+    Checksums come from the event, blob keys from the stored *photo*.
+    """
+    yield File(
+        kind="original",
+        key=archived_original_key(photo),
+        bytes=event.photo.bytes,
+        sha256=event.photo.sha256,
+        read=partial(blobs.stream, photo.original),
+    )
+    stored = {(r.name, r.sha256): r for r in photo.renditions}
+    # The event leaves out withheld renditions, but the archive is private and keeps them.
+    withheld = (r for r in photo.renditions if photo.withholds(r.name, r.stage))
+    renditions = {r.name: r.sha256 for r in withheld}
+    renditions |= {r.name: r.sha256 for r in event.photo.renditions}
+    for name, sha256 in renditions.items():
+        rendition = stored.get((name, sha256))
+        if rendition is None:
+            raise ArchiveCorruptError(
+                f"rendition {name} with SHA-256 {sha256} is in the event but not in the database"
+            )
+        for key, (size, checksum) in rendition.files.items():
+            yield File(
+                kind="rendition",
+                key=f"{_folder(event, photo)}/renditions/{name}{PurePosixPath(key).suffix}",
+                bytes=size,
+                sha256=checksum,
+                read=partial(blobs.stream, key),
+            )
+    # A repeated event may have other signatures, but the archived document must stay the same.
+    document = f"{unsigned(event.photo).model_dump_json(indent=2)}\n".encode()
+    yield File(
+        kind="status",
+        key=_status_key(event, photo),
+        bytes=len(document),
+        sha256=hashlib.sha256(document).hexdigest(),
+        read=partial(_single_chunk, document),
+    )
+
+
+async def _single_chunk(data: bytes) -> Bytes:
+    yield data
+
+
+SUBSCRIBER: Final = Subscriber(
+    open=open_subscriber, events=ALL_EVENTS, reads_files=True, missing_setting=missing_setting
+)

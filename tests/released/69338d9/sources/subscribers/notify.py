@@ -1,0 +1,155 @@
+"""Webhooks: POST every outcome event to every URL in PHOTO_WEBHOOK_URLS.
+
+Each URL has its own queue, retries and entries in the delivery log. So a slow or broken receiver
+does not delay the others, and no URL gets an event twice. Only a crash between a response and its
+log entry repeats a call; receivers recognize it by its ``webhook-id``.
+"""
+
+import time
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from hashlib import sha256
+from typing import Final, Never
+
+import structlog
+
+from photo_pipeline.domain.document import map_addresses
+from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.trace_context import trace_headers
+from photo_pipeline.errors import (
+    PhotoPipelineError,
+    WebhookFailedError,
+    WebhookRefusedError,
+    WebhookTimeoutError,
+    reading_setting,
+)
+from photo_pipeline.settings import Settings
+from photo_pipeline.storage.delivery_log import DeliveryLog, delivery_key
+from photo_pipeline.subscribers import ALL_EVENTS, Handle, Subscriber, Tools
+from photo_pipeline.webhooks.receiver import MAX_CALLS, Receiver
+from photo_pipeline.webhooks.sender import Send, open_sender, place
+from photo_pipeline.webhooks.signing import (
+    KEY_PREFIX,
+    RECIPE,
+    is_plain,
+    signed_headers,
+    signing_keys,
+)
+
+NAME: Final = "notify"
+
+log = structlog.get_logger()
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Webhook:
+    """Sends events to one URL, unless it has accepted them already."""
+
+    url: str
+    keys: tuple[bytes, ...]
+    send: Send
+    deliveries: DeliveryLog
+    receiver: Receiver
+    sign_again: Callable[[str], str] = str  # the addresses of pictures in a text
+
+    async def __call__(self, event: OutcomeEvent) -> None:
+        """Send *event*, and record that the URL has accepted it.
+
+        Raises WebhookFailedError, WebhookGoneError, WebhookRefusedError or StoreUnavailableError.
+        """
+        key = delivery_key(NAME, event.event_id, self.url)
+        if await self.deliveries.made([key]):
+            return
+        try:
+            await self._send(event)
+        except (WebhookFailedError, WebhookRefusedError) as error:
+            _raise_anew(error)
+        await self.deliveries.note(key)
+
+    async def _send(self, event: OutcomeEvent) -> None:
+        async with self.receiver.calling():
+            # Signatures may have expired, if the event has waited for a long time.
+            photo = map_addresses(event.photo, self.sign_again)
+            body = event.model_copy(update={"photo": photo}).encode()
+            now = int(time.time())
+            headers = {
+                "Content-Type": "application/json",
+                **signed_headers(*self.keys, webhook_id=event.event_id, timestamp=now, body=body),
+                **trace_headers(),
+            }
+            started = time.monotonic()
+            status = await self.send(self.url, body, headers)
+        log.info(
+            "webhook.delivered",
+            event_id=event.event_id,
+            receiver=place(self.url),
+            status=status,
+            seconds=round(time.monotonic() - started, 3),
+        )
+
+
+def _raise_anew(error: PhotoPipelineError) -> Never:
+    """Raise *error* without its origin, so that all failed calls are one group of dead letters."""
+    if isinstance(error, WebhookTimeoutError):
+        error = WebhookFailedError(error.message)
+    raise error.with_traceback(None) from None
+
+
+def missing_setting(settings: Settings) -> str | None:
+    """Return PHOTO_WEBHOOK_URLS if it is not set."""
+    return None if settings.notify.webhook_urls else "PHOTO_WEBHOOK_URLS"
+
+
+@asynccontextmanager
+async def open_subscriber(tools: Tools) -> AsyncIterator[Handle | Mapping[str, Handle]]:
+    """Yield a handler for each URL; without a URL, one that ignores every event."""
+    settings = tools.settings.notify
+    if not settings.webhook_urls or settings.webhook_secret is None:
+        log.info("webhooks.off", reason="PHOTO_WEBHOOK_URLS is not set")
+        yield _ignore
+        return
+    with reading_setting("PHOTO_WEBHOOK_SECRET"):
+        keys = signing_keys(settings.webhook_secret.get_secret_value())
+    if is_plain(settings.webhook_secret.get_secret_value()):
+        log.warning(
+            "webhooks.plain_secret",
+            reason="libraries of Standard Webhooks read every secret as base64, and refuse calls "
+            "that are signed with plain text",
+            remedy=f'PHOTO_WEBHOOK_SECRET="{KEY_PREFIX}$({RECIPE})"',
+        )
+    urls = tuple(dict.fromkeys(settings.webhook_urls))
+    log.info(
+        "webhooks.on",
+        receivers=[place(url) for url in urls],
+        retried_for_s=sum(tools.settings.retry_delays_s(NAME)),
+    )
+    async with open_sender(settings.webhook_allowed_networks) as send:
+        yield {
+            receiver_id(url): Webhook(
+                url=url,
+                keys=keys,
+                send=send,
+                deliveries=tools.deliveries,
+                receiver=Receiver(place(url)),
+                sign_again=tools.settings.access.signer.sign_again,
+            )
+            for url in urls
+        }
+
+
+def receiver_id(url: str) -> str:
+    """Return what names *url* in messages. It is hashed, because a URL may contain a secret."""
+    return sha256(url.encode()).hexdigest()[:16]
+
+
+async def _ignore(_: OutcomeEvent) -> None:
+    return
+
+
+SUBSCRIBER: Final = Subscriber(
+    open=open_subscriber,
+    events=ALL_EVENTS,
+    prefetch=MAX_CALLS,  # for each URL
+    missing_setting=missing_setting,
+)
