@@ -1,5 +1,6 @@
 """What somebody who has taken over a decoder can do, tried from inside real child processes."""
 
+import ctypes
 import errno
 import json
 import os
@@ -10,6 +11,7 @@ from collections.abc import AsyncIterator, Iterator
 from contextlib import ExitStack, aclosing, asynccontextmanager
 from pathlib import Path
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -19,7 +21,7 @@ from photo_pipeline.settings import WorkSettings
 from photo_pipeline.stages import load
 from photo_pipeline.tools.check import processing
 from photo_pipeline.worker.sandbox.executor import Step, sandbox
-from photo_pipeline.worker.sandbox.seccomp import PLATFORMS, filter_for
+from photo_pipeline.worker.sandbox.seccomp import PLATFORMS, filter_for, restrict_calls
 from support.certificates import make_certificate
 from support.fakes.executor import InlineExecutor
 from support.paths import ROOT, SAMPLES
@@ -27,7 +29,7 @@ from support.validators import created, sign_upload
 
 INTRUDER = '''
 """Try to reach what its input names; say what worked."""
-import json, os, signal, socket, subprocess, sys
+import asyncio, json, os, signal, socket, subprocess, sys
 from pathlib import Path
 from photo_pipeline.domain.stage import Output, Parameters, Stage
 
@@ -39,7 +41,12 @@ def send(kind, family, address):
         ours.connect(address)
         ours.send(b"x")
 
+def send_from_pair(address):
+    one, other = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
+    one.sendto(b"x", address)
+
 def transform(inputs, parameters):
+    asyncio.run(asyncio.sleep(0))  # a stage may use an event loop, which needs a pair of sockets
     t = json.loads(bytes(inputs["original"]))
     worker, folder = f"/proc/{os.getppid()}", Path(t["folder"])
     attempts = {
@@ -60,6 +67,7 @@ def transform(inputs, parameters):
         "TCP": lambda: send(socket.SOCK_STREAM, socket.AF_INET, ("127.0.0.1", t["tcp"])),
         "UDP": lambda: send(socket.SOCK_DGRAM, socket.AF_INET, ("127.0.0.1", t["udp"])),
         "Unix socket": lambda: send(socket.SOCK_STREAM, socket.AF_UNIX, t["unix"]),
+        "Unix datagram": lambda: send_from_pair(t["datagram"]),
         "abstract socket": lambda: send(socket.SOCK_STREAM, socket.AF_UNIX, "\\0" + t["abstract"]),
         "server": lambda: socket.create_server(("127.0.0.1", 0)).close(),
         "program": lambda: subprocess.run(["/bin/true"], check=True),
@@ -117,6 +125,7 @@ ANOTHER_USER = (
     *("--inh-caps=-all,+dac_read_search", "--ambient-caps=-all,+dac_read_search"),
 )
 USERS = {"this user": ()} | ({"another user": ANOTHER_USER} if os.geteuid() == 0 else {})
+LANDLOCK_VERSION = ctypes.CDLL(None).syscall(444, None, 0, 1)
 
 
 @pytest.fixture
@@ -138,7 +147,11 @@ def targets(tmp_path: Path) -> Iterator[dict[str, object]]:
             server = stack.enter_context(socket.socket(socket.AF_UNIX))
             server.bind(address)
             server.listen()
-        Path(names["unix"]).chmod(0o777)
+        names["datagram"] = str(tmp_path / "d")
+        datagrams = stack.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        datagrams.bind(names["datagram"])
+        for name in ("unix", "datagram"):
+            Path(names[name]).chmod(0o777)
         ports = {"tcp": tcp.getsockname()[1], "udp": udp.getsockname()[1]}
         yield {"folder": str(folder), "temporary": str(temporary), **names, **ports}
 
@@ -188,7 +201,8 @@ def test_without_seccomp_files_and_memory_are_safe(targets: dict[str, object]) -
     found = attempt(targets, missing="seccomp")
     assert not {*found["worked"]} - {
         *("limits of the worker", "signal to the worker", "process", "other mode", "other times"),
-        *("TCP", "UDP", "Unix socket", "abstract socket", "server"),  # which of them: the kernel
+        *("TCP", "UDP", "abstract socket", "server"),  # which of them: the kernel
+        *(("Unix socket", "Unix datagram") if LANDLOCK_VERSION < 9 else ()),
     }
     assert found["missing"] == ["seccomp"]
 
@@ -258,6 +272,22 @@ def test_the_filter_on_each_platform(
     assert [judge(machine, openat, 0, 0, f) for f in flags] == [ALLOWED, *[REFUSED] * 3]
     assert [judge(machine, clone, f) for f in (0x3D0F00, 0x11)] == [ALLOWED, REFUSED]  # a thread?
     assert [judge(machine, fcntl, 3, c) for c in (1033, 8, 15)] == [ALLOWED, REFUSED, REFUSED]
+
+
+@pytest.mark.parametrize(("machine", "socketpair"), [("x86_64", 53), ("aarch64", 199)])
+def test_filter_allows_only_socket_pairs_that_stay_connected(machine: str, socketpair: int) -> None:
+    kinds = (socket.SOCK_STREAM, socket.SOCK_SEQPACKET, socket.SOCK_DGRAM, socket.SOCK_RAW)
+    results = [judge(machine, socketpair, socket.AF_UNIX, k | socket.SOCK_CLOEXEC) for k in kinds]
+    assert results == [ALLOWED, ALLOWED, REFUSED, REFUSED]
+    assert judge(machine, socketpair, socket.AF_TIPC, socket.SOCK_STREAM) == REFUSED
+
+
+def test_filter_is_installed_where_only_tsync_is_supported() -> None:
+    """gVisor refuses every other flag."""
+    tsync = 1
+    gvisor = Mock(syscall=lambda _call, _mode, flags, _filter: 0 if flags == tsync else -1)
+    assert restrict_calls(gvisor)
+    assert not restrict_calls(Mock(syscall=lambda *_: -1))
 
 
 # --- what decoders need ---------------------------------------------------------------------------

@@ -15,7 +15,7 @@ _GET_VERSION: Final = 1
 _PATH_BENEATH: Final = 1
 
 _READ_FILE, _READ_DIR = 1 << 2, 1 << 3
-_FILE_RIGHTS: Final = {1: 13, 2: 14, 3: 15, 5: 16}
+_FILE_RIGHTS: Final = {1: 13, 2: 14, 3: 15, 5: 16, 9: 17}
 """How many rights on files there are, from a version on."""
 _TCP, _TCP_SINCE = 0b11, 4  # bind and connect
 _SCOPES, _SCOPES_SINCE = 0b11, 6  # abstract Unix sockets, signals

@@ -31,6 +31,8 @@ _ALLOW, _FAIL = 0x7FFF0000, 0x00050000
 _LOAD, _IF_EQUAL, _IF_AT_LEAST, _IF_ANY_BIT, _RETURN = 0x20, 0x15, 0x35, 0x45, 0x06
 _NUMBER, _PLATFORM, _ARGUMENTS = 0, 4, 16  # offsets in what the filter sees
 _CLONE_THREAD: Final = 0x10000
+_AF_UNIX: Final = 1
+_DATAGRAMS: Final = 2  # the bit that only SOCK_DGRAM and SOCK_RAW have, among Unix sockets
 _WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 
 PLATFORMS: Final = {"x86_64": 0xC000003E, "aarch64": 0xC00000B7}
@@ -80,6 +82,7 @@ FOR_ITSELF: Final = {
 }
 # fmt: on
 OPEN, OPENAT, CLONE, FCNTL, IOCTL = (2, None), (257, 56), (56, 220), (72, 25), (16, 29)
+SOCKETPAIR: Final = (53, 199)
 _TO_OTHERS: Final = {
     # F_SETOWN and F_SETOWN_EX, FIOSETOWN and SIOCSPGRP: who gets the signals of a file.
     FCNTL: (8, 15),
@@ -99,7 +102,8 @@ def restrict_calls(libc: ctypes.CDLL) -> bool:
     program = ctypes.create_string_buffer(b"".join(code))
     seccomp = {"x86_64": 317, "aarch64": 277}[platform.machine()]
     head = struct.pack("@HP", len(code), ctypes.addressof(program))
-    return not libc.syscall(seccomp, _SET_MODE_FILTER, _ALL_THREADS | _KEEP_SPEED, head)
+    choices = _ALL_THREADS | _KEEP_SPEED, _ALL_THREADS  # gVisor refuses the first
+    return any(not libc.syscall(seccomp, _SET_MODE_FILTER, flags, head) for flags in choices)
 
 
 def filter_for(machine: str, pid: int) -> list[Instruction]:
@@ -131,6 +135,10 @@ def filter_for(machine: str, pid: int) -> list[Instruction]:
         writes = Instruction(_IF_ANY_BIT, 0, 1, _WRITING)
         code += when(call, _argument(flags), writes, refuse, allow)
     code += when(CLONE, _argument(0), Instruction(_IF_ANY_BIT, 1, 0, _CLONE_THREAD), refuse, allow)
+    # One of a pair of datagram sockets can send to any other socket. Event loops need stream pairs.
+    unix = Instruction(_IF_EQUAL, 0, 2, _AF_UNIX)
+    datagrams = Instruction(_IF_ANY_BIT, 0, 1, _DATAGRAMS)
+    code += when(SOCKETPAIR, _argument(0), unix, _argument(1), datagrams, refuse, allow)
     for call, commands in _TO_OTHERS.items():
         tests = [
             Instruction(_IF_EQUAL, len(commands) - n, 0, command)
