@@ -19,6 +19,7 @@ _ID: Final = web.RequestKey("id", str)
 _RESPONDING: Final = web.RequestKey("responding", bool)
 
 _SECURITY_HEADERS: Final = {
+    "Cache-Control": "no-store",  # else a shared cache may store what was fetched with X-API-Key
     "X-Content-Type-Options": "nosniff",
     "Referrer-Policy": "same-origin",
     "Cross-Origin-Resource-Policy": "cross-origin",  # so that other sites can embed the pictures

@@ -1,0 +1,23 @@
+"""Headers that every response gets."""
+
+import pytest
+from aiohttp import web
+from aiohttp.test_utils import TestClient, TestServer
+
+from photo_pipeline.http.middleware import set_common_headers
+
+
+@pytest.mark.parametrize(
+    ("own", "sent"), [({}, "no-store"), ({"Cache-Control": "max-age=60"}, "max-age=60")]
+)
+async def test_response_is_not_cached_unless_its_handler_says_so(
+    own: dict[str, str], sent: str
+) -> None:
+    async def handler(_: web.Request) -> web.Response:
+        return web.Response(headers=own)
+
+    app = web.Application()
+    app.router.add_get("/", handler)
+    app.on_response_prepare.append(set_common_headers)
+    async with TestClient(TestServer(app)) as client, client.get("/") as response:
+        assert response.headers.getall("Cache-Control") == [sent]
