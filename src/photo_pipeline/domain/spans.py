@@ -10,10 +10,10 @@ from hashlib import sha256
 from typing import Any, Final
 
 from photo_pipeline.domain.document import TimelineDocument
-from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.messages import OUTCOMES, OutcomeEvent
 from photo_pipeline.domain.photo import PhotoError, StageError
 from photo_pipeline.domain.status import EventType
-from photo_pipeline.domain.trace_context import TRACEPARENT
+from photo_pipeline.domain.trace_context import TRACEPARENT, root_span_id
 
 Json = dict[str, Any]
 
@@ -28,6 +28,8 @@ _ENDS: Final = frozenset({EventType.STAGE_DONE, EventType.STAGE_RETRYING, EventT
 def trace_request(event: OutcomeEvent, traceparent: str) -> Json | None:
     """Return the spans of the run that ended with *event*, below the span that *traceparent* names.
 
+    If the trace began here, the first run is that span, and later runs are its children.
+
     None if the caller's trace is not recorded. An event that is delivered again gives the same ids,
     so that a collector keeps one copy.
     """
@@ -38,6 +40,8 @@ def trace_request(event: OutcomeEvent, traceparent: str) -> Json | None:
         return None
     photo, run = event.photo, _latest_run(event)
     root = _span_id(event, "photo")
+    if parent == root_span_id(trace_id) and _is_first_outcome(event):
+        root, parent = parent, ""
     first = _span(root, "photo", run[0].at, event.at, parent=parent, kind=_CONSUMER)
     first["status"] = _status(photo.error)
     first["attributes"] = _attributes(
@@ -50,6 +54,11 @@ def trace_request(event: OutcomeEvent, traceparent: str) -> Json | None:
         "spans": [span | {"traceId": trace_id} for span in spans],
     }
     return {"resourceSpans": [{"resource": resource, "scopeSpans": [scope]}]}
+
+
+def _is_first_outcome(event: OutcomeEvent) -> bool:
+    earlier = (entry for entry in event.photo.timeline if entry.revision < event.revision)
+    return not any(entry.type in OUTCOMES for entry in earlier)
 
 
 def _latest_run(event: OutcomeEvent) -> list[TimelineDocument]:

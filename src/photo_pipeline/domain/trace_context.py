@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
+from hashlib import sha256
 from typing import Any, Final
 
 TRACEPARENT: Final = re.compile(r"00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}")
@@ -30,11 +31,20 @@ class Trace:
         return headers | ({"tracestate": self.tracestate} if self.tracestate else {})
 
 
+def root_span_id(trace_id: str) -> str:
+    """Return the span id for a trace that begins here.
+
+    It is derived from *trace_id*, so the ``traceparent`` alone shows that no caller has that span.
+    """
+    return sha256(f"photo-pipeline:{trace_id}".encode()).hexdigest()[:16]
+
+
 def trace_of(headers: Mapping[str, Any]) -> Trace:
     """Return the trace in *headers*, or a new one if they have none."""
     parent, state = headers.get("traceparent"), headers.get("tracestate")
     if not (isinstance(parent, str) and TRACEPARENT.fullmatch(parent)):
-        return Trace(f"00-{secrets.token_hex(16)}-{secrets.token_hex(8)}-01")
+        trace_id = secrets.token_hex(16)
+        return Trace(f"00-{trace_id}-{root_span_id(trace_id)}-01")
     members = (member.strip(" \t") for member in state.split(",")) if isinstance(state, str) else ()
     state = ",".join(filter(None, members))
     return Trace(parent, state if TRACESTATE.fullmatch(state) else None)

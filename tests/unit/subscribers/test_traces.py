@@ -7,7 +7,7 @@ from typing import Any
 from aiohttp import web
 
 from photo_pipeline.domain.messages import OutcomeEvent
-from photo_pipeline.domain.trace_context import Trace, tracing
+from photo_pipeline.domain.trace_context import Trace, trace_of, tracing
 from photo_pipeline.errors import BlobUnavailableError
 from photo_pipeline.settings import read_settings
 from photo_pipeline.subscribers import Tools, load
@@ -77,6 +77,23 @@ async def test_a_run_is_one_span_of_the_uploads_trace_with_its_stages_below(worl
         assert int(span["startTimeUnixNano"]) <= int(span["endTimeUnixNano"])
         assert int(root["startTimeUnixNano"]) <= int(span["startTimeUnixNano"])
     assert _sent(world, "sent") == 2
+
+
+async def test_trace_that_began_here_has_the_first_run_as_its_root(world: World) -> None:
+    first, trace = await _outcome(world), trace_of({}).traceparent
+    timeline = first.photo.timeline
+    again = [e.model_copy(update={"revision": e.revision + first.revision}) for e in timeline]
+    photo = first.photo.model_copy(update={"timeline": [*timeline, *again]})
+    second = first.model_copy(update={"revision": 2 * first.revision, "photo": photo})
+    async with receiving() as receiver:
+        await _export(world, receiver.url, first, trace=trace)
+        root, *others = _spans(receiver)
+        await _export(world, receiver.url, second, trace=trace)
+        later, *_ = _spans(receiver)
+    # Receivers of webhooks name the same id as their parent.
+    assert (root["spanId"], root["parentSpanId"]) == (trace.split("-")[2], "")
+    assert {span["parentSpanId"] for span in (*others, later)} == {root["spanId"]}
+    assert later["spanId"] != root["spanId"]
 
 
 async def test_what_the_caller_does_not_trace_is_not_sent(world: World) -> None:
