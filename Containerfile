@@ -42,10 +42,10 @@ RUN XDG_CACHE_HOME=/opt/photo-pipeline/cache HF_HOME=/build/huggingface \
 RUN mkdir /volumes && mkdir -m 0750 /volumes/photos /volumes/archive
 
 FROM ${BASE}
+# No label for licences: it would have to cover Debian and every dependency (docs/containers.md#the-image).
 LABEL org.opencontainers.image.title="Photo Pipeline" \
       org.opencontainers.image.description="A distributed photo pipeline: resize, watermark, content detection" \
       org.opencontainers.image.version="0.2.0" \
-      org.opencontainers.image.licenses="MIT" \
       org.opencontainers.image.vendor="The Photo Pipeline developers"
 
 # Pillow needs FriBiDi for watermarks in joined or right-to-left scripts.
