@@ -43,13 +43,15 @@ REPLAYED: Final = "Idempotency-Replayed"
 class Uploaded:
     """An accepted upload, its idempotency key and duration.
 
-    ``repeated``: an earlier upload with the same key has created the photo.
+    ``repeated``: an earlier upload with the same key has created the photo. ``ignored``: the
+    form fields that the service could not use, each with the reason.
     """
 
     photo_id: str
     key: str
     seconds: float = 0
     repeated: bool = False
+    ignored: tuple[tuple[str, str], ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,8 +108,10 @@ class Service:
             ) as response,
         ):
             match await _object(response, HTTPStatus.ACCEPTED):
-                case {"id": str(photo_id)}:
-                    return Uploaded(photo_id, key, repeated=REPLAYED in response.headers)
+                case {"id": str(photo_id), **rest}:
+                    ignored = tuple((i["field"], i["reason"]) for i in rest.get("ignored", ()))
+                    repeated = REPLAYED in response.headers
+                    return Uploaded(photo_id, key, repeated=repeated, ignored=ignored)
                 case _:
                     raise UnexpectedAnswerError("the response to the upload has no photo id")
 

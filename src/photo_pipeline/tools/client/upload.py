@@ -171,6 +171,8 @@ async def _upload_file(
         if order.known.assign(uploaded.photo_id, source.name):
             break
         deleted = uploaded.photo_id  # it belongs to another source with the same bytes
+    for name, reason in uploaded.ignored:
+        report(Progress(phase=Phase.ACCEPTED, notice=f"the service ignored {name!r}: {reason}"))
     if order.journal:
         order.journal.add_photo(source, uploaded.photo_id, sha256, state)
     if order.save:
