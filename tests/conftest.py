@@ -1,5 +1,6 @@
 """Fixtures of every test."""
 
+import socket
 from collections.abc import Iterator
 
 import pytest
@@ -14,6 +15,14 @@ pytest_plugins = ["support.cost"]
 def models() -> None:
     """Download the detection models once, as the stage does when it starts."""
     download_models()
+
+
+@pytest.fixture
+def closed_port() -> Iterator[int]:
+    """A port of 127.0.0.1 that refuses connections. It is bound, so no other test can take it."""
+    with socket.socket() as bound:
+        bound.bind(("127.0.0.1", 0))
+        yield bound.getsockname()[1]
 
 
 @pytest.fixture(autouse=True)

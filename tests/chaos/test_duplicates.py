@@ -73,7 +73,7 @@ async def test_every_message_twice_and_in_parallel_makes_one_outcome_and_one_set
         await until(at_rest)
         assert len(doubled) >= PHOTOS * messages, "so many at least were doubled"
         assert {d["status"] for d in documents} == {"done"}
-        events = await until(watcher.events)
+        events = await watcher.wait_for_photos(ids)
         assert {event.photo_id for event in events} == set(ids)
         assert len({event.event_id for event in events}) == PHOTOS
     named = {r["sha256"]: r["bytes"] for d in documents for r in d["renditions"]}

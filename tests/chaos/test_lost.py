@@ -57,5 +57,5 @@ async def test_reconcile_republishes_one_message_per_photo_after_the_broker_lost
         assert {d["status"] for d in documents} == {"done"}
         # One message each: no photo was started twice.
         assert {s["attempts"] for d in documents for s in d["stages"]} == {1}
-        events = await until(watcher.events)
+        events = await watcher.wait_for_photos(ids)
         assert sorted(event.photo_id for event in events) == sorted(ids)

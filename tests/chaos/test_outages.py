@@ -2,19 +2,21 @@
 
 import asyncio
 import os
+from contextlib import suppress
 
+import psutil
 import pytest
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.compose_stack import show
+from support.servers.held_stage import held_at_work
 from support.servers.kubernetes_service import service
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
 
 PHOTO = SAMPLES / "rocket-adobe-rgb.jpg"
-LARGE = SAMPLES / "dandelion-16mp.jpg"
 SMALL = SAMPLES / "cat-small.jpg"
 
 BROKER_AWAY_S = float(os.environ.get("TEST_BROKER_AWAY_S", "10"))
@@ -51,7 +53,7 @@ async def test_the_broker_is_killed_under_50_photos_and_no_role_restarts(
             await fleet.until_connected(process)
             assert process.process.returncode is None
     async with watching_outcomes(space) as watcher:
-        events = await until(watcher.events)
+        events = await watcher.wait_for_photos(ids)
         assert {event.photo_id for event in events} == set(ids)
         assert len({event.event_id for event in events}) == 50, "a photo had two outcomes"
 
@@ -116,15 +118,11 @@ async def test_a_connection_closed_by_force_loses_no_photo_in_progress(
 ) -> None:
     """An operator closes every connection of every role at once."""
     api = await fleet.start_api("api,watermark,detect")
-    stage = await fleet.start("resize")
-    ids = [await fleet.upload(api, LARGE) for _ in range(2)]
-
-    async def in_work() -> bool:
-        documents = [await fleet.status(api, i) for i in ids]
-        return any(d["stages"][0]["status"] == "running" for d in documents)
-
-    await until(in_work)
+    stage, ids, sandbox = await held_at_work(fleet, api, 2)
     await servers.rabbitmq.rabbitmqctl("close_all_connections", "on purpose")
+    for child in sandbox:
+        with suppress(psutil.NoSuchProcess):  # its work may have been cancelled
+            child.resume()
     await fleet.until_ready(stage)
     documents = await fleet.outcomes(api, ids, within_s=120)
     assert [d["status"] for d in documents] == ["done"] * 2

@@ -93,9 +93,9 @@ async def test_photos_wait_while_s3_may_only_be_read(s3_fleet: Fleet, s3: S3Serv
 
 @pytest.mark.long
 async def test_a_worker_that_starts_without_s3_connects_to_rabbitmq_and_waits(
-    fleet: Fleet, unused_tcp_port: int
+    fleet: Fleet, closed_port: int
 ) -> None:
-    away = {"PHOTO_STORAGE_URL": f"s3://photos?endpoint=http://127.0.0.1:{unused_tcp_port}"}
+    away = {"PHOTO_STORAGE_URL": f"s3://photos?endpoint=http://127.0.0.1:{closed_port}"}
     worker = await fleet.start("resize", environment=CREDENTIALS | away, ready=False)
     reason = "paused: S3: Connection refused"
     await until(lambda: _reports(fleet, worker, reason, check="resize consumer"))

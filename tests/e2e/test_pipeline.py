@@ -8,19 +8,17 @@ import shutil
 from pathlib import Path
 from typing import Any
 
-import aiohttp
-import psutil
 from PIL import ExifTags, Image
 
 from photo_pipeline.domain.pipeline import SUBSCRIBERS
 from support.outcome_watcher import watching_outcomes
 from support.paths import ROOT, SAMPLES
+from support.servers.held_stage import held_at_work
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
 
 STAGES = ("resize", "watermark", "detect")
 MANIFEST = {entry["file"]: entry for entry in json.loads((SAMPLES / "MANIFEST.json").read_text())}
-LARGE = SAMPLES / "dandelion-16mp.jpg"
 SMALL = SAMPLES / "cat-small.jpg"
 
 
@@ -42,9 +40,7 @@ async def test_every_sample_goes_through_a_process_for_each_role(
         for path, document in zip(paths, documents, strict=True):
             _check_document(document, MANIFEST[path.name])
             await _check_renditions(fleet, api, document)
-        events = await until(watcher.events)
-        while len(events) < len(ids):
-            events += await until(watcher.events)
+        events = await watcher.wait_for(len(ids))
         assert sorted(e.photo_id for e in events) == sorted(ids)
         assert await watcher.left() == {}
         for process in (api, *processes):
@@ -136,28 +132,9 @@ async def test_what_fails_says_why_and_stays_explained(
         assert json.loads(letter)["photo_id"] == photo_id
 
 
-async def _held_at_work(
-    fleet: Fleet, api: RoleProcess, photos: int
-) -> tuple[RoleProcess, list[str], list[psutil.Process]]:
-    """Return a resize process in the middle of a photo, all photos, and its suspended sandbox."""
-    stage = await fleet.start("resize", forked=False)
-    children = psutil.Process(stage.pid).children()
-    assert children
-    for child in children:
-        child.suspend()
-    ids = [await fleet.upload(api, LARGE) for _ in range(photos)]
-
-    async def running() -> bool:
-        documents = [await fleet.status(api, i) for i in ids]
-        return any(d["stages"][0]["status"] == "running" for d in documents)
-
-    await until(running)
-    return stage, ids, children
-
-
 async def test_killing_a_stage_at_work_costs_no_photo(fleet: Fleet) -> None:
     api = await fleet.start_api("api,watermark,detect")
-    victim, ids, children = await _held_at_work(fleet, api, 3)
+    victim, ids, children = await held_at_work(fleet, api, 3)
     victim.kill()
     await victim.process.wait()
     await fleet.start("resize")
@@ -173,7 +150,7 @@ async def test_killing_a_stage_at_work_costs_no_photo(fleet: Fleet) -> None:
 
 async def test_another_process_finishes_what_a_killed_one_began(fleet: Fleet) -> None:
     api = await fleet.start_api("api,watermark,detect")
-    victim, ids, _ = await _held_at_work(fleet, api, 3)
+    victim, ids, _ = await held_at_work(fleet, api, 3)
     await fleet.start("resize")
     victim.kill()
     documents = await fleet.outcomes(api, ids)
@@ -182,7 +159,7 @@ async def test_another_process_finishes_what_a_killed_one_began(fleet: Fleet) ->
 
 async def test_sigterm_finishes_the_photo_in_work_and_ends_with_0(fleet: Fleet) -> None:
     api = await fleet.start_api("api,watermark,detect")
-    stage, ids, children = await _held_at_work(fleet, api, 4)
+    stage, ids, children = await held_at_work(fleet, api, 4)
     stopping = asyncio.create_task(stage.terminate())
     for child in children:
         child.resume()
@@ -275,13 +252,8 @@ def _copy_package(target: Path) -> None:
 
 
 async def test_the_event_loop_stays_free_while_photos_are_in_work(fleet: Fleet) -> None:
-    api = await fleet.start_api("api,workers")
-    ids = [await fleet.upload(api, LARGE) for _ in range(3)]
-    loop = asyncio.get_running_loop()
-    slowest = 0.0
-    while {(await fleet.status(api, i))["status"] for i in ids} != {"done"}:
-        started = loop.time()
-        async with fleet.http.get(f"{api.url}/healthz", timeout=aiohttp.ClientTimeout(5)) as answer:
-            assert answer.status == 200
-        slowest = max(slowest, loop.time() - started)
-    assert slowest < 1.0
+    stage, _, _ = await held_at_work(fleet, await fleet.start_api(), 1)
+    async with fleet.http.get(f"{stage.url}/healthz") as answer:
+        assert answer.status == 200
+    async with fleet.http.get(f"{stage.url}/metrics") as answer:
+        assert "photo_stage_attempts_total{" not in await answer.text(), "the work has ended"

@@ -112,9 +112,7 @@ async def test_only_what_the_preset_changes_is_made_again(
         assert _written(space) == rewritten
         back = await _again(fleet, api, photo_id, preset="default")
         assert _urls(back) == _urls(before)
-        events = await until(watcher.events)
-        while len(events) < 4:
-            events += await until(watcher.events)
+        events = await watcher.wait_for(4)
         assert len({e.event_id for e in events}) == 4
 
         async def nothing_left() -> bool:

@@ -43,16 +43,17 @@ async def api(standing: Fleet) -> RoleProcess:
     return await standing.start_api("api,workers")
 
 
-async def test_a_stream_begins_with_a_snapshot_and_ends_with_the_outcome(
-    standing: Fleet, api: RoleProcess
-) -> None:
-    photo_id = await standing.upload(api, PHOTO)
-    frames, code = await _read(standing, api, photo_id)
-    snapshot, *events = frames
+async def test_a_stream_begins_with_a_snapshot_and_ends_with_the_outcome(fleet: Fleet) -> None:
+    api = await fleet.start_api()
+    photo_id = await fleet.upload(api, PHOTO)
+    async with fleet.http.ws_connect(f"{api.url}/ws/{photo_id}") as socket:
+        snapshot = await socket.receive_json()
+        await fleet.start("workers")  # only now, or the snapshot might have the outcome
+        events = [json.loads(message.data) async for message in socket]
     assert snapshot["type"] == "snapshot"
     assert snapshot["photo"]["id"] == photo_id
     assert snapshot["photo"]["revision"] == snapshot["revision"]
-    document = await standing.status(api, photo_id)
+    document = await fleet.status(api, photo_id)
     assert [e["revision"] for e in events] == list(
         range(snapshot["revision"] + 1, document["revision"] + 1)
     )
@@ -62,7 +63,7 @@ async def test_a_stream_begins_with_a_snapshot_and_ends_with_the_outcome(
         assert event["type"] == timeline[event["revision"]]["type"]
         assert event["at"] == timeline[event["revision"]]["at"]
     assert events[-1]["type"] == "photo.done"
-    assert code == 1000
+    assert socket.close_code == 1000
 
 
 async def test_since_resumes_after_a_revision(standing: Fleet, api: RoleProcess) -> None:

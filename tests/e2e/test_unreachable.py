@@ -6,7 +6,6 @@ from typing import Any
 
 import aiohttp
 import pytest
-from aiohttp.test_utils import unused_port
 
 from photo_pipeline.errors import StoreUnavailableError
 from support.servers.processes import Fleet, RoleProcess, Space
@@ -49,12 +48,12 @@ async def test_readiness_names_the_reason_without_the_password(
 
 
 async def test_a_role_reads_changed_urls_from_their_files(
-    fleet: Fleet, space: Space, tmp_path: Path
+    fleet: Fleet, space: Space, tmp_path: Path, closed_port: int
 ) -> None:
     amqp, mongo = tmp_path / "amqp-url", tmp_path / "mongo-url"
     start, _, host = space.environment["PHOTO_AMQP_URL"].rpartition("@")
     amqp.write_text(f"{start}-before@{host}")
-    mongo.write_text(f"mongodb://127.0.0.1:{unused_port()}/photos")
+    mongo.write_text(f"mongodb://127.0.0.1:{closed_port}/photos")
     environment = {
         "PHOTO_AMQP_URL": "",
         "PHOTO_AMQP_URL_FILE": str(amqp),
@@ -69,12 +68,11 @@ async def test_a_role_reads_changed_urls_from_their_files(
     await fleet.until_ready(role)
 
 
-async def test_only_operators_learn_where_the_database_is(fleet: Fleet) -> None:
-    port = unused_port()
-    environment = {"PHOTO_MONGO_URL": f"mongodb://127.0.0.1:{port}/photos"}
+async def test_only_operators_learn_where_the_database_is(fleet: Fleet, closed_port: int) -> None:
+    environment = {"PHOTO_MONGO_URL": f"mongodb://127.0.0.1:{closed_port}/photos"}
     api = await fleet.start_api(environment=environment, ready=False)
     reason = await _reason(fleet, api, "mongodb")
-    assert reason == f"MongoDB: 127.0.0.1:{port}: connection refused"
+    assert reason == f"MongoDB: 127.0.0.1:{closed_port}: connection refused"
     async with fleet.http.get(f"{api.url}/photos/any/640") as answer:
         problem: dict[str, Any] = await answer.json()
     assert problem["code"] == "store_unavailable"

@@ -30,7 +30,6 @@ from photo_pipeline.domain.messages import (
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.errors import BrokerUnavailableError, UnroutableError
 from photo_pipeline.settings import Settings, read_settings
-from photo_pipeline.tools.embedded.ports import free_ports
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.pipeline import TRACE, make_photo
 from support.servers.rabbitmq import STAGES, Broker, consuming_first, is_up, open_broker
@@ -241,17 +240,16 @@ async def test_stopping_finishes_what_is_in_work_and_takes_nothing_new(broker: B
     for _ in range(5):
         await broker.publisher.work(first_message(make_photo(STAGES)), trace=Trace(TRACE))
     finished = 0
-    begun = asyncio.Event()
 
-    async def handler(_: Delivery) -> Settlement:
+    async def handler(delivery: Delivery) -> Settlement:
         nonlocal finished
-        begun.set()
+        broker.seen.append(delivery)
         await asyncio.sleep(0.5)
         finished += 1
         return Settlement.ACK
 
     async with consuming_first(broker, handler, prefetch=2):
-        await begun.wait()
+        await until(_has(broker, 2), every_s=0.001)
     assert finished == 2
     assert len(await until(lambda: broker.bodies("first"))) == 3
 
@@ -419,9 +417,11 @@ async def test_rabbitmq_accepts_the_longest_delays(settings: Settings) -> None:
             await channel.queue_delete(queue.name)
 
 
-async def test_of_several_hosts_the_one_that_answers_is_found(settings: Settings) -> None:
-    dead, url = free_ports(2), settings.broker.amqp_url
-    hosts = ",".join(f"127.0.0.1:{port}" for port in dead)
+async def test_of_several_hosts_the_one_that_answers_is_found(
+    settings: Settings, closed_port: int
+) -> None:
+    url = settings.broker.amqp_url
+    hosts = f"127.0.0.1:{closed_port},localhost:{closed_port}"
     several = url.replace("@", f"@{hosts},", 1)
 
     async with open_link(several, name="several", topology=Topology((), ())) as link:

@@ -11,7 +11,6 @@ from typing import Any
 
 import aio_pika
 import pytest
-from aiohttp.test_utils import unused_port
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.servers.commands import run_command
@@ -64,29 +63,28 @@ async def test_it_declares_no_queue_and_claims_no_storage(space: Space) -> None:
     assert not (space.storage / "storage-ids").exists()
 
 
-async def test_without_servers_each_line_says_what_to_do(space: Space) -> None:
-    port = unused_port()
+async def test_without_servers_each_line_says_what_to_do(space: Space, closed_port: int) -> None:
     urls = {
-        "PHOTO_AMQP_URL": f"amqp://me:{WORDS.replace(' ', '-')}@127.0.0.1:{port}/",
-        "PHOTO_MONGO_URL": f"mongodb://127.0.0.1:{port}/photos?tlsCertificateKeyFilePassword=hush",
+        "PHOTO_AMQP_URL": f"amqp://me:{WORDS.replace(' ', '-')}@127.0.0.1:{closed_port}/",
+        "PHOTO_MONGO_URL": f"mongodb://127.0.0.1:{closed_port}/photos?tlsCertificateKeyFilePassword=hush",
     }
     status, output = await _run(space.environment | urls, "--role", "monitor")
     assert status == 1
-    assert f"RabbitMQ    failed   127.0.0.1:{port}: connection refused" in output
-    assert f"MongoDB     failed   127.0.0.1:{port}: connection refused" in output
+    assert f"RabbitMQ    failed   127.0.0.1:{closed_port}: connection refused" in output
+    assert f"MongoDB     failed   127.0.0.1:{closed_port}: connection refused" in output
     assert f"storage     failed   {space.environment['PHOTO_STORAGE_URL']}: writable" in output
     assert "not compared with the database" in output
     assert "start RabbitMQ, or correct PHOTO_AMQP_URL" in output
     assert "start MongoDB, or correct PHOTO_MONGO_URL" in output
-    assert f"amqp://me:****@127.0.0.1:{port}/" in output
+    assert f"amqp://me:****@127.0.0.1:{closed_port}/" in output
     assert "battery" not in output
     assert "hush" not in output
     assert "monitor: would not become ready" in output
     assert "\x1b" not in output
 
 
-async def test_the_api_starts_without_rabbitmq(space: Space) -> None:
-    away = {"PHOTO_AMQP_URL": f"amqp://127.0.0.1:{unused_port()}/"}
+async def test_the_api_starts_without_rabbitmq(space: Space, closed_port: int) -> None:
+    away = {"PHOTO_AMQP_URL": f"amqp://127.0.0.1:{closed_port}/"}
     status, checks = await _check(space.environment | away, "api")
     assert (status, checks["RabbitMQ"]["verdict"]) == (0, "warning")
 
@@ -158,11 +156,13 @@ async def test_it_waits_for_what_is_not_there_yet(servers: EmbeddedServers, spac
     assert len(reasons) == len(set(reasons))
 
 
-async def test_it_does_not_wait_for_what_cannot_change(space: Space, tmp_path: Path) -> None:
+async def test_it_does_not_wait_for_what_cannot_change(
+    space: Space, tmp_path: Path, closed_port: int
+) -> None:
     presets = tmp_path / "presets.toml"
     presets.write_text("[web]\nqualty = 3\n")
     environment = {
-        "PHOTO_AMQP_URL": f"amqp://127.0.0.1:{unused_port()}/",
+        "PHOTO_AMQP_URL": f"amqp://127.0.0.1:{closed_port}/",
         "PHOTO_PRESETS_FILE": str(presets),
     }
     async with asyncio.timeout(DEADLINE_S):

@@ -127,10 +127,9 @@ async def test_a_job_keeps_its_presets_whole(jobs: Jobs) -> None:
 
 async def test_one_process_leads_until_its_time_is_over(database: Database) -> None:
     jobs = MongoJobs(database)
-    assert await jobs.lead("one", 0.05)
-    assert await jobs.lead("one", 0.05)
+    assert await jobs.lead("one", 60)
     assert not await jobs.lead("two", 60)
-    await asyncio.sleep(0.1)
+    assert await jobs.lead("one", -1)  # renewed, for a time that is over
     assert await jobs.lead("two", 60)
     assert not await jobs.lead("one", 60)
 

@@ -137,9 +137,9 @@ async def test_check_names_the_variables_with_credentials(
 
 
 async def test_a_server_that_is_away_is_reported_in_time(
-    s3_credentials: S3Server, unused_tcp_port: int
+    s3_credentials: S3Server, closed_port: int
 ) -> None:
-    blobs = open_blobs(f"s3://photos?endpoint=http://127.0.0.1:{unused_tcp_port}")
+    blobs = open_blobs(f"s3://photos?endpoint=http://127.0.0.1:{closed_port}")
     async with asyncio.timeout(2):
         with pytest.raises(StorageDownError, match="Connection refused"):
             await blobs.check()

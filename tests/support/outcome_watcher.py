@@ -1,6 +1,6 @@
 """Subscribe to outcome events with an own queue on ``processed_images``."""
 
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager
 from typing import Any
 
@@ -78,6 +78,13 @@ class Watcher:
             return len(events) >= count
 
         await until(enough)
+        return events
+
+    async def wait_for_photos(self, ids: Collection[str]) -> list[OutcomeEvent]:
+        """Take events until each of these photos has one: it may follow the photo's status."""
+        events: list[OutcomeEvent] = []
+        while not {event.photo_id for event in events} >= set(ids):
+            events += await until(self.events)
         return events
 
     async def left(self) -> dict[str, list[bytes]]:

@@ -3,6 +3,7 @@
 import io
 from typing import Any, Final
 
+import numpy as np
 from PIL import Image
 
 _STORED: Final = {
@@ -22,6 +23,12 @@ def save(image: Image.Image, format_: str = "PNG", **options: Any) -> bytes:
     out = io.BytesIO()
     image.save(out, format_, **options)
     return out.getvalue()
+
+
+def gaussian_noise(size: tuple[int, int], sigma: float, seed: int = 0) -> Image.Image:
+    """Return grey noise like ``Image.effect_noise``, whose result depends on earlier calls."""
+    values = np.random.default_rng(seed).normal(128, sigma, size[::-1])
+    return Image.fromarray(values.clip(0, 255).astype(np.uint8))
 
 
 def as_stored(image: Image.Image, orientation: int) -> Image.Image:

@@ -149,15 +149,16 @@ async def test_a_photo_far_back_in_the_list_is_the_one_that_is_shown(
     held: PageService, page: Page
 ) -> None:
     held.waiting = [f"01a2a833-0000-7000-8000-{number:012}" for number in range(70)]
-    await page.goto(f"{held.url}/#/review/{held.waiting[60]}")
+    first, far = held.waiting[0], held.waiting[60]
+    await page.goto(f"{held.url}/#/review/{far}")
     await page.get_by_role("button", name="Show the picture").click()
-    await _shown(page, held.waiting[60])
+    await _shown(page, far)
     await page.evaluate("dispatchEvent(new Event('hashchange'))")  # read once more
-    await _shown(page, held.waiting[60])
+    await _shown(page, far)
     await page.keyboard.press("a")
-    await _shown(page, held.waiting[0])
+    await _shown(page, first)
     await page.keyboard.press("z")
-    await _shown(page, held.waiting[60])
+    await _shown(page, far)
 
 
 async def test_who_may_only_review_learns_of_other_decisions(held: PageService, page: Page) -> None:

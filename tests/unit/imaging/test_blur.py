@@ -28,7 +28,7 @@ from photo_pipeline.stages.detect import STAGE, DetectParameters, detect
 from photo_pipeline.stages.resize import ResizeParameters, resize
 from photo_pipeline.stages.watermark import WatermarkParameters, watermark
 from support.paths import ROOT
-from support.pictures import save
+from support.pictures import gaussian_noise, save
 from support.pipeline import make_photo
 
 FACE: Final[Box] = (0.35, 0.11, 0.18, 0.23)
@@ -70,7 +70,7 @@ def overlap(one: Sequence[float], other: Sequence[float]) -> float:
 
 
 def noise(size: tuple[int, int], mode: str = "RGB") -> Image.Image:
-    return Image.effect_noise(size, 200).convert(mode)
+    return gaussian_noise(size, 200).convert(mode)
 
 
 @pytest.mark.parametrize("photo", ["astronaut.jpg", "photographer-gray.jpg"])

@@ -6,7 +6,6 @@ import re
 import struct
 import subprocess
 import sys
-import time
 import warnings
 import zlib
 from collections.abc import Iterator
@@ -34,7 +33,7 @@ from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.encode import WRITTEN, encode, written_format
 from photo_pipeline.imaging.scale import fit, shrink
-from support.pictures import save
+from support.pictures import gaussian_noise, save
 
 RED, GREEN, BLUE = (255, 0, 0), (0, 160, 0), (0, 0, 255)
 GRID = ((RED, GREEN, BLUE), ((255, 255, 0), (255, 255, 255), (0, 0, 0)))  # 3 x 2, no symmetry
@@ -278,13 +277,12 @@ def test_unknown_orientation_means_upright(value: int) -> None:
     assert is_grid(open_upright(data))
 
 
-def test_probe_refuses_a_bomb_quickly_and_without_warnings() -> None:
+def test_probe_refuses_a_bomb_without_decoding_or_warnings(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Image.core, "new", lambda *_: pytest.fail("pixels were allocated"))
     with warnings.catch_warnings():
         warnings.simplefilter("error")
-        began = time.process_time()
         with pytest.raises(TooManyPixelsError, match="50000 x 50000 = 2500000000 pixels"):
             look(huge_png(50_000, 50_000), 100_000_000)
-        assert time.process_time() - began < 1
 
 
 def test_probe_allows_exactly_the_limit() -> None:
@@ -357,7 +355,7 @@ def test_damage_is_described_in_plain_words(name: str) -> None:
 @pytest.mark.filterwarnings("ignore::UserWarning")
 @pytest.mark.parametrize("name", FORMATS)
 def test_a_truncated_image_is_unreadable(name: str) -> None:
-    noise = Image.effect_noise((160, 120), 80).convert("RGB")
+    noise = gaussian_noise((160, 120), 80).convert("RGB")
     data = EVERY_FORMAT[name] if name == "heic" else save(noise, FORMATS[name].pillow)
     for length in (len(data) // 2, HEAD_BYTES, 16):
         with pytest.raises(UnreadableImageError):
@@ -373,7 +371,7 @@ def test_garbage_is_unreadable(data: bytes) -> None:
 
 
 def test_corrupt_pixels_are_unreadable() -> None:
-    data = bytearray(save(Image.effect_noise((160, 120), 80), "PNG"))
+    data = bytearray(save(gaussian_noise((160, 120), 80), "PNG"))
     data[len(data) // 2] ^= 0xFF
     with pytest.raises(UnreadableImageError):
         open_upright(bytes(data))
@@ -432,7 +430,7 @@ def test_a_smaller_picture_keeps_its_size() -> None:
 
 @pytest.mark.parametrize("box", [640, 500, 333, 100, 17, 1])
 def test_shrink_on_load_matches_shrinking_afterwards(box: int) -> None:
-    image = shrink(Image.effect_noise((60, 45), 90), (60, 45)).resize((1200, 899)).convert("RGB")
+    image = shrink(gaussian_noise((60, 45), 90), (60, 45)).resize((1200, 899)).convert("RGB")
     data = save(image, "JPEG", quality=95)
     small = open_upright(data, box)
     assert small.size == fit((1200, 899), box)
@@ -744,7 +742,7 @@ def test_a_profile_applies_under_alpha_and_to_grey() -> None:
 
 
 def test_srgb_pixels_stay_as_they_are() -> None:
-    image = Image.effect_noise((64, 64), 90).convert("RGB")
+    image = gaussian_noise((64, 64), 90).convert("RGB")
     data = save(image, "PNG", icc_profile=srgb_profile())
     assert open_upright(data).tobytes() == image.tobytes()
 

@@ -5,7 +5,6 @@ import random
 import struct
 import subprocess
 import sys
-import time
 import tracemalloc
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -19,6 +18,7 @@ from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.decode.opening import displayed_size, open_upright
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
+from support.call_count import at_most_calls
 from support.heif_files import box, clap, item, rebuilt
 from support.pictures import save
 
@@ -295,10 +295,8 @@ def forged(kind: bytes, content: bytes) -> bytes:
     ids=["places", "properties", "references", "items"],
 )
 def test_a_forged_list_is_refused_quickly(data: bytes) -> None:
-    start = time.process_time()
-    with pytest.raises(UnreadableImageError):
+    with at_most_calls(2_000_000), pytest.raises(UnreadableImageError):
         probed_size(data)
-    assert time.process_time() - start < 1
 
 
 def with_preview(preview: Image.Image, photo: Image.Image, **options: Any) -> bytes:

@@ -2,7 +2,6 @@
 
 import io
 import struct
-import time
 import zlib
 
 import pytest
@@ -16,17 +15,17 @@ from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.imaging.decode.readers.gif import MAX_FRAMES
 from photo_pipeline.imaging.decode.readers.jpeg import MAX_SCANS
 from photo_pipeline.imaging.metadata.iptc import resource_blocks
+from support.call_count import at_most_calls
 from support.pictures import save
 
 GREY = Image.linear_gradient("L")
 PARTS = 2_000_000
+MAX_CALLS = 30 * MAX_READS  # reading all parts takes ten million and more
 
 
-def refused_within_a_second(data: bytes) -> str:
-    start = time.process_time()
-    with pytest.raises(UnreadableImageError) as refusal:
+def refused_early(data: bytes) -> str:
+    with at_most_calls(MAX_CALLS), pytest.raises(UnreadableImageError) as refusal:
         probe(io.BytesIO(data), 10**9)
-    assert time.process_time() - start < 1
     return str(refusal.value)
 
 
@@ -54,9 +53,7 @@ def with_parts(format_: str, count: int) -> bytes:
 
 @pytest.mark.parametrize("format_", ["TIFF", "JPEG", "PNG", "GIF", "JPEG2000"])
 def test_a_header_of_too_many_parts_is_refused(format_: str) -> None:
-    assert f"too many parts (limit {MAX_READS})" in refused_within_a_second(
-        with_parts(format_, PARTS)
-    )
+    assert f"too many parts (limit {MAX_READS})" in refused_early(with_parts(format_, PARTS))
 
 
 @pytest.mark.parametrize("format_", ["JPEG", "PNG", "GIF", "JPEG2000"])
@@ -69,9 +66,7 @@ def test_a_png_of_too_many_chunks_is_refused() -> None:
     picture, chunk = save(GREY, "PNG"), b"\0\0\0\0IDAT" + struct.pack(">I", zlib.crc32(b"IDAT"))
     end = len(picture) - 12
     assert accepted(picture[:end] + chunk * 10_000 + picture[end:]).width == GREY.width
-    assert "too many parts" in refused_within_a_second(
-        picture[:end] + chunk * PARTS + picture[end:]
-    )
+    assert "too many parts" in refused_early(picture[:end] + chunk * PARTS + picture[end:])
 
 
 def test_a_side_of_too_many_pixels_is_refused() -> None:
@@ -80,9 +75,8 @@ def test_a_side_of_too_many_pixels_is_refused() -> None:
 
 
 def test_photoshop_resources_without_end_take_no_time() -> None:
-    start = time.process_time()
-    assert len(list(resource_blocks(b"8BIM\4\4\0\0\0\0\0\0" * PARTS))) < PARTS / 100
-    assert time.process_time() - start < 1
+    with at_most_calls(MAX_CALLS):
+        assert len(list(resource_blocks(b"8BIM\4\4\0\0\0\0\0\0" * PARTS))) < PARTS / 100
 
 
 def test_too_large_texts_are_refused_in_plain_words() -> None:
@@ -96,9 +90,8 @@ def test_too_large_texts_are_refused_in_plain_words() -> None:
 def test_frames_beyond_the_limit_take_no_time() -> None:
     picture = save(Image.new("P", (1, 1)), "GIF")
     frame = picture[picture.index(b",", 13) : -1]
-    start = time.process_time()
-    assert frame_count(picture[:-1] + frame * PARTS + b";") == MAX_FRAMES + 1
-    assert time.process_time() - start < 1
+    with at_most_calls(MAX_CALLS):
+        assert frame_count(picture[:-1] + frame * PARTS + b";") == MAX_FRAMES + 1
 
 
 def test_a_gif_of_too_many_sub_blocks_is_refused() -> None:
@@ -117,14 +110,14 @@ def with_scans(count: int, size: tuple[int, int] = (256, 256), colour: str = "L"
 
 def test_a_jpeg_of_too_many_scans_is_refused() -> None:
     assert accepted(with_scans(MAX_SCANS)).width == 256
-    assert f"more than {MAX_SCANS} scans" in refused_within_a_second(with_scans(MAX_SCANS + 1))
-    assert "scans" in refused_within_a_second(with_scans(20_000))
+    assert f"more than {MAX_SCANS} scans" in refused_early(with_scans(MAX_SCANS + 1))
+    assert "scans" in refused_early(with_scans(20_000))
 
 
 def test_a_jpeg_may_have_fewer_scans_the_larger_it_is() -> None:
     """Because each scan passes over all pixels."""
     assert accepted(with_scans(60, (10_000, 10_000))).width == 10_000
-    assert "scans" in refused_within_a_second(with_scans(200, (10_000, 10_000)))
+    assert "scans" in refused_early(with_scans(200, (10_000, 10_000)))
 
 
 def test_scans_are_counted_in_a_baseline_jpeg_too() -> None:
@@ -134,4 +127,4 @@ def test_scans_are_counted_in_a_baseline_jpeg_too() -> None:
     colours = b"\xff\xc0\0\x11" + grey[frame + 4 : frame + 9] + b"\3\1\x11\0\2\x11\0\3\x11\0"
     head = grey[:frame] + colours + grey[frame + 13 : scan]
     assert accepted(head + grey[scan:-2] * 3 + grey[-2:]).width == GREY.width
-    assert "scans" in refused_within_a_second(head + grey[scan:-2] * 600 + grey[-2:])
+    assert "scans" in refused_early(head + grey[scan:-2] * 600 + grey[-2:])

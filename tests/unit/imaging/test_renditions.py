@@ -17,7 +17,7 @@ from photo_pipeline.imaging.resize import framing
 from photo_pipeline.stages import resize as stage
 from photo_pipeline.stages.resize import STAGE, ResizeParameters, resize
 from support.paths import SAMPLES
-from support.pictures import save
+from support.pictures import gaussian_noise, save
 
 PHOTO = (900, 600)
 
@@ -167,7 +167,7 @@ def test_a_jpeg_has_the_chosen_background(background: str, expected: int) -> Non
 
 
 def test_progressive_chroma_and_effort_are_applied() -> None:
-    noisy = Image.effect_noise((400, 300), 80).convert("RGB")
+    noisy = gaussian_noise((400, 300), 80).convert("RGB")
     plain, progressive, dense, small = run(
         save(noisy),
         {"longest_side": 400, "format": "jpeg"},
@@ -583,7 +583,7 @@ def test_the_ground_has_a_colour_of_the_picture() -> None:
 
 
 def test_the_ground_of_a_cut_out_graphic_is_transparent() -> None:
-    image = Image.merge("RGB", [Image.effect_noise((300, 300), 90)] * 3).convert("RGBA")
+    image = Image.merge("RGB", [gaussian_noise((300, 300), 90)] * 3).convert("RGBA")
     image.putalpha(0)  # which leaves various colours at the edges
     image.paste((0, 0, 255, 255), (100, 50, 200, 300))
     wide = {"width": 600, "height": 300, "fit": "fill", "enlarge": True}

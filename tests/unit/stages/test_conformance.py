@@ -19,6 +19,7 @@ from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.stages import load
+from support.pictures import gaussian_noise
 
 IMPURE = {
     "aio_pika", "aiofiles", "aiohttp", "asyncio", "http", "logging", "motor", "multiprocessing",
@@ -31,7 +32,7 @@ OURS = tuple(
 
 
 def photo() -> bytes:
-    image = Image.effect_noise((64, 48), 90).resize((2600, 1950)).convert("RGB")
+    image = gaussian_noise((64, 48), 90).resize((2600, 1950)).convert("RGB")
     out = io.BytesIO()
     image.save(out, "JPEG")
     return out.getvalue()

@@ -16,7 +16,7 @@ from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.analysis.perceptual_hash import phash
 from photo_pipeline.imaging.cielab import from_lab, to_lab
 from photo_pipeline.stages.detect import STAGE, DetectParameters, detect
-from support.pictures import save
+from support.pictures import gaussian_noise, save
 
 
 def facts(image: Image.Image | bytes, **parameters: Any) -> dict[str, Any]:
@@ -63,7 +63,7 @@ def test_red_is_red() -> None:
 
 def test_noise_of_one_colour_is_one_colour() -> None:
     red = Image.new("RGB", (640, 480), (220, 30, 30))
-    grain = Image.effect_noise((640, 480), 4).convert("RGB")
+    grain = gaussian_noise((640, 480), 4).convert("RGB")
     found = facts(save(Image.blend(red, grain, 0.2), "JPEG", quality=82))["colours"]
     assert len(found) == 1
     assert found[0]["share"] == 1.0

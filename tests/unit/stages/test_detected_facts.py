@@ -17,7 +17,7 @@ from photo_pipeline.inference.object_model import GIVEN
 from photo_pipeline.stages.detect import STAGE, DetectParameters, detect
 from photo_pipeline.stages.resize import ResizeParameters, resize
 from support.paths import ROOT, SAMPLES
-from support.pictures import save
+from support.pictures import gaussian_noise, save
 
 
 @dataclass(frozen=True)
@@ -223,7 +223,7 @@ def test_detectors_accept_pictures_of_any_shape(size: tuple[int, int]) -> None:
 
 def test_noise_costs_no_more_than_a_crowd() -> None:
     """Thousands of candidates for faces are cut down before the costly networks see them."""
-    noise = Image.effect_noise((1024, 1024), 200).convert("RGB")
+    noise = gaussian_noise((1024, 1024), 200).convert("RGB")
     found = detect({"1280": save(noise)}, DetectParameters(detectors=("faces",)))
     assert found.facts["detectors"]["faces"]["status"] == "run"
     assert found.timings_ms["faces"] < 20_000

@@ -13,7 +13,7 @@ from pydantic import ValidationError
 from photo_pipeline.domain.stage import Output, Picture
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.stages.resize import STAGE, ResizeParameters, resize
-from support.pictures import as_stored, save
+from support.pictures import as_stored, gaussian_noise, save
 
 
 def noise(width: int, height: int) -> Image.Image:
@@ -197,7 +197,7 @@ def test_the_same_input_gives_the_same_bytes() -> None:
 
 
 def test_a_lower_quality_gives_smaller_files() -> None:
-    data = save(Image.effect_noise((600, 400), 60), "PNG")
+    data = save(gaussian_noise((600, 400), 60), "PNG")
     sizes = [
         len(resize({"original": data}, ResizeParameters(sizes=(512,), quality=q)).pictures[0].data)
         for q in (30, 60, 90)

@@ -4,7 +4,6 @@ import base64
 import io
 import json
 import random
-import time
 from collections.abc import Callable
 from functools import cache, partial
 from pathlib import Path
@@ -31,8 +30,9 @@ from photo_pipeline.stages.watermark import (
     looks,
     watermark,
 )
+from support.call_count import at_most_calls
 from support.paths import SAMPLES
-from support.pictures import save
+from support.pictures import gaussian_noise, save
 
 POSITIONS: tuple[Position, ...] = get_args(Position)
 SIZE = (640, 480)
@@ -73,7 +73,7 @@ GROUNDS = {
     "black": Image.new("RGB", SIZE, "black"),
     "grey": Image.new("RGB", SIZE, (128, 128, 128)),
     "white": Image.new("RGB", SIZE, "white"),
-    "busy": Image.merge("RGB", [Image.effect_noise(SIZE, 60) for _ in range(3)]),
+    "busy": Image.merge("RGB", [gaussian_noise(SIZE, 60, seed) for seed in range(3)]),
 }
 
 
@@ -492,11 +492,10 @@ def test_garbage_is_refused() -> None:
         watermark({"x": b"\xff\xd8\xff\xe0"}, WatermarkParameters(renditions=("x",)))
 
 
-def test_twelve_megapixels_take_less_than_a_second() -> None:
+def test_twelve_megapixels_are_not_handled_pixel_by_pixel() -> None:
     data = save(Image.new("RGB", (4000, 3000), (90, 120, 30)), "JPEG")
-    began = time.process_time()
-    watermark({"x": data}, WatermarkParameters(renditions=("x",)))
-    assert time.process_time() - began < 1
+    with at_most_calls(500_000):
+        watermark({"x": data}, WatermarkParameters(renditions=("x",)))
 
 
 def test_a_marked_original_keeps_no_more_metadata_than_a_rendition() -> None:

@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from aiohttp.test_utils import unused_port
 from multidict import CIMultiDict, CIMultiDictProxy
 
 from photo_pipeline.api.uploading.idempotency import idempotency_key
@@ -140,10 +139,10 @@ async def test_uploads_fail_if_the_service_stays_busy(
 
 
 async def test_an_unreachable_service_is_reported(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], closed_port: int
 ) -> None:
     files_in(tmp_path, "a.jpg")
-    url = f"http://127.0.0.1:{unused_port()}"
+    url = f"http://127.0.0.1:{closed_port}"
     assert await run([tmp_path], url) == 1
     printed = capsys.readouterr()
     advice = "start the service, or set PHOTO_URL"
