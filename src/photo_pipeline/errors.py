@@ -366,7 +366,7 @@ class AwaitingDetectionError(PermanentError, http_status=409):
 
 
 class NotModeratedError(PermanentError, http_status=409):
-    """The photo cannot be reviewed: it has no gate, or detection has not checked it yet."""
+    """The photo has no verdict: it has no gate, or detection has not checked it yet."""
 
 
 class StageNotReusableError(PermanentError, http_status=409):
@@ -400,7 +400,7 @@ class FieldTooLargeError(BadInputError):
 
 
 class PreconditionFailedError(BadInputError, http_status=412):
-    """The stored file does not match If-Match."""
+    """The stored file, or the revision of the photo, does not match If-Match."""
 
 
 class RangeNotSatisfiableError(BadInputError, http_status=416):

@@ -15,6 +15,7 @@ from photo_pipeline.domain.messages import (
     verdict_events,
 )
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.status import UNFINISHED
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
 from photo_pipeline.storage.photos import Photos
 
@@ -42,7 +43,7 @@ async def dispatch(photo: Photo, photos: Photos, publisher: Publisher) -> None:
     stays pending.
     """
     await publisher.work(first_message(photo), trace=photo.trace)
-    await photos.clear_outbox(photo.id, photo.run)
+    await photos.clear_outbox(photo.id, photo.run, seen=photo.revision)
     log.info("photo.dispatched", photo_id=photo.id)
 
 
@@ -52,6 +53,7 @@ async def start_background(photo: Photo, photos: Photos, publisher: Publisher) -
     From the first effect on, the outbox chore of ``reconcile`` finishes what a crash interrupts.
     Raises BrokerUnavailableError or StoreUnavailableError.
     """
+    await publish_verdicts(photo, publisher)  # the start replaces what the outbox holds
     started = await photos.end_background(photo, at=utc_now())
     if started is None:
         return False
@@ -87,11 +89,18 @@ async def send_verdicts(photo: Photo, photos: Photos, publisher: Publisher) -> N
     """Publish the pending verdicts on a photo, then clear the outbox.
 
     If the process dies in between, the events are repeated with the same ids. If another verdict
-    was given meanwhile, the outbox stays pending until that one is published too. Raises
-    BrokerUnavailableError or StoreUnavailableError.
+    was given meanwhile, the outbox stays pending until that one is published too. It also stays
+    pending if it may hold the message of a run. Raises BrokerUnavailableError or
+    StoreUnavailableError.
     """
     await publish_verdicts(photo, publisher)
-    await photos.clear_outbox(photo.id, photo.run, photo.revision)
+    if not is_running(photo):
+        await photos.clear_outbox(photo.id, photo.run, photo.revision)
+
+
+def is_running(photo: Photo) -> bool:
+    """Return whether a run of *photo* needs its message."""
+    return photo.status in UNFINISHED and not photo.background
 
 
 async def publish_verdicts(photo: Photo, publisher: Publisher) -> None:

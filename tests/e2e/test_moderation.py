@@ -146,9 +146,11 @@ async def test_a_person_decides_and_may_change_the_decision(
     assert [bool(e.photo.renditions) for e in events] == [False, True, False, False]
     plain = await fleet.upload(api, PHOTO)
     await fleet.outcome(api, plain)
-    status, problem = await _decide(fleet, api, plain, verdict="reject", by="bob")
+    status, problem = await _decide(fleet, api, plain, verdict="approve", by="bob")
     assert (status, problem["code"]) == (409, "not_moderated")
     assert (await _get(fleet, api, f"/review/{plain}/640"))[0] == 409
+    assert (await _decide(fleet, api, plain, verdict="reject", by="bob"))[0] == 200
+    await _closed(fleet, api, plain, 403, "held")
     assert (await _decide(fleet, api, "nothing", verdict="reject", by="bob"))[0] == 404
 
 

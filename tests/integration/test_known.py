@@ -30,6 +30,14 @@ def _picture(number: int, **fields: str) -> KnownPicture:
     return KnownPicture(**{**made, **fields}, at=NOW + timedelta(seconds=number // 2))
 
 
+async def test_ignored_picture_does_not_count(known: KnownPictures) -> None:
+    own, other = _picture(1), _picture(2, sha256=f"{1:064x}")
+    await known.put([own])
+    assert await known.label_of(own.likeness, ignore=own.id) is None
+    await known.put([other])
+    assert await known.label_of(own.likeness, ignore=own.id) == other.label
+
+
 async def test_pictures_are_listed_newest_first_until_they_are_removed(
     known: KnownPictures,
 ) -> None:

@@ -2,10 +2,12 @@
 
 import asyncio
 from datetime import timedelta
+from typing import Any
 
 import pytest
 
 from photo_pipeline.domain import changes
+from photo_pipeline.domain.moderation import Gate, Moderation, decided
 from photo_pipeline.domain.photo import Photo, Position, Rendition, StageError, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
@@ -214,6 +216,38 @@ async def test_the_outbox_is_pending_until_cleared(photos: Photos, photo: Photo)
     await photos.clear_outbox(photo.id, run=1)
     assert [p.id async for p in photos.pending_outbox(before=later)] == []
     assert (await photos.get(photo.id)).revision == 1
+
+
+def _rejection(photo: Photo) -> changes.Change:
+    before = photo.moderation or Moderation(gate=Gate.OFF)
+    verdict = decided(before, approve=False, by="ada", reason=None, at=utc_now())
+    return changes.photo_judged(photo, verdict, at=utc_now())
+
+
+async def test_outbox_stays_pending_for_an_unseen_decision(photos: Photos, photo: Photo) -> None:
+    assert (await photos.apply(photo.id, 1, _rejection(photo))).applied
+    assert (await photos.apply(photo.id, 1, _start())).applied
+    for seen, pending in ((1, True), (2, False)):
+        await photos.clear_outbox(photo.id, run=1, seen=seen)
+        assert ((await photos.get(photo.id)).owed_since is not None) is pending
+
+
+@pytest.mark.parametrize("moderation", [None, Moderation(gate=Gate.HOLD)])
+async def test_detection_does_not_overwrite_a_concurrent_rejection(
+    photos: Photos, moderation: Moderation | None
+) -> None:
+    for rejected in (False, True):
+        photo = make_photo(["detect"], moderation=moderation)
+        await photos.insert(photo)
+        if rejected:
+            assert (await photos.apply(photo.id, 1, _rejection(photo))).applied
+        attempt: dict[str, Any] = {"attempt": 1, "worker": "w", "at": utc_now()}
+        results: dict[str, Any] = {"recipe": "r", "renditions": (), "facts": {}, "next_stage": None}
+        done = changes.stage_done(
+            "detect", **results, moderation=moderation, known="spam", **attempt
+        )
+        result = await photos.apply(photo.id, 1, changes.stage_started("detect", **attempt), done)
+        assert result.applied is not rejected
 
 
 async def _found(photos: Photos, status: StageStatus, *, seconds: float = 1) -> list[str]:

@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any, Final
 
 from photo_pipeline.domain.moderation import (
+    FLAGGED,
     Gate,
     Moderation,
     Verdict,
@@ -133,9 +134,9 @@ def stage_done(
 ) -> Change:
     """Record the results of a stage, and that the photo now waits for *next_stage*.
 
-    Detection also updates *moderation*, the verdict so far. *moves*: the photo is an animation.
-    *known* is the label of a picture that is to stay out. *alt_text* is that of the photo, which
-    the one in its file does not replace.
+    Detection also updates *moderation*, the verdict so far, and is legal only while the photo has
+    that verdict. *moves*: the photo is an animation. *known* is the label of a picture that is to
+    stay out. *alt_text* is that of the photo, which the one in its file does not replace.
     """
     sets = _slot(
         stage,
@@ -148,6 +149,7 @@ def stage_done(
         facts=dict(facts),
     )
     of_file: dict[str, Any] = {}
+    expects: dict[str, Any] = {}
     if stage == RESIZE:
         sets |= {name: facts.get(name) for name in OF_FILE if name not in EDITABLE}
         of_file = {name: facts.get(name) for name in EDITABLE}
@@ -158,6 +160,7 @@ def stage_done(
         if moderation is not None or known is not None:
             verdict = after_detection(moderation, facts, at, moves=moves, known=known)
             sets["moderation"] = verdict.model_dump(mode="python") if verdict else None
+            expects = _same_verdict(moderation)
     if next_stage is None:  # until ``photo_done``, before which the worker may crash
         sets |= _position(stage, StageStatus.DONE, at)
     else:
@@ -168,6 +171,7 @@ def stage_done(
         stage_status=StageStatus.DONE,
         sets=sets,
         of_file=of_file,
+        expects=expects,
         entry=TimelineEntry(
             at=at, type=EventType.STAGE_DONE, stage=stage, attempt=attempt, worker=worker
         ),
@@ -252,9 +256,12 @@ def photo_requeued(
         repeated[name] = StageSlot(recipe=old.recipe, renditions=old.renditions, facts=old.facts)
     repeated[from_stage] = repeated[from_stage].model_copy(update={"queued_at": at})
     moderation = awaiting(preset.gate, photo.moderation, known=known, at=at)
-    if moderation is not None and DETECT in reused:
-        facts = reused[DETECT].facts
-        moderation = after_detection(moderation, facts, at, moves=photo.moves, known=known)
+    if moderation is not None:
+        if DETECT in reused:
+            facts = reused[DETECT].facts
+            moderation = after_detection(moderation, facts, at, moves=photo.moves, known=known)
+        elif photo.moderation and known is None and _stays_passed(photo, preset):
+            moderation = photo.moderation.model_copy(update={"gate": preset.gate})
     return Change(
         photo_status=PhotoStatus.QUEUED,
         sets={
@@ -273,9 +280,25 @@ def photo_requeued(
         },
         increments={"run": 1},
         fills_outbox=True,
-        expects={"moderation.verdict": photo.moderation.verdict} if photo.moderation else {},
+        expects=_same_verdict(photo.moderation),
         entry=TimelineEntry(at=at, type=EventType.PHOTO_QUEUED),
     )
+
+
+def _stays_passed(photo: Photo, preset: Preset) -> bool:
+    """Return whether detection has passed the picture that it will see again, by the same rules."""
+    passed = photo.moderation is not None and photo.moderation.verdict is Verdict.PASSED
+    return passed and all(
+        preset.stages.get(stage) == photo.preset.stages.get(stage) for stage in (RESIZE, DETECT)
+    )
+
+
+def _same_verdict(moderation: Moderation | None) -> dict[str, Any]:
+    """Return what a change expects that must not overwrite a moderator's concurrent decision."""
+    return {
+        "moderation.verdict": moderation and moderation.verdict,
+        "moderation.at": moderation and moderation.at,
+    }
 
 
 def photo_deleted(photo: Photo, *, at: datetime) -> Change:
@@ -297,7 +320,7 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
             "uploaded_by": None,
             ALT_TEXT: None,
             **dict.fromkeys(OF_FILE),
-            **({"texts": {}} if photo.texts else {}),
+            "texts": {},  # also if *photo* has none: an edit may come first
             "moderation": None,
             "found": None,
             "finished_at": at,
@@ -311,9 +334,9 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
 
 
 def photo_judged(photo: Photo, moderation: Moderation, *, at: datetime) -> Change:
-    """Record a moderator's decision about a done photo; its event is pending in the outbox.
+    """Record a moderator's decision, in any status; its event is pending in the outbox.
 
-    Legal only while the verdict is that of *photo*: of two concurrent decisions the first wins.
+    Legal only at the revision of *photo*: of two concurrent decisions the first wins.
     """
     entry = TimelineEntry(
         at=at, type=_VERDICT_EVENT[moderation.verdict], by=moderation.by, reason=moderation.reason
@@ -329,21 +352,30 @@ def decision_withdrawn(
     *known* is the label of a picture that is to stay out. Legal under the same condition as a
     decision, and published like one.
     """
-    gate = photo.moderation.gate if photo.moderation else Gate.OFF
+    before = photo.moderation or Moderation(gate=Gate.OFF)
     moderation = judged(
-        Moderation(gate=gate), photo.facts(DETECT), at, moves=photo.moves, known=known
+        Moderation(gate=before.gate), photo.facts(DETECT), at, moves=photo.moves, known=known
     )
+    if moderation.released and before.band not in (None, moderation.band):
+        # Detection flagged it, and passed it only in a later run, which releases nothing.
+        flagged = {"verdict": Verdict.REVIEW, "by": None, "reason": FLAGGED, "at": at}
+        moderation = before.model_copy(update=flagged)
+    elif _awaits_detection(photo) and known is None and moderation.band in (None, "ok"):
+        moderation = Moderation(gate=before.gate)  # facts of an earlier run release nothing
     entry = TimelineEntry(at=at, type=EventType.PHOTO_UNDECIDED, by=by, reason=reason)
     return _verdict_changed(photo, moderation, entry)
 
 
+def _awaits_detection(photo: Photo) -> bool:
+    gated = photo.preset.gate is not Gate.OFF and DETECT in photo.pipeline
+    return gated and photo.stages[DETECT].status is not StageStatus.DONE
+
+
 def _verdict_changed(photo: Photo, moderation: Moderation, entry: TimelineEntry) -> Change:
-    if photo.moderation is None:
-        raise ValueError(f"photo {photo.id} has no gate")
     return Change(
-        photo_status=PhotoStatus.DONE,
+        photo_status=photo.status,
         sets={"moderation": moderation.model_dump(mode="python")},
-        expects={"moderation.verdict": photo.moderation.verdict},
+        expects={"revision": photo.revision},
         fills_outbox=True,
         entry=entry,
     )

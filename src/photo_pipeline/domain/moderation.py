@@ -3,7 +3,8 @@
 A preset with a gate holds photos until detection has passed them. If the detector flags a photo or
 does not run, a moderator decides: a photo is never released just because no detector ran.
 
-A known picture (``known.py``) is held even without a gate.
+A known picture (``known.py``) and a rejected photo are held even without a gate. Only a moderator
+releases a held photo: another run does not, whatever its preset.
 """
 
 from collections.abc import Mapping
@@ -42,6 +43,11 @@ WAITING: Final = (Verdict.REVIEW, Verdict.BLOCKED)
 """With these a photo is in the review list."""
 BY_A_PERSON: Final = (Verdict.APPROVED, Verdict.REJECTED)
 
+FLAGGED: Final = "flagged for review by detection"
+_KNOWN: Final = "known picture: "
+_WAS_KNOWN: Final = "held as a known picture in an earlier run"
+_LOST_GATE: Final = "moved to a preset without a gate before detection had passed it"
+
 
 class Moderation(BaseModel):
     """The verdict on a photo, with its reason and time.
@@ -75,13 +81,19 @@ def awaiting(
 ) -> Moderation | None:
     """Return the moderation of a new run; None without a gate, unless the picture is *known*.
 
-    A moderator's decision from *before* stays valid. So reprocessing with a preset without a gate
-    does not release a rejected photo, and does not hold an approved one that never had a gate.
+    A moderator's decision from *before* stays valid, and so does a wait for one. The exception is a
+    photo that was held as a known picture and no longer is one: it is judged like an upload.
     """
-    if before is not None and before.verdict in BY_A_PERSON:
-        kept = before.model_copy(update={"gate": gate})
+    if before is not None:
         loses_gate = gate is Gate.OFF and before.gate is not Gate.OFF
-        return None if loses_gate and kept.released else kept
+        if before.verdict in BY_A_PERSON:
+            kept = before.model_copy(update={"gate": gate})
+            return None if loses_gate and kept.released else kept
+        if before.verdict in WAITING and (known is not None or not known_label(before)):
+            kept = before if loses_gate else before.model_copy(update={"gate": gate})
+            return kept if known is None else _blocked(kept, known, at)
+        if loses_gate and not before.released:
+            return Moderation(gate=before.gate, verdict=Verdict.REVIEW, reason=_LOST_GATE, at=at)
     if gate is not Gate.OFF:
         return Moderation(gate=gate)
     return None if known is None else _blocked(Moderation(gate=gate), known, at)
@@ -95,10 +107,19 @@ def after_detection(
     moves: bool = False,
     known: str | None = None,
 ) -> Moderation | None:
-    """Return what ``judged`` does; None without a gate, unless the picture is *known*."""
-    if before is None or (before.gate is Gate.OFF and before.verdict not in BY_A_PERSON):
+    """Return what ``judged`` does, but keep a photo in the review list.
+
+    Return None without a gate, unless the photo is held or the picture is *known*.
+    """
+    if before is None or (
+        before.gate is Gate.OFF and before.verdict not in (*BY_A_PERSON, *WAITING)
+    ):
         return None if known is None else judged(Moderation(gate=Gate.OFF), facts, at, known=known)
-    return judged(before, facts, at, moves=moves, known=known)
+    after = judged(before, facts, at, moves=moves, known=known)
+    if before.verdict in WAITING and known is None and (after.released or after.band is None):
+        # This run may have another hash, so the next one must not take the picture as let in.
+        return before.model_copy(update={"reason": _WAS_KNOWN} if known_label(before) else {})
+    return after
 
 
 def judged(
@@ -128,7 +149,7 @@ def judged(
         case "ok":
             verdict = Verdict.PASSED
         case "review":
-            reason = "flagged for review by detection"
+            reason = FLAGGED
         case "block":
             reason = "flagged as unsafe by detection"
             verdict = Verdict.BLOCKED if before.gate is Gate.BLOCK else Verdict.REVIEW
@@ -138,8 +159,16 @@ def judged(
 
 
 def _blocked(before: Moderation, known: str, at: datetime | None) -> Moderation:
-    reason = f"known picture: {known}"
+    reason = f"{_KNOWN}{known}"
     return before.model_copy(update={"verdict": Verdict.BLOCKED, "reason": reason, "at": at})
+
+
+def known_label(moderation: Moderation | None) -> str | None:
+    """Return the label of the known picture for which a photo is blocked, else None."""
+    if moderation is None or moderation.verdict is not Verdict.BLOCKED:
+        return None
+    reason = moderation.reason or ""
+    return reason.removeprefix(_KNOWN) if reason.startswith(_KNOWN) else None
 
 
 def decided(

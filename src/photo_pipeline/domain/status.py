@@ -78,7 +78,7 @@ TERMINAL: Final = frozenset({PhotoStatus.DONE, PhotoStatus.FAILED, PhotoStatus.D
 VERDICT_EVENTS: Final = frozenset(
     {EventType.PHOTO_APPROVED, EventType.PHOTO_REJECTED, EventType.PHOTO_UNDECIDED}
 )
-"""Decisions of moderators about done photos."""
+"""Decisions of moderators, about photos in any status."""
 
 WITHOUT_STATUS: Final = VERDICT_EVENTS | {EventType.PHOTO_EDITED}
 """Events that leave the status of the photo as it is."""
@@ -88,7 +88,7 @@ TERMINAL_EVENTS: Final = VERDICT_EVENTS | {
     EventType.PHOTO_FAILED,
     EventType.PHOTO_DELETED,
 }
-"""Events after which a photo is in a terminal status."""
+"""Events that end a run, and the decisions of moderators."""
 
 _Status = TypeVar("_Status", PhotoStatus, StageStatus)
 

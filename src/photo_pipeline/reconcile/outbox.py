@@ -22,7 +22,7 @@ from photo_pipeline.errors import (
     WrongStorageError,
 )
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import dispatch, erase, publish_verdicts, send_verdicts
+from photo_pipeline.outbox import dispatch, erase, is_running, publish_verdicts, send_verdicts
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.photos import Photos
 
@@ -79,10 +79,10 @@ async def _flush(photo: Photo, photos: Photos, blobs: Blobs, publisher: Publishe
     if photo.status is PhotoStatus.DELETED:
         await erase(photo, photos, blobs, publisher)
         return "erase"
-    if photo.status is PhotoStatus.DONE and verdict_events(photo):
+    if not is_running(photo) and verdict_events(photo):
         await send_verdicts(photo, photos, publisher)
         return "verdict"
-    # Verdicts on the previous run may be pending too, and dispatch clears the whole outbox.
+    # Verdicts may be pending too, and dispatch clears the whole outbox.
     await publish_verdicts(photo, publisher)
     # The message enters its queue only now; lost_messages.py compares that time.
     await photos.queued_again(photo.id, photo.run, at=utc_now())

@@ -4,7 +4,8 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from photo_pipeline.domain.known import KnownPicture, Likeness, approved
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.moderation import known_label
+from photo_pipeline.domain.photo import DETECT, Photo
 
 
 class KnownPictures(Protocol):
@@ -13,8 +14,11 @@ class KnownPictures(Protocol):
     async def ensure_indexes(self) -> None:
         """Create the indexes for the queries below; idempotent."""
 
-    async def label_of(self, likeness: Likeness) -> str | None:
-        """Return the label of the most similar known picture, None if there is none."""
+    async def label_of(self, likeness: Likeness, ignore: str | None = None) -> str | None:
+        """Return the label of the most similar known picture, None if there is none.
+
+        The picture with the id *ignore* does not count.
+        """
 
     async def put(self, pictures: Sequence[KnownPicture]) -> int:
         """Remember *pictures*, instead of those with the same ids; return how many are new."""
@@ -42,4 +46,12 @@ async def label_to_hold(photo: Photo, known: KnownPictures) -> str | None:
 
     Return None if its picture is not known, or if a moderator has approved this photo.
     """
-    return None if approved(photo) else await known.label_of(Likeness.of(photo))
+    if approved(photo):
+        return None
+    likeness = Likeness.of(photo)
+    if (label := await known.label_of(likeness)) is not None:
+        return label
+    # A preset without detection drops the hash that matched: then the label must leave the list.
+    label = known_label(photo.moderation)
+    lost_hash = likeness.hash is None and any(entry.stage == DETECT for entry in photo.timeline)
+    return label if label and lost_hash and await known.page(None, 1, label) else None

@@ -221,11 +221,13 @@ class Photos(Protocol):
     def pending_outbox(self, before: datetime) -> AsyncIterator[Photo]:
         """Yield the photos whose outbox has been pending since before *before*."""
 
-    async def clear_outbox(self, photo_id: str, run: int, revision: int | None = None) -> None:
+    async def clear_outbox(
+        self, photo_id: str, run: int, revision: int | None = None, *, seen: int | None = None
+    ) -> None:
         """Clear the outbox of this *run*, after its message was published or its bytes deleted.
 
         With a *revision*, only if the photo still has it: a later change may have added to the
-        outbox.
+        outbox. With *seen*, only if no moderator has decided after this revision.
         """
 
     async def background(self, limit: int) -> list[Photo]:

@@ -23,7 +23,7 @@ import structlog
 from photo_pipeline.domain.document import unsigned
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.status import VERDICT_EVENTS, PhotoStatus
 from photo_pipeline.errors import ArchiveCorruptError, BlobUnavailableError, MissingBlobError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.settings import Settings
@@ -181,6 +181,8 @@ def _reason_to_skip(event: OutcomeEvent, photo: Photo) -> str | None:
     """Return why the outcome must not or cannot be copied, or None."""
     if photo.status is PhotoStatus.DELETED:
         return "deleted"
+    if event.type in VERDICT_EVENTS and event.photo.status is not PhotoStatus.DONE:
+        return "not done"  # the outcome of the run has an event of its own
     for version in (event.photo, photo):
         gate = version.moderation
         # Only done photos: their approval publishes another event. For failed ones none follows.

@@ -199,6 +199,8 @@ class StageConsumer:
         """Store the new files, then record all that has happened in one update."""
         await self._store(progress)
         recorded = await self.recorder.apply(progress, *progress.changes)
+        while not recorded.applied and await progress.adopt_decision(recorded.photo, self.known):
+            recorded = await self.recorder.apply(progress, *progress.changes)
         if recorded.applied:
             for key in progress.saved():
                 with suppress(BlobUnavailableError):  # reconcile deletes the file later

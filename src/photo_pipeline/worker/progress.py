@@ -2,16 +2,27 @@
 
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from functools import partial
 
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.messages import WorkMessage
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import DETECT, Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.domain.trace_context import Trace
+from photo_pipeline.storage.known import KnownPictures, label_to_hold
 from photo_pipeline.worker.result import Result
 from photo_pipeline.worker.stage_runner import Results
+
+
+@dataclass(frozen=True, slots=True)
+class Detection:
+    """The unrecorded end of detection: the change at *index*, which *done* made for *photo*."""
+
+    index: int
+    photo: Photo
+    done: partial[Change]
 
 
 @dataclass(slots=True, kw_only=True)
@@ -37,6 +48,7 @@ class Progress:
     changes: list[Change] = field(default_factory=list)
     pictures: dict[str, bytes] = field(default_factory=dict)
     replaced: set[str] = field(default_factory=set)
+    detection: Detection | None = None
 
     def __post_init__(self) -> None:
         self.current = self.message
@@ -77,7 +89,8 @@ class Progress:
         self.pictures |= results.pictures
         self.replaced |= results.replaced
         following = self.current.forward()
-        done = changes.stage_done(
+        done = partial(
+            changes.stage_done,
             stage,
             recipe=photo.stages[stage].recipe,
             renditions=photo.stages[stage].renditions,
@@ -91,7 +104,9 @@ class Progress:
             worker=self.worker,
             at=at,
         )
-        self.changes.append(done)
+        if stage == DETECT:
+            self.detection = Detection(len(self.changes), photo, done)
+        self.changes.append(done())
         if following is None:
             if not self.replaced:  # else the photo is done only once they are deleted
                 self.changes.append(changes.photo_done(at=at))
@@ -99,8 +114,24 @@ class Progress:
             self.current = following
             self.start()
 
+    async def adopt_decision(self, stored: Photo, known: KnownPictures) -> bool:
+        """Base the verdict of detection on a decision that a moderator has made during the run.
+
+        Return whether *stored* has such a decision, so that the changes can be recorded now.
+        """
+        detection = self.detection
+        if detection is None or detection.photo.moderation == stored.moderation:
+            return False
+        decision = {"moderation": stored.moderation, "timeline": stored.timeline}
+        photo = detection.photo.model_copy(update=decision)
+        label = await label_to_hold(photo, known)
+        self.changes[detection.index] = detection.done(moderation=photo.moderation, known=label)
+        self.detection = replace(detection, photo=photo)
+        return True
+
     def saved(self) -> set[str]:
         """Forget what is stored and recorded now; return the keys of the files to delete."""
         replaced, self.replaced = self.replaced, set()
         self.message, self.changes, self.pictures = self.current, [], {}
+        self.detection = None
         return replaced

@@ -13,7 +13,13 @@ from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.moderation import WAITING, Verdict
 from photo_pipeline.domain.photo import Photo, Position, utc_now
 from photo_pipeline.domain.search import NEAR, SearchTerms, hamming
-from photo_pipeline.domain.status import NOT_DELETED, UNFINISHED, PhotoStatus, StageStatus
+from photo_pipeline.domain.status import (
+    NOT_DELETED,
+    UNFINISHED,
+    VERDICT_EVENTS,
+    PhotoStatus,
+    StageStatus,
+)
 from photo_pipeline.domain.words import keys_of
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage.photos import (
@@ -231,9 +237,14 @@ class FakePhotos:
         ]
         return [photo for _, _, photo in sorted(found, key=itemgetter(0, 1), reverse=True)][:limit]
 
-    async def clear_outbox(self, photo_id: str, run: int, revision: int | None = None) -> None:
+    async def clear_outbox(
+        self, photo_id: str, run: int, revision: int | None = None, *, seen: int | None = None
+    ) -> None:
         with self._injector.effect("paid"):
             document = self._documents[photo_id]
+            later = () if seen is None else document["timeline"][seen:]
+            if any(entry["type"] in VERDICT_EVENTS for entry in later):
+                return
             if document["run"] == run and revision in (None, document["revision"]):
                 document.pop("owed_since", None)
 

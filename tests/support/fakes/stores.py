@@ -179,10 +179,12 @@ class FakeKnownPictures:
     async def ensure_indexes(self) -> None:
         return None
 
-    async def label_of(self, likeness: Likeness) -> str | None:
+    async def label_of(self, likeness: Likeness, ignore: str | None = None) -> str | None:
         others = ((likeness.distance(each.likeness), each) for each in self.pictures.values())
         same = [
-            (distance, each.id, each.label) for distance, each in others if distance is not None
+            (distance, each.id, each.label)
+            for distance, each in others
+            if distance is not None and each.id != ignore
         ]
         return min(same)[2] if same else None
 

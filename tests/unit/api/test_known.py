@@ -33,10 +33,9 @@ STAGES: Mapping[str, Stage[Any]] = {
 
 
 @pytest.fixture(params=[False, True, "slow"], ids=WAYS)
-def world(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> World:
+def world(request: pytest.FixtureRequest) -> World:
     """Return a pipeline with detection, in each layout of its stages."""
-    monkeypatch.setattr("support.pipeline.STAGES", STAGES)
-    return World(fused=request.param)
+    return World(fused=request.param, stages=STAGES)
 
 
 @pytest.fixture

@@ -94,11 +94,11 @@ def test_a_moderators_decision_overrides_detection() -> None:
     again = judged(rejected, detected("ok"), now + timedelta(1))
     assert (again.verdict, again.by, again.at, again.band) == (Verdict.REJECTED, ADA, now, "ok")
     assert awaiting(Gate.BLOCK, rejected) == rejected.model_copy(update={"gate": Gate.BLOCK})
-    assert awaiting(Gate.HOLD, doubted) == Moderation(gate=Gate.HOLD)
+    assert awaiting(Gate.HOLD, doubted) == awaiting(Gate.OFF, doubted) == doubted
     # A preset without a gate does not release a rejected photo.
     assert awaiting(Gate.OFF, rejected) == rejected.model_copy(update={"gate": Gate.OFF})
     approved = decided(doubted, approve=True, by=ADA, reason=None, at=now)
-    assert awaiting(Gate.OFF, approved) is awaiting(Gate.OFF, doubted) is None
+    assert awaiting(Gate.OFF, approved) is None
 
 
 STAGES = {"detect": detect.STAGE}
@@ -345,10 +345,11 @@ def test_a_run_that_skips_detection_reuses_its_facts(
     assert change.sets["moderation"]["verdict"] == Verdict.PASSED
 
 
-def test_reprocessing_resets_all_verdicts_but_those_of_moderators() -> None:
+def test_other_detection_resets_passed_but_not_approved() -> None:
     for verdict, stays in ((Verdict.PASSED, False), (Verdict.APPROVED, True)):
         photo = held(verdict)
-        gated = photo.preset.model_copy(update={"gate": Gate.HOLD})
+        stages = {**photo.preset.stages, DETECT: {"rendition": "320"}}
+        gated = photo.preset.model_copy(update={"gate": Gate.HOLD, "stages": stages})
         change = rerun(photo, preset=gated, pipeline=photo.pipeline, from_stage=None, at=utc_now())
         expected = verdict if stays else Verdict.PENDING
         assert change.sets["moderation"]["verdict"] == expected

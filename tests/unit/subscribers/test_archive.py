@@ -13,7 +13,7 @@ from photo_pipeline.domain.messages import deletion_event, outcome_event
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import PhotoError, StageError, utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import (
     ArchiveCorruptError,
     BlobUnavailableError,
@@ -56,6 +56,12 @@ async def test_an_outcome_is_archived_with_all_files(service: Service, archive: 
         f"{folder(photo)}/outcome-0002/renditions/640.jpg": RENDITIONS["640"],
         f"{folder(photo)}/outcome-0002/renditions/320.jpg": RENDITIONS["320"],
     }
+
+
+async def test_decision_during_a_run_is_not_archived(service: Service, archive: FakeBlobs) -> None:
+    _, event = await service.finish(status=PhotoStatus.PROCESSING)
+    await service.subscriber()(event.model_copy(update={"type": EventType.PHOTO_REJECTED}))
+    assert archive.data == {}
 
 
 async def test_metrics_count_each_archived_file_once(service: Service) -> None:

@@ -4,7 +4,7 @@ import asyncio
 from typing import Annotated, Final
 
 import structlog
-from aiohttp import hdrs, web
+from aiohttp import ETag, hdrs, web
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 
 from photo_pipeline import errors
@@ -15,11 +15,12 @@ from photo_pipeline.api.contract.endpoint import Answer, Endpoint
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, json_body, page_answer
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.review_items import review_items
+from photo_pipeline.api.services.revisions import IF_MATCH, require_match
 from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.known import Label, Likeness, known_photo
 from photo_pipeline.domain.messages import latest_event
-from photo_pipeline.domain.moderation import BY_A_PERSON, Moderation, Verdict, decided
+from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict, decided
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.review_item import ReviewItem
 from photo_pipeline.domain.status import PhotoStatus
@@ -97,17 +98,19 @@ async def list_review(request: web.Request) -> web.Response:
     "POST /review/{id}",
     REVIEW,
     PHOTOS,
-    "Give a verdict on a photo whose preset has a `gate`, after detection has finished. An "
-    "approved photo is served from the response on; of a rejected one only the status document "
-    "is. The verdict also applies to later runs, and can be changed at any time; `undecided` "
-    "withdraws it, and the verdict of detection applies again.\n\n"
+    "Give a verdict on a photo. Any photo can be rejected, with or without a `gate`, also while it "
+    "is processed or after it has failed; from the response on only its status document is served. "
+    "A photo that has a verdict can be approved, and is then served. The verdict also applies to "
+    "the current run and later ones, and can be changed at any time; `undecided` withdraws it, and "
+    "the verdict of detection applies again.\n\n"
+    "With `If-Match`, the verdict is only given if the photo still has that revision.\n\n"
     "A picture that is rejected with a label in `known` stays out: photos that look the same are "
     "held with the verdict `blocked` and the reason `known picture: …`, until the photo is "
     "approved or `undecided`.\n\n"
     "The timeline records who decided and why. A changed verdict is published as an outcome "
     "event: `photo.approved`, `photo.rejected` or `photo.undecided`. Repeating a verdict changes "
     "nothing and publishes nothing.",
-    parameters=(ID,),
+    parameters=(ID, IF_MATCH),
     body=json_body(
         ReviewBody,
         BODY_BYTES,
@@ -118,7 +121,7 @@ async def list_review(request: web.Request) -> web.Response:
         undo={"verdict": "undecided", "by": "ada"},
     ),
     answers={200: Answer("The status document with the new verdict.", StatusDocument, NO_CACHE)},
-    errors="photo_deleted not_moderated",
+    errors="photo_deleted not_moderated precondition_failed",
 )
 async def review_photo(request: web.Request) -> web.Response:
     """Approve or reject a photo."""
@@ -128,33 +131,40 @@ async def review_photo(request: web.Request) -> web.Response:
     by = _reviewer(caller_of(request), body.by)
     services, photo_id = request.app[SERVICES], request.match_info["id"]
     photo = await services.photos.get(photo_id)
-    while (change := await _change(photo, body, by, services.known)) is not None:
-        result = await services.photos.apply(photo_id, photo.run, change)
-        photo = result.photo  # not applied: a concurrent request changed it, so decide again
-        if result.applied:
-            verdict = _moderation(photo).verdict
-            log.info("photo.judged", photo_id=photo_id, verdict=verdict, by=by)
-            services.background.spawn(f"verdict {photo_id}", _publish(services, photo))
+    applied = False
+    while not applied:  # a concurrent request or a worker has changed the photo: decide again
+        if photo.status is PhotoStatus.DELETED:
+            raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
+        require_match(request, photo)
+        change = await _change(photo, body, by, services.known)
+        if change is None:
             break
+        result = await services.photos.apply(photo_id, photo.run, change)
+        photo, applied = result.photo, result.applied
+    if applied and photo.moderation:
+        log.info("photo.judged", photo_id=photo_id, verdict=photo.moderation.verdict, by=by)
+        services.background.spawn(f"verdict {photo_id}", _publish(services, photo))
+    # After the verdict, so that a refused request leaves the blocklist alone. Also if the photo had
+    # the verdict already: an earlier request may have failed in between.
+    if body.known:
+        await services.known.put([known_photo(photo, label=body.known, by=by, at=utc_now())])
+    elif body.verdict != "reject":
+        await services.known.remove(photo.id)
     document = status_document(photo, request.app[PUBLIC_URL])
-    return json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
+    response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
+    response.etag = ETag(str(photo.revision))
+    return response
 
 
 async def _change(photo: Photo, body: ReviewBody, by: str, known: KnownPictures) -> Change | None:
-    """Return the change that gives *photo* the verdict of *body*, None if it has it.
-
-    Bring the list of known pictures up to date first, even if the photo has the verdict: an earlier
-    request may have failed in between.
-    """
-    moderation, at = _moderation(photo), utc_now()
-    if body.known:
-        await known.put([known_photo(photo, label=body.known, by=by, at=at)])
-    elif body.verdict != "reject":
-        await known.remove(photo.id)
+    """Return the change that gives *photo* the verdict of *body*, None if it has it."""
+    if body.verdict != "reject":
+        _require_verdict(photo)
+    moderation, at = photo.moderation or Moderation(gate=Gate.OFF), utc_now()
     if body.verdict == UNDECIDED:
         if moderation.verdict not in BY_A_PERSON:
             return None
-        label = await known.label_of(Likeness.of(photo))  # of another photo, or of a list
+        label = await known.label_of(Likeness.of(photo), ignore=photo.id)
         return decision_withdrawn(photo, by=by, reason=body.reason, known=label, at=at)
     approve = body.verdict == "approve"
     if moderation.verdict is (Verdict.APPROVED if approve else Verdict.REJECTED):
@@ -172,15 +182,12 @@ def _reviewer(caller: Caller, by: str | None) -> str:
     return caller.name if by is None or caller.person else f"{by} ({caller.name})"
 
 
-def _moderation(photo: Photo) -> Moderation:
-    """Return the moderation of *photo*, or raise an error if no moderator may decide now."""
-    if photo.status is PhotoStatus.DELETED:
-        raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
+def _require_verdict(photo: Photo) -> None:
+    """Raise NotModeratedError if *photo* has no verdict that a moderator could overrule."""
     if photo.moderation is None:
         raise errors.NotModeratedError(f"preset {photo.preset.name!r} of the photo has no gate")
-    if photo.status is not PhotoStatus.DONE:
+    if photo.moderation.verdict is Verdict.PENDING and photo.status is not PhotoStatus.DONE:
         raise errors.NotModeratedError(f"the photo is {photo.status}; review it after detection")
-    return photo.moderation
 
 
 async def _publish(services: Services, photo: Photo) -> None:

@@ -15,7 +15,7 @@ from photo_pipeline.api.streaming.frames import Frame, change_frame, snapshot_fr
 from photo_pipeline.api.streaming.hints import Hints
 from photo_pipeline.domain.messages import StatusEvent, status_events
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.status import TERMINAL, EventType
+from photo_pipeline.domain.status import TERMINAL, WITHOUT_STATUS
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.text.typed_text import clean
@@ -69,7 +69,7 @@ async def stream_photo(
         for change in changes:
             yield change_frame(change, for_uploader=for_uploader)
             seen = change.revision
-            if change.type is not EventType.PHOTO_EDITED:
+            if change.type not in WITHOUT_STATUS:
                 ended = change.ends_photo
         if ended or gone():
             return

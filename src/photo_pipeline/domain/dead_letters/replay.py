@@ -43,9 +43,12 @@ class NotifyAgain:
 Replay = RunAgain | SendAgain | NotifyAgain
 
 
-def decide(case: CaseFile, photo: Photo | None, *, at: datetime) -> Replay:
+def decide(
+    case: CaseFile, photo: Photo | None, *, known: str | None = None, at: datetime
+) -> Replay:
     """Return how to replay *case*; *photo* is None if it does not exist.
 
+    Another run holds the photo if its picture is *known* under a label.
     Raises DeadLetterClosedError, NotReplayableError or DeadLetterObsoleteError.
     """
     if case.state is not CaseState.OPEN:
@@ -65,7 +68,7 @@ def decide(case: CaseFile, photo: Photo | None, *, at: datetime) -> Replay:
         raise DeadLetterObsoleteError("the photo was deleted")
     if isinstance(message, OutcomeEvent):
         return NotifyAgain(message)
-    return _decide_for_stage(message, photo, at)
+    return _decide_for_stage(message, photo, known, at)
 
 
 def is_of_stage(case: CaseFile) -> bool:
@@ -73,7 +76,9 @@ def is_of_stage(case: CaseFile) -> bool:
     return "." not in case.stage
 
 
-def _decide_for_stage(message: WorkMessage, photo: Photo, at: datetime) -> Replay:
+def _decide_for_stage(
+    message: WorkMessage, photo: Photo, known: str | None, at: datetime
+) -> Replay:
     slot = photo.stages.get(message.stage)
     if photo.run != message.run or slot is None:
         raise DeadLetterObsoleteError("the photo has started another run since")
@@ -82,7 +87,9 @@ def _decide_for_stage(message: WorkMessage, photo: Photo, at: datetime) -> Repla
     if photo.status is PhotoStatus.FAILED and (slot.status is StageStatus.FAILED or failed_here):
         # With the preset and pipeline of the failed run, not with the current ones.
         preset, pipeline = photo.preset, photo.pipeline
-        change = rerun(photo, preset=preset, pipeline=pipeline, from_stage=message.stage, at=at)
+        change = rerun(
+            photo, preset=preset, pipeline=pipeline, from_stage=message.stage, known=known, at=at
+        )
         return RunAgain(photo, change)
     ended = (StageStatus.DONE, StageStatus.FAILED)
     if photo.status not in TERMINAL and slot.status not in ended:

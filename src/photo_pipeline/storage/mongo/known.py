@@ -30,9 +30,11 @@ class MongoKnownPictures:
         by_label = IndexModel([("label", ASCENDING), ("place", DESCENDING)])
         await create_indexes(self._collection, [_BY_KEY, IndexModel("place"), by_label])
 
-    async def label_of(self, likeness: Likeness) -> str | None:
+    async def label_of(self, likeness: Likeness, ignore: str | None = None) -> str | None:
         best: tuple[int, Document] | None = None
-        similar = {"keys": {"$in": list(likeness.similar_keys)}}
+        similar: Document = {"keys": {"$in": list(likeness.similar_keys)}}
+        if ignore is not None:
+            similar["_id"] = {"$ne": ignore}
         with translated():
             candidates = self._collection.find(similar, _HASHES).batch_size(_BATCH)
             async for other in candidates:
@@ -43,7 +45,7 @@ class MongoKnownPictures:
                 return None
             found = await self._collection.find_one({**similar, **best[1]}, {"label": True})
         # If it was removed meanwhile, another one may be similar too.
-        return found["label"] if found else await self.label_of(likeness)
+        return found["label"] if found else await self.label_of(likeness, ignore)
 
     async def put(self, pictures: Sequence[KnownPicture]) -> int:
         added = 0

@@ -15,7 +15,13 @@ from pymongo import ASCENDING, DESCENDING, ReturnDocument
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, Position, utc_now
 from photo_pipeline.domain.search import NEAR, hamming
-from photo_pipeline.domain.status import NOT_DELETED, UNFINISHED, PhotoStatus, StageStatus
+from photo_pipeline.domain.status import (
+    NOT_DELETED,
+    UNFINISHED,
+    VERDICT_EVENTS,
+    PhotoStatus,
+    StageStatus,
+)
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.moved_names import renamed
 from photo_pipeline.storage.mongo.client import (
@@ -216,10 +222,15 @@ class MongoPhotos:
     def pending_outbox(self, before: datetime) -> AsyncIterator[Photo]:
         return self._sorted({"owed_since": {"$lt": before}}, "owed_since")
 
-    async def clear_outbox(self, photo_id: str, run: int, revision: int | None = None) -> None:
+    async def clear_outbox(
+        self, photo_id: str, run: int, revision: int | None = None, *, seen: int | None = None
+    ) -> None:
         unchanged: Document = {"_id": photo_id, "run": run}
         if revision is not None:
             unchanged["revision"] = revision
+        if seen is not None:
+            later = {"$slice": ["$timeline.type", seen, {"$size": "$timeline"}]}
+            unchanged["$expr"] = {"$eq": [{"$setIntersection": [later, list(VERDICT_EVENTS)]}, []]}
         with translated():
             await self._collection.update_one(unchanged, {"$unset": {"owed_since": ""}})
 

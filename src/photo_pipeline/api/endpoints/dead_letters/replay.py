@@ -26,12 +26,14 @@ from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.runs import start_processing
 from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseFile, CaseState
 from photo_pipeline.domain.dead_letters.replay import NotifyAgain, RunAgain, SendAgain, decide
+from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.headers import RECEIVER, RepeatHeaders
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.storage.dead_letters import CaseSelection
+from photo_pipeline.storage.known import label_to_hold
 from photo_pipeline.storage.photos import find_photo
 
 log = structlog.get_logger()
@@ -79,7 +81,8 @@ class Replayed(BaseModel):
     "it was uploaded with.\n"
     "- For a photo that still waits for the message, the message is published again as a first "
     "attempt.\n"
-    "- An event is published again, to the one subscriber that failed.",
+    "- An event is published again, to the one subscriber that failed. If the photo is held now, "
+    "the event has the current status document.",
     parameters=(ID,),
     answers={202: Answer("Replayed.", DeadLetterFile)},
     errors="unknown_dead_letter dead_letter_closed dead_letter_obsolete not_replayable "
@@ -161,7 +164,9 @@ async def _replay(services: Services, case: CaseFile) -> CaseFile:
 async def _restart(services: Services, case: CaseFile) -> int | None:
     """Start a run or publish the message again; return the photo's run, None for an event."""
     while True:
-        match decide(case, await find_photo(services.photos, case.photo_id), at=utc_now()):
+        stored = await find_photo(services.photos, case.photo_id)
+        known = await label_to_hold(stored, services.known) if stored else None
+        match decide(case, stored, known=known, at=utc_now()):
             case RunAgain(photo, change):
                 result = await services.photos.apply(photo.id, photo.run, change)
                 if not result.applied:  # a concurrent request has changed the photo: decide again
@@ -173,8 +178,12 @@ async def _restart(services: Services, case: CaseFile) -> int | None:
                 return photo.run
             case NotifyAgain(event):
                 receiver = case.message.headers.get(RECEIVER)  # a webhook, if only that failed
+                body = case.message.body
+                if stored and stored.held:  # the old event may show the photo as served
+                    document = status_document(stored, services.publisher.public_url)
+                    body = event.model_copy(update={"photo": document}).encode()
                 await services.publisher.resend(
-                    case.message.body,
+                    body,
                     key=case.stage,
                     # A new id, because a case file's id derives from it: if the event fails again,
                     # it needs a new case.

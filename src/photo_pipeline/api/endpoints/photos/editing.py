@@ -6,14 +6,14 @@ from typing import Annotated, Any, Final, Self
 
 import structlog
 from aiohttp import ETag, hdrs, web
-from aiohttp.helpers import ETAG_ANY
 from pydantic import BaseModel, ConfigDict, Field
 
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Answer, Endpoint
-from photo_pipeline.api.contract.parts import ID, JSON, NO_CACHE, PHOTOS, in_header, json_body
+from photo_pipeline.api.contract.parts import ID, JSON, NO_CACHE, PHOTOS, json_body
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.revisions import IF_MATCH, require_match
 from photo_pipeline.api.uploading.fields import (
     FIELD_BYTES,
     LONGEST_ALT_TEXT,
@@ -26,7 +26,7 @@ from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.errors import FieldTooLargeError, PhotoDeletedError, PreconditionFailedError
+from photo_pipeline.errors import FieldTooLargeError, PhotoDeletedError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
@@ -125,7 +125,7 @@ _MERGING: Final = json_body(
     "instead (RFC 7396): other keys stay, and `null` removes a key.\n\n"
     "Followers get the change `photo.edited`; no outcome is published. With `If-Match`, the photo "
     "is only changed if it still has that revision.",
-    parameters=(ID, in_header("If-Match", "The `ETag` or revision of your copy.", '"7"')),
+    parameters=(ID, IF_MATCH),
     body=_REPLACING | {"content": _REPLACING["content"] | {MERGE_PATCH: _MERGING["content"][JSON]}},
     answers={200: Answer("The status document with the new values.", StatusDocument, NO_CACHE)},
     errors="photo_deleted field_too_large precondition_failed",
@@ -141,7 +141,7 @@ async def edit_photo(request: web.Request) -> web.Response:
     while not applied:  # the photo has changed meanwhile: decide again
         if photo.status is PhotoStatus.DELETED:
             raise PhotoDeletedError(f"photo {photo.id} was deleted")
-        _require_match(request, photo)
+        require_match(request, photo)
         if merging:
             edits = body.merged_into(photo).values()
         if not edits:
@@ -157,13 +157,3 @@ async def edit_photo(request: web.Request) -> web.Response:
     response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
     response.etag = ETag(str(photo.revision))
     return response
-
-
-def _require_match(request: web.Request, photo: Photo) -> None:
-    tags = request.if_match
-    revision = str(photo.revision)  # in tags of photos with signed addresses, more follows
-    if tags is not None and not {tag.value.partition("-")[0] for tag in tags} & {
-        revision,
-        ETAG_ANY,
-    }:
-        raise PreconditionFailedError(f"the photo has changed: its revision is now {revision}")

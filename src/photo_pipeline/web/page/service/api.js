@@ -34,9 +34,10 @@ const keyNeeded = new EventTarget();
 export const onKeyNeeded = (listener) => keyNeeded.addEventListener("needed", listener);
 export const reportKeyNeeded = () => keyNeeded.dispatchEvent(new Event("needed"));
 
-/** Return the JSON answer to a request; throw ApiError for any other. */
-export async function ask(path, { method = "GET", body, quiet = false } = {}) {
+/** Return the JSON answer to a request; throw ApiError for any other. The photo must still have *revision*. */
+export async function ask(path, { method = "GET", body, quiet = false, revision } = {}) {
   const headers = body ? { "Content-Type": "application/json" } : {};
+  if (revision) headers["If-Match"] = `"${revision}"`;
   let answer;
   try {
     answer = await fetch(address(path), { method, headers, body: body && JSON.stringify(body) });

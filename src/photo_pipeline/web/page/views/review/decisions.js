@@ -61,7 +61,10 @@ export function decisionsView(query) {
   }
 
   function again(cursor) {
-    if (!cursor) body.replaceChildren(list, more);
+    if (!cursor) {
+      list.replaceChildren();
+      body.replaceChildren(list, more);
+    }
     read(cursor);
   }
 
@@ -82,7 +85,7 @@ export function decisionsView(query) {
       if (asked) return;
       asked = true;
       asked = await withdraw([photo]);
-      if (!asked) return;
+      if (!asked) return again(); // the decision may have changed
       const focused = document.activeElement === back;
       const state = el("p", { class: "soft", tabindex: "-1" }, t("review.log.waitsAgain"));
       back.replaceWith(state);

@@ -54,6 +54,7 @@ export function severalView() {
   /** Show *items*; those that are there stay as they are. */
   function fill(items) {
     tiles = items.map((item) => tiles.find((tile) => tile.item.id === item.id) ?? tileOf(item));
+    tiles.forEach((tile, n) => (tile.item = items[n])); // a verdict names the current revision
     draw();
   }
 

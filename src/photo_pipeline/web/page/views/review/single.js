@@ -57,6 +57,7 @@ export function singleView(_, id) {
     if (item?.id !== shown.item?.id) form = null;
     if (!item) shown = {};
     else if (item.id !== shown.item?.id || seen !== shown.open) shown = easel(item, seen, look, changed);
+    else shown.item = item; // a verdict names the revision that the desk shows
     if (item && shown.node.parentNode === node) node.replaceChild(desk(item), node.lastChild);
     else node.replaceChildren(...(item ? [shown.node, desk(item)] : [nothing()]));
     if (focused) node.querySelector(`[data-name=${focused}]`)?.focus({ preventScroll: true });
@@ -167,7 +168,9 @@ export function singleView(_, id) {
     return true;
   }
   async function follow(sent) {
-    if (!(await sent) || (!waiting.length && !complete)) read();
+    const confirmed = await sent;
+    if (!confirmed && !form) draw(); // a refused verdict cannot be undone
+    if (!confirmed || (!waiting.length && !complete)) read();
   }
   function stay() {
     if (shown.closer?.set(false)) return true;

@@ -3,18 +3,21 @@
 import { remember, remembered } from "../../parts/stored.js";
 import { t } from "../../parts/text.js";
 import { toast } from "../../parts/ui.js";
-import { ask, post } from "../../service/api.js";
+import { ask } from "../../service/api.js";
 import { recount } from "../../service/counts.js";
 import { userName } from "../../service/session.js";
 
 const STORED = "decided";
 const KEPT = 20; // presses that can be taken back after a reload
+const LOST = -1;
+const STALE = 412;
 
 /** Who decides if there are no keys. */
 export const NOBODY = "web page";
 
 let decided = []; // for Undo: the items about which one press has decided, together
 const answered = new Map(); // id: {at}, when the API confirmed its verdict; Infinity until then
+const revisions = new Map(); // id: the revision that this browser's latest verdict made; LOST without a response
 let last = Promise.resolve();
 let unsent = 0;
 
@@ -60,28 +63,52 @@ function send(items, body, decides) {
   });
   unsent += 1;
   last = last.then(async () => {
-    const confirmed = await Promise.all(items.map((item, n) => sendOne(item, body, marks[n])));
+    const errors = await Promise.all(items.map((item, n) => sendOne(item, body, marks[n])));
+    const stale = items.filter((_, n) => errors[n]?.status === STALE);
+    if (stale.length) toast(t("review.stale", { n: stale.length, name: stale[0].filename }));
     unsent -= 1;
     recount();
-    return confirmed.every(Boolean);
+    return !errors.some(Boolean);
   });
   return last;
 }
 
+/** Send one verdict, unless somebody else has changed the photo. Resolve to the error, if there is one. */
 async function sendOne(item, body, mark) {
   try {
-    // The API records who decides, and knows it if there are keys.
-    await post(`/review/${item.id}`, { ...body, by: userName() ? undefined : NOBODY });
+    const photo = await ask(`/review/${item.id}`, {
+      method: "POST",
+      // The API records who decides, and knows it if there are keys.
+      body: { ...body, by: userName() ? undefined : NOBODY },
+      revision: await seenRevision(item),
+    });
+    revisions.set(item.id, photo.revision);
     mark.at = performance.now();
-    return true;
+    return null;
   } catch (error) {
     mark.at = 0;
     forget(item);
     // After a lost answer the verdict may be in force, so that Undo must be able to take it back.
-    if (!(error.status >= 400 && error.status < 500)) keep([...decided, [item]]);
-    toast(t("review.notConfirmed", { name: item.filename, reason: error.message }));
-    return false;
+    if (!(error.status >= 400 && error.status < 500)) {
+      keep([...decided, [item]]);
+      revisions.set(item.id, LOST);
+    }
+    if (error.status !== STALE) toast(t("review.notConfirmed", { name: item.filename, reason: error.message }));
+    return error;
   }
+}
+
+/** The revision of *item* as it was shown, or the later one that this browser's own verdict made. */
+async function seenRevision({ id, revision }) {
+  const own = revisions.get(id) === LOST ? (await ownDecisions()).get(id)?.revision : revisions.get(id);
+  return Math.max(revision, own ?? 0);
+}
+
+/** The photos whose decision in force has this user's name, by id. */
+async function ownDecisions() {
+  const by = encodeURIComponent(userName() ?? NOBODY);
+  const page = await ask(`/review/decisions?limit=200&by=${by}`, { quiet: true });
+  return new Map(page.items.map(({ photo }) => [photo.id, photo]));
 }
 
 /* After a reload. Others may decide under the same name, so the browser remembers which decisions are its own. */
@@ -100,13 +127,11 @@ export const recall = () => (recalled ??= findEarlier());
 async function findEarlier() {
   const groups = remembered(STORED, []);
   if (!groups.length) return;
-  const by = encodeURIComponent(userName() ?? NOBODY);
-  const page = await ask(`/review/decisions?limit=200&by=${by}`, { quiet: true }).catch(() => null);
-  if (!page) {
+  const inForce = await ownDecisions().catch(() => null);
+  if (!inForce) {
     recalled = null; // the next view tries again
     return;
   }
-  const inForce = new Map(page.items.map(({ photo }) => [photo.id, photo]));
   const since = new Set(decided.flat().map(({ id }) => id));
   const earlier = groups.map((ids) =>
     ids.filter((id) => inForce.has(id) && !since.has(id)).map((id) => inForce.get(id)),

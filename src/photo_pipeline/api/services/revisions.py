@@ -1,0 +1,27 @@
+"""Change a photo only if it still has the revision that the client has seen."""
+
+from typing import Final
+
+from aiohttp import web
+from aiohttp.helpers import ETAG_ANY
+
+from photo_pipeline.api.contract.parts import in_header
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.errors import PreconditionFailedError
+
+IF_MATCH: Final = in_header("If-Match", "The `ETag` or revision of your copy.", '"7"')
+
+
+def require_match(request: web.Request, photo: Photo) -> None:
+    """Raise PreconditionFailedError if ``If-Match`` names only other revisions than *photo* has.
+
+    The change that follows must expect this revision, and check again if it is not applied.
+    """
+    if request.if_match is None:
+        return
+    # In tags of photos with signed URLs, more follows the revision.
+    named = {tag.value.partition("-")[0] for tag in request.if_match}
+    if named.isdisjoint({str(photo.revision), ETAG_ANY}):
+        raise PreconditionFailedError(
+            f"the photo has changed: its revision is now {photo.revision}"
+        )
