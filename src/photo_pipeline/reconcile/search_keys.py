@@ -14,6 +14,9 @@ EVERY_S: Final = 5.0
 PAUSE_S: Final = 0.05
 """After each batch, so that MongoDB has time for uploads. A million photos take half an hour."""
 
+COMPARE_INTERVAL_S: Final = 60.0
+"""Comparing reads every changed photo, so it should see each only once during its run."""
+
 UPGRADE: Final = timedelta(hours=1)
 """How long after the start of this process a release without keys may still change photos.
 
@@ -28,7 +31,7 @@ def renew_chore(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[in
     async def renew(stop: asyncio.Event) -> int:
         nonlocal since
         photos, now = 0, utc_now()
-        if since < started + UPGRADE:
+        if since < started + UPGRADE and (now - since).total_seconds() >= COMPARE_INTERVAL_S:
             photos = await keys.correct_since(since)
             since = now
         while not stop.is_set() and (some := await keys.add_missing()):

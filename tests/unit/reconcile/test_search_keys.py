@@ -36,12 +36,15 @@ async def test_all_photos_get_keys_and_recent_changes_are_corrected(
     renew = search_keys.renew_chore(cast(MongoSearchKeys, keys))
     assert await renew(asyncio.Event()) == 6
     assert keys.missing == 0
+    assert await renew(asyncio.Event()) == 0
+    monkeypatch.setattr(search_keys, "COMPARE_INTERVAL_S", 0)
     assert await renew(asyncio.Event()) == 1
     # At first the last hour, in which an earlier release was at work; then what is new.
     assert keys.looked_at[0] < begin - search_keys.UPGRADE / 2 < begin <= keys.looked_at[1]
 
 
 async def test_changes_are_not_compared_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(search_keys, "COMPARE_INTERVAL_S", 0)
     keys = Keys(missing=0)
     renew = search_keys.renew_chore(cast(MongoSearchKeys, keys))
     await renew(asyncio.Event())
