@@ -89,6 +89,12 @@ class Likeness(NamedTuple):
         return bits if bits <= NEAR else None
 
 
+def likenesses(photo: Photo) -> list[Likeness]:
+    """Return the likeness of *photo*, then those of its other views, such as on an HDR screen."""
+    views = (Likeness(None, view["dct_hash"]) for view in photo.facts(DETECT).get("views", ()))
+    return [Likeness.of(photo), *dict.fromkeys(view for view in views if view.is_distinct)]
+
+
 def _key(number: int, block: int) -> str:
     return f"{number}:{block:04x}"
 

@@ -133,7 +133,8 @@ def judged(
     """Return the verdict after detection, from its *facts*; a moderator's decision stays valid.
 
     A picture that is *known* is blocked; this is the label under which it is remembered. A photo
-    that *moves* (an animation) never passes, because detection sees only its first frame.
+    that *moves* (an animation) never passes, because detection does not see all frames. Nor does
+    one with other parts that detection has left ``unchecked``.
     """
     report = facts.get("detectors", {}).get(UNSAFE, {})
     result = facts.get(UNSAFE, {}) if report.get("status") == "run" else {}
@@ -143,15 +144,18 @@ def judged(
     if known is not None:
         return _blocked(before.model_copy(update=update), known, at)
     verdict, reason = Verdict.REVIEW, None
+    view = f" (view: {result['view']})" if "view" in result else ""  # a moderator may not see it
     match result.get("band"):
         case "ok" if moves:
             reason = "detection checked only the first frame of the animation"
+        case "ok" if facts.get("unchecked"):
+            reason = f"detection did not check: {', '.join(facts['unchecked'])}"
         case "ok":
             verdict = Verdict.PASSED
         case "review":
-            reason = FLAGGED
+            reason = FLAGGED + view
         case "block":
-            reason = "flagged as unsafe by detection"
+            reason = f"flagged as unsafe by detection{view}"
             verdict = Verdict.BLOCKED if before.gate is Gate.BLOCK else Verdict.REVIEW
         case _:
             reason = f"detection did not run: {report.get('reason') or 'no unsafe detector'}"

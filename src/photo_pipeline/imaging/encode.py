@@ -187,7 +187,7 @@ def encode_animation(
     name: str, frames: Frames, encoding: Encoding, fields: Fields = NO_FIELDS
 ) -> Picture:
     """Encode *frames* as an animated WebP; ignores the format and chroma of *encoding*."""
-    first, *others = frames.images
+    first, *others = map(without_hidden_colours, frames.images)
     options = _OPTIONS["webp"](encoding) | {
         "save_all": True,
         "append_images": others,

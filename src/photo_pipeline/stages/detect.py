@@ -79,7 +79,7 @@ def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
 
 
 STAGE: Final = Stage(
-    version=9,
+    version=10,
     parameters=DetectParameters,
     transform=detect,
     reads=_reads,

@@ -11,6 +11,8 @@ from photo_pipeline.domain.stage import CREDENTIALS, ORIGINAL, Output, Stage, Su
 
 CROPS: Final = "5"
 """Raise it, instead of the stage's version, if only crops change: other results stay valid."""
+ANIMATIONS: Final = "1"
+"""The same for renditions that keep all frames."""
 
 
 def resize(inputs: Mapping[str, bytes], parameters: ResizeParameters) -> Output:
@@ -61,10 +63,12 @@ def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParamete
 
 
 def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:
+    moves = any(rendition.animation == "all" for rendition in parameters.wanted)
+    animations = {"animations": ANIMATIONS} if moves else {}
     if not parameters.crops or parameters.focal_point is not None:
-        return {}
+        return animations
     searched = {"faces": str(FACES_VERSION)} if parameters.shows_faces and can_find_faces() else {}
-    return {"crops": CROPS, **searched}
+    return {"crops": CROPS, **searched, **animations}
 
 
 STAGE: Final = Stage(

@@ -169,7 +169,7 @@ STAGE: Final = Stage(
     reserves=lambda parameters, earlier: earlier if parameters.unmarked == "signed" else (),
     check=check,
     warm=_warm,
-    # Renditions with a gain map are other inputs, but originals always had theirs.
-    ingredients=lambda parameters: {"gain_map": "1"} if ORIGINAL in _reads(parameters) else {},
+    # Raise it if only copies of originals change. Changed renditions are other inputs anyway.
+    ingredients=lambda parameters: {"original": "2"} if ORIGINAL in _reads(parameters) else {},
     confined=True,
 )

@@ -1,9 +1,9 @@
 """The interface of the list of known pictures."""
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Protocol
 
-from photo_pipeline.domain.known import KnownPicture, Likeness, approved
+from photo_pipeline.domain.known import KnownPicture, Likeness, approved, likenesses
 from photo_pipeline.domain.moderation import known_label
 from photo_pipeline.domain.photo import DETECT, Photo
 
@@ -41,6 +41,16 @@ class KnownPictures(Protocol):
         """
 
 
+async def find_label(
+    photo: Photo, label_of: Callable[[Likeness], Awaitable[str | None]]
+) -> str | None:
+    """Return the label of a blocked picture that any view of *photo* shows, or None."""
+    for likeness in likenesses(photo):
+        if (label := await label_of(likeness)) is not None:
+            return label
+    return None
+
+
 async def label_to_hold(photo: Photo, known: KnownPictures) -> str | None:
     """Return the label under which *photo* must be held.
 
@@ -48,10 +58,10 @@ async def label_to_hold(photo: Photo, known: KnownPictures) -> str | None:
     """
     if approved(photo):
         return None
-    likeness = Likeness.of(photo)
-    if (label := await known.label_of(likeness)) is not None:
+    if (label := await find_label(photo, known.label_of)) is not None:
         return label
     # A preset without detection drops the hash that matched: then the label must leave the list.
     label = known_label(photo.moderation)
-    lost_hash = likeness.hash is None and any(entry.stage == DETECT for entry in photo.timeline)
+    was_detected = any(entry.stage == DETECT for entry in photo.timeline)
+    lost_hash = was_detected and not any(likeness.hash for likeness in likenesses(photo))
     return label if label and lost_hash and await known.page(None, 1, label) else None

@@ -10,6 +10,7 @@ from photo_pipeline.detectors.detector import Facts
 from photo_pipeline.detectors.faces import FACES
 from photo_pipeline.detectors.faces_to_blur import KnownFaces, faces_to_hide
 from photo_pipeline.detectors.registry import run_detectors
+from photo_pipeline.detectors.views import judge_views
 from photo_pipeline.domain.presets.detect import DetectParameters, blurred_name
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import (
@@ -17,6 +18,7 @@ from photo_pipeline.domain.stage import (
     CAPTION,
     HEADLINE,
     KEYWORDS,
+    ORIGINAL,
     Box,
     Output,
     Picture,
@@ -30,9 +32,13 @@ from photo_pipeline.imaging.checks.fidelity import Made, Reference
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
 from photo_pipeline.imaging.decode.opening import displayed_size, open_upright
 from photo_pipeline.imaging.encode import encode, like
+from photo_pipeline.imaging.gain_map.display import hdr_views
+from photo_pipeline.imaging.gain_map.picture import GainMap
 from photo_pipeline.imaging.gain_map.renditions import gain_map_for, without_gain_map
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, read_metadata
-from photo_pipeline.imaging.modes import as_mode, on_grey, visible_mask
+from photo_pipeline.imaging.modes import GREY, as_mode, on_background, on_grey, visible_mask
+from photo_pipeline.imaging.scale import fit, shrink
+from photo_pipeline.imaging.views import BACKGROUNDS, other_views
 
 LOOK_SIDE: Final = 1280
 """Longest side in pixels of the picture for the detectors. They use 1024 at most, but a preset may
@@ -57,6 +63,10 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     ``perceptual_hash`` and ``dct_hash`` (algorithm, value). Transparent pixels (alpha below one
     half) are left out of colours and exposure; for all else, the photo lies on middle grey.
 
+    Facts of other views, such as on an HDR screen or on black: ``views`` (name, dct_hash, unsafe),
+    and ``unchecked``, the parts of the file that could not be rendered. ``unsafe`` is that of the
+    worst view. They come from the original if it is among the *inputs*, else from the rendition.
+
     The copies are named ``<rendition>-blurred``. They keep size and metadata, except descriptions,
     and have a receipt; ``blurred`` has the number of faces in each. A copy of an animation has its
     first frame only, because a face missed in one of hundreds of frames would be seen.
@@ -70,8 +80,10 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     image = open_upright(data, WORK_SIDE, ROUNDING)
     large = open_upright(data, LOOK_SIDE) if parameters.wanted else image
     found = run_detectors(on_grey(large), parameters.wanted)
+    judge_views(other_views(inputs.get(ORIGINAL, data), data, image), found)
     known = _known(large, found.facts)
     hidden = _hidden({name: inputs[name] for name in parameters.blur_faces}, known, parameters)
+    pictures, hidden = _published(inputs, hidden, parameters)
     visible = visible_mask(image)
     flat = on_grey(image)
     luma = flat.convert("L")
@@ -90,7 +102,7 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     if hidden:
         facts["blurred"] = {name: len(copy.faces) for name, copy in hidden.items()}
     return Output(
-        pictures=_published(inputs, hidden, parameters),
+        pictures=pictures,
         facts=facts,
         timings_ms={**found.timings_ms, **{blurred_name(n): copy.ms for n, copy in hidden.items()}},
     )
@@ -141,8 +153,8 @@ def _hidden(
 def _hidden_in(data: bytes, known: Iterable[KnownFaces], parameters: DetectParameters) -> Hidden:
     """Find and blur the faces of one rendition, and those *known* from others.
 
-    If it has transparency, search twice: first the colours alone, then the picture on grey, because
-    a face may also be drawn by transparency alone.
+    If it has transparency, search the colours alone, and then the picture on each background,
+    because a face may also be drawn by transparency alone.
     """
     image = open_upright(data)
     found = faces_to_hide(as_mode(image, "RGB"), parameters.blur_score)
@@ -152,31 +164,50 @@ def _hidden_in(data: bytes, known: Iterable[KnownFaces], parameters: DetectParam
     hide(image, faces)
     if image.mode != "RGBA":
         return Hidden(image, faces, found.cost_ms)
-    more = faces_to_hide(on_grey(image), parameters.blur_score)
-    alpha = image.getchannel("A")
-    hide(image, more.faces)
-    hide(alpha, more.faces)
-    image.putalpha(alpha)
-    return Hidden(image, faces + more.faces, found.cost_ms + more.cost_ms)
+    cost_ms = found.cost_ms
+    for background in (GREY, *BACKGROUNDS):
+        more = faces_to_hide(on_background(image, background), parameters.blur_score)
+        alpha = image.getchannel("A")
+        hide(image, more.faces)
+        hide(alpha, more.faces)
+        image.putalpha(alpha)
+        faces, cost_ms = faces + more.faces, cost_ms + more.cost_ms
+    return Hidden(image, faces, cost_ms)
+
+
+def _hide_in_map(gain_map: GainMap, blurred: Hidden, score: float) -> Hidden:
+    """Blur the faces of *blurred* in its *gain_map*, and those that only HDR screens show.
+
+    Returns *blurred* with these further faces.
+    """
+    hide(gain_map.image, blurred.faces)
+    base = on_grey(shrink(blurred.image, fit(blurred.image.size, max(gain_map.image.size) * 2)))
+    faces, cost_ms = blurred.faces, blurred.ms
+    for _, view in hdr_views(base, gain_map):
+        found = faces_to_hide(view, score)
+        hide(gain_map.image, found.faces)
+        faces += KnownFaces(view.size, found.faces).missed(view.size, faces)
+        cost_ms += found.cost_ms
+    return Hidden(blurred.image, faces, cost_ms)
 
 
 def _published(
     inputs: Mapping[str, bytes], hidden: Mapping[str, Hidden], parameters: DetectParameters
-) -> tuple[Picture, ...]:
-    """Encode the blurred copies, and add their receipts."""
-    pictures, expected = [], {}
+) -> tuple[tuple[Picture, ...], dict[str, Hidden]]:
+    """Encode the blurred copies with receipts; also return *hidden* with the faces in gain maps."""
+    pictures, expected, complete = [], {}, dict(hidden)
     for name, blurred in hidden.items():
         encoding = like(inputs[name], parameters.blur_encoding)
         metadata = _metadata(inputs[name])
         picture = encode(blurred_name(name), blurred.image, encoding, metadata.fields)
         if gain_map := gain_map_for(picture, inputs[name]):
-            hide(gain_map.image, blurred.faces)
+            complete[name] = _hide_in_map(gain_map, blurred, parameters.blur_score)
             picture = gain_map.joined_to(picture)
-        if blurred.faces:
+        if complete[name].faces:
             picture = replace(picture, edits=("c2pa.filtered",))
         pictures.append(picture)
         expected[picture.name] = _expected(picture.data, metadata, blurred.image, parameters)
-    return certified(pictures, expected)
+    return certified(pictures, expected), complete
 
 
 def _metadata(data: bytes) -> Metadata:

@@ -10,7 +10,8 @@ from photo_pipeline.credentials.manifest import Certificate
 from photo_pipeline.domain.credentials import Credentials
 from photo_pipeline.domain.formats import FORMATS
 from photo_pipeline.domain.photo import Photo, Rendition
-from photo_pipeline.domain.stage import Output, Picture, Stage
+from photo_pipeline.domain.stage import ORIGINAL, Output, Picture, Stage
+from photo_pipeline.domain.views import needs_original
 from photo_pipeline.errors import UnexpectedError
 from photo_pipeline.storage.blobs import Blobs, rendition_key
 from photo_pipeline.worker.recipe import recipe_hash, source
@@ -65,6 +66,8 @@ class StageRunner:
                 continue
             steps[name], writes[name] = step, stage.writes(parameters)
             reads += [picture for picture in needed if picture not in made]
+            if needs_original(name, photo):
+                reads.append(ORIGINAL)
             made.update(writes[name])
         with ExitStack() as files:
             inputs = {

@@ -91,6 +91,14 @@ async def test_it_says_why_a_photo_waits(held: PageService, page: Page) -> None:
         await page.goto(f"{held.url}/#/review")
         await page.reload()
         await expect(page.get_by_text(text, exact=True)).to_be_visible()
+    for band, reason, text in (
+        ("ok", "detection did not check: pages", "could not check all of the file"),
+        ("review", "flagged for review by detection (view: hdr)", "one such view (hdr) 0.50"),
+    ):
+        rated = {"verdict": "review", "score": 0.5, "band": band, "reason": reason, "by": None}
+        held.known = {"moderation": rated}
+        await page.reload()
+        await expect(page.get_by_text(text)).to_be_visible()
 
 
 async def test_a_picture_is_kept_out_for_a_reason_of_the_operator(

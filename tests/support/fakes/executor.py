@@ -9,6 +9,7 @@ from typing import Any
 
 from photo_pipeline.credentials.embedding import removed
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
+from photo_pipeline.domain.views import input_names
 from photo_pipeline.worker.sandbox.executor import Input, Sandbox, Step
 from support.fakes.faults import FaultInjector
 
@@ -59,8 +60,8 @@ class InlineExecutor:
                 raise self.failures[step.stage].popleft()
             stage = self.stages[step.stage]
             parameters = stage.typed(step.parameters)
-            inputs = {name: known[name] for name in stage.reads(parameters)}
-            return stage.transform(inputs, parameters)
+            names = input_names(step.stage, stage.reads(parameters), known)
+            return stage.transform({name: known[name] for name in names}, parameters)
 
 
 async def run_one(executor: Sandbox, inputs: Mapping[str, Input], step: Step) -> Output:

@@ -18,7 +18,7 @@ from photo_pipeline.api.services.review_items import review_items
 from photo_pipeline.api.services.revisions import IF_MATCH, require_match
 from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
 from photo_pipeline.domain.document import StatusDocument, status_document
-from photo_pipeline.domain.known import Label, Likeness, known_photo
+from photo_pipeline.domain.known import Label, known_photo
 from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict, decided
 from photo_pipeline.domain.photo import Photo, utc_now
@@ -29,7 +29,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body, read_query
 from photo_pipeline.outbox import send_verdicts
-from photo_pipeline.storage.known import KnownPictures
+from photo_pipeline.storage.known import KnownPictures, find_label
 
 log = structlog.get_logger()
 
@@ -164,7 +164,7 @@ async def _change(photo: Photo, body: ReviewBody, by: str, known: KnownPictures)
     if body.verdict == UNDECIDED:
         if moderation.verdict not in BY_A_PERSON:
             return None
-        label = await known.label_of(Likeness.of(photo), ignore=photo.id)
+        label = await find_label(photo, lambda each: known.label_of(each, ignore=photo.id))
         return decision_withdrawn(photo, by=by, reason=body.reason, known=label, at=at)
     approve = body.verdict == "approve"
     if moderation.verdict is (Verdict.APPROVED if approve else Verdict.REJECTED):

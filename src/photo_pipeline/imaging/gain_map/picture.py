@@ -7,6 +7,7 @@ from typing import Final, Self
 from PIL import Image
 
 from photo_pipeline.domain.stage import Picture
+from photo_pipeline.domain.views import MIN_HDR_SIDE
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.luminance import PART
@@ -15,16 +16,16 @@ from photo_pipeline.imaging.decode.pixel_shape import displayed_size
 from photo_pipeline.imaging.gain_map.apple import to_standard
 from photo_pipeline.imaging.gain_map.container import Parts, find, joined
 from photo_pipeline.imaging.gain_map.heif import read_heif_map
-from photo_pipeline.imaging.gain_map.metadata import CHANNELS, GainMapMetadata
+from photo_pipeline.imaging.gain_map.metadata import CHANNELS, Gain, GainMapMetadata
 from photo_pipeline.imaging.scale import BILINEAR, Region, shrink
 
-SMALLEST: Final = 640
-"""Longest side in pixels from which a rendition has a map: below, it would be a fifth of the file,
-for a picture as large as a thumb."""
+SMALLEST: Final = MIN_HDR_SIDE
 QUALITY: Final = 75
 SHAPE_TOLERANCE: Final = 0.03
 """How much the proportions of a map may differ from the photo's, because of rounding. Others belong
 to the photo before it was cropped or turned by a program that knows no maps."""
+TYPICAL: Final = GainMapMetadata.checked((0, 3), [Gain(0, 3, 1, 0, 0)])
+"""The numbers to assume for an iPhone's map whose own were removed with the EXIF."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,8 +81,7 @@ def read_gain_map(data: bytes, side: float) -> GainMap | None:
     TooManyPixelsError.
     """
     with only_our_errors():
-        found = read_heif_map(data) if data.startswith(b"ftyp", 4) else _read_jpeg(data, side)
-        if found is None:
+        if (found := _read(data, side)) is None:
             return None
         photo, (image, numbers) = reopened(data), found
         if isinstance(numbers, bytes):
@@ -97,6 +97,27 @@ def read_gain_map(data: bytes, side: float) -> GainMap | None:
     if abs(wide - high) > SHAPE_TOLERANCE * max(wide, high) + max(shown):
         raise UnreadableImageError("The gain map does not fit the photo.")
     return GainMap(image, numbers)
+
+
+def read_any_gain_map(data: bytes, side: float) -> GainMap | None:
+    """Return the gain map for detection: like ``read_gain_map``, but also if it does not fit.
+
+    Renditions do without such a map, but a browser stretches it over the original.
+    """
+    with only_our_errors():
+        if (found := _read(data, side)) is None:
+            return None
+        image, numbers = found
+        if isinstance(numbers, bytes):
+            try:
+                image, numbers = to_standard(image, numbers, reopened(data))
+            except ValueError:
+                numbers = TYPICAL
+    return GainMap(image, numbers)
+
+
+def _read(data: bytes, side: float) -> tuple[Image.Image, GainMapMetadata | bytes] | None:
+    return read_heif_map(data) if data.startswith(b"ftyp", 4) else _read_jpeg(data, side)
 
 
 def _read_jpeg(data: bytes, side: float) -> tuple[Image.Image, GainMapMetadata | bytes] | None:

@@ -22,6 +22,7 @@ from photo_pipeline.credentials.embedding import removed
 from photo_pipeline.credentials.reading import use_trust_list
 from photo_pipeline.domain.dead_letters.error_origin import origin_of
 from photo_pipeline.domain.stage import ORIGINAL, Stage
+from photo_pipeline.domain.views import input_names
 from photo_pipeline.errors import MemoryLimitError, PhotoPipelineError, UnexpectedError
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.inference.object_model import use_object_model
@@ -106,8 +107,8 @@ def _answers(stages: Mapping[str, Stage[Any]], files: Sequence[BinaryIO]) -> Ite
             if "outputs" in header:
                 yield encode_receipts(stage, available, stored, parameters)
                 continue
-            inputs = {name: available[name] for name in stage.reads(parameters)}
-            output = stage.transform(inputs, parameters)
+            names = input_names(step["stage"], stage.reads(parameters), available)
+            output = stage.transform({name: available[name] for name in names}, parameters)
             available |= {picture.name: picture.data for picture in output.pictures}
             yield encode_output(output)
     except Exception as error:  # noqa: BLE001  # the parent decides about any error

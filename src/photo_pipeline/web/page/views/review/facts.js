@@ -7,6 +7,8 @@ import { NOBODY } from "./verdicts.js";
 /* How the API begins these reasons. */
 const KNOWN = "known picture: ";
 const NOT_RUN = "detection did not run: ";
+const UNCHECKED = "detection did not check: ";
+const VIEW = /\(view: (\w+)\)$/;
 
 const MOST_DATA = 8; // lines of the client's own data
 
@@ -47,6 +49,9 @@ function inWords({ score: rated, reason, band, by }) {
   if (rated === null && !by && reason?.startsWith(NOT_RUN))
     return t("review.why.notCheckedBecause", { reason: reason.slice(NOT_RUN.length) });
   if (rated === null) return t("review.why.notChecked");
+  if (!by && reason?.startsWith(UNCHECKED)) return t("review.why.unchecked");
+  const view = !by && reason?.match(VIEW);
+  if (view) return t("review.why.view", { view: view[1], score: score(rated) });
   return band === "ok" ? t("review.why.moves") : null;
 }
 

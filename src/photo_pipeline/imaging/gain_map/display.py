@@ -1,0 +1,55 @@
+"""Render what HDR screens show of a picture with a gain map, as ordinary pictures for detectors."""
+
+from collections.abc import Iterator
+from typing import Final
+
+import numpy as np
+from PIL import Image
+
+from photo_pipeline.imaging.gain_map.picture import GainMap
+from photo_pipeline.imaging.modes import as_mode
+from photo_pipeline.imaging.scale import BILINEAR
+
+MAP_ALONE: Final = "gain_map"
+SCREENS: Final = {"hdr": 4.0, "dim_hdr": 1.5}
+"""Headroom in stops of the brightest screens, and of ordinary ones. A screen applies only the share
+of the gain that it has headroom for, so a file can aim a picture at either."""
+WHITE_PERCENTILE: Final = 98
+"""The brightness that becomes white. With the maximum, one bright spot would darken the rest."""
+GAMMA: Final = 2.2
+"""Close enough to the curve of sRGB for detectors."""
+
+_LEVELS: Final = np.linspace(0, 1, 256, dtype=np.float32)
+
+
+def hdr_views(base: Image.Image, gain_map: GainMap) -> Iterator[tuple[str, Image.Image]]:
+    """Yield name and RGB picture of the map alone, and of *base* (RGB) on each of SCREENS.
+
+    Both are needed: the map alone shows detail in highlights best, but a map can also cancel
+    *base*, so that only their product shows the picture.
+    """
+    gains = as_mode(gain_map.image, "RGB").resize(base.size, BILINEAR)
+    yield MAP_ALONE, gains
+    low, high = gain_map.numbers.headroom
+    weights = {0.0}
+    for name, headroom in SCREENS.items():
+        weight = min(1.0, max(0.0, (headroom - low) / (high - low)))
+        if weight not in weights:
+            weights.add(weight)
+            yield name, _shown(base, gains, gain_map, weight, headroom)
+
+
+def _shown(
+    base: Image.Image, gains: Image.Image, gain_map: GainMap, weight: float, headroom: float
+) -> Image.Image:
+    """Apply *weight* of the *gains* to *base* (ISO 21496-1), and expose the result anew."""
+    channels = []
+    for values, stored, gain in zip(
+        base.split(), gains.split(), gain_map.numbers.gains * 3, strict=False
+    ):
+        stops = gain.least + (gain.most - gain.least) * _LEVELS ** (1 / gain.gamma)
+        linear = (_LEVELS**GAMMA + gain.offset_sdr)[np.asarray(values)]
+        channels.append(linear * (2 ** (weight * stops))[np.asarray(stored)] - gain.offset_hdr)
+    light = np.dstack(channels).clip(0, 2**headroom)
+    white = float(np.percentile(light[::4, ::4], WHITE_PERCENTILE)) or 1.0
+    return Image.fromarray((255 * (light / white).clip(0, 1) ** (1 / GAMMA) + 0.5).astype(np.uint8))

@@ -1,0 +1,121 @@
+"""Render the other pictures that a file can show: its views.
+
+What a viewer sees depends on the screen (gain map), on the background (transparency) and on the
+time (animation). Each of these can show another picture than the one that ``open_upright`` returns.
+"""
+
+from bisect import bisect
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from itertools import accumulate
+from typing import Final
+
+from PIL import Image
+from PIL.TiffImagePlugin import TiffImageFile
+
+from photo_pipeline.errors import PhotoPipelineError
+from photo_pipeline.imaging.containers.tiff import MAX_PREVIEWS, is_reduced
+from photo_pipeline.imaging.decode.animation import holdable, is_animated, open_frames
+from photo_pipeline.imaging.decode.header import only_our_errors, reopened
+from photo_pipeline.imaging.decode.icc_profiles import hdr_light
+from photo_pipeline.imaging.decode.opening import open_noted
+from photo_pipeline.imaging.gain_map.container import split
+from photo_pipeline.imaging.gain_map.display import hdr_views
+from photo_pipeline.imaging.gain_map.luminance import from_luminance
+from photo_pipeline.imaging.gain_map.picture import GainMap, read_any_gain_map
+from photo_pipeline.imaging.modes import as_mode, on_background, on_grey
+from photo_pipeline.imaging.scale import fit, shrink
+
+SIDE: Final = 512
+"""Longest side of a view in pixels. The detector ``unsafe`` uses 256, the hash 32."""
+FRAME_SIDE: Final = 200
+"""The same for frames: at this size, the longest animation fits into memory."""
+MOMENTS: Final = (1 / 8, 3 / 8, 5 / 8, 7 / 8)
+"""Shares of an animation's duration at which to take a frame. The last one is taken too, because it
+stays when the animation ends."""
+
+BACKGROUNDS: Final = ("black", "white")
+
+View = tuple[str, Image.Image]
+
+
+@dataclass(slots=True)
+class Views:
+    """RGB pictures by name, and the parts of the file that a viewer may show but they do not."""
+
+    pictures: dict[str, Image.Image] = field(default_factory=dict)
+    missing: list[str] = field(default_factory=list)
+
+
+def other_views(original: bytes, rendition: bytes, image: Image.Image) -> Views:
+    """Return the views of *original* other than *image*, the decoded *rendition* of it.
+
+    Of a file with one view, only the header is read. Raises MemoryError.
+    """
+    views = Views()
+    for part, found in (
+        ("gain_map", _hdr(original, rendition, image)),
+        ("transparency", _transparency(original, rendition, image)),
+        ("frames", _frames(original, image)),
+    ):
+        try:
+            views.pictures.update(found)
+        except PhotoPipelineError:
+            views.missing.append(part)
+    if _has_more_pages(original):
+        views.missing.append("pages")
+    return views
+
+
+def _hdr(original: bytes, rendition: bytes, image: Image.Image) -> Iterator[View]:
+    # The small map of a rendition is quicker to decode than that of a HEIC.
+    if gain_map := _gain_map(rendition if split(rendition).gain_map else original):
+        yield from hdr_views(on_grey(shrink(image, fit(image.size, SIDE))), gain_map)
+
+
+def _gain_map(data: bytes) -> GainMap | None:
+    if hdr_light(reopened(data).info.get("icc_profile") or b""):
+        opened = open_noted(data, 2 * SIDE)
+        if opened.light is not None:
+            return from_luminance(opened.light, opened.image)
+    return read_any_gain_map(data, SIDE)
+
+
+def _transparency(original: bytes, rendition: bytes, image: Image.Image) -> Iterator[View]:
+    """Yield the picture on each background, and as programs show it that ignore its alpha."""
+    is_opaque = image.mode == "RGB" and reopened(rendition).format != "JPEG"
+    if is_opaque or not reopened(original).has_transparency_data:
+        return
+    whole = open_noted(original).image  # at full size: resampling erases the invisible colours
+    if whole.mode == "RGBA":
+        size = fit(whole.size, SIDE)
+        small = shrink(whole, size)
+        yield from ((f"on_{colour}", on_background(small, colour)) for colour in BACKGROUNDS)
+        yield "without_alpha", shrink(as_mode(whole, "RGB"), size)
+
+
+def _frames(original: bytes, image: Image.Image) -> Iterator[View]:
+    size = fit(image.size, FRAME_SIDE)
+    if is_animated(original) and holdable(original, size):
+        frames = open_frames(original, size)
+        ends = list(accumulate(frames.durations_ms))
+        numbers = {bisect(ends, moment * ends[-1]) for moment in MOMENTS} | {len(ends) - 1}
+        yield from ((f"frame_{n + 1}", on_grey(frames.images[n])) for n in sorted(numbers))
+
+
+def _has_more_pages(original: bytes) -> bool:
+    """Return whether a TIFF or HEIC has further pictures that are no previews or depth maps."""
+    source = reopened(original)
+    if not isinstance(source, TiffImageFile):
+        return source.format == "HEIF" and getattr(source, "n_frames", 1) > 1
+    try:
+        with only_our_errors():
+            for _ in range(MAX_PREVIEWS):
+                if not source.tag_v2.next:
+                    return False
+                source.seek(source.tell() + 1)
+                if not is_reduced(source.tag_v2):
+                    break
+    except PhotoPipelineError:  # another program may be able to read that page
+        pass
+    return True
