@@ -72,7 +72,7 @@ def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:
 
 
 STAGE: Final = Stage(
-    version=12,
+    version=13,
     parameters=ResizeParameters,
     transform=resize,
     reads=lambda _: (ORIGINAL,),
