@@ -17,6 +17,7 @@ from photo_pipeline.domain.messages import (
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import UNFINISHED
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
+from photo_pipeline.storage.dead_letters import DeadLetters
 from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
@@ -61,18 +62,32 @@ async def start_background(photo: Photo, photos: Photos, publisher: Publisher) -
     return True
 
 
-async def erase_deleted(photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher) -> None:
+async def erase_deleted(
+    photo: Photo,
+    photos: Photos,
+    blobs: Blobs,
+    publisher: Publisher,
+    dead_letters: DeadLetters | None = None,
+) -> None:
     """Publish that *photo* was marked as deleted, then erase it; raises what ``erase`` does."""
     await publisher.status(latest_event(photo), trace=photo.trace)
-    await erase(photo, photos, blobs, publisher)
+    await erase(photo, photos, blobs, publisher, dead_letters)
 
 
-async def erase(photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher) -> None:
-    """Delete all blobs of a deleted photo, publish its deletion, then clear the outbox.
+async def erase(
+    photo: Photo,
+    photos: Photos,
+    blobs: Blobs,
+    publisher: Publisher,
+    dead_letters: DeadLetters | None = None,
+) -> None:
+    """Erase the dead letters and blobs of a deleted photo, publish that, then clear the outbox.
 
     Raises BlobUnavailableError, BrokerUnavailableError or StoreUnavailableError; the outbox then
     stays pending.
     """
+    if dead_letters is not None:
+        await dead_letters.erase([photo.id], utc_now())
     await erase_bytes(photo.id, blobs)
     await publisher.outcome(deletion_event(photo, publisher.public_url), trace=photo.trace)
     await photos.clear_outbox(photo.id, photo.run)

@@ -3,19 +3,30 @@
 import asyncio
 import json
 import signal
+from collections.abc import AsyncIterator
 from typing import Any
 
 import aiohttp
 import psutil
+import pytest
 
 from photo_pipeline.domain.pipeline import SUBSCRIBERS
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
+from support.webhook_receiver import Receiver, receiving
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
 STAGES = ("resize", "watermark", "detect")
+WEBHOOK_SECRET = "whsec_c2VjcmV0IG9mIDI0IHJhbmRvbSBieXRl"  # noqa: S105
+
+
+@pytest.fixture
+async def receiver() -> AsyncIterator[Receiver]:
+    """A webhook receiver that the service may not call, because it is on the loopback network."""
+    async with receiving() as receiver:
+        yield receiver
 
 
 async def _delete(fleet: Fleet, api: RoleProcess, photo_id: str) -> None:
@@ -37,6 +48,31 @@ async def _frames(fleet: Fleet, api: RoleProcess, photo_id: str, since: int) -> 
         frames = [json.loads(message.data)["type"] async for message in socket]
         assert socket.close_code == 1000
     return frames
+
+
+async def test_dead_letter_of_a_deleted_photo_leaves_mongodb_and_rabbitmq(
+    fleet: Fleet, receiver: Receiver
+) -> None:
+    async def get(path: str) -> Any:
+        async with fleet.http.get(f"{api.url}{path}") as response:
+            return await response.json()
+
+    async def letters() -> Any:
+        return (await get("/dead"))["items"]
+
+    async def queued(count: int) -> bool:
+        queues = await get("/queues")
+        return sum(each["dead"] for each in queues["subscribers"]) == count
+
+    refused = {"PHOTO_WEBHOOK_URLS": receiver.url, "PHOTO_WEBHOOK_SECRET": WEBHOOK_SECRET}
+    api = await fleet.start_api("api,workers,notify,reconcile", environment=refused)
+    photo_id = await fleet.upload(api, PHOTO, metadata='{"album": "hospital"}')
+    (letter,) = await until(letters)
+    assert "hospital" in str(await get(f"/dead/{letter['id']}"))
+    await until(lambda: queued(1))
+    await _delete(fleet, api, photo_id)
+    await until(lambda: queued(0))
+    assert "hospital" not in str(await get(f"/dead/{letter['id']}"))
 
 
 async def test_a_done_photo_is_deleted_with_every_byte(fleet: Fleet, space: Space) -> None:

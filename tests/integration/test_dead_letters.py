@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseFile, CaseState
+from photo_pipeline.domain.dead_letters.case_file import ERASED, CaseEntry, CaseFile, CaseState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError, UnknownDeadLetterError
 from photo_pipeline.storage.dead_letters import KEPT, CaseSelection, DeadLetters
@@ -40,6 +40,24 @@ def _case(
     at = BEGIN + timedelta(milliseconds=number // 2)
     photo = make_photo(uploaded_by=uploaded_by)
     return make_case(photo, stage=stage, headers=died(code), at=at)
+
+
+async def test_erased_case_loses_only_its_texts(store: DeadLetters) -> None:
+    case, other = _case(0, uploaded_by="ada"), _case(2, uploaded_by="bob")
+    without_photo = make_case(body=b'{"photo_id": "gone"}')
+    await _filed(store, case, other, without_photo, make_case(body=b"junk"))
+    for changed in (2, 0):
+        assert await store.erase([str(case.photo_id), "gone"], BEGIN) == changed
+    expected = case.model_dump() | {"erased_at": BEGIN}
+    expected["message"] |= {"body": b"", "headers": {}}
+    expected["error"] |= {"message": ERASED, "traceback": None}
+    expected["photo"] |= {"uploaded_by": None}
+    assert (await store.get(case.id)).model_dump() == expected
+    assert (await store.get(without_photo.id)).photo is None
+    assert await store.get(other.id) == other
+    assert [id_ async for ids in store.photo_ids() for id_ in ids] == [other.photo_id]
+    for since, count in ((BEGIN, 2), (utc_now(), 0)):
+        assert len(await store.page(CaseSelection(erased_since=since), 9)) == count
 
 
 async def _filed(store: DeadLetters, *cases: CaseFile) -> list[CaseFile]:

@@ -24,12 +24,13 @@ from photo_pipeline.domain.dead_letters.replay import is_of_stage
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import BrokerUnavailableError, RetryableError
 from photo_pipeline.metrics import Metrics
+from photo_pipeline.reconcile.deleted_texts import erase_of_deleted
 from photo_pipeline.storage.dead_letters import CaseSelection, DeadLetters
 from photo_pipeline.storage.photos import Photos, find_photo
 
 log = structlog.get_logger()
 
-PREFETCH: Final = 10  # an outage may cause thousands at once; each takes two quick queries
+PREFETCH: Final = 10  # an outage may cause thousands at once; each takes a few quick queries
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,6 +69,9 @@ class DeadLetterRecorder:
             at=utc_now(),
         )
         is_new = await self.dead_letters.file(case)
+        if photo is not None:
+            # Only now: a deletion that has looked for cases before this one was stored shows here.
+            await erase_of_deleted([photo.id], self.dead_letters, self.photos)
         if photo is not None and is_of_stage(case):
             await self._close_earlier(case, photo)
         if not is_new:

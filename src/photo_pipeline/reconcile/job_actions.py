@@ -18,6 +18,7 @@ from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus
 from photo_pipeline.errors import PermanentError, UnknownPhotoError, UnknownStageError
 from photo_pipeline.outbox import begin_run, erase_deleted
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.dead_letters import DeadLetters
 from photo_pipeline.storage.interfaces import Jobs
 from photo_pipeline.storage.known import KnownPictures, label_to_hold
 from photo_pipeline.storage.photos import Photos, find_photo, mark_deleted
@@ -113,7 +114,9 @@ def _end_of_run(photo: Photo, run: int) -> Ended:
     return Ended(Result.FAILED, photo.error.message if photo.error else None)
 
 
-def delete_photos(photos: Photos, blobs: Blobs, publisher: Publisher) -> Action:
+def delete_photos(
+    photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: DeadLetters | None = None
+) -> Action:
     """Return the action that deletes photos."""
 
     async def delete(job: Job, active: ActivePhoto, _: object) -> Ended:
@@ -123,7 +126,7 @@ def delete_photos(photos: Photos, blobs: Blobs, publisher: Publisher) -> Action:
             return SKIPPED
         if result.applied:
             log.info("photo.deleted", photo_id=active.id, job=job.id)
-            await erase_deleted(result.photo, photos, blobs, publisher)
+            await erase_deleted(result.photo, photos, blobs, publisher, dead_letters)
         return DONE
 
     return delete

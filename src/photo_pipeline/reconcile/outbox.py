@@ -24,6 +24,7 @@ from photo_pipeline.errors import (
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import dispatch, erase, is_running, publish_verdicts, send_verdicts
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.dead_letters import DeadLetters
 from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
@@ -38,7 +39,13 @@ RECONNECT_S: Final = 5.0
 
 
 async def flush_outbox(
-    photos: Photos, blobs: Blobs, publisher: Publisher, metrics: Metrics, stop: asyncio.Event
+    photos: Photos,
+    blobs: Blobs,
+    publisher: Publisher,
+    metrics: Metrics,
+    stop: asyncio.Event,
+    *,
+    dead_letters: DeadLetters | None = None,
 ) -> int:
     """Flush every outbox older than MIN_AGE_S until *stop*; return how many.
 
@@ -53,7 +60,7 @@ async def flush_outbox(
         if storage_down and photo.status is PhotoStatus.DELETED:
             continue
         try:
-            kind = await _flush(photo, photos, blobs, publisher)
+            kind = await _flush(photo, photos, blobs, publisher, dead_letters)
         except WrongStorageError:
             continue  # logged once where the storage is compared
         except BlobUnavailableError as error:
@@ -75,9 +82,15 @@ async def flush_outbox(
     return flushed
 
 
-async def _flush(photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher) -> str:
+async def _flush(
+    photo: Photo,
+    photos: Photos,
+    blobs: Blobs,
+    publisher: Publisher,
+    dead_letters: DeadLetters | None,
+) -> str:
     if photo.status is PhotoStatus.DELETED:
-        await erase(photo, photos, blobs, publisher)
+        await erase(photo, photos, blobs, publisher, dead_letters)
         return "erase"
     if not is_running(photo) and verdict_events(photo):
         await send_verdicts(photo, photos, publisher)

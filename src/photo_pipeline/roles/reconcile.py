@@ -13,6 +13,7 @@ from photo_pipeline.broker.queue_counts import count_messages
 from photo_pipeline.domain.job import JobAction
 from photo_pipeline.reconcile import (
     background,
+    deleted_texts,
     jobs,
     left_events,
     lost_messages,
@@ -26,6 +27,7 @@ from photo_pipeline.reconcile.job_actions import Reprocess, delete_photos
 from photo_pipeline.reconcile.queue_room import QueueRoom
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
+from photo_pipeline.storage.mongo import tombstones
 from photo_pipeline.storage.mongo.installation import MongoTopologyPrefixes
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 
@@ -38,10 +40,11 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
     photos, dead_letters = resources.photos, resources.dead_letters
     queue = resources.names.dead_files
     url, name = resources.settings.broker.amqp_url, f"reconcile@{resources.worker}"
+    dead_queues = DeadLetterQueues(url, resources.names)
     recorder = DeadLetterRecorder(
         dead_letters=dead_letters,
         photos=photos,
-        remove_dead_messages=DeadLetterQueues(url, resources.names).remove_dead_messages,
+        remove_dead_messages=dead_queues.remove_dead_messages,
         metrics=resources.metrics,
     )
     stores = (
@@ -58,16 +61,21 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
         open_link(url, name=f"{name} counter", topology=resources.topology) as link,
         asyncio.TaskGroup() as group,
     ):
-        group.create_task(run_chores(_chores(resources, link), stop, create_indexes=create_indexes))
+        chores = _chores(resources, link, dead_queues)
+        group.create_task(run_chores(chores, stop, create_indexes=create_indexes))
         try:
             yield
         finally:
             stop.set()
 
 
-def _chores(resources: Resources, link: Link) -> tuple[Chore, ...]:
+def _chores(resources: Resources, link: Link, dead_queues: DeadLetterQueues) -> tuple[Chore, ...]:
     settings, photos, blobs = resources.settings, resources.photos, resources.blobs
-    publisher, metrics = resources.publisher, resources.metrics
+    publisher, metrics, dead_letters = (
+        resources.publisher,
+        resources.metrics,
+        resources.dead_letters,
+    )
     search = lost_messages.LostMessageSearch(
         queues={name: resources.names.stage_queue(name) for name in resources.topology.stages},
         retry_s=max(settings.broker.retry_delays_s),
@@ -86,7 +94,7 @@ def _chores(resources: Resources, link: Link) -> tuple[Chore, ...]:
         photos=photos,
         actions={
             JobAction.REPROCESS: Reprocess(resources.jobs, photos, resources.known, publisher),
-            JobAction.DELETE: delete_photos(photos, blobs, publisher),
+            JobAction.DELETE: delete_photos(photos, blobs, publisher, dead_letters),
         },
         room=QueueRoom(search.queues.values(), count_queues),
         process=resources.worker,
@@ -98,7 +106,9 @@ def _chores(resources: Resources, link: Link) -> tuple[Chore, ...]:
 
     room = QueueRoom(search.queues.values(), count_queues)
     start_waiting = partial(background.start_waiting, room, photos, publisher)
-    flush_outbox = partial(outbox.flush_outbox, photos, blobs, publisher, metrics)
+    flush_outbox = partial(
+        outbox.flush_outbox, photos, blobs, publisher, metrics, dead_letters=dead_letters
+    )
     warn_of_left_events = partial(
         left_events.warn_of_left_events,
         resources.names.prefix,
@@ -107,6 +117,12 @@ def _chores(resources: Resources, link: Link) -> tuple[Chore, ...]:
     )
     sweep = orphaned_files.sweep_chore(photos, blobs, metrics)
     renew_keys = search_keys.renew_chore(MongoSearchKeys(resources.database))
+    erase_texts = deleted_texts.DeletedTexts(
+        dead_letters=dead_letters,
+        photos=photos,
+        remove_dead_messages=dead_queues.remove_dead_messages,
+        clear_tombstones=partial(tombstones.clear_texts, resources.database),
+    )
     return (
         Chore("outbox", outbox.EVERY_S, flush_outbox),
         Chore("background uploads", background.EVERY_S, start_waiting),
@@ -115,5 +131,6 @@ def _chores(resources: Resources, link: Link) -> tuple[Chore, ...]:
         Chore("lost messages", lost_messages.EVERY_S, republish_lost),
         Chore("orphaned files", orphaned_files.EVERY_S, sweep),
         Chore("search keys", search_keys.EVERY_S, renew_keys),
+        Chore("texts of deleted photos", deleted_texts.INTERVAL_S, erase_texts),
         Chore("left events", left_events.EVERY_S, warn_of_left_events),
     )

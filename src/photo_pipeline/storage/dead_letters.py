@@ -24,6 +24,7 @@ class CaseSelection:
     stage: str | tuple[str, ...] | None = None
     fingerprint: str | tuple[str, ...] | None = None
     photo_id: str | tuple[str, ...] | None = None
+    erased_since: datetime | None = None
     before: tuple[datetime, str] | None = None
 
 
@@ -77,3 +78,12 @@ class DeadLetters(Protocol):
 
         Return the cases with the state of *entry*: concurrent requests may have closed others.
         """
+
+    async def erase(self, photo_ids: Sequence[str], at: datetime) -> int:
+        """Erase the cases of these deleted photos, and return how many were not yet erased.
+
+        They lose body, headers, error message, traceback and uploader, and keep their state.
+        """
+
+    def photo_ids(self) -> AsyncIterator[list[str]]:
+        """Yield the photo ids of the cases that are not erased, in batches."""

@@ -6,6 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from photo_pipeline.domain.dead_letters.case_file import (
+    ERASED,
     CaseEntry,
     CaseFile,
     CaseState,
@@ -41,7 +42,7 @@ class FakeDeadLetters:
         return self.cases[case_id]
 
     def _selected(self, selection: CaseSelection) -> list[CaseFile]:
-        before = selection.before
+        before, since = selection.before, selection.erased_since
         found = [
             case
             for case in self.cases.values()
@@ -49,6 +50,7 @@ class FakeDeadLetters:
             and matches(selection.stage, [case.stage])
             and matches(selection.fingerprint, [case.fingerprint])
             and matches(selection.photo_id, [case.photo_id])
+            and (since is None or (case.erased_at is not None and case.erased_at >= since))
             and (before is None or (case.filed_at, case.id) < before)
         ]
         return sorted(found, key=lambda case: (case.filed_at, case.id), reverse=True)
@@ -91,6 +93,21 @@ class FakeDeadLetters:
     async def close_all(self, case_ids: Sequence[str], entry: CaseEntry) -> list[CaseFile]:
         closed = [await self.close(case_id, entry) for case_id in case_ids if case_id in self.cases]
         return [case for case in closed if case.state is entry.action]
+
+    async def erase(self, photo_ids: Sequence[str], at: datetime) -> int:
+        intact = [c for c in self.cases.values() if c.photo_id in photo_ids and not c.erased_at]
+        for case in intact:
+            erased = {
+                "erased_at": at,
+                "message": case.message.model_copy(update={"body": b"", "headers": {}}),
+                "error": case.error.model_copy(update={"message": ERASED, "traceback": None}),
+                "photo": case.photo and case.photo.model_copy(update={"uploaded_by": None}),
+            }
+            self.cases[case.id] = case.model_copy(update=erased)
+        return len(intact)
+
+    async def photo_ids(self) -> AsyncIterator[list[str]]:
+        yield [c.photo_id for c in self.cases.values() if c.photo_id and not c.erased_at]
 
 
 def died(code: str = "unexpected_error", **more: Any) -> dict[str, Any]:

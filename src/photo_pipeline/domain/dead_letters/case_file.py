@@ -20,6 +20,9 @@ BODY_BYTES: Final = 1024 * 1024
 """Longer bodies are truncated and cannot be replayed. A status document with a long history has a
 tenth of this size, and MongoDB allows 16 MiB per document."""
 
+ERASED: Final = "the photo was deleted; the message and the details of its error are erased"
+"""Replaces the error message, which may quote the body or a receiver's response to it."""
+
 _MAX_TEXT: Final = 4000  # characters of a header
 _MAX_NAME: Final = 255  # characters of a name or an id
 _MAX_DEPTH: Final = 5  # of nested header values; x-death has three levels
@@ -89,7 +92,10 @@ class CaseEntry(_Part):
 
 
 class CaseFile(_Part):
-    """A dead letter. ``stage`` is a stage, or ``processed_images.NAME`` for a subscriber."""
+    """A dead letter. ``stage`` is a stage, or ``processed_images.NAME`` for a subscriber.
+
+    ``erased_at`` is when the texts were removed because the photo was deleted.
+    """
 
     id: str = Field(alias="_id")
     state: CaseState = CaseState.OPEN
@@ -105,6 +111,7 @@ class CaseFile(_Part):
     photo: PhotoFacts | None
     message: CaseMessage
     history: tuple[CaseEntry, ...] = ()
+    erased_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
 
 
 def case_id(stage: str, message_id: str | None, body: bytes) -> str:

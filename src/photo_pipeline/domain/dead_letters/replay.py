@@ -53,6 +53,8 @@ def decide(
     """
     if case.state is not CaseState.OPEN:
         raise DeadLetterClosedError(f"the dead letter was already {case.state}")
+    if case.erased_at is not None:
+        raise DeadLetterObsoleteError("the photo was deleted")
     if case.message.bytes > len(case.message.body):
         raise NotReplayableError("the message was too long to be stored completely")
     kind = WorkMessage if is_of_stage(case) else OutcomeEvent

@@ -3,11 +3,12 @@
 import json
 from collections import Counter
 from collections.abc import AsyncIterator, Mapping, Sequence
+from datetime import datetime
 from typing import Any, Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
-from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseFile, CaseState
+from photo_pipeline.domain.dead_letters.case_file import ERASED, CaseEntry, CaseFile, CaseState
 from photo_pipeline.errors import UnknownDeadLetterError
 from photo_pipeline.storage.dead_letters import GROUPS, KEPT, CaseGroup, CaseSelection
 from photo_pipeline.storage.mongo.client import (
@@ -25,8 +26,10 @@ _INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel([("fingerprint", ASCENDING), ("filed_at", DESCENDING), ("_id", DESCENDING)]),
     IndexModel([("state", ASCENDING), ("filed_at", DESCENDING), ("_id", DESCENDING)]),
     IndexModel([("photo_id", ASCENDING), ("filed_at", DESCENDING), ("_id", DESCENDING)]),
+    IndexModel("erased_at", sparse=True),
     IndexModel("closed_at", expireAfterSeconds=int(KEPT.total_seconds())),
 )
+_IDS: Final = 1000  # read at a time
 _NEWEST: Final = [("filed_at", DESCENDING), ("_id", DESCENDING)]
 _OLDEST: Final = [("filed_at", ASCENDING), ("_id", ASCENDING)]
 
@@ -124,6 +127,28 @@ class MongoDeadLetters:
             found = await self._collection.find({**some, "state": entry.action}).to_list(None)
         return [_case(document) for document in found]
 
+    async def erase(self, photo_ids: Sequence[str], at: datetime) -> int:
+        intact = {"photo_id": {"$in": list(photo_ids)}, "erased_at": None}
+        no_uploader = {"$mergeObjects": ["$photo", {"uploaded_by": None}]}
+        erased = {
+            "erased_at": at,
+            "message.body": b"",
+            "message.headers": "{}",
+            "error.message": ERASED,
+            "error.traceback": None,
+            "photo": {"$cond": ["$photo", no_uploader, None]},
+        }
+        with translated():
+            result = await self._collection.update_many(intact, [{"$set": erased}])
+        return result.modified_count
+
+    async def photo_ids(self) -> AsyncIterator[list[str]]:
+        intact = {"photo_id": {"$gt": ""}, "erased_at": None}
+        with translated():
+            found = self._collection.find(intact, {"photo_id": True}).batch_size(_IDS)
+            while documents := await found.to_list(_IDS):
+                yield [document["photo_id"] for document in documents]
+
 
 def _counts(uploaders: Sequence[Document]) -> Mapping[str | None, int]:
     counts = Counter[str | None]()
@@ -145,6 +170,8 @@ def _filter(selection: CaseSelection) -> Document:
         for name in ("state", "stage", "fingerprint", "photo_id")
         if (value := getattr(selection, name)) is not None
     }
+    if selection.erased_since is not None:
+        matching["erased_at"] = {"$gte": selection.erased_since}
     if selection.before is not None:
         filed_at, case_id = selection.before
         matching["$or"] = [

@@ -114,6 +114,11 @@ class DeadLetterFile(BaseModel):
     photo: PhotoFacts | None
     message: DeadMessage
     history: list[CaseEntry]
+    erased_at: datetime | None = Field(
+        None,
+        description="When the message was erased because the photo was deleted.",
+        exclude_if=lambda at: at is None,
+    )
 
 
 def letter_document(case: CaseFile, photo: Photo | None) -> DeadLetter:

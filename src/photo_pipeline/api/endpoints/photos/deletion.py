@@ -28,8 +28,9 @@ class Deleted(BaseModel):
     OPERATE,
     PHOTOS,
     "Delete a photo in any state. From the response on, only its status document is served; its "
-    "files are erased right after, and then the event `photo.deleted` is published. Stages that "
-    "are processing the photo no longer change it. Deleting it again is no error.",
+    "files and the texts of its dead letters are erased right after, and then the event "
+    "`photo.deleted` is published. Stages that are "
+    "processing the photo no longer change it. Deleting it again is no error.",
     parameters=(ID,),
     answers={202: Answer("Deleted.", Deleted)},
 )
@@ -40,6 +41,8 @@ async def delete_photo(request: web.Request) -> web.Response:
     photo = result.photo
     if result.applied:
         log.info("photo.deleted", photo_id=photo.id)
-        erasing = erase_deleted(photo, services.photos, services.blobs, services.publisher)
+        erasing = erase_deleted(
+            photo, services.photos, services.blobs, services.publisher, services.dead_letters
+        )
         services.background.spawn(f"erase {photo.id}", erasing)
     return json_response(Deleted(id=photo.id, status=photo.status), status=202)

@@ -1,0 +1,81 @@
+"""Remove the texts of deleted photos from dead letters and from old tombstones.
+
+A deletion erases the photo's case files itself. This task removes their messages from RabbitMQ,
+and finds what earlier releases have left.
+"""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+import structlog
+
+from photo_pipeline.domain.dead_letters.case_file import CaseState
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.errors import BrokerUnavailableError
+from photo_pipeline.storage.dead_letters import CaseSelection, DeadLetters
+from photo_pipeline.storage.photos import Photos
+
+log = structlog.get_logger()
+
+INTERVAL_S: Final = 5.0
+OVERLAP: Final = timedelta(seconds=5)  # for clocks that differ, and updates that are under way
+FULL_SCAN_INTERVAL: Final = timedelta(hours=1)
+"""An earlier release may still delete photos, and a message may be too deep in its queue."""
+
+_NEVER: Final = datetime.fromtimestamp(0, UTC)
+
+
+async def erase_of_deleted(
+    photo_ids: Sequence[str], dead_letters: DeadLetters, photos: Photos
+) -> int:
+    """Erase the case files of those photos that are deleted; return how many case files."""
+    runs = await photos.runs(photo_ids)
+    deleted = [id_ for id_, (_, status) in runs.items() if status is PhotoStatus.DELETED]
+    return await dead_letters.erase(deleted, utc_now()) if deleted else 0
+
+
+@dataclass(slots=True, kw_only=True)
+class DeletedTexts:
+    """The periodic task; *clear_tombstones* runs once, and returns how many it has changed."""
+
+    dead_letters: DeadLetters
+    photos: Photos
+    remove_dead_messages: Callable[[str, Collection[str]], Awaitable[int]]
+    clear_tombstones: Callable[[asyncio.Event], Awaitable[int]]
+    scanned_at: datetime = _NEVER
+    since: datetime = _NEVER
+
+    async def __call__(self, stop: asyncio.Event) -> int:
+        """Return how many tombstones and case files still had texts."""
+        now, changed = utc_now(), 0
+        if now - self.scanned_at > FULL_SCAN_INTERVAL:
+            if self.scanned_at == _NEVER:
+                changed += await self.clear_tombstones(stop)
+            async for photo_ids in self.dead_letters.photo_ids():
+                if stop.is_set():
+                    return changed
+                changed += await erase_of_deleted(photo_ids, self.dead_letters, self.photos)
+            self.scanned_at, self.since = now, _NEVER
+        await self._remove_messages(stop)
+        self.since = now - OVERLAP
+        return changed
+
+    async def _remove_messages(self, stop: asyncio.Event) -> None:
+        # The messages of closed cases were removed when these were closed.
+        erased = CaseSelection(state=CaseState.OPEN, erased_since=self.since)
+        by_stage: defaultdict[str, list[str]] = defaultdict(list)
+        async for case in self.dead_letters.oldest(erased):
+            by_stage[case.stage].append(case.id)
+        for stage, case_ids in by_stage.items():
+            if stop.is_set():
+                return
+            # The queue of a removed subscriber is missing for good, and must not block the others.
+            try:
+                await self.remove_dead_messages(stage, case_ids)
+            except BrokerUnavailableError as error:  # the next full scan tries again
+                log.warning("dead_letter.not_taken_out", stage=stage, error=error.message)

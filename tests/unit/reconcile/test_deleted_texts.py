@@ -1,0 +1,149 @@
+"""A deletion leaves no texts in dead letters or tombstones."""
+
+import asyncio
+from collections.abc import Collection
+from dataclasses import dataclass, field
+from typing import cast
+
+import pytest
+from aiohttp.test_utils import TestClient, TestServer
+
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.broker.deliveries import Delivery
+from photo_pipeline.broker.publisher import Publisher
+from photo_pipeline.domain.changes import photo_deleted, photo_done, photo_edited
+from photo_pipeline.domain.dead_letters.case_file import CaseFile
+from photo_pipeline.domain.messages import outcome_event
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.errors import BrokerUnavailableError
+from photo_pipeline.reconcile import deleted_texts, outbox
+from photo_pipeline.reconcile.dead_letters import DeadLetterRecorder
+from support.api import api_over
+from support.fakes.dead_letters import FakeDeadLetters, died, make_case
+from support.pipeline import World, make_photo
+
+NOTIFY = "processed_images.notify"
+SECRET = "Ada in hospital"  # noqa: S105  # a caption
+
+
+async def _failed_webhook(world: World, stage: str = NOTIFY) -> tuple[Photo, CaseFile]:
+    photo = make_photo(caption=SECRET, folder=SECRET, uploaded_by=SECRET, metadata={"a": SECRET})
+    timeline = (*photo.timeline, photo_done(at=utc_now()).entry)
+    photo = photo.model_copy(update={"timeline": timeline, "revision": 2})
+    await world.photos.insert(photo)
+    headers = died("webhook_failed", message=f"400: {SECRET}", traceback=SECRET)
+    case = make_case(photo, stage=stage, body=outcome_event(photo).encode(), headers=headers)
+    return photo, case
+
+
+@dataclass
+class Queues:
+    """Records which messages are removed from RabbitMQ."""
+
+    removed: set[str] = field(default_factory=set)
+
+    async def remove(self, stage: str, ids: Collection[str]) -> int:
+        if stage != NOTIFY:
+            raise BrokerUnavailableError("no such queue")
+        self.removed.update(ids)
+        return len(ids)
+
+
+async def test_deletion_erases_the_dead_letters_of_the_photo(world: World) -> None:
+    app = api_over(world)
+    (photo, case), (_, other) = await _failed_webhook(world), await _failed_webhook(world)
+    for each in (case, other):
+        await app[SERVICES].dead_letters.file(each)
+    async with TestClient(TestServer(app)) as client:
+        await client.delete(f"/photos/{photo.id}")
+        await app[SERVICES].background.drain(grace_s=10)
+        for path in (f"/dead/{case.id}", f"/dead?photo_id={photo.id}"):
+            text = await (await client.get(path)).text()
+            assert "webhook_failed" in text
+            assert SECRET not in text
+        assert SECRET in await (await client.get(f"/dead/{other.id}")).text()
+        refusal = await (await client.post(f"/dead/{case.id}/replay")).json()
+        assert refusal["code"] == "dead_letter_obsolete"
+
+
+async def test_reconcile_erases_them_after_a_crash(
+    world: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(outbox, "MIN_AGE_S", -1)
+    store, (photo, case) = FakeDeadLetters(), await _failed_webhook(world)
+    await store.file(case)
+    world.entomb(photo.id)
+    publisher, stop = cast("Publisher", world.publisher), asyncio.Event()
+    await outbox.flush_outbox(
+        world.photos, world.blobs, publisher, world.metrics, stop, dead_letters=store
+    )
+    assert SECRET not in repr(store.cases)
+
+
+@pytest.mark.parametrize("during_filing", [False, True])
+async def test_dead_letter_that_arrives_after_the_deletion_is_erased(
+    world: World, monkeypatch: pytest.MonkeyPatch, *, during_filing: bool
+) -> None:
+    store, (photo, case) = FakeDeadLetters(), await _failed_webhook(world)
+    file = store.file
+
+    async def delete_and_file(case: CaseFile) -> bool:
+        world.entomb(photo.id)
+        return await file(case)
+
+    if during_filing:
+        monkeypatch.setattr(store, "file", delete_and_file)
+    else:
+        world.entomb(photo.id)
+    record = DeadLetterRecorder(
+        dead_letters=store,
+        photos=world.photos,
+        remove_dead_messages=Queues().remove,
+        metrics=world.metrics,
+    )
+    await record(
+        Delivery(
+            body=case.message.body,
+            headers=died(),
+            message_id="m",
+            correlation_id=None,
+            redelivered=False,
+            routing_key=NOTIFY,
+        )
+    )
+    assert list(store.cases) == [case.id]
+    assert SECRET not in repr(store.cases)
+
+
+async def test_periodic_task_erases_old_cases_and_removes_their_messages(world: World) -> None:
+    async def no_tombstones(_: asyncio.Event) -> int:
+        return 0
+
+    store, queues = FakeDeadLetters(), Queues()
+    stages = ("processed_images.removed", NOTIFY, NOTIFY)
+    orphaned, old, recent = [await _failed_webhook(world, stage) for stage in stages]
+    for _, case in (orphaned, old, recent):
+        await store.file(case)
+    for photo, _ in (orphaned, old):
+        world.entomb(photo.id)
+    task = deleted_texts.DeletedTexts(
+        dead_letters=store,
+        photos=world.photos,
+        remove_dead_messages=queues.remove,
+        clear_tombstones=no_tombstones,
+    )
+    assert await task(asyncio.Event()) == 2
+    assert [SECRET in repr(case) for case in store.cases.values()] == [False, False, True]
+    assert queues.removed == {old[1].id}
+    await store.erase([recent[0].id], utc_now())
+    await task(asyncio.Event())
+    assert queues.removed == {old[1].id, recent[1].id}
+
+
+async def test_deletion_clears_a_concurrent_edit(world: World) -> None:
+    photo = make_photo()
+    await world.photos.insert(photo)
+    deletion = photo_deleted(photo, at=utc_now())
+    for change in (photo_edited(photo, {"caption": SECRET}, at=utc_now()), deletion):
+        assert (await world.photos.apply(photo.id, photo.run, change)).applied
+    assert SECRET not in repr(await world.photos.get(photo.id))
