@@ -127,6 +127,7 @@ def stage_done(
     moderation: Moderation | None = None,
     moves: bool = False,
     known: str | None = None,
+    first_run: bool = False,
     alt_text: str | None = None,
     attempt: int,
     worker: str,
@@ -158,7 +159,10 @@ def stage_done(
     if stage == DETECT:
         sets["found"] = SearchTerms.of(facts).model_dump(mode="python")
         if moderation is not None or known is not None:
-            verdict = after_detection(moderation, facts, at, moves=moves, known=known)
+            before = moderation
+            if first_run and before is not None:  # the picture may be let in since the upload
+                before = awaiting(before.gate, before, known=known, at=at)
+            verdict = after_detection(before, facts, at, moves=moves, known=known)
             sets["moderation"] = verdict.model_dump(mode="python") if verdict else None
             expects = _same_verdict(moderation)
     if next_stage is None:  # until ``photo_done``, before which the worker may crash

@@ -99,6 +99,7 @@ class Progress:
             moderation=photo.moderation,
             moves=photo.moves,
             known=known,
+            first_run=photo.run == 1,
             alt_text=photo.alt_text,
             attempt=self.current.attempt,
             worker=self.worker,

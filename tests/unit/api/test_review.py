@@ -293,6 +293,24 @@ async def test_blocked_photo_stays_held_when_it_loses_its_hash(world: World) -> 
     assert await label_to_hold(photo, world.known) is None
 
 
+async def test_blocked_photo_stays_held_when_its_hash_changes(world: World) -> None:
+    """The run finds no match, although the request to reprocess did."""
+    photo = await _upload(world, _preset(Gate.OFF))
+    for known in ("spam", None):
+        change = rerun(
+            photo,
+            preset=photo.preset,
+            pipeline=photo.pipeline,
+            from_stage=None,
+            known=known,
+            at=utc_now(),
+        )
+        world._send((await world.photos.apply(photo.id, photo.run, change)).photo)
+        await world.run()
+        photo = await world.photos.get(photo.id)
+        assert (photo.status, photo.held) == (PhotoStatus.DONE, True)
+
+
 async def test_replayed_run_keeps_a_blocked_photo_held(client: Client, world: World) -> None:
     await world.known.put([listed_picture(None, HASH, label="spam", by="ada", at=utc_now())])
     world.failures["late"].append(UnreadableImageError("broken"))
