@@ -12,10 +12,11 @@ from unittest.mock import Mock
 import psutil
 import pytest
 import structlog
+import uvloop
 
 from photo_pipeline import stages
 from photo_pipeline.domain.dead_letters.error_origin import fingerprint, origin_of
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.stage import ORIGINAL, Output
 from photo_pipeline.errors import (
     BlobUnavailableError,
     DecoderCrashedError,
@@ -198,8 +199,12 @@ async def test_stray_output_breaks_nothing(pool: Sandbox) -> None:
 
 @pytest.mark.usefixtures("pool")
 async def test_the_child_inherits_nothing_but_its_socket_and_no_secret() -> None:
-    async with sandbox(["free"], WorkSettings()) as free:  # a confined child could not look
-        facts = (await run_one(free, {ORIGINAL: b"inherited"}, Step("free", {}))).facts
+    async def inherited() -> Output:
+        async with sandbox(["free"], WorkSettings()) as free:  # a confined child could not look
+            return await run_one(free, {ORIGINAL: b"inherited"}, Step("free", {}))
+
+    # With the workers' event loop: unlike that of asyncio, it passes inheritable files on.
+    facts = (await asyncio.to_thread(uvloop.run, inherited())).facts
     assert facts["secrets"] == []
     files = dict(facts["files"])
     standard = [files.pop(f"/proc/self/fd/{n}") for n in range(3)]

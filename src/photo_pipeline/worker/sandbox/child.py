@@ -14,7 +14,7 @@ import socket
 import sys
 import traceback
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, BinaryIO, Final
 
@@ -34,6 +34,7 @@ from photo_pipeline.worker.sandbox.barrier import confine
 from photo_pipeline.worker.sandbox.protocol import Packet
 
 _PR_SET_PDEATHSIG: Final = 1  # prctl(2)
+_STDERR: Final = 2
 
 
 def main() -> None:
@@ -50,6 +51,7 @@ def main() -> None:
     for number in (signal.SIGINT, signal.SIGTERM):
         # Both may reach the whole process or control group, but only the parent stops a child.
         signal.signal(number, signal.SIG_IGN)
+    _close_inherited_files()
     channel = _take_channel()
     _set_limits(arguments.memory_bytes)
     limit_pixels(arguments.max_pixels)
@@ -65,6 +67,15 @@ def main() -> None:
     while files := protocol.receive(channel):
         for answer in _answers(stages, files):
             protocol.send(channel, answer)
+
+
+def _close_inherited_files() -> None:
+    """Close what the worker itself has inherited, such as a lock: uvloop passes it on."""
+    for path in list(Path("/proc/self/fd").glob("*")):
+        descriptor = int(path.name)
+        with suppress(OSError):  # the descriptor of the listing is closed already
+            if descriptor > _STDERR and os.get_inheritable(descriptor):
+                os.close(descriptor)
 
 
 def _take_channel() -> socket.socket:
