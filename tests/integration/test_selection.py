@@ -136,6 +136,12 @@ async def test_other_spelling_finds_a_folder_but_deletes_nothing(library: Librar
         await library.to_delete({"folder": "ete"})
 
 
+async def test_deletion_accepts_other_letter_case(library: Library) -> None:
+    await library.add("b.jpg", folder="Ete")
+    photo = await library.add("a.jpg", folder="Été/scans")
+    assert await library.to_delete({"folder": "été"}) == [photo.id]
+
+
 async def test_reconcile_indexes_photos_again_whenever_they_were_written(library: Library) -> None:
     old = (await library.add("old")).created_at.replace(year=2020)
     photo = await library.add("a.jpg", folder="कोमल", metadata=MUCH, updated_at=old)

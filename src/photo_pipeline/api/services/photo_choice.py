@@ -80,15 +80,17 @@ async def _found(
     """Yield the ids of *selection*.
 
     A folder is taken as it is spelt. If it only exists with other letter case or accents, folders
-    match as in lists. A deletion is refused then, because repeating the deletion of ``año`` must
-    not delete ``ano``.
+    match as in lists. A deletion accepts only other letter case, because repeating the deletion of
+    ``año`` must not delete ``ano``.
     """
     for folder in selection.folders:
         if other := await _other_spelling(folder, photos):
-            if deleting:
+            if not deleting:
+                selection = replace(selection, folders=())
+                break
+            if other.casefold() != folder.casefold():
                 raise _invalid(f"folder: no photo is in {folder!r}; did you mean {other!r}?")
-            selection = replace(selection, folders=())
-            break
+            selection = replace(selection, folders=(*selection.folders, other))
     async for some in photos.ids(selection):
         yield some
 
