@@ -88,3 +88,4 @@ def in_header(name: str, description: str, example: str) -> Json:
 PHOTO_ID: Final[str] = EXAMPLES["uploadPhoto 202"]["id"]
 ID: Final = in_path("id", "The photo's id, from the response to its upload.", PHOTO_ID)
 STATUS_ADDRESS: Final = {"Location": header("The status document.", f"/status/{PHOTO_ID}")}
+IF_MATCH: Final = in_header("If-Match", "The `ETag` or revision of your copy.", '"7"')

@@ -12,10 +12,10 @@ from photo_pipeline.api.access.caller import Caller
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import REVIEW
 from photo_pipeline.api.contract.endpoint import Answer, Endpoint
-from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, json_body, page_answer
+from photo_pipeline.api.contract.parts import ID, IF_MATCH, NO_CACHE, PHOTOS, json_body, page_answer
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.review_items import review_items
-from photo_pipeline.api.services.revisions import IF_MATCH, require_match
+from photo_pipeline.api.services.revisions import require_match
 from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.known import Label, known_photo

@@ -1,15 +1,10 @@
 """Change a photo only if it still has the revision that the client has seen."""
 
-from typing import Final
-
 from aiohttp import web
 from aiohttp.helpers import ETAG_ANY
 
-from photo_pipeline.api.contract.parts import in_header
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.errors import PreconditionFailedError
-
-IF_MATCH: Final = in_header("If-Match", "The `ETag` or revision of your copy.", '"7"')
 
 
 def require_match(request: web.Request, photo: Photo) -> None:

@@ -11,9 +11,9 @@ from pydantic import BaseModel, ConfigDict, Field
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Answer, Endpoint
-from photo_pipeline.api.contract.parts import ID, JSON, NO_CACHE, PHOTOS, json_body
+from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.revisions import IF_MATCH, require_match
+from photo_pipeline.api.services.revisions import require_match
 from photo_pipeline.api.uploading.fields import (
     FIELD_BYTES,
     LONGEST_ALT_TEXT,

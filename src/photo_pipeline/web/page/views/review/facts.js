@@ -44,7 +44,7 @@ export function why({ moderation, thresholds }) {
 }
 
 /** The reason that is not the score. After an Undo the reason is still that of the moderator. */
-function inWords({ score: rated, reason, band, by }) {
+function inWords({ score: rated, reason, band, by, verdict }) {
   if (!by && reason?.startsWith(KNOWN)) return t("review.why.known", { label: reason.slice(KNOWN.length) });
   if (rated === null && !by && reason?.startsWith(NOT_RUN))
     return t("review.why.notCheckedBecause", { reason: reason.slice(NOT_RUN.length) });
@@ -52,7 +52,7 @@ function inWords({ score: rated, reason, band, by }) {
   if (!by && reason?.startsWith(UNCHECKED)) return t("review.why.unchecked");
   const view = !by && reason?.match(VIEW);
   if (view) return t("review.why.view", { view: view[1], score: score(rated) });
-  return band === "ok" ? t("review.why.moves") : null;
+  return band === "ok" && verdict !== "blocked" ? t("review.why.moves") : null;
 }
 
 /** Who has sent the photo, and what the photo's file and the client say about it. */
