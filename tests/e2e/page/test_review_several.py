@@ -20,6 +20,10 @@ def _approve(page: Page) -> Locator:
     return page.get_by_role("button", name="Approve")
 
 
+async def _sent(held: PageService, verdicts: int) -> bool:
+    return len(held.verdicts) >= verdicts
+
+
 async def _seen(page: Page) -> set[str]:
     """Return the photos that were completely on the screen."""
     seen = page.locator(".seen img")
@@ -42,22 +46,23 @@ async def test_what_was_seen_is_approved_at_once_and_taken_back_at_once(
     await expect(_approve(page)).to_have_text("Approve 9 photosA")
     await _approve(page).dblclick()
     await expect(_approve(page)).to_have_text("Approve 10 photosA")
+    await expect(page.locator(".grid li")).to_have_count(14)
     await page.keyboard.press("Space")  # scrolls
-
-    async def decided() -> bool:
-        return len(held.verdicts) >= 9
-
-    await until(decided)
+    await expect(_approve(page)).to_have_text("Approve 14 photosA")
+    await until(lambda: _sent(held, 9))
     await expect(page.locator(".grid img").first).to_have_attribute("alt", "photo-10.jpg")
     assert set(held.verdicts) == {(photo, "approve") for photo in whole - {"photo-3"}}
     assert "photo-3" in held.waiting
     await expect(page.get_by_role("button", name="Take out photo-3.jpg")).to_have_count(0)
 
-    await page.keyboard.press("a")
-    await page.get_by_role("button", name="Undo 10 photos").click()
-    await expect(page.get_by_role("button", name="Undo 9 photos")).to_be_focused()
-    await expect(page.locator(".grid li")).to_have_count(14)
+    for number in (14, 10):  # all that wait, then some of them
+        await expect(_approve(page)).to_have_text(f"Approve {number} photosA")
+        await page.keyboard.press("a")
+        await page.get_by_role("button", name=f"Undo {number} photos").click()
+        await expect(page.get_by_role("button", name="Undo 9 photos")).to_be_focused()
+        await expect(page.locator(".grid li")).to_have_count(14)
 
+    await until(lambda: _sent(held, 9 + 2 * (14 + 10)))
     await page.reload()
     await page.get_by_role("button", name="Undo 9 photos").click()
     await expect(page.locator(".grid img").first).to_have_attribute("alt", "photo-0.jpg")

@@ -180,6 +180,8 @@ export function severalView() {
     ids.forEach((id) => takenOut.delete(id));
     const others = tiles.map((tile) => tile.item).filter((item) => !ids.includes(item.id));
     fill([...items.filter(harmless), ...others].slice(0, AT_ONCE));
+    // The button of the empty view is gone.
+    if (document.activeElement === document.body) (said.querySelector("button") ?? grid).focus({ preventScroll: true });
     window.scrollTo(0, 0);
     read();
     return true;
