@@ -144,10 +144,8 @@ class MongoDeadLetters:
 
     async def photo_ids(self) -> AsyncIterator[list[str]]:
         intact = {"photo_id": {"$gt": ""}, "erased_at": None}
-        with translated():
-            found = self._collection.find(intact, {"photo_id": True}).batch_size(_IDS)
-            while documents := await found.to_list(_IDS):
-                yield [document["photo_id"] for document in documents]
+        async for page in read_pages(self._collection, intact, _OLDEST, ["photo_id"], size=_IDS):
+            yield [document["photo_id"] for document in page]
 
 
 def _counts(uploaders: Sequence[Document]) -> Mapping[str | None, int]:

@@ -3,8 +3,11 @@
 import asyncio
 from typing import Final
 
+from pymongo import DESCENDING
+
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage.mongo.client import Database, translated
+from photo_pipeline.storage.mongo.paging import read_pages
 
 _BATCH: Final = 1000
 
@@ -12,11 +15,13 @@ _BATCH: Final = 1000
 async def clear_texts(database: Database, stop: asyncio.Event) -> int:
     """Clear ``texts`` of all deleted photos, until *stop*; return how many had some."""
     photos, cleared = database["photos"], 0
-    with translated():
-        # In batches, because a single update of a million tombstones would time out.
-        found = photos.find({"status": PhotoStatus.DELETED}, {"texts": True}).batch_size(_BATCH)
-        while not stop.is_set() and (documents := await found.to_list(_BATCH)):
-            if ids := [document["_id"] for document in documents if document.get("texts")]:
+    deleted, order = {"status": PhotoStatus.DELETED}, [("_id", DESCENDING)]
+    # In pages, because a single update of a million tombstones would time out.
+    async for page in read_pages(photos, deleted, order, ["texts"], size=_BATCH):
+        if stop.is_set():
+            break
+        if ids := [document["_id"] for document in page if document.get("texts")]:
+            with translated():
                 await photos.update_many({"_id": {"$in": ids}}, {"$set": {"texts": {}}})
-                cleared += len(ids)
+            cleared += len(ids)
     return cleared
