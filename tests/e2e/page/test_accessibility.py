@@ -21,6 +21,10 @@ PLACED = ("color-contrast", "scrollable-region-focusable", "target-size")
 WIDTHS = (320, 390, 640, 1280, 1920)
 """The third is a window of 1280 pixels at a zoom of 200 %."""
 DARK = "dark"
+GO_TO = """address => new Promise(shown => {
+  addEventListener("hashchange", () => shown(), {once: true});
+  location.hash = `#/${address}`;
+})"""
 
 Checks = dict[str, dict[int | str, tuple[str, ...] | None]]
 """By language and width (or in the dark) the rules to check; None for all."""
@@ -80,8 +84,14 @@ async def _fill(fleet: Fleet, api: RoleProcess, folder: Path) -> list[Place]:
 
 
 async def _open(page: Page, url: str, place: Place, language: str) -> None:
-    await page.goto(f"{url}/#/{place.address}")
-    await page.reload()
+    """Go to *place*; load the page and axe-core again only after keys have changed its state."""
+    if await page.evaluate("window.reusable && location.hash") not in (None, f"#/{place.address}"):
+        await page.evaluate(GO_TO, place.address)
+    else:
+        await page.goto("about:blank")
+        await page.goto(f"{url}/#/{place.address}")
+        await page.add_script_tag(path=AXE)
+    await page.evaluate("keys => { window.reusable = keys ? undefined : true }", place.keys)
     await expect(page.locator("main :is(h1, h2)").first).to_be_attached()
     await expect(page.locator(".skeleton")).to_have_count(0)
     if place.keys:
@@ -91,7 +101,6 @@ async def _open(page: Page, url: str, place: Place, language: str) -> None:
             await page.keyboard.press(key)
     if language.startswith("en"):
         await expect(page.get_by_role("heading", name=place.heading).first).to_be_visible()
-    await page.add_script_tag(path=AXE)
 
 
 async def _violations(page: Page, rules: tuple[str, ...] | None) -> list[str]:
