@@ -59,7 +59,7 @@ async def test_every_day_is_reached_in_the_same_way_and_newer_photos_stay_above(
             await page.mouse.wheel(0, 900)
             assert await page.locator(".tile").count() <= MOST_TILES
         assert page.url.rstrip("/") == service.url
-    assert seen.complaints == []
+        assert seen.complaints == []
 
 
 async def test_many_photos_that_wait_leave_room_for_the_others(page: Page, seen: Seen) -> None:
@@ -101,7 +101,7 @@ async def test_many_photos_that_wait_leave_room_for_the_others(page: Page, seen:
         await expect(page.locator(f".tile[href='#/photos/{ready}'] img")).to_be_visible()
         await page.get_by_role("button", name="more photos wait").first.click()
         await expect(page.locator(".tile img")).to_have_count(0)
-    assert seen.complaints == []
+        assert seen.complaints == []
 
 
 async def test_photos_without_an_alt_text_are_named_by_what_they_show(
@@ -116,7 +116,7 @@ async def test_photos_without_an_alt_text_are_named_by_what_they_show(
         await expect(
             page.get_by_role("link", name="Selected: perhaps Egyptian cat")
         ).to_be_visible()
-    assert seen.complaints == []
+        assert seen.complaints == []
 
 
 async def test_the_printed_gallery_is_a_contact_sheet_with_names(page: Page, seen: Seen) -> None:
@@ -132,7 +132,7 @@ async def test_the_printed_gallery_is_a_contact_sheet_with_names(page: Page, see
         await expect(page.get_by_role("button")).to_have_count(0)
         await page.evaluate("dispatchEvent(new Event('afterprint'))")
         await expect(names).to_have_count(0)
-    assert seen.complaints == []
+        assert seen.complaints == []
 
 
 async def test_shows_alt_texts_and_which_photos_are_made_with_ai(
@@ -214,7 +214,7 @@ async def test_after_a_deletion_the_next_photo_has_the_focus(page: Page, seen: S
         await expect(page.get_by_role("heading", name="IMG_0002.jpg")).to_be_visible()
         await page.keyboard.press("Escape")
         await expect(page.get_by_role("link", name="IMG_0002.jpg")).to_be_focused()
-    assert seen.complaints == []
+        assert seen.complaints == []
 
 
 async def test_long_names_of_renditions_do_not_cover_what_was_done_to_them(

@@ -125,7 +125,7 @@ async def test_every_file_of_a_cause_is_named_with_its_sender(browser: Browser) 
         await failures.get_by_role("link", name="All 7 in Photos").click()
         await expect(page.locator(".tile.failed")).to_have_count(7)
         await expect(page.get_by_text("The file is damaged").first).to_be_visible()
-    assert seen.complaints == []
+        assert seen.complaints == []
     await context.close()
 
 
@@ -190,7 +190,7 @@ async def test_a_job_that_begins_later_is_taken_back(page: Page, seen: Seen) -> 
         await expect(job).to_contain_text("Stopped · 0 of 2")
         await job.get_by_role("link", name="Show the photos").click()
         await expect(page.locator(".tile")).to_have_count(2)
-    assert seen.complaints == []
+        assert seen.complaints == []
 
 
 async def test_a_large_screen_is_used_and_only_what_needs_a_person_is_an_alarm(

@@ -39,7 +39,7 @@ async def open_page(browser: Browser) -> AsyncIterator[Open]:
         await context.close()
     complaints = [text for seen in watched for text in seen.complaints]
     # The service of a test ends before its page, which may still be loading pictures.
-    expected = ("status of 503", "ERR_CONNECTION_REFUSED")
+    expected = ("status of 503", "ERR_CONNECTION_", "ERR_EMPTY_RESPONSE")
     assert [text for text in complaints if not any(each in text for each in expected)] == []
 
 
