@@ -23,7 +23,7 @@ MOVED: Final = {
     "client.batch": "tools.client.batch",
     "client.progress": "tools.client.progress",
     "client.result": "tools.client.result",
-    "detectors.faces.Cascade": "inference.session.Session",
+    "detectors.faces.Cascade": "detectors.inference.session.Session",
     "detectors.faces.OVERLAP_AT_ONE_SCALE": "detectors.faces.OVERLAP",
     "detectors.faces.SMALLEST_FACE": "detectors.faces.SMALLEST",
     "detectors.faces.THOROUGH": "detectors.faces_to_blur.THOROUGH",
@@ -35,6 +35,7 @@ MOVED: Final = {
     "detectors.registry.REMEDIES": "detectors.models.REMEDIES",
     "detectors.registry.look": "detectors.registry.run_detectors",
     "domain.encoding": "domain.presets.encoding",
+    "domain.formats": "domain.pictures.formats",
     "domain.metadata": "domain.presets.metadata",
     "domain.preset": "domain.presets.preset",
     "domain.rendition": "domain.presets.rendition",
@@ -81,6 +82,8 @@ MOVED: Final = {
     "imaging.watermark.style.make_mark": "imaging.watermark.arrangement.make_mark",
     "imaging.xmp": "imaging.metadata.xmp",
     "imaging.xmp.make_xmp": "imaging.metadata.xmp_packet.make_xmp",
+    "inference": "detectors.inference",
+    "inference.session": "detectors.inference.session",
     "soak": "tools.soak",
     "soak.synthetic_photos": "tools.soak.synthetic_photos",
     "storage.deliveries": "storage.delivery_log",
@@ -89,7 +92,7 @@ MOVED: Final = {
     "storage.files.open_blobs": "storage.backends.open_blobs",
     "storage.mongo.open_database": "storage.mongo.client.open_database",
     "storage.mongo_photos": "storage.mongo.photos",
-    "webhooks.sender.QUOTED_BYTES": "webhooks.answer.QUOTED_BYTES",
+    "webhooks.sender.QUOTED_BYTES": "webhooks.response.QUOTED_BYTES",
 }
 """Modules, and single names that have another place or spelling than the rest of their module."""
 

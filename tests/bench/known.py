@@ -14,8 +14,8 @@ from tempfile import TemporaryDirectory
 import structlog
 from PIL import Image, ImageDraw, ImageEnhance, ImageOps
 
-from photo_pipeline.domain.known import Likeness
-from photo_pipeline.tools.client.known_pictures.picture import HashPicture, hashing
+from photo_pipeline.domain.blocklist import Likeness
+from photo_pipeline.tools.client.blocklist.picture import HashPicture, hashing
 
 SMALLEST = 200  # pixels; icons are no photos
 

@@ -12,11 +12,11 @@ from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
 
-from photo_pipeline.domain.known import Likeness, listed_picture
+from photo_pipeline.domain.blocklist import Likeness, listed_picture
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.search import HASH_BITS
+from photo_pipeline.domain.search.terms import HASH_BITS
+from photo_pipeline.storage.mongo.blocklist import MongoKnownPictures
 from photo_pipeline.storage.mongo.client import open_database
-from photo_pipeline.storage.mongo.known import MongoKnownPictures
 from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
 
 PHOTOS = 300

@@ -14,7 +14,7 @@ from typing import Final
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.photos import make_photos
-from photo_pipeline.credentials.certificate import read_certificate
+from photo_pipeline.content_credentials.certificate import read_certificate
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET, make_presets
 from photo_pipeline.domain.stage import ORIGINAL

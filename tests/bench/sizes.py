@@ -25,7 +25,7 @@ from bench.jobs import WARM_UP_S, one_after_another, report
 from bench.ours import in_space, outcome, upload
 from bench.photos import make_photos
 from bench.processes import Role, cpu_ms, running
-from photo_pipeline.domain.sizes import WIDTHS
+from photo_pipeline.domain.pictures.on_demand import WIDTHS
 from photo_pipeline.tools.embedded import servers
 
 AT_ONCE: Final = 8

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from PIL import Image, ImageChops, ImageStat
 
-from photo_pipeline.addresses.signed_addresses import Signer
+from photo_pipeline.urls.signed_urls import Signer
 from support.paths import SAMPLES
 from support.servers.processes import Fleet
 

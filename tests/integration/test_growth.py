@@ -19,9 +19,9 @@ import pytest
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.search import BANDS
+from photo_pipeline.domain.search.index_keys import folder_key, preset_key
+from photo_pipeline.domain.search.terms import BANDS
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus, StageStatus
-from photo_pipeline.domain.words import folder_key, preset_key
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photo_counts import MongoPhotoCounts
 from photo_pipeline.storage.mongo.photo_selection import KEYS_AT_ONCE

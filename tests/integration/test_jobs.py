@@ -6,10 +6,10 @@ from datetime import timedelta
 
 import pytest
 
-from photo_pipeline.domain.job import ActivePhoto, Ended, Job, JobAction, JobState, Result
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.reprocessing import PlannedPreset, RerunPlan
+from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, JobAction, JobState, Result
+from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.interfaces import Jobs
 from photo_pipeline.storage.mongo import jobs as mongo_jobs

@@ -5,12 +5,12 @@ from datetime import timedelta
 
 import pytest
 
-from photo_pipeline.domain.known import KnownPicture, Likeness
+from photo_pipeline.domain.blocklist import KnownPicture, Likeness
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.search import HASH_BITS, NEAR
-from photo_pipeline.storage.known import KnownPictures
+from photo_pipeline.domain.search.terms import HASH_BITS, NEAR
+from photo_pipeline.storage.blocklist import KnownPictures
+from photo_pipeline.storage.mongo.blocklist import MongoKnownPictures
 from photo_pipeline.storage.mongo.client import Database
-from photo_pipeline.storage.mongo.known import MongoKnownPictures
 from support.fakes.stores import FakeKnownPictures
 
 NOW = utc_now()

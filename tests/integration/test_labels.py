@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from PIL import Image
 
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.rendition import RenditionParameters
 from photo_pipeline.domain.stage import ORIGINAL, Picture

@@ -13,14 +13,14 @@ import pymongo
 import pytest
 from pymongo import WriteConcern
 
-from photo_pipeline.domain.job import ActivePhoto, Ended, Job, JobAction, JobState
 from photo_pipeline.domain.photo import first_id, utc_now
-from photo_pipeline.domain.reprocessing import RerunPlan
+from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, JobAction, JobState
+from photo_pipeline.domain.runs.reprocessing import RerunPlan
+from photo_pipeline.domain.search.index_keys import preset_key
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.domain.words import preset_key
-from photo_pipeline.reconcile.job_actions import DONE
-from photo_pipeline.reconcile.jobs import JobRunner
-from photo_pipeline.reconcile.queue_room import MAX_ACTIVE
+from photo_pipeline.jobs.actions import DONE
+from photo_pipeline.jobs.runner import JobRunner
+from photo_pipeline.jobs.throttle import MAX_ACTIVE
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.photo_changes import short_place

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from PIL import Image, ImageDraw
 
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.stage import ORIGINAL, Picture
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.decode.opening import open_upright

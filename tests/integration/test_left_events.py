@@ -8,11 +8,11 @@ import pytest
 import structlog
 from aio_pika.abc import AbstractIncomingMessage
 
-from photo_pipeline.broker import left_queues
-from photo_pipeline.broker.left_queues import count_left
+from photo_pipeline.broker import stranded_queues as left_queues
+from photo_pipeline.broker.stranded_queues import count_left
 from photo_pipeline.broker.topology import Names, build_topology, declare
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.reconcile.left_events import warn_of_left_events
+from photo_pipeline.reconcile.stranded_events import warn_of_left_events
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.installation import MongoTopologyPrefixes

@@ -8,7 +8,7 @@ import pytest
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, utc_now
 from photo_pipeline.domain.provenance import make_origin
-from photo_pipeline.domain.search import NEAR, SearchTerms
+from photo_pipeline.domain.search.terms import NEAR, SearchTerms
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos

@@ -14,9 +14,9 @@ from photo_pipeline.api.services.photo_choice import choose_photos, choose_some
 from photo_pipeline.domain.photo import RESIZE, Photo
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset, make_presets
-from photo_pipeline.domain.search import SearchTerms
+from photo_pipeline.domain.search.index_keys import KEYS_VERSION, SOURCES, folder_key, metadata_key
+from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.domain.words import KEYS_VERSION, SOURCES, folder_key, metadata_key
 from photo_pipeline.errors import InvalidRequestError, StoreUnavailableError
 from photo_pipeline.reconcile.search_keys import renew_chore
 from photo_pipeline.storage.mongo.client import Database, open_database

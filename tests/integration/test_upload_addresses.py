@@ -7,7 +7,7 @@ import pytest
 from photo_pipeline.domain.photo import new_photo_id, utc_now
 from photo_pipeline.storage.interfaces import FOLLOWED, UploadAddress, UploadAddresses
 from photo_pipeline.storage.mongo.client import Database
-from photo_pipeline.storage.mongo.upload_addresses import MongoUploadAddresses
+from photo_pipeline.storage.mongo.upload_urls import MongoUploadAddresses
 from support.fakes.stores import FakeUploadAddresses
 
 

@@ -13,7 +13,7 @@ from unittest.mock import ANY
 import pytest
 from PIL import Image, ImageOps
 
-from photo_pipeline.credentials.certificate import read_certificate
+from photo_pipeline.content_credentials.certificate import read_certificate
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.imaging.metadata.file_metadata import save_options

@@ -10,9 +10,14 @@ from bson import json_util
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, first_id, new_photo_id, utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.reprocessing import rerun
+from photo_pipeline.domain.runs.reprocessing import rerun
+from photo_pipeline.domain.search.index_keys import (
+    folder_key,
+    metadata_key,
+    preset_key,
+    split_words,
+)
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.domain.words import folder_key, metadata_key, preset_key, split_words
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photo_selection import MOST_LABELS
 from photo_pipeline.storage.mongo.photos import MongoPhotos

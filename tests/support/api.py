@@ -6,7 +6,6 @@ from typing import Any, cast
 from aiohttp import web
 from aiohttp.test_utils import TestClient
 
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.endpoints import all_endpoints
@@ -28,6 +27,7 @@ from photo_pipeline.errors import TrialUnansweredError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import read_settings
+from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.jobs import FakeJobs
 from support.fakes.stores import (

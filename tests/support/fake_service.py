@@ -12,7 +12,6 @@ from typing import Any
 from aiohttp import BodyPartReader, web
 from aiohttp.test_utils import TestServer
 
-from photo_pipeline.addresses.public_url import UNKNOWN, PublicUrl
 from photo_pipeline.api.uploading.file_names import decode_file_name, plain_name
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.photo import (
@@ -27,6 +26,7 @@ from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import MissingScopeError
 from photo_pipeline.tools.client.submit import submit
+from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 PICTURE = bytes(500)  # every rendition
 BEGIN = datetime(2026, 1, 1, tzinfo=UTC)

@@ -12,8 +12,8 @@ from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.changes import Change
-from photo_pipeline.domain.job import Job, JobState
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.runs.job import Job, JobState
 from support.api import api_over
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos

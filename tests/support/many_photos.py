@@ -12,7 +12,7 @@ from pymongo import WriteConcern
 from photo_pipeline.domain.moderation import BY_A_PERSON, WAITING, Gate, Moderation
 from photo_pipeline.domain.photo import Photo, PhotoError, Position, StageSlot, TimelineEntry
 from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.search import SearchTerms, bands
+from photo_pipeline.domain.search.terms import SearchTerms, bands
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.photo_changes import search_fields, short_place

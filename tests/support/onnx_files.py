@@ -6,7 +6,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
-from photo_pipeline.inference.conversion import onnx
+from photo_pipeline.detectors.inference.conversion import onnx
 
 SIDE: Final = 64
 CLASSES: Final = ("ant", "bee", "cat")

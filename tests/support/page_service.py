@@ -11,7 +11,7 @@ from aiohttp import BodyPartReader, WSMsgType, web
 from aiohttp.test_utils import TestServer
 from PIL import Image
 
-from photo_pipeline.api.endpoints import page
+from photo_pipeline.api.endpoints import web_ui as page
 from photo_pipeline.api.serving.routes import routes
 from support.api import partial_app
 

@@ -8,13 +8,13 @@ import pytest
 
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.broker.publisher import Publisher
-from photo_pipeline.credentials.manifest import Certificate
+from photo_pipeline.content_credentials.manifest import Certificate
 from photo_pipeline.domain.changes import photo_deleted, photo_done
 from photo_pipeline.domain.messages import OutcomeEvent, first_message, outcome_event
-from photo_pipeline.domain.new_photo import new_photo
 from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.reprocessing import rerun
+from photo_pipeline.domain.runs.new_photo import new_photo
+from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Picture, Stage
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import Trace

@@ -9,7 +9,7 @@ from typing import Any
 
 from PIL import Image
 
-from photo_pipeline.credentials.manifest import Certificate
+from photo_pipeline.content_credentials.manifest import Certificate
 from photo_pipeline.domain.photo import Photo, StageSlot
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import Preset

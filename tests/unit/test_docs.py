@@ -18,8 +18,8 @@ from photo_pipeline import errors
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.uploading.file_names import LONGEST_NAME
-from photo_pipeline.domain.formats import FORMATS
 from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MetadataParameters
 from photo_pipeline.domain.presets.preset import Serve, make_presets

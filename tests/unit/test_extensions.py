@@ -14,13 +14,13 @@ from photo_pipeline.domain.photo import Photo, Rendition, utc_now
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset, make_presets
-from photo_pipeline.domain.reprocessing import rerun
+from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import Output, Picture
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.whole_pictures import whole_pictures
+from photo_pipeline.domain.views.uncropped import whole_pictures
 from photo_pipeline.errors import InvalidPresetError, SetupError
 from photo_pipeline.roles import expand_roles
-from photo_pipeline.worker.sandbox.answers import decode_output, encode_output
+from photo_pipeline.worker.sandbox.responses import decode_output, encode_output
 from photo_pipeline.worker.stage_runner import make_rendition, with_slot
 from support.pipeline import make_photo
 

@@ -9,7 +9,7 @@ from unicodedata import normalize
 
 import pytest
 
-from photo_pipeline.inference.object_model import read_class_names
+from photo_pipeline.detectors.inference.object_model import read_class_names
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import read_settings
 

@@ -1,7 +1,7 @@
 """Count the waiting messages and the consumers of queues."""
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
@@ -16,6 +16,9 @@ class QueueCount:
 
     ready: int
     consumers: int
+
+
+CountQueues = Callable[[Iterable[str]], Awaitable[Mapping[str, QueueCount]]]
 
 
 async def count_messages(link: Link, queues: Iterable[str]) -> dict[str, QueueCount]:

@@ -11,17 +11,17 @@ import numpy as np
 from PIL import Image
 
 from photo_pipeline.detectors.detector import SCORE_DIGITS, Detector, Facts, Loaded, Thresholds
-from photo_pipeline.detectors.models import FACE_MODEL as MODEL
-from photo_pipeline.detectors.models import FACES_VERSION
-from photo_pipeline.imaging.scale import BILINEAR, fit, shrink
-from photo_pipeline.inference.bounding_boxes import (
+from photo_pipeline.detectors.inference.bounding_boxes import (
     FRACTION_DIGITS,
     Boxes,
     as_fractions,
     overlaps,
     suppress,
 )
-from photo_pipeline.inference.session import Array, Session, open_session, run
+from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
+from photo_pipeline.detectors.models import FACE_MODEL as MODEL
+from photo_pipeline.detectors.models import FACES_VERSION
+from photo_pipeline.imaging.scale import BILINEAR, fit, shrink
 from photo_pipeline.moved_names import find_moved_names
 
 __getattr__ = find_moved_names(__name__)

@@ -9,12 +9,12 @@ from PIL import Image
 
 from photo_pipeline.detectors.detector import Detector, Facts, Thresholds
 from photo_pipeline.detectors.faces import FACES, OVERLAP, Effort, detect, split
+from photo_pipeline.detectors.inference.bounding_boxes import suppress
+from photo_pipeline.detectors.inference.session import Session
 from photo_pipeline.detectors.registry import run_detectors
 from photo_pipeline.domain.stage import Box
 from photo_pipeline.errors import BlurUnavailableError
 from photo_pipeline.imaging.scale import larger
-from photo_pipeline.inference.bounding_boxes import suppress
-from photo_pipeline.inference.session import Session
 
 ENLARGED_TO: Final = 1024
 """Longest side in pixels to which small pictures, and pieces of long ones, are enlarged. In a

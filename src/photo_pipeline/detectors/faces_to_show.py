@@ -8,9 +8,9 @@ from PIL import Image
 
 from photo_pipeline.detectors.detector import Detector
 from photo_pipeline.detectors.faces import FACES, Effort, detect
+from photo_pipeline.detectors.inference.session import Session
 from photo_pipeline.detectors.registry import run_detectors
 from photo_pipeline.domain.stage import Box
-from photo_pipeline.inference.session import Session
 
 QUICK: Final = Effort(longest=400, candidates=300, faces=100, in_doubt=True)
 """Finds faces from a fortieth of the longest side on, in a third of the usual time. Who is smaller

@@ -12,10 +12,10 @@ import numpy as np
 from PIL import Image, ImageOps
 
 from photo_pipeline.detectors.detector import SCORE_DIGITS, Detector, Facts, Loaded, Thresholds
+from photo_pipeline.detectors.inference.conversion.efficientnet import SIDE
+from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
 from photo_pipeline.detectors.models import LABEL_MODEL as MODEL
 from photo_pipeline.imaging.scale import BICUBIC, shrink
-from photo_pipeline.inference.conversion.efficientnet import SIDE
-from photo_pipeline.inference.session import Array, Session, open_session, run
 
 NAMES: Final = tuple(
     files(__package__).joinpath("imagenet.txt").read_text(encoding="utf-8").splitlines()

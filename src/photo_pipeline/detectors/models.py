@@ -8,19 +8,19 @@ from functools import cache
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.inference.hub_models import NOT_DOWNLOADED, HubModel
-from photo_pipeline.inference.model_files import (
+from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED, HubModel
+from photo_pipeline.detectors.inference.model_files import (
     FILE_MISSING,
     NOT_INSTALLED,
     IncludedModel,
     Model,
     missing_runtime,
 )
-from photo_pipeline.inference.object_model import GIVEN, check_class_names, given_sha256
+from photo_pipeline.detectors.inference.object_model import GIVEN, check_class_names, given_sha256
 
 
 def _convert(data: bytes) -> bytes:
-    from photo_pipeline.inference.conversion.efficientnet import convert  # noqa: PLC0415  # NumPy
+    from photo_pipeline.detectors.inference.conversion.efficientnet import convert  # noqa: PLC0415  # NumPy
 
     return convert(data)
 

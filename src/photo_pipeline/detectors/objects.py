@@ -10,16 +10,16 @@ import numpy as np
 from PIL import Image
 
 from photo_pipeline.detectors.detector import SCORE_DIGITS, Detector, Facts, Loaded, Thresholds
-from photo_pipeline.detectors.models import NO_MODEL, object_model_problem
-from photo_pipeline.inference.bounding_boxes import as_fractions, suppress
-from photo_pipeline.inference.model_files import (
+from photo_pipeline.detectors.inference.bounding_boxes import as_fractions, suppress
+from photo_pipeline.detectors.inference.model_files import (
     ModelUnavailableError,
     missing_runtime,
     read_file,
 )
-from photo_pipeline.inference.object_model import GIVEN, read_class_names
-from photo_pipeline.inference.session import Array, Session, open_session, run
-from photo_pipeline.inference.yolo_layouts import Layout, recognise_layout
+from photo_pipeline.detectors.inference.object_model import GIVEN, read_class_names
+from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
+from photo_pipeline.detectors.inference.yolo_layouts import Layout, recognise_layout
+from photo_pipeline.detectors.models import NO_MODEL, object_model_problem
 
 USUAL_SIDE: Final = 640
 """Side of the input in pixels, for a model that takes any size."""

@@ -10,11 +10,11 @@ from PIL import Image
 
 from photo_pipeline.detectors.detector import Detector, Thresholds
 from photo_pipeline.detectors.faces import FACES
+from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
 from photo_pipeline.detectors.labels import LABELS
 from photo_pipeline.detectors.models import NOT_WANTED, chosen, missing  # noqa: F401  # for others
 from photo_pipeline.detectors.objects import OBJECTS
 from photo_pipeline.detectors.unsafe import UNSAFE
-from photo_pipeline.inference.model_files import ModelUnavailableError
 from photo_pipeline.moved_names import find_moved_names
 
 __getattr__ = find_moved_names(__name__)

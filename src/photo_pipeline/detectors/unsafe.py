@@ -11,9 +11,9 @@ import numpy as np
 from PIL import Image
 
 from photo_pipeline.detectors.detector import SCORE_DIGITS, Detector, Facts, Loaded, Thresholds
+from photo_pipeline.detectors.inference.session import Session, open_session, run
 from photo_pipeline.detectors.models import UNSAFE_MODEL as MODEL
 from photo_pipeline.imaging.scale import BILINEAR, shrink
-from photo_pipeline.inference.session import Session, open_session, run
 
 SQUASHED: Final = 256
 SIDE: Final = 224

@@ -31,7 +31,7 @@ from photo_pipeline.domain.photo import (
     TimelineEntry,
 )
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.search import SearchTerms
+from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, CAPTION, HEADLINE, KEYWORDS, OF_FILE
 from photo_pipeline.domain.status import (
     PHOTO_TRANSITIONS,

@@ -8,12 +8,12 @@ from uuid import UUID
 from pydantic import BaseModel, ConfigDict, Field
 from uuid_utils import uuid7
 
-from photo_pipeline.domain.credentials import Credentials, Edit
 from photo_pipeline.domain.moderation import Moderation
+from photo_pipeline.domain.pictures.content_credentials import Credentials, Edit
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.search import SearchTerms
+from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, Box, Subject
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.domain.trace_context import Trace

@@ -5,7 +5,7 @@ from typing import Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from photo_pipeline.domain.credentials import CredentialsReceipt
+from photo_pipeline.domain.pictures.content_credentials import CredentialsReceipt
 
 MIN_SSIM: Final = 0.75
 MAX_COLOUR_DIFFERENCE: Final = 5.0

@@ -9,7 +9,7 @@ from typing import Any, Final, Generic, TypeVar, cast
 from pydantic import BaseModel, ConfigDict
 from pydantic_core import to_jsonable_python
 
-from photo_pipeline.domain.credentials import Edit
+from photo_pipeline.domain.pictures.content_credentials import Edit
 from photo_pipeline.domain.receipt import Receipt
 
 ORIGINAL: Final = "original"

@@ -9,7 +9,7 @@ from typing import Any, Final, Never
 from aiohttp import web
 from yarl import URL
 
-from photo_pipeline.addresses.public_url import UNKNOWN, PublicUrl
+from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 PUBLIC_URL: Final = web.AppKey("public_url", PublicUrl)
 

@@ -11,7 +11,7 @@ from typing import Any, Final, TypeVar
 from PIL import Image, ImageFile
 from PIL.JpegImagePlugin import JpegImageFile, get_sampling
 
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import AUTO, MAX_EFFORT, MAX_QUALITY, Encoding
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.imaging.containers.chunks import has_palette, is_lossless_webp

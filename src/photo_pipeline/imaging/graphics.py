@@ -9,7 +9,7 @@ from typing import Final
 import numpy as np
 from PIL import Image
 
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import AUTO, Encoding
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.imaging.encode import NO_FIELDS, ExactEncoding, Fields, encode

@@ -9,7 +9,7 @@ empty, or a photo that was queued later is already being processed.
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
@@ -17,7 +17,7 @@ from typing import Final
 import structlog
 
 from photo_pipeline.broker.publisher import Publisher
-from photo_pipeline.broker.queue_counts import QueueCount
+from photo_pipeline.broker.queue_counts import CountQueues
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.metrics import Metrics
@@ -37,8 +37,6 @@ forward, a consumer that holds a delivery while a server is unavailable."""
 FEW: Final = 10
 """So many messages may have arrived since the queue was counted as empty: from uploads, or from
 another reconcile process."""
-
-CountQueues = Callable[[Iterable[str]], Awaitable[Mapping[str, QueueCount]]]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

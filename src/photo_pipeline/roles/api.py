@@ -17,7 +17,7 @@ from photo_pipeline.broker.dead_letter_queues import DeadLetterQueues
 from photo_pipeline.broker.dry_run import ask_worker
 from photo_pipeline.broker.listener import listening
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
-from photo_pipeline.roles.earlier_defaults import notice
+from photo_pipeline.roles.legacy_defaults import notice
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.receiver_queues import count_with_receivers
 from photo_pipeline.roles.resources import Resources, refused_formats

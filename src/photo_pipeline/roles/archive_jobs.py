@@ -8,19 +8,19 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Final
 
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.broker.consumer import Usable
-from photo_pipeline.domain.job import ActivePhoto, Ended, Job, JobAction, Result
 from photo_pipeline.domain.messages import OutcomeEvent, outcome_of_run, verdict_events
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, JobAction, Result
 from photo_pipeline.errors import PermanentError
-from photo_pipeline.reconcile import jobs
-from photo_pipeline.reconcile.chores import Chore, run_chores
-from photo_pipeline.reconcile.job_actions import DONE, SKIPPED, Action
+from photo_pipeline.jobs import runner as jobs
+from photo_pipeline.jobs.actions import DONE, SKIPPED, Action
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.running.periodic import Chore, run_chores
 from photo_pipeline.storage.photos import Photos, find_photo
 from photo_pipeline.subscribers.archive import Archive
+from photo_pipeline.urls.public_url import PublicUrl
 
 AT_ONCE: Final = 4
 """Photos, so that new outcomes get most of the bandwidth."""

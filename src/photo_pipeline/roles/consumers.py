@@ -10,10 +10,10 @@ import structlog
 from photo_pipeline.broker.consumer import Usable, consuming
 from photo_pipeline.broker.deliveries import ConsumerLimits, Handler
 from photo_pipeline.broker.topology import SIZES, Topology
-from photo_pipeline.credentials.opening import open_signer
+from photo_pipeline.content_credentials.opening import open_signer
+from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED
 from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.stage import Stage
-from photo_pipeline.inference.hub_models import NOT_DOWNLOADED
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.stages import load
@@ -22,10 +22,10 @@ from photo_pipeline.worker.consumer import StageConsumer
 from photo_pipeline.worker.dry_run import DryRuns
 from photo_pipeline.worker.failures import Failures
 from photo_pipeline.worker.model_download import download_missing_models
+from photo_pipeline.worker.on_demand import Sizes
 from photo_pipeline.worker.pauses import Pauses
 from photo_pipeline.worker.recorder import Recorder
 from photo_pipeline.worker.sandbox.executor import Sandbox, sandbox
-from photo_pipeline.worker.sizes import Sizes
 from photo_pipeline.worker.stage_runner import StageRunner
 
 log = structlog.get_logger()

@@ -8,9 +8,11 @@ from typing import Final
 
 from photo_pipeline.broker.connection import Link, open_link
 from photo_pipeline.broker.dead_letter_queues import DeadLetterQueues
-from photo_pipeline.broker.left_queues import count_left
 from photo_pipeline.broker.queue_counts import count_messages
-from photo_pipeline.domain.job import JobAction
+from photo_pipeline.broker.stranded_queues import count_left
+from photo_pipeline.domain.runs.job import JobAction
+from photo_pipeline.jobs.actions import Reprocess, delete_photos
+from photo_pipeline.jobs.throttle import QueueRoom
 from photo_pipeline.reconcile import (
     background,
     deleted_texts,
@@ -21,12 +23,10 @@ from photo_pipeline.reconcile import (
     outbox,
     search_keys,
 )
-from photo_pipeline.reconcile.chores import Chore, run_chores
 from photo_pipeline.reconcile.dead_letters import PREFETCH, DeadLetterRecorder
-from photo_pipeline.reconcile.job_actions import Reprocess, delete_photos
-from photo_pipeline.reconcile.queue_room import QueueRoom
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
+from photo_pipeline.running.periodic import Chore, run_chores
 from photo_pipeline.storage.mongo import tombstones
 from photo_pipeline.storage.mongo.installation import MongoTopologyPrefixes
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys

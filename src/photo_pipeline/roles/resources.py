@@ -9,10 +9,9 @@ from functools import partial
 from itertools import chain
 
 from photo_pipeline import extensions
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.broker.publisher import Publisher, open_publisher
 from photo_pipeline.broker.topology import Names, Topology, build_topology
-from photo_pipeline.domain.formats import parse_formats
+from photo_pipeline.domain.pictures.formats import parse_formats
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.http.addresses import is_loopback
 from photo_pipeline.metrics import Metrics
@@ -25,18 +24,19 @@ from photo_pipeline.storage.defaults import Defaults, reading_defaults
 from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.batches import MongoBatches
+from photo_pipeline.storage.mongo.blocklist import MongoKnownPictures
 from photo_pipeline.storage.mongo.client import READINESS_S, Database, check, open_database
 from photo_pipeline.storage.mongo.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.delivery_log import MongoDeliveryLog
 from photo_pipeline.storage.mongo.downloads import MongoDownloads
 from photo_pipeline.storage.mongo.idempotency import MongoIdempotencyKeys
 from photo_pipeline.storage.mongo.jobs import MongoJobs
-from photo_pipeline.storage.mongo.known import MongoKnownPictures
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.sessions import MongoSessions
-from photo_pipeline.storage.mongo.upload_addresses import MongoUploadAddresses
 from photo_pipeline.storage.mongo.upload_counts import MongoUploadCounts
+from photo_pipeline.storage.mongo.upload_urls import MongoUploadAddresses
 from photo_pipeline.text.typed_text import parse_word
+from photo_pipeline.urls.public_url import PublicUrl
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

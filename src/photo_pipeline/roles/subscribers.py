@@ -13,9 +13,9 @@ from photo_pipeline.broker.consumer import Usable
 from photo_pipeline.broker.topology import with_receivers
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.roles.consumers import consuming_queue
-from photo_pipeline.roles.forgotten_settings import HandleWithoutSetting
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.roles.storages import open_storage
+from photo_pipeline.roles.unconfigured_subscriber import HandleWithoutSetting
 from photo_pipeline.running.lifecycle import only_first_error, run_in_background
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.purpose import Purpose

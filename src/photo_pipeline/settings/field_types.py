@@ -12,7 +12,6 @@ from urllib.parse import urlsplit
 from pydantic import AfterValidator, BeforeValidator, Field, SecretStr
 from yarl import URL
 
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.settings.s3_url import FORM as S3_FORM
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.text.typed_text import (
@@ -24,6 +23,7 @@ from photo_pipeline.text.typed_text import (
     split_seconds,
     split_urls,
 )
+from photo_pipeline.urls.public_url import PublicUrl
 
 _BETWEEN_HOSTS: Final = re.compile(r"\s*[,;]\s*|\s+")
 

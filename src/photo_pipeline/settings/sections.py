@@ -8,8 +8,6 @@ from typing import Final, Self, get_type_hints
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr, model_validator
 
-from photo_pipeline.addresses.public_url import UNKNOWN
-from photo_pipeline.addresses.signed_addresses import Signer
 from photo_pipeline.settings.field_types import (
     AmqpUrl,
     Bytes,
@@ -34,6 +32,8 @@ from photo_pipeline.settings.field_types import (
     WebPage,
     WebUrl,
 )
+from photo_pipeline.urls.public_url import UNKNOWN
+from photo_pipeline.urls.signed_urls import Signer
 
 MIB: Final = 1024 * 1024
 

@@ -8,9 +8,9 @@ from datetime import datetime
 from pathlib import PurePosixPath
 from typing import BinaryIO, Final, Protocol, TypeVar
 
-from photo_pipeline.domain.file_names import with_ending
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.sizes import SizedPicture
+from photo_pipeline.domain.pictures.on_demand import SizedPicture
+from photo_pipeline.domain.uploads.file_names import with_ending
 
 ORIGINALS: Final = "originals"
 RENDITIONS: Final = "renditions"

@@ -9,9 +9,9 @@ from typing import Any, Final, Protocol
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from photo_pipeline.domain.batch import Batch
-from photo_pipeline.domain.job import Job
-from photo_pipeline.domain.reprocessing import RerunPlan
+from photo_pipeline.domain.runs.job import Job
+from photo_pipeline.domain.runs.reprocessing import RerunPlan
+from photo_pipeline.domain.uploads.batch import Batch
 
 SESSION_LIFETIME: Final = timedelta(hours=12)  # a working day
 

@@ -10,7 +10,7 @@ from yarl import URL
 
 from photo_pipeline import __version__
 from photo_pipeline.http.request_urls import basic_credentials
-from photo_pipeline.webhooks.answer import Answer, read_answer
+from photo_pipeline.webhooks.response import Answer, read_answer
 
 MAX_ANSWER_BYTES: Final = 65_536  # beyond that a failure is judged by what has arrived
 

@@ -32,8 +32,8 @@ from photo_pipeline.http.request_urls import request_url
 from photo_pipeline.http.retry_after import retry_after_s
 from photo_pipeline.moved_names import find_moved_names
 from photo_pipeline.webhooks.addresses import Network, may_be_reached
-from photo_pipeline.webhooks.answer import REDIRECTION, SUCCESS, Answer
 from photo_pipeline.webhooks.http_call import HttpCall, post_request
+from photo_pipeline.webhooks.response import REDIRECTION, SUCCESS, Answer
 
 __getattr__ = find_moved_names(__name__)
 

@@ -44,7 +44,7 @@ from photo_pipeline.errors import (
 )
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import erase_bytes
-from photo_pipeline.storage.known import KnownPictures, label_to_hold
+from photo_pipeline.storage.blocklist import KnownPictures, label_to_hold
 from photo_pipeline.worker.failures import Failures
 from photo_pipeline.worker.pauses import Pauses
 from photo_pipeline.worker.progress import Progress

@@ -4,8 +4,8 @@ import traceback
 from typing import Any, Final
 
 from photo_pipeline import __version__
+from photo_pipeline.domain.amqp_headers import DeadLetterHeaders
 from photo_pipeline.domain.dead_letters.error_origin import origin_of
-from photo_pipeline.domain.headers import DeadLetterHeaders
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.worker.retry import stage_error

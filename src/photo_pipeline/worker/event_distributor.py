@@ -12,7 +12,7 @@ import structlog
 
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.broker.publisher import Publisher
-from photo_pipeline.domain.headers import NOT_BEFORE, RECEIVER
+from photo_pipeline.domain.amqp_headers import NOT_BEFORE, RECEIVER
 from photo_pipeline.errors import BrokerUnavailableError, UnroutableError
 from photo_pipeline.worker.event_failures import attempt_of, repeat_properties
 

@@ -13,7 +13,7 @@ import structlog
 
 from photo_pipeline.broker.deliveries import Delivery
 from photo_pipeline.broker.publisher import Properties, Publisher
-from photo_pipeline.domain.headers import ATTEMPT, NOT_BEFORE, RECEIVER, RepeatHeaders
+from photo_pipeline.domain.amqp_headers import ATTEMPT, NOT_BEFORE, RECEIVER, RepeatHeaders
 from photo_pipeline.errors import RetryableError
 from photo_pipeline.worker.dead_letter_headers import dead_letter_headers
 from photo_pipeline.worker.result import Result

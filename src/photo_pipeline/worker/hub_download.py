@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.inference.hub_models import HubModel
+from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.worker.model_download import MODELS, TIMEOUT_S
 
 MIN_PROGRESS_BYTES: Final = 256 * 1024  # in 30 s, about 70 kbit/s

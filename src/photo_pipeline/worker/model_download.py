@@ -12,8 +12,8 @@ from typing import Final
 
 import structlog
 
+from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED, HubModel
 from photo_pipeline.detectors.models import LABEL_MODEL
-from photo_pipeline.inference.hub_models import NOT_DOWNLOADED, HubModel
 
 log = structlog.get_logger()
 

@@ -11,7 +11,7 @@ from photo_pipeline.domain.messages import WorkMessage
 from photo_pipeline.domain.photo import DETECT, Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.domain.trace_context import Trace
-from photo_pipeline.storage.known import KnownPictures, label_to_hold
+from photo_pipeline.storage.blocklist import KnownPictures, label_to_hold
 from photo_pipeline.worker.result import Result
 from photo_pipeline.worker.stage_runner import Results
 

@@ -6,9 +6,10 @@ from datetime import UTC, datetime
 from hashlib import sha256
 from typing import Final
 
-from photo_pipeline.credentials.embedding import can_embed
-from photo_pipeline.credentials.manifest import Certificate, sign
-from photo_pipeline.domain.credentials import (
+from photo_pipeline.content_credentials.embedding import can_embed
+from photo_pipeline.content_credentials.manifest import Certificate, sign
+from photo_pipeline.domain.photo import RESIZE, Photo
+from photo_pipeline.domain.pictures.content_credentials import (
     EMBED_FROM,
     EXTENSION,
     Credentials,
@@ -16,7 +17,6 @@ from photo_pipeline.domain.credentials import (
     choice,
     is_copy,
 )
-from photo_pipeline.domain.photo import RESIZE, Photo
 from photo_pipeline.domain.provenance import read_source_type
 from photo_pipeline.domain.stage import CREDENTIALS, ORIGIN, Picture
 from photo_pipeline.storage.blobs import rendition_key

@@ -6,12 +6,12 @@ from contextlib import ExitStack, aclosing
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from photo_pipeline.credentials.manifest import Certificate
-from photo_pipeline.domain.credentials import Credentials
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.content_credentials.manifest import Certificate
 from photo_pipeline.domain.photo import Photo, Rendition
+from photo_pipeline.domain.pictures.content_credentials import Credentials
+from photo_pipeline.domain.pictures.detection_inputs import needs_original
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.stage import ORIGINAL, Output, Picture, Stage
-from photo_pipeline.domain.views import needs_original
 from photo_pipeline.errors import UnexpectedError
 from photo_pipeline.storage.blobs import Blobs, rendition_key
 from photo_pipeline.worker.recipe import recipe_hash, source

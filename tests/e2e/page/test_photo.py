@@ -7,8 +7,8 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from photo_pipeline.domain.changes import photo_edited
-from photo_pipeline.domain.job import JobState
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.runs.job import JobState
 from support.browser import swipe, watch
 from support.gallery import Gallery, gallery
 from support.waiting import until

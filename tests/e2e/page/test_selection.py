@@ -7,8 +7,8 @@ from datetime import timedelta
 import pytest
 from playwright.async_api import Browser, Page, Route, expect
 
-from photo_pipeline.domain.job import JobState
 from photo_pipeline.domain.photo import PhotoError, utc_now
+from photo_pipeline.domain.runs.job import JobState
 from photo_pipeline.domain.status import PhotoStatus
 from support.browser import watch
 from support.gallery import gallery, photo_id

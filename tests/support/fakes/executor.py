@@ -7,9 +7,9 @@ from contextlib import aclosing
 from dataclasses import dataclass, field
 from typing import Any
 
-from photo_pipeline.credentials.embedding import removed
+from photo_pipeline.content_credentials.embedding import removed
+from photo_pipeline.domain.pictures.detection_inputs import input_names
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
-from photo_pipeline.domain.views import input_names
 from photo_pipeline.worker.sandbox.executor import Input, Sandbox, Step
 from support.fakes.faults import FaultInjector
 

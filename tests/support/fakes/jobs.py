@@ -2,9 +2,9 @@
 
 from collections.abc import AsyncIterator, Sequence
 
-from photo_pipeline.domain.job import Job, JobState
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.reprocessing import RerunPlan
+from photo_pipeline.domain.runs.job import Job, JobState
+from photo_pipeline.domain.runs.reprocessing import RerunPlan
 from photo_pipeline.errors import UnknownJobError
 from support.fakes.faults import FaultInjector
 

@@ -12,7 +12,8 @@ from typing import Any
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.moderation import WAITING, Verdict
 from photo_pipeline.domain.photo import Photo, Position, utc_now
-from photo_pipeline.domain.search import NEAR, SearchTerms, hamming
+from photo_pipeline.domain.search.index_keys import keys_of
+from photo_pipeline.domain.search.terms import NEAR, SearchTerms, hamming
 from photo_pipeline.domain.status import (
     NOT_DELETED,
     UNFINISHED,
@@ -20,7 +21,6 @@ from photo_pipeline.domain.status import (
     PhotoStatus,
     StageStatus,
 )
-from photo_pipeline.domain.words import keys_of
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage.photos import (
     RECENT,

@@ -5,9 +5,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.domain.messages import OutcomeEvent, SizeMessage, StatusEvent, WorkMessage
 from photo_pipeline.domain.trace_context import Trace
+from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.faults import FaultInjector
 
 

@@ -3,9 +3,9 @@
 from collections import Counter
 from collections.abc import Collection, Sequence
 
-from photo_pipeline.domain.batch import Batch
-from photo_pipeline.domain.known import KnownPicture, Likeness
+from photo_pipeline.domain.blocklist import KnownPicture, Likeness
 from photo_pipeline.domain.photo import new_photo_id, utc_now
+from photo_pipeline.domain.uploads.batch import Batch
 from photo_pipeline.errors import KeyReusedError
 from photo_pipeline.storage.interfaces import FOLLOWED, Download, UploadAddress
 from support.fakes.faults import FaultInjector

@@ -7,15 +7,15 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from photo_pipeline.addresses.public_url import PublicUrl
-from photo_pipeline.addresses.signed_addresses import Signer
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.domain.document import map_addresses, status_document, unsigned
 from photo_pipeline.domain.messages import status_events
 from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.presets.preset import Preset, Serve
-from photo_pipeline.domain.summary import summary
+from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.errors import InvalidSignatureError, SignatureExpiredError
+from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.urls.signed_urls import Signer
 from support.fakes.photos import FakePhotos
 from support.paths import ROOT
 from support.pipeline import make_photo
@@ -29,7 +29,7 @@ PATH = "/photos/01a2/640"
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> list[float]:
     now: list[float] = [NOON]
-    monkeypatch.setattr("photo_pipeline.addresses.signed_addresses.time.time", lambda: now[0])
+    monkeypatch.setattr("photo_pipeline.urls.signed_urls.time.time", lambda: now[0])
     return now
 
 

@@ -9,7 +9,7 @@ import pytest
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, LONGEST_ALT_TEXT
 from photo_pipeline.domain.changes import photo_deleted, photo_edited, stage_done, stage_started
 from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
-from photo_pipeline.domain.reprocessing import rerun
+from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import Subject
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.imaging.metadata.file_metadata import Metadata

@@ -12,7 +12,7 @@ from photo_pipeline.api.uploading.fields import (
     parse_metadata,
 )
 from photo_pipeline.api.uploading.file_names import LONGEST_NAME, plain_name
-from photo_pipeline.domain.file_names import LONGEST_FOLDER
+from photo_pipeline.domain.uploads.file_names import LONGEST_FOLDER
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
 
 

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.domain.photo import new_photo_id
-from photo_pipeline.domain.search import SearchTerms
+from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.status import PhotoStatus
 from support.api import Client
 from support.pipeline import World, make_photo

@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.api.endpoints.known import MAX_PICTURES
-from photo_pipeline.domain.known import MAX_KNOWN, Likeness
+from photo_pipeline.api.endpoints.blocklist import MAX_PICTURES
+from photo_pipeline.domain.blocklist import MAX_KNOWN, Likeness
 from support.api import Client
 from support.pipeline import World
 

@@ -8,7 +8,7 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.domain.photo import first_id
-from photo_pipeline.domain.search import SearchTerms
+from photo_pipeline.domain.search.terms import SearchTerms
 from support.api import Client, api_over
 from support.pipeline import World, make_photo
 

@@ -7,11 +7,11 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
 
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.api.streaming.open_files import leaving_descriptors
 from photo_pipeline.errors import StorageDownError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.storage.local.os_errors import translated
+from photo_pipeline.urls.public_url import PublicUrl
 
 
 async def _stream(_: web.Request) -> web.Response:

@@ -7,7 +7,7 @@ from aiohttp import web
 from aiohttp.test_utils import TestClient
 from pytest_aiohttp import AiohttpClient
 
-from photo_pipeline.api.endpoints import page
+from photo_pipeline.api.endpoints import web_ui as page
 from photo_pipeline.api.serving.routes import routes
 from support.api import partial_app
 

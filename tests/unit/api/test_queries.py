@@ -12,7 +12,7 @@ from photo_pipeline.api.endpoints.photos import status
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.photo_choice import SHOWN_IDS
 from photo_pipeline.domain.photo import PhotoError, first_id
-from photo_pipeline.domain.search import SearchTerms
+from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.status import PhotoStatus
 from support.api import Client
 from support.pipeline import World, make_photo

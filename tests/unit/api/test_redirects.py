@@ -7,13 +7,13 @@ from typing import Any
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
-from photo_pipeline.addresses.public_url import PublicUrl
-from photo_pipeline.addresses.signed_addresses import Signer
 from photo_pipeline.api.endpoints.pictures.caching import CONFIRMED_CACHE
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Serve
+from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.urls.signed_urls import Signer
 from support.api import api_over
 from support.pipeline import STAGES, World, make_photo
 

@@ -3,9 +3,9 @@
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
-from photo_pipeline.addresses.public_url import PublicUrl
-from photo_pipeline.addresses.signed_addresses import Signer
 from photo_pipeline.domain.presets.preset import Preset, Serve
+from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.urls.signed_urls import Signer
 from support.api import api_over
 from support.pipeline import World, make_photo
 
@@ -14,7 +14,7 @@ NOON = 1_790_000_000 // 86_400 * 86_400 + 43_200
 
 async def test_it_is_sent_again_when_its_addresses_change(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [NOON]
-    monkeypatch.setattr("photo_pipeline.addresses.signed_addresses.time.time", lambda: now[0])
+    monkeypatch.setattr("photo_pipeline.urls.signed_urls.time.time", lambda: now[0])
     world = World()
     photo = make_photo(preset=Preset(name="members", stages={}, serve=Serve.SIGNED))
     await world.photos.insert(photo)

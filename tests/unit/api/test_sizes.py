@@ -10,8 +10,8 @@ from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.domain.document import version
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.sizes import Size, sized_picture
 from photo_pipeline.storage.blobs import size_key
 from support.api import SETTINGS, Client, api_over
 from support.pipeline import STAGES, World, make_photo

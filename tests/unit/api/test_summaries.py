@@ -10,7 +10,7 @@ import pytest
 from photo_pipeline.api.streaming.all_photos import stream_all_photos
 from photo_pipeline.api.streaming.summaries import SHOWN, RecentSummaries
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.summary import summary
+from photo_pipeline.domain.views.summary import summary
 from support.fakes.photos import FakePhotos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
 

@@ -8,9 +8,9 @@ import pytest
 import structlog
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
-from photo_pipeline.credentials.certificate import read_certificate
-from photo_pipeline.credentials.manifest import sign
-from photo_pipeline.credentials.opening import open_signer
+from photo_pipeline.content_credentials.certificate import read_certificate
+from photo_pipeline.content_credentials.manifest import sign
+from photo_pipeline.content_credentials.opening import open_signer
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.settings import read_settings
 from support.certificates import SERVER, make_certificate

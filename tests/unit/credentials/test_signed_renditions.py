@@ -11,12 +11,12 @@ import pytest
 from PIL import Image
 from PIL.MpoImagePlugin import MpoImageFile
 
-from photo_pipeline.credentials.certificate import read_certificate
-from photo_pipeline.credentials.embedding import removed
-from photo_pipeline.credentials.labels import read_labels
-from photo_pipeline.credentials.manifest import Certificate, sign
-from photo_pipeline.domain.formats import FORMATS, recognise
+from photo_pipeline.content_credentials.certificate import read_certificate
+from photo_pipeline.content_credentials.embedding import removed
+from photo_pipeline.content_credentials.labels import read_labels
+from photo_pipeline.content_credentials.manifest import Certificate, sign
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.pictures.formats import FORMATS, recognise
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.imaging.decode.opening import displayed_size

@@ -14,13 +14,13 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 from PIL import Image
 
-from photo_pipeline.credentials import cbor, reading
-from photo_pipeline.credentials.certificate import sign_with
-from photo_pipeline.credentials.embedding import inserted, removed, wrapped
-from photo_pipeline.credentials.jumbf import box, cbor_box, superbox
-from photo_pipeline.credentials.labels import Labels, read_labels
-from photo_pipeline.credentials.manifest import Certificate, sign
-from photo_pipeline.credentials.reading import use_trust_list
+from photo_pipeline.content_credentials import cbor, reading
+from photo_pipeline.content_credentials.certificate import sign_with
+from photo_pipeline.content_credentials.embedding import inserted, removed, wrapped
+from photo_pipeline.content_credentials.jumbf import box, cbor_box, superbox
+from photo_pipeline.content_credentials.labels import Labels, read_labels
+from photo_pipeline.content_credentials.manifest import Certificate, sign
+from photo_pipeline.content_credentials.reading import use_trust_list
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from photo_pipeline.domain.job import ActivePhoto, Ended, Job, JobAction, JobState, Result
+from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, JobAction, JobState, Result
 from photo_pipeline.errors import JobEndedError
 
 START = datetime(2026, 1, 1, tzinfo=UTC)

@@ -4,8 +4,8 @@ import pytest
 
 from photo_pipeline.api.services.languages import LABELS, label_names, languages
 from photo_pipeline.detectors.labels import GROUPS, NAMES
-from photo_pipeline.domain.label_names import LabelNames
-from photo_pipeline.domain.search import as_tag
+from photo_pipeline.domain.search.label_names import LabelNames
+from photo_pipeline.domain.search.terms import as_tag
 from support.paths import ROOT
 
 PACKAGE = ROOT / "src" / "photo_pipeline"

@@ -16,10 +16,10 @@ from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, awaiting
 from photo_pipeline.domain.photo import DETECT, Photo, StageSlot, utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.reprocessing import rerun
+from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
-from photo_pipeline.domain.summary import summary
+from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.errors import DetectionUnavailableError, InvalidPresetError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import send_verdicts
@@ -137,7 +137,7 @@ def test_a_preset_with_a_gate_is_refused_without_the_detector(
 ) -> None:
     plans = Plans(presets(gate="hold"), STAGES)
     gated = plans.presets.named("gated")
-    monkeypatch.setattr("photo_pipeline.inference.model_files.find_spec", lambda _: None)
+    monkeypatch.setattr("photo_pipeline.detectors.inference.model_files.find_spec", lambda _: None)
     with pytest.raises(DetectionUnavailableError, match=r"unsafe: .*pip install"):
         plans.usable(gated)
     off = presets().named("gated")

@@ -3,9 +3,9 @@
 import pytest
 
 from photo_pipeline.domain.photo import Photo, Rendition, StageSlot
+from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.resize import ResizeParameters
-from photo_pipeline.domain.sizes import Size, sized_picture
 from photo_pipeline.transforms.resize import resize
 from photo_pipeline.worker.stage_runner import with_slot
 from support.hdr_photos import scene

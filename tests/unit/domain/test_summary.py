@@ -1,7 +1,7 @@
 """The summary of a photo in lists."""
 
 from photo_pipeline.domain.photo import DETECT
-from photo_pipeline.domain.summary import summary
+from photo_pipeline.domain.views.summary import summary
 from support.pipeline import make_photo
 
 

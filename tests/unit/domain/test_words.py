@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.words import (
+from photo_pipeline.domain.search.index_keys import (
     KEYS_VERSION,
     LONGEST_KEY,
     MOST_KEYS,

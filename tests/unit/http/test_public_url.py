@@ -10,10 +10,10 @@ import pytest
 from aiohttp import FormData
 from aiohttp.test_utils import TestClient, TestServer
 
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.domain.messages import deletion_event, outcome_of_run, verdict_events
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.urls.public_url import PublicUrl
 from support.api import PHOTO, Client, api_over
 from support.pipeline import World, make_photo
 

@@ -14,6 +14,7 @@ from pydantic import ValidationError
 from photo_pipeline.detectors import faces_to_blur
 from photo_pipeline.detectors.faces import FACES
 from photo_pipeline.detectors.faces_to_blur import THOROUGH_FACES, faces_to_hide
+from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Box, Output
@@ -22,7 +23,6 @@ from photo_pipeline.imaging.blur import hide
 from photo_pipeline.imaging.checks.difference import ssim
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.modes import on_grey
-from photo_pipeline.inference.model_files import ModelUnavailableError
 from photo_pipeline.stages import load
 from photo_pipeline.stages.detect import STAGE, DetectParameters, detect
 from photo_pipeline.stages.resize import ResizeParameters, resize

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 from PIL import Image, ImageCms, ImageFile
 
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.errors import (
     EmptyFileError,

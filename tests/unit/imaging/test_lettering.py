@@ -21,7 +21,7 @@ from photo_pipeline.imaging.watermark.lettering import (
 )
 from photo_pipeline.stages.watermark import WatermarkParameters
 
-FOLDER = files("photo_pipeline.imaging.watermark").joinpath("typefaces")
+FOLDER = files("photo_pipeline.imaging.watermark").joinpath("fonts")
 README = FOLDER.joinpath("README.md").read_text()
 
 LINES = {

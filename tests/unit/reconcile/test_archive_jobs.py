@@ -5,16 +5,16 @@ from collections.abc import AsyncIterator, Sequence
 
 import pytest
 
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.domain.changes import photo_edited
-from photo_pipeline.domain.job import Job, JobAction, JobState
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.reprocessing import RerunPlan
+from photo_pipeline.domain.runs.job import Job, JobAction, JobState
+from photo_pipeline.domain.runs.reprocessing import RerunPlan
 from photo_pipeline.errors import BlobUnavailableError
-from photo_pipeline.reconcile import jobs
-from photo_pipeline.reconcile.jobs import JobRunner
+from photo_pipeline.jobs import runner as jobs
+from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.roles.archive_jobs import archive_photos
+from photo_pipeline.urls.public_url import PublicUrl
 from support.archived import ORIGINAL, Service, folder
 from support.fakes.blobs import FakeBlobs
 from support.fakes.jobs import FakeJobs

@@ -12,11 +12,11 @@ from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.domain.messages import WorkMessage
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.jobs import background_uploads as background
+from photo_pipeline.jobs.throttle import QueueRoom
 from photo_pipeline.outbox import start_background
-from photo_pipeline.reconcile import background
 from photo_pipeline.reconcile.lost_messages import LostMessageSearch, republish_lost
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
-from photo_pipeline.reconcile.queue_room import QueueRoom
 from support.fakes.faults import FaultInjector, ProcessKilled
 from support.pipeline import STAGES, World, make_photo
 

@@ -11,16 +11,16 @@ import pytest
 
 from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.broker.queue_counts import QueueCount
-from photo_pipeline.domain.job import Job, JobAction, JobState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.reprocessing import PlannedPreset, RerunPlan
+from photo_pipeline.domain.runs.job import Job, JobAction, JobState
+from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.reconcile.job_actions import Reprocess, delete_photos
-from photo_pipeline.reconcile.jobs import JobRunner
+from photo_pipeline.jobs.actions import Reprocess, delete_photos
+from photo_pipeline.jobs.runner import JobRunner
+from photo_pipeline.jobs.throttle import QueueRoom
 from photo_pipeline.reconcile.outbox import flush_outbox
-from photo_pipeline.reconcile.queue_room import QueueRoom
 from support.fakes.faults import Death, FaultInjector, ProcessKilled
 from support.fakes.jobs import FakeJobs
 from support.pipeline import STAGES, World, make_photo

@@ -10,8 +10,8 @@ from itertools import count
 import pytest
 
 from photo_pipeline.broker.queue_counts import QueueCount
-from photo_pipeline.reconcile.jobs import STEP_S
-from photo_pipeline.reconcile.queue_room import QueueRoom
+from photo_pipeline.jobs.runner import STEP_S
+from photo_pipeline.jobs.throttle import QueueRoom
 
 LASTS_S = 300
 Stages = Sequence[tuple[float, int]]

@@ -14,7 +14,7 @@ import pytest
 from PIL import Image
 
 from photo_pipeline import imaging, stages, transforms
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage
 from photo_pipeline.errors import UnreadableImageError

@@ -11,7 +11,7 @@ from PIL import Image, ImageDraw, ImageFilter
 from pydantic import ValidationError
 
 from photo_pipeline.detectors.registry import DETECTORS
-from photo_pipeline.domain.search import NEAR, SearchTerms, bands, hamming
+from photo_pipeline.domain.search.terms import NEAR, SearchTerms, bands, hamming
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.analysis.perceptual_hash import phash
 from photo_pipeline.imaging.cielab import from_lab, to_lab

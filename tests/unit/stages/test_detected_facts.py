@@ -10,10 +10,10 @@ import pytest
 from PIL import Image
 
 from photo_pipeline.api.contract.parts import EXAMPLES
+from photo_pipeline.detectors.inference.object_model import GIVEN
 from photo_pipeline.detectors.labels import GROUPS, NAMES
 from photo_pipeline.detectors.registry import DETECTORS
 from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.inference.object_model import GIVEN
 from photo_pipeline.stages.detect import STAGE, DetectParameters, detect
 from photo_pipeline.stages.resize import ResizeParameters, resize
 from support.paths import ROOT, SAMPLES

@@ -12,11 +12,11 @@ from PIL import Image
 
 from photo_pipeline.detectors import faces, models, unsafe
 from photo_pipeline.detectors.detector import Detector, Loaded
+from photo_pipeline.detectors.inference import model_files as packages
+from photo_pipeline.detectors.inference.object_model import GIVEN
 from photo_pipeline.detectors.models import missing
 from photo_pipeline.detectors.registry import DETECTORS, run_detectors
 from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.inference import model_files as packages
-from photo_pipeline.inference.object_model import GIVEN
 from photo_pipeline.settings import WorkSettings
 from photo_pipeline.stages import resize
 from photo_pipeline.stages.detect import STAGE

@@ -15,11 +15,11 @@ from huggingface_hub import hf_hub_download
 from huggingface_hub.constants import HF_HOME
 
 from photo_pipeline.detectors import labels, unsafe
-from photo_pipeline.inference import model_files, session
-from photo_pipeline.inference.bounding_boxes import as_fractions, suppress
-from photo_pipeline.inference.conversion import cache, efficientnet, onnx
-from photo_pipeline.inference.model_files import Model, ModelUnavailableError
-from photo_pipeline.inference.session import open_session, run
+from photo_pipeline.detectors.inference import model_files, session
+from photo_pipeline.detectors.inference.bounding_boxes import as_fractions, suppress
+from photo_pipeline.detectors.inference.conversion import cache, efficientnet, onnx
+from photo_pipeline.detectors.inference.model_files import Model, ModelUnavailableError
+from photo_pipeline.detectors.inference.session import open_session, run
 from photo_pipeline.running.cache_folder import cache_folder
 from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.paths import ROOT

@@ -7,12 +7,12 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
+from photo_pipeline.detectors.inference.object_model import GIVEN, read_class_names
+from photo_pipeline.detectors.inference.yolo_layouts import recognise_layout
 from photo_pipeline.detectors.objects import OBJECTS, YoloModel, detect, open_objects
 from photo_pipeline.detectors.registry import run_detectors as look_with
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.inference.model_files import ModelUnavailableError
-from photo_pipeline.inference.object_model import GIVEN, read_class_names
-from photo_pipeline.inference.yolo_layouts import recognise_layout
 from photo_pipeline.settings import read_settings
 from photo_pipeline.stages import load
 from support import onnx_files

@@ -2,7 +2,7 @@
 
 import pytest
 
-from photo_pipeline.webhooks.answer import Answer, read_answer
+from photo_pipeline.webhooks.response import Answer, read_answer
 
 OK = b"HTTP/1.1 200 OK\r\n"
 

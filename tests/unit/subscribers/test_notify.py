@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 import structlog
 
-from photo_pipeline.addresses.signed_addresses import Signer
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.trace_context import Trace, tracing
 from photo_pipeline.errors import (
@@ -23,6 +22,7 @@ from photo_pipeline.metrics import Metrics
 from photo_pipeline.settings import read_settings
 from photo_pipeline.subscribers import Tools, load
 from photo_pipeline.subscribers.notify import Webhook
+from photo_pipeline.urls.signed_urls import Signer
 from photo_pipeline.webhooks.receiver import GONE_S, MAX_CALLS, MAX_TIMEOUTS, Receiver
 from photo_pipeline.webhooks.signing import signed_headers
 from support.fakes.blobs import FakeBlobs

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.credentials.certificate import read_certificate
-from photo_pipeline.credentials.manifest import Certificate, is_unchanged
+from photo_pipeline.content_credentials.certificate import read_certificate
+from photo_pipeline.content_credentials.manifest import Certificate, is_unchanged
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.stages.detect import STAGE as DETECT

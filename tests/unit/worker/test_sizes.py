@@ -9,8 +9,8 @@ from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.stage import Output, Picture
 from photo_pipeline.outbox import erase_bytes
+from photo_pipeline.worker.on_demand import Sizes
 from photo_pipeline.worker.sandbox.executor import Sandbox
-from photo_pipeline.worker.sizes import Sizes
 from support.pipeline import World, make_photo
 
 

@@ -9,7 +9,6 @@ import structlog
 from aiohttp import hdrs, web
 from aiohttp.typedefs import Handler
 
-from photo_pipeline.addresses.signed_addresses import SIGNATURE
 from photo_pipeline.api.access.browser_sessions import key_of_session
 from photo_pipeline.api.access.caller import ANYBODY, UNKNOWN, Caller, Scope
 from photo_pipeline.api.access.keyless import KeylessAccess
@@ -27,6 +26,7 @@ from photo_pipeline.errors import (
     StoreUnavailableError,
 )
 from photo_pipeline.storage.interfaces import Sessions
+from photo_pipeline.urls.signed_urls import SIGNATURE
 
 log = structlog.get_logger()
 

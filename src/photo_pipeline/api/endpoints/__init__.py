@@ -12,7 +12,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint
 
 MODULES: Final = (
     "uploads.photos",
-    "uploads.addresses",
+    "uploads.upload_urls",
     "presets",
     "photos.status",
     "photos.listing",
@@ -27,7 +27,7 @@ MODULES: Final = (
     "pictures.downloads",
     "review",
     "decisions",
-    "known",
+    "blocklist",
     "streams.websocket",
     "streams.server_sent_events",
     "session",
@@ -39,7 +39,7 @@ MODULES: Final = (
     "dead_letters.listing",
     "dead_letters.replay",
     "dead_letters.discard",
-    "page",
+    "web_ui",
     "documentation",
 )
 """In the order of the documentation."""

@@ -11,7 +11,7 @@ from photo_pipeline.api.contract.parts import PHOTOS, page_answer
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.review_items import review_items
 from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
-from photo_pipeline.domain.review_item import DecisionDocument, ReviewItem
+from photo_pipeline.domain.views.review_item import DecisionDocument, ReviewItem
 from photo_pipeline.http.paging import CURSOR, PageQuery, TimeCursor, page_response, time_cursor
 from photo_pipeline.http.validation import OneOf, Several, read_query
 from photo_pipeline.storage.photos import DecisionSelection

@@ -23,11 +23,11 @@ from photo_pipeline.api.contract.parts import (
 )
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.photo_choice import CHOICE_BYTES, MAX_IDS, SHOWN_IDS, choose_photos
-from photo_pipeline.domain.job import FAILED_IN_A_ROW, Job, JobAction, JobState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.reprocessing import PlannedPreset, RerunPlan, stage_named
+from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, Job, JobAction, JobState
+from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan, stage_named
 from photo_pipeline.http.paging import CURSOR, EXPECTED_CURSOR, PageQuery, page_response
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import (

@@ -16,20 +16,20 @@ from photo_pipeline.api.contract.parts import ID, IF_MATCH, NO_CACHE, PHOTOS, js
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.review_items import review_items
 from photo_pipeline.api.services.revisions import require_match
+from photo_pipeline.domain.blocklist import Label, known_photo
 from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
 from photo_pipeline.domain.document import StatusDocument, status_document
-from photo_pipeline.domain.known import Label, known_photo
 from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict, decided
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.review_item import ReviewItem
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.http.paging import PhotoPageQuery, page_response
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body, read_query
 from photo_pipeline.outbox import send_verdicts
-from photo_pipeline.storage.known import KnownPictures, find_label
+from photo_pipeline.storage.blocklist import KnownPictures, find_label
 
 log = structlog.get_logger()
 

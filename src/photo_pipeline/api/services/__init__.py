@@ -23,6 +23,7 @@ from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.blocklist import KnownPictures
 from photo_pipeline.storage.dead_letters import DeadLetters
 from photo_pipeline.storage.interfaces import (
     Batches,
@@ -34,7 +35,6 @@ from photo_pipeline.storage.interfaces import (
     UploadAddresses,
     UploadCounts,
 )
-from photo_pipeline.storage.known import KnownPictures
 from photo_pipeline.storage.photos import Photos
 
 

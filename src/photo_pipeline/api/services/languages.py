@@ -7,7 +7,7 @@ from importlib.resources import files
 from pathlib import PurePosixPath
 from typing import Any, Final
 
-from photo_pipeline.domain.label_names import LabelNames
+from photo_pipeline.domain.search.label_names import LabelNames
 
 LABELS: Final = "labels"
 

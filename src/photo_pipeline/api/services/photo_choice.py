@@ -6,8 +6,8 @@ from typing import Any, Final
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
+from photo_pipeline.domain.search.index_keys import folder_key
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.domain.words import folder_key
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.validation import parse_query
 from photo_pipeline.storage.photos import Photos, Selection

@@ -7,12 +7,18 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Fie
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.languages import label_names
-from photo_pipeline.domain.batch import parse_batch
-from photo_pipeline.domain.file_names import plain_folder
 from photo_pipeline.domain.photo import first_id
-from photo_pipeline.domain.search import COLOUR_NAMES, Tag
+from photo_pipeline.domain.search.index_keys import (
+    batch_key,
+    folder_key,
+    metadata_key,
+    preset_key,
+    split_words,
+)
+from photo_pipeline.domain.search.terms import COLOUR_NAMES, Tag
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.domain.words import batch_key, folder_key, metadata_key, preset_key, split_words
+from photo_pipeline.domain.uploads.batch import parse_batch
+from photo_pipeline.domain.uploads.file_names import plain_folder
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.validation import (
     ANY_NAME,

@@ -7,7 +7,7 @@ from aiohttp import web
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.review_item import ReviewItem, review_item
+from photo_pipeline.domain.views.review_item import ReviewItem, review_item
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 
 

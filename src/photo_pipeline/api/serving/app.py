@@ -8,7 +8,6 @@ from typing import Final
 import structlog
 from aiohttp import web
 
-from photo_pipeline.addresses.public_url import UNKNOWN, PublicUrl
 from photo_pipeline.api.access.control import ACCESS, AccessControl, authorize
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.access.upload_tokens import UPLOAD_ADDRESSES
@@ -24,6 +23,7 @@ from photo_pipeline.http.middleware import METRICS, observe, set_common_headers
 from photo_pipeline.http.origins import CrossOriginRules
 from photo_pipeline.http.path_prefix import PUBLIC_URL, PrefixedRoutes
 from photo_pipeline.running.health.server import HEALTH
+from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 log = structlog.get_logger()
 

@@ -8,17 +8,17 @@ from typing import Final
 
 from pydantic import TypeAdapter, ValidationError
 
-from photo_pipeline.addresses.public_url import UNKNOWN, PublicUrl
 from photo_pipeline.api.streaming.change_feed import OVERLAP, SWEEP_S, ClientTooSlow, Inbox
 from photo_pipeline.api.streaming.frames import Frame, SnapshotOfAll, change_frame
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.domain.messages import StatusEvent, status_events
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.domain.summary import summary
+from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.storage.photos import Photos, Selection
 from photo_pipeline.text.typed_text import clean
+from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 LONGEST_REPLAY: Final = timedelta(hours=1)
 RESUME_OVERLAP: Final = OVERLAP + 2 * timedelta(seconds=SWEEP_S)

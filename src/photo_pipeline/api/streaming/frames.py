@@ -6,12 +6,12 @@ from typing import Literal
 
 from pydantic import BaseModel, ConfigDict
 
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import StatusEvent
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.summary import PhotoSummary
-from photo_pipeline.domain.uploader_view import uploader_document, uploader_event
+from photo_pipeline.domain.views.summary import PhotoSummary
+from photo_pipeline.domain.views.uploader import uploader_document, uploader_event
+from photo_pipeline.urls.public_url import PublicUrl
 
 
 class Snapshot(BaseModel):

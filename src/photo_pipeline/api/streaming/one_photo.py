@@ -10,7 +10,6 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import suppress
 from typing import Final
 
-from photo_pipeline.addresses.public_url import UNKNOWN, PublicUrl
 from photo_pipeline.api.streaming.frames import Frame, change_frame, snapshot_frame
 from photo_pipeline.api.streaming.hints import Hints
 from photo_pipeline.domain.messages import StatusEvent, status_events
@@ -19,6 +18,7 @@ from photo_pipeline.domain.status import TERMINAL, WITHOUT_STATUS
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.text.typed_text import clean
+from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 HEARTBEAT_S: Final = 20.0
 SEND_TIMEOUT_S: Final = 10.0  # a client that accepts no data for this long is cut, and may resume

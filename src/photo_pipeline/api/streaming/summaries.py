@@ -5,13 +5,13 @@ from collections import OrderedDict
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from photo_pipeline.addresses.public_url import UNKNOWN, PublicUrl
 from photo_pipeline.api.streaming.frames import Frame, change_frame
 from photo_pipeline.domain.messages import OUTCOMES, StatusEvent
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import WITHOUT_STATUS, EventType
-from photo_pipeline.domain.summary import summary
+from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 SHOWN: Final = OUTCOMES | WITHOUT_STATUS | {EventType.PHOTO_QUEUED, EventType.STAGE_DONE}
 """Changes after which a list shows another picture, status or text."""

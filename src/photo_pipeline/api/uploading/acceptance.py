@@ -29,9 +29,9 @@ from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.form import FileLimits, Form, read_form
 from photo_pipeline.api.uploading.idempotency import REPLAYED, fingerprint_of, idempotency_key
 from photo_pipeline.api.uploading.sender import Sender
-from photo_pipeline.domain.known import Likeness
-from photo_pipeline.domain.new_photo import new_photo
+from photo_pipeline.domain.blocklist import Likeness
 from photo_pipeline.domain.photo import Photo, new_photo_id
+from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
 from photo_pipeline.errors import (

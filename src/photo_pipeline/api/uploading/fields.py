@@ -6,9 +6,9 @@ import re
 import unicodedata
 from typing import Any, Final
 
-from photo_pipeline.domain import batch
-from photo_pipeline.domain.file_names import LONGEST_FOLDER, plain_folder
 from photo_pipeline.domain.stage import KEYWORDS
+from photo_pipeline.domain.uploads import batch
+from photo_pipeline.domain.uploads.file_names import LONGEST_FOLDER, plain_folder
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
 from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.text.typed_text import clean, split_list

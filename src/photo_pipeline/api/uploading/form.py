@@ -20,8 +20,8 @@ from photo_pipeline.api.uploading.file_names import plain_name
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.multipart import STALL_S, MultipartReader, Part
 from photo_pipeline.api.uploading.unknown_fields import explain_unknown
-from photo_pipeline.domain.file_names import folder_of
 from photo_pipeline.domain.presets.metadata import SENT
+from photo_pipeline.domain.uploads.file_names import folder_of
 from photo_pipeline.errors import (
     BodyTooLargeError,
     FieldTooLargeError,

@@ -10,8 +10,8 @@ from typing import Any, Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from photo_pipeline.domain.amqp_headers import ATTEMPT, DeadLetterHeaders
 from photo_pipeline.domain.dead_letters.error_origin import bounded, fingerprint
-from photo_pipeline.domain.headers import ATTEMPT, DeadLetterHeaders
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import Origin

@@ -7,7 +7,7 @@ from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.dead_letters.case_file import CaseFile, CaseState
 from photo_pipeline.domain.messages import OutcomeEvent, WorkMessage
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.reprocessing import rerun
+from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import TERMINAL, PhotoStatus, StageStatus
 from photo_pipeline.errors import (
     DeadLetterClosedError,

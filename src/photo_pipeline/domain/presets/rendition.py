@@ -5,7 +5,7 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
-from photo_pipeline.domain.credentials import Choice
+from photo_pipeline.domain.pictures.content_credentials import Choice
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.stage import ORIGINAL
 

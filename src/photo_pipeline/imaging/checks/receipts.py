@@ -7,7 +7,7 @@ from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.errors import FidelityViolationError, PrivacyViolationError
 from photo_pipeline.imaging.checks.fidelity import Made, compare, sample
-from photo_pipeline.imaging.checks.ground import without_ground
+from photo_pipeline.imaging.checks.padding import without_ground
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.gain_map.container import split
 from photo_pipeline.imaging.metadata.file_metadata import Metadata

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
-from photo_pipeline.credentials.embedding import APP0, APP11, BOX_HEAD, JUMBF
+from photo_pipeline.content_credentials.embedding import APP0, APP11, BOX_HEAD, JUMBF
 from photo_pipeline.imaging.containers.blocks import Block, BrokenContainerError, Kind
 from photo_pipeline.imaging.containers.jpeg_segments import EOI, SOS, head, segments
 

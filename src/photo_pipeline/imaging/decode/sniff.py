@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import Final
 
-from photo_pipeline.domain.formats import FORMATS, recognise
+from photo_pipeline.domain.pictures.formats import FORMATS, recognise
 from photo_pipeline.errors import EmptyFileError, UnsupportedFormatError
 
 HEAD_BYTES: Final = 64

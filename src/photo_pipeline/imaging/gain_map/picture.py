@@ -6,8 +6,8 @@ from typing import Final, Self
 
 from PIL import Image
 
+from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
 from photo_pipeline.domain.stage import Picture
-from photo_pipeline.domain.views import MIN_HDR_SIDE
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.luminance import PART

@@ -7,7 +7,7 @@ from typing import Final
 
 from PIL import Image
 
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import AUTO
 from photo_pipeline.domain.presets.rendition import RenditionParameters
 from photo_pipeline.domain.stage import Box, Subject

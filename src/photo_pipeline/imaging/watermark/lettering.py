@@ -1,6 +1,6 @@
 """Draw a line of text with the typefaces of the package.
 
-Each character is drawn with the first typeface that has it. ``typefaces/README.md`` lists the
+Each character is drawn with the first typeface that has it. ``fonts/README.md`` lists the
 characters of each.
 """
 
@@ -155,5 +155,5 @@ def _font(typeface: str, size: float, engine: Layout) -> FreeTypeFont:
 
 @lru_cache
 def _data(typeface: str) -> bytes:
-    folder = files("photo_pipeline.imaging.watermark").joinpath("typefaces")
+    folder = files("photo_pipeline.imaging.watermark").joinpath("fonts")
     return folder.joinpath(typeface).read_bytes()

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, replace
 from typing import Final
 
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import AUTO, Encoding
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.imaging.checks.fidelity import Reference

@@ -7,8 +7,8 @@ from typing import Final
 from pymongo import DESCENDING, IndexModel
 from pymongo.errors import DuplicateKeyError
 
-from photo_pipeline.domain.batch import Batch
 from photo_pipeline.domain.photo import new_photo_id
+from photo_pipeline.domain.uploads.batch import Batch
 from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, translated
 
 _REMEMBERED: Final = 1000  # batches of the latest uploads; for all others, ``add`` writes again

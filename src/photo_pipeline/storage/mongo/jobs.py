@@ -8,9 +8,9 @@ from typing import Any, Final
 from pymongo import ASCENDING, DESCENDING, IndexModel, ReturnDocument
 from pymongo.errors import DuplicateKeyError
 
-from photo_pipeline.domain.job import Job, JobState
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.reprocessing import RerunPlan
+from photo_pipeline.domain.runs.job import Job, JobState
+from photo_pipeline.domain.runs.reprocessing import RerunPlan
 from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.interfaces import JOBS_KEPT
 from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, translated

@@ -7,7 +7,7 @@ from typing import Any
 from bson import ObjectId
 
 from photo_pipeline.domain.changes import Change
-from photo_pipeline.domain.words import SOURCES, keys_of, search_keys
+from photo_pipeline.domain.search.index_keys import SOURCES, keys_of, search_keys
 from photo_pipeline.storage.mongo.client import Document
 from photo_pipeline.storage.mongo.photo_indexes import SHORT_PLACE
 

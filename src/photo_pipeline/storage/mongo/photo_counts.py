@@ -11,8 +11,8 @@ from pymongo import DESCENDING
 from pymongo.errors import OperationFailure, PyMongoError
 
 from photo_pipeline.domain.moderation import WAITING, Verdict
-from photo_pipeline.domain.review_item import MOST_COUNTED
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.views.review_item import MOST_COUNTED
 from photo_pipeline.storage.mongo.client import Database, Document, translated
 from photo_pipeline.storage.mongo.photo_indexes import BY_END
 from photo_pipeline.storage.mongo.photo_selection import TAGS, distinct_keys, places_of, query_for

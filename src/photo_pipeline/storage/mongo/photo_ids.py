@@ -6,7 +6,7 @@ from typing import Final
 
 from pymongo import DESCENDING
 
-from photo_pipeline.domain.words import (
+from photo_pipeline.domain.search.index_keys import (
     PRESET,
     UNCHANGED_SOURCES,
     WORD_SOURCES,

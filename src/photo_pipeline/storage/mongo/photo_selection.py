@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from photo_pipeline.domain.words import preset_key, split_words
+from photo_pipeline.domain.search.index_keys import preset_key, split_words
 from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any, translated
 from photo_pipeline.storage.mongo.photo_indexes import KEYS, MADE_WITH_AI, WITHOUT_ALT_TEXT
 from photo_pipeline.storage.photos import Selection

@@ -14,7 +14,7 @@ from pymongo import ASCENDING, DESCENDING, ReturnDocument
 
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, Position, utc_now
-from photo_pipeline.domain.search import NEAR, hamming
+from photo_pipeline.domain.search.terms import NEAR, hamming
 from photo_pipeline.domain.status import (
     NOT_DELETED,
     UNFINISHED,

@@ -10,7 +10,7 @@ from pymongo import ASCENDING, UpdateOne
 from pymongo.errors import OperationFailure
 
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.words import PRESET, SOURCES, keys_of
+from photo_pipeline.domain.search.index_keys import PRESET, SOURCES, keys_of
 from photo_pipeline.storage.mongo.client import Database, Document, translated
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.paging import read_pages

@@ -6,7 +6,7 @@ from photo_pipeline.api.access.keyless import keyless_access
 from photo_pipeline.api.access.opening import open_access
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.http.addresses import is_loopback
-from photo_pipeline.roles.earlier_defaults import REMEDY, left_open
+from photo_pipeline.roles.legacy_defaults import REMEDY, left_open
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.defaults import Defaults
 from photo_pipeline.storage.mongo.client import Database, open_database, translated

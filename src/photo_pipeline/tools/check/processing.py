@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
-from photo_pipeline.credentials.opening import WARNING, open_signer
+from photo_pipeline.content_credentials.opening import WARNING, open_signer
 from photo_pipeline.detectors.models import REMEDIES
-from photo_pipeline.domain.formats import FORMATS
 from photo_pipeline.domain.photo import DETECT
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.errors import DetectionUnavailableError, RetryableError, SettingsError
 from photo_pipeline.roles.presets_file import read_plans

@@ -8,13 +8,12 @@ from typing import Final
 
 from photo_pipeline.errors import SetupError
 from photo_pipeline.extensions import stage_names
-from photo_pipeline.roles.earlier_defaults import left_open
+from photo_pipeline.roles.legacy_defaults import left_open
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.settings import Settings, setting_sources
 from photo_pipeline.subscribers import load
 from photo_pipeline.tools.check.access import check_access, check_probes
 from photo_pipeline.tools.check.finding import Check, Finding, Verdict, failed
-from photo_pipeline.tools.check.forgotten_settings import check_missing_setting
 from photo_pipeline.tools.check.processing import (
     check_certificate,
     check_formats,
@@ -25,6 +24,7 @@ from photo_pipeline.tools.check.report import Report
 from photo_pipeline.tools.check.servers import check_mongodb, check_rabbitmq
 from photo_pipeline.tools.check.settings_list import list_settings
 from photo_pipeline.tools.check.storages import check_archive, check_redirects, check_storage
+from photo_pipeline.tools.check.unconfigured_subscriber import check_missing_setting
 from photo_pipeline.tools.check.webhooks import check_webhooks
 
 PAUSE_S: Final = 1.0  # between two tries, while servers start

@@ -10,8 +10,8 @@ from itertools import chain
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from photo_pipeline.domain.file_names import LONGEST_FOLDER, plain_folder
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.uploads.file_names import LONGEST_FOLDER, plain_folder
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.tools.client.console import printable

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.tools.client.already_uploaded import KnownPhotos
 from photo_pipeline.tools.client.errors import JournalError
-from photo_pipeline.tools.client.known_photos import KnownPhotos
 from photo_pipeline.tools.client.records import SOURCE, Record, Records
 from photo_pipeline.tools.client.service import checksum
 from photo_pipeline.tools.client.sources import Source

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from photo_pipeline.domain.document import RenditionDocument, StatusDocument
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.running.backoff import backoff_s
 from photo_pipeline.tools.client.errors import BusyError, UnreachableError

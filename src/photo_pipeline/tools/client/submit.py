@@ -16,13 +16,13 @@ from rich.console import Console
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.text.typed_text import split_list
+from photo_pipeline.tools.client.already_uploaded import KnownPhotos
 from photo_pipeline.tools.client.batch import CONCURRENCY, Watch, new_series, submit_each
 from photo_pipeline.tools.client.console import print_message, standard_error, standard_output
 from photo_pipeline.tools.client.errors import UnreachableError
 from photo_pipeline.tools.client.files import PhotoFiles
 from photo_pipeline.tools.client.journal import open_journal
 from photo_pipeline.tools.client.json_list import JsonList
-from photo_pipeline.tools.client.known_photos import KnownPhotos
 from photo_pipeline.tools.client.lists import standard_input
 from photo_pipeline.tools.client.progress import Progress
 from photo_pipeline.tools.client.progress_bar import showing_progress

@@ -19,6 +19,7 @@ from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingScopeError
 from photo_pipeline.running.backoff import backoff_s, with_jitter_s
+from photo_pipeline.tools.client.already_uploaded import KnownPhotos
 from photo_pipeline.tools.client.errors import (
     BusyError,
     JournalError,
@@ -29,7 +30,6 @@ from photo_pipeline.tools.client.errors import (
 from photo_pipeline.tools.client.fetching import Fetcher, FetchError, LocalFile
 from photo_pipeline.tools.client.follow import follow
 from photo_pipeline.tools.client.journal import Journal, file_state
-from photo_pipeline.tools.client.known_photos import KnownPhotos
 from photo_pipeline.tools.client.progress import Phase, Progress, Report
 from photo_pipeline.tools.client.result import Ending, SubmitResult, final_result
 from photo_pipeline.tools.client.saved import SaveFolder

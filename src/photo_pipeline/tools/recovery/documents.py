@@ -10,10 +10,10 @@ from functools import partial
 from pathlib import PurePosixPath
 from typing import BinaryIO
 
-from photo_pipeline.domain.new_photo import new_photo
 from photo_pipeline.domain.photo import Photo, created_at
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.errors import BadInputError, MissingBlobError
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels

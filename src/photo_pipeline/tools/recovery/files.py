@@ -6,7 +6,7 @@ from contextlib import aclosing
 from dataclasses import dataclass, field
 
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.reprocessing import rerun
+from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.storage.blobs import Blobs, Written, archived_original_key

@@ -6,7 +6,7 @@ from typing import Final
 
 from PIL import Image, ImageDraw
 
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
 
 SIDES: Final = (320, 1600)
 """Shortest and longest side in pixels: small enough for hundreds of photos a minute, and both below

@@ -5,9 +5,9 @@ from collections.abc import Set as AbstractSet
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from photo_pipeline.domain.job import Job
 from photo_pipeline.domain.messages import outcome_of_run
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.runs.job import Job
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.tools.soak.stored_files import ENDED, Disk
 

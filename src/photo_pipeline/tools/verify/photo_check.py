@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 from itertools import product
 from typing import Any
 
-from photo_pipeline.credentials.manifest import is_unchanged
-from photo_pipeline.domain.credentials import EXTENSION, Credentials
+from photo_pipeline.content_credentials.manifest import is_unchanged
 from photo_pipeline.domain.photo import Photo, Rendition
+from photo_pipeline.domain.pictures.content_credentials import EXTENSION, Credentials
 from photo_pipeline.domain.presets.metadata import FIELDS, with_implied
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Stage

@@ -18,20 +18,20 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any, BinaryIO, Final
 
-from photo_pipeline.credentials.embedding import removed
-from photo_pipeline.credentials.reading import use_trust_list
+from photo_pipeline.content_credentials.embedding import removed
+from photo_pipeline.content_credentials.reading import use_trust_list
+from photo_pipeline.detectors.inference.object_model import use_object_model
 from photo_pipeline.domain.dead_letters.error_origin import origin_of
+from photo_pipeline.domain.pictures.detection_inputs import input_names
 from photo_pipeline.domain.stage import ORIGINAL, Stage
-from photo_pipeline.domain.views import input_names
 from photo_pipeline.errors import MemoryLimitError, PhotoPipelineError, UnexpectedError
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
-from photo_pipeline.inference.object_model import use_object_model
 from photo_pipeline.stages import load
 from photo_pipeline.storage.local.os_errors import translated
 from photo_pipeline.worker.sandbox import protocol
-from photo_pipeline.worker.sandbox.answers import encode_output, encode_receipts
 from photo_pipeline.worker.sandbox.barrier import confine
 from photo_pipeline.worker.sandbox.protocol import Packet
+from photo_pipeline.worker.sandbox.responses import encode_output, encode_receipts
 
 _PR_SET_PDEATHSIG: Final = 1  # prctl(2)
 _STDERR: Final = 2

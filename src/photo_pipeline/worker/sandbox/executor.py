@@ -17,15 +17,15 @@ from typing import Any, BinaryIO, NamedTuple
 
 import structlog
 
-from photo_pipeline.credentials.reading import use_trust_list
+from photo_pipeline.content_credentials.reading import use_trust_list
+from photo_pipeline.detectors.inference.object_model import use_object_model
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import Output
-from photo_pipeline.inference.object_model import use_object_model
 from photo_pipeline.settings import WorkSettings
 from photo_pipeline.stages import load
-from photo_pipeline.worker.sandbox.answers import decode_output, decode_receipts
 from photo_pipeline.worker.sandbox.pool import ChildPool
 from photo_pipeline.worker.sandbox.protocol import Packet
+from photo_pipeline.worker.sandbox.responses import decode_output, decode_receipts
 
 log = structlog.get_logger()
 

@@ -12,7 +12,6 @@ from aiohttp import WSCloseCode, WSMsgType, web
 from aiohttp.test_utils import TestClient, TestServer
 from multidict import CIMultiDict
 
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.api.access import control
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
@@ -20,6 +19,7 @@ from photo_pipeline.api.access.keys import Keyring, key_line, make_key, parse_ke
 from photo_pipeline.api.access.proxies import TrustedProxies, parse_group_scopes
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.streaming import one_photo
+from photo_pipeline.urls.public_url import PublicUrl
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.photo_lifecycle import PhotoLifecycle

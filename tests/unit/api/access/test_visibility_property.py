@@ -18,8 +18,6 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 from PIL import Image
 
-from photo_pipeline.addresses.public_url import PublicUrl
-from photo_pipeline.addresses.signed_addresses import Signer
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.keys import Keyring, key_line, make_key, parse_keys
@@ -27,7 +25,9 @@ from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.domain.moderation import awaiting
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.stages import load_all
-from photo_pipeline.worker.sizes import Sizes
+from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.urls.signed_urls import Signer
+from photo_pipeline.worker.on_demand import Sizes
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.hdr_photos import hidden_in_gain_map, stored_gain_map, with_gain_map

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.tools.client.known_pictures.hash_list import read_hash_list
+from photo_pipeline.tools.client.blocklist.hash_list import read_hash_list
 
 FILE = "0f" * 32
 LOOK = "9c3a5f1e07d2b648"

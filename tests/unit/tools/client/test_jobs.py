@@ -11,8 +11,8 @@ from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.cli.jobs import archive
-from photo_pipeline.domain.job import ActivePhoto, Ended, Job, Result
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, Result
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import PhotoPipelineError, SettingsError
 from photo_pipeline.storage.interfaces import Jobs

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from aiohttp.test_utils import TestServer
 
-from photo_pipeline.domain.known import Likeness
+from photo_pipeline.domain.blocklist import Likeness
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.stages import detect, resize
-from photo_pipeline.tools.client.known_pictures import commands
-from photo_pipeline.tools.client.known_pictures.commands import (
+from photo_pipeline.tools.client.blocklist import commands
+from photo_pipeline.tools.client.blocklist.commands import (
     add_known,
     list_known,
     remove_known,
@@ -53,7 +53,7 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     assert await remove_known(LOOKS[:1], url, None, label=None) == 0
     assert await remove_known(LOOKS[:2], url, None, label=None) == 1
     assert f"{LOOKS[0]}: no known picture" in "".join(capsys.readouterr())
-    monkeypatch.setattr("photo_pipeline.api.endpoints.known.MAX_REMOVED", 2)
+    monkeypatch.setattr("photo_pipeline.api.endpoints.blocklist.MAX_REMOVED", 2)
     assert await remove_known([], url, None, label="list-a") == 0
     assert capsys.readouterr().out == "3 removed\n"
     assert await list_known(url, None, label=None, limit=3, as_json=False) == 0

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.tools.client.files import PhotoFiles
 from photo_pipeline.tools.client.submit import submit
+from photo_pipeline.urls.public_url import PublicUrl
 from support.fake_service import STAGES, Fake, files_in, serving
 from support.old_site import old_site
 

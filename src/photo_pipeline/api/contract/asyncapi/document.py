@@ -9,7 +9,6 @@ from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue
 from pydantic_core import core_schema
 
 from photo_pipeline import __version__
-from photo_pipeline.addresses.public_url import UNKNOWN, PublicUrl
 from photo_pipeline.api.contract.asyncapi.channels import (
     API,
     BROKER,
@@ -22,6 +21,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.schemas import Json, with_schemas
 from photo_pipeline.broker.publisher import CONTENT_TYPE
 from photo_pipeline.broker.topology import Names, Topology
+from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 _DESCRIPTION: Final = """\
 The messages between the roles of the pipeline, over RabbitMQ, and from the API to its clients, \

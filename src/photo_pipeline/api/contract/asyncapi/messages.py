@@ -8,7 +8,7 @@ from pydantic import BaseModel
 from photo_pipeline.api.contract.schemas import SCHEMAS, Json
 from photo_pipeline.api.streaming.frames import PhotoFrame, Snapshot, SnapshotOfAll
 from photo_pipeline.broker.publisher import CONTENT_ENCODING, CONTENT_TYPE, DELIVERY_MODE
-from photo_pipeline.domain.headers import (
+from photo_pipeline.domain.amqp_headers import (
     BrokerDeathHeaders,
     DeadLetterHeaders,
     Headers,

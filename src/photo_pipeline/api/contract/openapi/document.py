@@ -6,7 +6,6 @@ from functools import cache
 from typing import Final
 
 from photo_pipeline import __version__
-from photo_pipeline.addresses.public_url import UNKNOWN, PublicUrl
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.openapi.operation import (
     INTERNAL,
@@ -20,6 +19,7 @@ from photo_pipeline.api.contract.parts import OPERATION, PHOTOS, PROBES, SESSION
 from photo_pipeline.api.contract.schemas import Json, with_schemas
 from photo_pipeline.domain.messages import StatusEvent
 from photo_pipeline.http.middleware import REQUEST_ID
+from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 _EVERYWHERE: Final = "\n".join(
     f"| {each.status} | `{each.code}` | {each.detail} |"

@@ -24,16 +24,16 @@ from photo_pipeline.api.endpoints.dead_letters.dry_run import DeadLetterTrial, t
 from photo_pipeline.api.endpoints.dead_letters.removal import remove_messages
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.runs import start_processing
+from photo_pipeline.domain.amqp_headers import RECEIVER, RepeatHeaders
 from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseFile, CaseState
 from photo_pipeline.domain.dead_letters.replay import NotifyAgain, RunAgain, SendAgain, decide
 from photo_pipeline.domain.document import status_document
-from photo_pipeline.domain.headers import RECEIVER, RepeatHeaders
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.storage.blocklist import label_to_hold
 from photo_pipeline.storage.dead_letters import CaseSelection
-from photo_pipeline.storage.known import label_to_hold
 from photo_pipeline.storage.photos import find_photo
 
 log = structlog.get_logger()

@@ -7,17 +7,17 @@ from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
-from photo_pipeline.addresses.public_url import PublicUrl
 from photo_pipeline.api.access.rules import READ
 from photo_pipeline.api.contract.endpoint import Answer, Endpoint
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.document import LinksDocument, links
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.search import HASH_BITS, NEAR, hamming
+from photo_pipeline.domain.search.terms import HASH_BITS, NEAR, hamming
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
+from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_DUPLICATES: Final = 100  # of each kind: with more, their number matters, not the list
 

@@ -14,7 +14,7 @@ from photo_pipeline.api.contract.parts import NO_CACHE, PHOTOS
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.languages import label_names
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
-from photo_pipeline.domain.search import Tag
+from photo_pipeline.domain.search.terms import Tag
 from photo_pipeline.http.paging import PageQuery
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import matching, read_query

@@ -11,7 +11,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, page_answer
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
-from photo_pipeline.domain.summary import PhotoSummary, summary
+from photo_pipeline.domain.views.summary import PhotoSummary, summary
 from photo_pipeline.http.paging import PhotoPageQuery, page_response
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf, read_query

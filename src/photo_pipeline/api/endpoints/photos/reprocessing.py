@@ -15,9 +15,9 @@ from photo_pipeline.api.services.runs import Accepted, accepted_response, start_
 from photo_pipeline.api.uploading.fields import LONGEST_ALT_TEXT, parse_alt_text
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset, Presets
-from photo_pipeline.domain.reprocessing import rerun
+from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.storage.known import label_to_hold
+from photo_pipeline.storage.blocklist import label_to_hold
 
 log = structlog.get_logger()
 

@@ -9,7 +9,6 @@ from aiohttp.helpers import ETAG_ANY, ETag
 from pydantic import BaseModel, BeforeValidator, Field
 
 from photo_pipeline import errors
-from photo_pipeline.addresses.signed_addresses import Signer
 from photo_pipeline.api.access.control import follows_by_token
 from photo_pipeline.api.access.rules import FOLLOW
 from photo_pipeline.api.contract.endpoint import Answer, Endpoint
@@ -19,11 +18,12 @@ from photo_pipeline.api.streaming.one_photo import next_hint
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import TERMINAL
-from photo_pipeline.domain.uploader_view import uploader_document
+from photo_pipeline.domain.views.uploader import uploader_document
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_query
 from photo_pipeline.text.typed_text import parse_seconds
+from photo_pipeline.urls.signed_urls import Signer
 
 STOP_CHECK_S: Final = 1.0  # how late a long poll notices that this replica is stopping
 MAX_WAIT_S: Final = 60.0  # that a request may ask for

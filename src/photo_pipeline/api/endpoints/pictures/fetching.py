@@ -8,7 +8,6 @@ import structlog
 from aiohttp import hdrs, web
 
 from photo_pipeline import errors
-from photo_pipeline.addresses.signed_addresses import EXPIRY, SIGNATURE
 from photo_pipeline.api.access.control import has_key_to_read
 from photo_pipeline.api.access.rules import PUBLIC, READ_OR_SIGNED, REVIEW
 from photo_pipeline.api.access.signatures import seconds_left
@@ -44,12 +43,13 @@ from photo_pipeline.api.endpoints.pictures.stored_file import (
     rendition_file,
 )
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.credentials import CONTENT_TYPE
 from photo_pipeline.domain.document import VERSION
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.sizes import WIDTHS
+from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE
+from photo_pipeline.domain.pictures.on_demand import WIDTHS
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.http.origins import allow_any_page
+from photo_pipeline.urls.signed_urls import EXPIRY, SIGNATURE
 
 log = structlog.get_logger()
 

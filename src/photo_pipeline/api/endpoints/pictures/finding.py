@@ -21,11 +21,11 @@ from photo_pipeline.api.endpoints.pictures.stored_file import (
     rendition_file,
 )
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.credentials import EXTENSION, Credentials
 from photo_pipeline.domain.document import VERSION, sidecar_url, version
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, Rendition
-from photo_pipeline.domain.sizes import Size, sized_picture
+from photo_pipeline.domain.pictures.content_credentials import EXTENSION, Credentials
+from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import TERMINAL, PhotoStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL

@@ -17,10 +17,10 @@ from photo_pipeline.api.endpoints.pictures.stored_file import (
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.broker.topology import SIZE_WAITS_S
-from photo_pipeline.domain.formats import FORMATS
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.sizes import Size, SizedPicture
+from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.storage.blobs import size_key
 

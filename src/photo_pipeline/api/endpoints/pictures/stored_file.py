@@ -7,11 +7,11 @@ from urllib.parse import quote
 
 from aiohttp import hdrs
 
-from photo_pipeline.domain.credentials import CONTENT_TYPE, EXTENSION, Credentials
-from photo_pipeline.domain.file_names import with_ending, without_ending
-from photo_pipeline.domain.formats import FORMATS
 from photo_pipeline.domain.photo import Photo, Rendition
-from photo_pipeline.domain.sizes import SizedPicture
+from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE, EXTENSION, Credentials
+from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.pictures.on_demand import SizedPicture
+from photo_pipeline.domain.uploads.file_names import with_ending, without_ending
 from photo_pipeline.storage.blobs import safe_name, size_key
 
 _LONGEST_STEM: Final = 70  # characters, so that safe_name keeps the name of the rendition

@@ -7,11 +7,11 @@ from photo_pipeline.api.contract.parts import JSON, header, in_header
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.uploading.fields import DEEPEST_METADATA, FIELD_BYTES, LONGEST_ALT_TEXT
 from photo_pipeline.api.uploading.idempotency import KEY, LONGEST_KEY, REPLAYED
-from photo_pipeline.domain.batch import LONGEST_BATCH
-from photo_pipeline.domain.file_names import LONGEST_FOLDER
-from photo_pipeline.domain.formats import FORMATS
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.metadata import MAX_FIELD
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
+from photo_pipeline.domain.uploads.batch import LONGEST_BATCH
+from photo_pipeline.domain.uploads.file_names import LONGEST_FOLDER
 from photo_pipeline.storage.interfaces import KEY_LIFETIME
 
 # Defaults, not examples, because the documentation page fills its form with both and sends them.

@@ -20,8 +20,8 @@ import structlog
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
 from photo_pipeline.api.endpoints.pictures.zipping.format import ZipWriter
 from photo_pipeline.api.endpoints.pictures.zipping.names import FileNames
-from photo_pipeline.domain.file_names import without_ending
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.uploads.file_names import without_ending
 from photo_pipeline.errors import (
     BlobUnavailableError,
     MissingBlobError,

@@ -1,0 +1,244 @@
+"""List, add and remove the pictures that are to stay out."""
+
+import re
+from datetime import datetime
+from typing import Annotated, Any, Final
+
+import structlog
+from aiohttp import web
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+
+from photo_pipeline import errors
+from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.rules import REVIEW
+from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.parts import (
+    EXAMPLES,
+    PHOTOS,
+    in_path,
+    json_body,
+    page_answer,
+)
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.domain.blocklist import (
+    MAX_KNOWN,
+    MAX_LABEL,
+    Kind,
+    KnownPicture,
+    Label,
+    Likeness,
+    listed_picture,
+)
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.http.paging import PhotoPageQuery, page_response
+from photo_pipeline.http.problems import json_response
+from photo_pipeline.http.validation import read_body, read_query
+
+log = structlog.get_logger()
+
+MAX_PICTURES: Final = 5000  # in one request, so that it takes about a second
+MAX_REMOVED: Final = 10_000  # likewise
+KNOWN_BODY_BYTES: Final = 1_000_000  # that many, with both hashes and line breaks
+
+
+def _digits(number: int) -> BeforeValidator:
+    """Validate that a text has so many hexadecimal digits, and quote a wrong one of many."""
+
+    def check(value: Any) -> Any:
+        text = str(value).strip().lower()
+        if re.fullmatch(f"[0-9a-f]{{{number}}}", text) is None:
+            raise ValueError(f"must have {number} hexadecimal digits, not be {text[:80]!r}")
+        return text
+
+    return BeforeValidator(check)
+
+
+_Sha256 = Annotated[str, _digits(64), Field(pattern="^[0-9a-f]{64}$")]
+_Look = Annotated[str, _digits(16), Field(pattern="^[0-9a-f]{16}$")]
+
+
+class PictureHashes(BaseModel):
+    """The hashes of a picture, of which one is enough."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    sha256: _Sha256 | None = Field(None, description="Of the file: holds the same file.")
+    hash: _Look | None = Field(
+        None,
+        description="The `dct_hash` of a status document: holds pictures that look the same. "
+        "Refused for nearly blank pictures, because they all look alike.",
+    )
+
+    @model_validator(mode="after")
+    def _comparable(self) -> "PictureHashes":
+        if self.sha256 is None and self.hash is None:
+            raise ValueError("needs sha256 or hash")
+        if not Likeness(self.sha256, self.hash).is_distinct:
+            raise ValueError("too many pictures have a similar hash: that of a nearly blank one")
+        return self
+
+
+class KnownBody(BaseModel):
+    """Pictures to keep out, and their label."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    label: Label = Field(description=f"At most {MAX_LABEL} characters.")
+    pictures: list[PictureHashes] = Field(min_length=1, max_length=MAX_PICTURES)
+
+
+class KnownAdded(BaseModel):
+    """How many of the pictures are new; `changed` ones were known before."""
+
+    added: int
+    changed: int
+
+
+class KnownDocument(BaseModel):
+    """A picture that is kept out."""
+
+    id: str
+    label: str
+    kind: Kind = Field(
+        description="`phash64`: pictures that look the same are held. `sha256`: only the same file."
+    )
+    hash: str = Field(description="The hash of this kind.")
+    sha256: str | None = Field(description="Of the file, if it is known: always held.")
+    photo_id: str | None = Field(description="The rejected photo; null for an entry of a list.")
+    by: str | None
+    at: datetime
+
+
+class KnownPage(BaseModel):
+    """A page of known pictures, newest first; ``next_cursor`` leads to the next page."""
+
+    items: list[KnownDocument]
+    next_cursor: str | None
+
+
+class KnownQuery(PhotoPageQuery):
+    """The query parameters of the list of known pictures."""
+
+    label: Label | None = Field(None, description="Only the pictures with this label.")
+
+
+class RemovalQuery(BaseModel):
+    """The query parameter of a removal."""
+
+    model_config = ConfigDict(extra="forbid")
+
+    label: Label = Field(description="That of the pictures to let in again.")
+
+
+class KnownRemoved(BaseModel):
+    """How many pictures were removed."""
+
+    removed: int
+
+
+class LabelRemoved(KnownRemoved):
+    """How many pictures were removed; `more` may have the label: repeat the request."""
+
+    more: bool
+
+
+_ID: Final = in_path("id", "The entry's id.", EXAMPLES["listKnown 200"]["items"][0]["id"])
+
+
+@Endpoint(
+    "GET /known",
+    REVIEW,
+    PHOTOS,
+    "Return a page of the pictures that are kept out, newest first: those that were rejected with "
+    "a label in `known`, and those of lists.",
+    query=KnownQuery,
+    answers={200: page_answer(KnownPage, "/known", "listKnown")},
+)
+async def list_known(request: web.Request) -> web.Response:
+    """List known pictures."""
+    query = read_query(request, KnownQuery)
+    known = request.app[SERVICES].known
+    found = await known.page(query.cursor, query.limit + 1, query.label)
+    shown = found[: query.limit]
+    cursor = shown[-1].place if len(found) > query.limit else None
+    page = KnownPage(items=[_document(each) for each in shown], next_cursor=cursor)
+    return page_response(request, "/known", page, cursor)
+
+
+@Endpoint(
+    "POST /known",
+    REVIEW,
+    PHOTOS,
+    "Keep pictures out by their hashes: photos with these pictures are held from now on, with the "
+    "verdict `blocked` and the reason `known picture: LABEL`. Adding a picture again changes its "
+    f"label. There can be {MAX_KNOWN:,} known pictures, of which a request has at most "
+    f"{MAX_PICTURES}.",
+    body=json_body(
+        KnownBody,
+        KNOWN_BODY_BYTES,
+        required=True,
+        the_same_file={"label": "list-a", "pictures": [{"sha256": "0f" * 32}]},
+        what_looks_the_same={"label": "spam", "pictures": [{"hash": "9c3a5f1e07d2b648"}]},
+    ),
+    answers={200: Answer("All are kept out.", KnownAdded)},
+    errors="known_pictures_full",
+)
+async def add_known(request: web.Request) -> web.Response:
+    """Keep pictures out."""
+    body = await read_body(request, KnownBody, limit=KNOWN_BODY_BYTES)
+    known, by, at = request.app[SERVICES].known, caller_of(request).name, utc_now()
+    if await known.count() + len(body.pictures) > MAX_KNOWN:
+        raise errors.KnownPicturesFullError(f"there can be {MAX_KNOWN:,} known pictures")
+    pictures = {
+        picture.id: picture
+        for each in body.pictures
+        for picture in [listed_picture(each.sha256, each.hash, label=body.label, by=by, at=at)]
+    }
+    added = await known.put([*pictures.values()])
+    log.info("known.added", label=body.label, pictures=added, by=by)
+    return json_response(KnownAdded(added=added, changed=len(pictures) - added))
+
+
+@Endpoint(
+    "DELETE /known/{id}",
+    REVIEW,
+    PHOTOS,
+    "Let a picture in again. Photos that are held already stay so until somebody approves them or "
+    "they are processed again.",
+    parameters=(_ID,),
+    answers={200: Answer("The picture is no longer kept out.", KnownRemoved)},
+    errors="unknown_picture",
+)
+async def remove_known(request: web.Request) -> web.Response:
+    """Let a picture in again."""
+    picture_id = request.match_info["id"]
+    if not await request.app[SERVICES].known.remove(picture_id.lower()):
+        raise errors.UnknownPictureError(f"no known picture {picture_id}")
+    log.info("known.removed", id=picture_id, by=caller_of(request).name)
+    return json_response(KnownRemoved(removed=1))
+
+
+@Endpoint(
+    "DELETE /known",
+    REVIEW,
+    PHOTOS,
+    "Let all pictures with a label in again, such as those of a list that was added by mistake. A "
+    f"request removes at most {MAX_REMOVED:,}: repeat it while `more` is true.",
+    query=RemovalQuery,
+    answers={200: Answer("They are no longer kept out.", LabelRemoved)},
+)
+async def remove_known_with_label(request: web.Request) -> web.Response:
+    """Let all pictures with a label in again."""
+    query = read_query(request, RemovalQuery)
+    removed = await request.app[SERVICES].known.remove_labelled(query.label, MAX_REMOVED)
+    log.info("known.removed", label=query.label, pictures=removed, by=caller_of(request).name)
+    return json_response(LabelRemoved(removed=removed, more=removed == MAX_REMOVED))
+
+
+def _document(picture: KnownPicture) -> KnownDocument:
+    hash_, sha256 = picture.hash, picture.sha256
+    return KnownDocument(
+        **picture.model_dump(include={"id", "label", "sha256", "photo_id", "by", "at"}),
+        kind=Kind.PHASH64 if hash_ else Kind.SHA256,
+        hash=hash_ or sha256 or "",
+    )

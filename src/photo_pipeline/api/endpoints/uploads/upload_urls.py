@@ -1,0 +1,252 @@
+"""Accept photos from web pages, at one-time addresses.
+
+A page needs no key, because a caller with one has asked for the address. The address has the id of
+its photo. The store of photos accepts an id once, so one photo at most is created, whichever API
+processes the page reaches.
+"""
+
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Annotated, Any, Final
+
+from aiohttp import hdrs, web
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field
+
+from photo_pipeline import errors
+from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.keys import make_token
+from photo_pipeline.api.access.rules import PUBLIC, UPLOAD
+from photo_pipeline.api.access.upload_tokens import TOKEN, upload_address
+from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.parts import (
+    NO_STORE,
+    PHOTO_ID,
+    PHOTOS,
+    TEXT,
+    header,
+    in_path,
+    in_query,
+    json_body,
+)
+from photo_pipeline.api.endpoints.uploads.description import (
+    IDEMPOTENCY_KEY,
+    REFUSALS,
+    REPLAYED_ANSWER,
+    form_body,
+)
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.runs import Ignored
+from photo_pipeline.api.uploading.acceptance import accept
+from photo_pipeline.api.uploading.fields import FIELD_BYTES, check_metadata
+from photo_pipeline.api.uploading.idempotency import KEY
+from photo_pipeline.api.uploading.sender import Sender
+from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
+from photo_pipeline.domain.presets.metadata import SENT
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.uploads.batch import LONGEST_BATCH, parse_batch
+from photo_pipeline.http.path_prefix import PUBLIC_URL
+from photo_pipeline.http.problems import json_response
+from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.settings.field_types import Bytes, Seconds
+from photo_pipeline.storage.interfaces import FOLLOWED, UploadAddress
+from photo_pipeline.storage.photos import find_photo
+from photo_pipeline.urls.public_url import PublicUrl
+
+ADDRESS_BODY_BYTES: Final = FIELD_BYTES + BODY_BYTES  # metadata as in an upload, and the rest
+DEFAULT_LIFETIME_S: Final = 3600
+MAX_LIFETIME_S: Final = 86_400
+"""A day: a page is hardly open for longer."""
+
+
+def _checked(metadata: dict[str, Any]) -> dict[str, Any]:
+    try:
+        check_metadata(metadata)
+    except errors.InvalidRequestError as error:
+        raise ValueError(error.message) from None
+    return metadata
+
+
+def _parsed_batch(text: str | None) -> str | None:
+    return parse_batch(text or "")
+
+
+class UploadAddressBody(BaseModel):
+    """What may be uploaded, and for how long."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    preset: str | None = Field(None, max_length=100, description="By default `default`.")
+    metadata: Annotated[dict[str, Any], AfterValidator(_checked)] = Field(
+        default_factory=dict, description="Your own data about the photo, as in `/upload/`."
+    )
+    batch: Annotated[str | None, AfterValidator(_parsed_batch)] = Field(
+        None, description=f"As in `/upload/`: at most {LONGEST_BATCH} characters."
+    )
+    max_bytes: Annotated[Bytes, Field(ge=1)] | None = Field(
+        None, description="The largest file; by default what the operator allows."
+    )
+    lifetime_s: Seconds = Field(
+        DEFAULT_LIFETIME_S, ge=1, le=MAX_LIFETIME_S, description="How long the address is valid."
+    )
+
+
+class FollowLinks(BaseModel):
+    """Where a page follows its photo without a key."""
+
+    self: str = Field(description="The status document.")
+    stream: str = Field(description="The WebSocket.")
+    events: str = Field(description="The Server-Sent Events.")
+
+
+class UploadAddressDocument(BaseModel):
+    """A new upload address; ``id`` is that of the photo to come."""
+
+    id: str
+    url: str
+    expires_at: datetime
+    max_bytes: int
+    links: FollowLinks
+
+
+class AcceptedFromPage(BaseModel):
+    """The response to an upload without a key."""
+
+    id: str
+    status: PhotoStatus
+    filename: str
+    links: FollowLinks
+    ignored: Ignored = ()
+
+
+_QUERY: Final = f"?{TOKEN}=Vb3…"
+
+
+@Endpoint(
+    "POST /uploads",
+    UPLOAD,
+    PHOTOS,
+    "Return an address to which a web page can upload one photo without a key. The photo will "
+    "have the returned `id`. Pass `url` and `links` to the page: `links` lead to the photo's "
+    f"status document and streams, also without a key, until {FOLLOWED // timedelta(hours=1)} "
+    "hours after the address has expired.",
+    body=json_body(
+        UploadAddressBody,
+        ADDRESS_BODY_BYTES,
+        required=False,
+        defaults={},
+        all_fields={
+            "preset": "web",
+            "metadata": {"album": "Iceland"},
+            "batch": "order-7",
+            "max_bytes": 20_000_000,
+            "lifetime_s": 900,
+        },
+    ),
+    answers={
+        201: Answer(
+            "Created.",
+            UploadAddressDocument,
+            {"Location": header("The upload address.", f"/uploads/{PHOTO_ID}{_QUERY}"), **NO_STORE},
+        )
+    },
+    errors="unknown_preset preset_not_allowed daily_limit detection_unavailable",
+)
+async def create_upload_address(request: web.Request) -> web.Response:
+    """Create an upload address."""
+    body = await read_body(request, UploadAddressBody, limit=ADDRESS_BODY_BYTES)
+    services, public_url = request.app[SERVICES], request.app[PUBLIC_URL]
+    largest = services.settings.http.max_upload_bytes
+    if (body.max_bytes or 0) > largest:
+        raise errors.InvalidRequestError(
+            f"invalid request body: max_bytes: must be at most {largest}"
+        )
+    sender = Sender.of_caller(caller_of(request))
+    preset = sender.preset(services.plans, body.preset)
+    await sender.check_daily_limit(services.upload_counts)
+    token, digest = make_token()
+    address = UploadAddress(
+        photo_id=new_photo_id(),
+        token=digest,
+        preset=preset.name,
+        metadata=body.metadata,
+        batch=body.batch,
+        max_bytes=body.max_bytes or largest,
+        expires_at=utc_now() + timedelta(seconds=body.lifetime_s),
+        sender=sender.name,
+        max_per_day=sender.limits.max_per_day,
+    )
+    await services.upload_addresses.add(address)
+    answer = UploadAddressDocument(
+        id=address.photo_id,
+        url=public_url.http(f"/uploads/{address.photo_id}?{TOKEN}={token}"),
+        expires_at=address.expires_at,
+        max_bytes=address.max_bytes,
+        links=_links(address.photo_id, token, public_url),
+    )
+    headers = {hdrs.LOCATION: answer.url, hdrs.CACHE_CONTROL: "no-store"}
+    return json_response(answer, status=201, headers=headers)
+
+
+@Endpoint(
+    "POST /uploads/{id}",
+    PUBLIC,  # the address contains a secret
+    PHOTOS,
+    "Accept the one photo of an upload address. The address has decided its preset, metadata "
+    "and batch. "
+    "A refused or interrupted upload does not use up the address. It takes one upload at a time. "
+    f"To be able to repeat an upload whose response was lost, send an `{KEY}`.",
+    parameters=(
+        in_path("id", "The photo's id, from the upload address.", PHOTO_ID),
+        {**in_query(TOKEN, "The secret part of the address.", TEXT), "required": True},
+        IDEMPOTENCY_KEY,
+    ),
+    body=form_body("file", "focal_point", "alt_text", *SENT, "folder"),
+    answers={
+        202: Answer(
+            "Accepted.",
+            AcceptedFromPage,
+            {
+                "Location": header("The status document.", f"/status/{PHOTO_ID}{_QUERY}"),
+                **REPLAYED_ANSWER,
+            },
+        )
+    },
+    errors="unknown_upload_address upload_address_used upload_address_expired "
+    f"upload_in_progress {REFUSALS}",
+)
+async def upload_to_address(request: web.Request) -> web.Response:
+    """Upload a photo at an upload address.
+
+    Whether the address was used shows only when the photo is stored. This looks before, to refuse
+    most uploads without reading them. With an idempotency key it may be the same upload again.
+    """
+    address = await upload_address(request)
+    if await find_photo(request.app[SERVICES].photos, address.photo_id):
+        if KEY not in request.headers:
+            raise errors.UploadAddressUsedError
+    elif address.expires_at <= utc_now():
+        raise errors.UploadAddressExpiredError(
+            f"the upload address expired at {address.expires_at:%FT%TZ}"
+        )
+    return await accept(request, partial(_accepted, request), Sender.of_address(address), address)
+
+
+def _accepted(request: web.Request, photo: Photo, ignored: Ignored) -> web.Response:
+    links = _links(photo.id, request.query[TOKEN], request.app[PUBLIC_URL])
+    answer = AcceptedFromPage(
+        id=photo.id,
+        status=PhotoStatus.QUEUED,
+        filename=photo.filename,
+        links=links,
+        ignored=ignored,
+    )
+    return json_response(answer, status=202, headers={hdrs.LOCATION: links.self})
+
+
+def _links(photo_id: str, token: str, public_url: PublicUrl) -> FollowLinks:
+    query = f"{TOKEN}={token}"
+    return FollowLinks(
+        self=public_url.http(f"/status/{photo_id}?{query}"),
+        stream=public_url.websocket(f"/ws/{photo_id}?{query}"),
+        events=public_url.http(f"/events/{photo_id}?{query}"),
+    )

@@ -1,0 +1,72 @@
+"""The commands below ``photo-pipeline known``."""
+
+from pathlib import Path
+from typing import Annotated
+
+from cyclopts import App, Parameter, validators
+
+from photo_pipeline.cli.arguments import Json, Url
+from photo_pipeline.cli.environment import run_async, service
+
+known = App(name="known", help="List the pictures that are kept out, add or remove some.")
+
+_Files = Annotated[
+    Path, Parameter(name="FILE", help="A picture, or a text file with hashes of pictures.")
+]
+_Ids = Annotated[str, Parameter(name="ID", help="Id of an entry; `photo-pipeline known` lists it.")]
+
+
+@known.default
+def known_list(
+    *,
+    label: str | None = None,
+    limit: Annotated[int, Parameter(validator=validators.Number(gte=1, lte=100_000))] = 50,
+    url: Url = None,
+    json: Json = False,
+) -> int:
+    """List the pictures that are kept out, newest first.
+
+    Parameters
+    ----------
+    label
+        Only the pictures with this label.
+    limit
+        Number of pictures to list.
+    """
+    from photo_pipeline.tools.client.blocklist.commands import list_known
+
+    return run_async(list_known(**service(url), label=label, limit=limit, as_json=json))
+
+
+@known.command(name="add")
+def known_add(*files: _Files, label: str, url: Url = None, json: Json = False) -> int:
+    """Keep pictures out: photos with them are held when they come.
+
+    A picture is decoded on this machine, in a sandbox, and only its hashes are sent.
+
+    Parameters
+    ----------
+    label
+        Word for the pictures, such as spam, or the name of the list. Moderators read it.
+    """
+    from photo_pipeline.running.log import set_up_logging
+    from photo_pipeline.settings import ProcessSettings
+    from photo_pipeline.tools.client.blocklist.commands import add_known
+
+    set_up_logging(ProcessSettings(log_level="warning"))  # of the sandbox
+
+    return run_async(add_known(files, **service(url), label=label, as_json=json))
+
+
+@known.command(name="remove")
+def known_remove(*ids: _Ids, label: str | None = None, url: Url = None) -> int:
+    """Let pictures in again.
+
+    Parameters
+    ----------
+    label
+        Remove all pictures with this label instead.
+    """
+    from photo_pipeline.tools.client.blocklist.commands import remove_known
+
+    return run_async(remove_known(ids, **service(url), label=label))

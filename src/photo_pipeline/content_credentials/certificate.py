@@ -1,0 +1,123 @@
+"""Read the operator's certificate, and sign with its key: the same bytes every time."""
+
+from collections.abc import Sequence
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519
+from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
+from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
+
+from photo_pipeline.content_credentials import cbor
+from photo_pipeline.content_credentials.manifest import Certificate
+from photo_pipeline.content_credentials.reading import PURPOSES
+from photo_pipeline.errors import SettingsError, reading_setting
+from photo_pipeline.text.typed_text import read_text
+
+ALGORITHM: Final = 1
+CHAIN: Final = 33  # x5chain (RFC 9360)
+ED25519: Final = -8
+CURVES: Final[dict[str, tuple[int, hashes.HashAlgorithm, int]]] = {
+    "secp256r1": (-7, hashes.SHA256(), 32),
+    "secp384r1": (-35, hashes.SHA384(), 48),
+    "secp521r1": (-36, hashes.SHA512(), 66),
+}
+"""Algorithm in COSE, hash, and size of both numbers of a signature, by curve."""
+
+PrivateKey = ed25519.Ed25519PrivateKey | ec.EllipticCurvePrivateKey
+
+
+def sign_with(key: PrivateKey, message: bytes) -> bytes:
+    """Return the signature of *message* in the form of COSE."""
+    if isinstance(key, ed25519.Ed25519PrivateKey):
+        return key.sign(message)
+    _, algorithm, size = CURVES[key.curve.name]
+    # Without a random number (RFC 6979), so that equal messages have equal signatures.
+    der = key.sign(message, ec.ECDSA(algorithm, deterministic_signing=True))
+    return b"".join(number.to_bytes(size, "big") for number in decode_dss_signature(der))
+
+
+def read_certificate(chain_file: Path, key_file: Path) -> Certificate:
+    """Return the certificates and the private key in these PEM files.
+
+    Raises SettingsError if they cannot sign.
+    """
+    key = _read_key(key_file)
+    pem = _read_pem("PHOTO_C2PA_CHAIN_FILE", chain_file)
+    try:
+        found = x509.load_pem_x509_certificates(pem)
+    except ValueError as error:
+        raise SettingsError("PHOTO_C2PA_CHAIN_FILE contains no certificate in PEM") from error
+    own = next((each for each in found if each.public_key() == key.public_key()), None)
+    if own is None:
+        raise SettingsError("PHOTO_C2PA_CHAIN_FILE has no certificate for PHOTO_C2PA_KEY_FILE")
+    chain = _chain(own, found)
+    expires = min(each.not_valid_after_utc for each in chain)
+    now = datetime.now(UTC)
+    if problem := _problem(own):
+        raise SettingsError(f"PHOTO_C2PA_CHAIN_FILE: the certificate {problem}")
+    if expires <= now:
+        raise SettingsError(f"PHOTO_C2PA_CHAIN_FILE: the certificate expired on {expires:%Y-%m-%d}")
+    if (begins := max(each.not_valid_before_utc for each in chain)) > now:
+        raise SettingsError(
+            f"PHOTO_C2PA_CHAIN_FILE: the certificate is not valid before {begins:%Y-%m-%d}"
+        )
+    encoded = [each.public_bytes(Encoding.DER) for each in chain]
+    algorithm = ED25519 if isinstance(key, ed25519.Ed25519PrivateKey) else CURVES[key.curve.name][0]
+    header = {ALGORITHM: algorithm, CHAIN: encoded[0] if len(encoded) == 1 else encoded}
+    return Certificate(
+        header=cbor.encode(header),
+        expires=expires,
+        signature=partial(sign_with, key),
+        signature_bytes=len(sign_with(key, b"")),
+    )
+
+
+def _read_pem(setting: str, path: Path) -> bytes:
+    with reading_setting(setting):
+        return read_text(path).encode()
+
+
+def _read_key(path: Path) -> PrivateKey:
+    pem = _read_pem("PHOTO_C2PA_KEY_FILE", path)
+    try:
+        key = load_pem_private_key(pem, password=None)
+    except TypeError as error:
+        raise SettingsError("PHOTO_C2PA_KEY_FILE: the key must not have a password") from error
+    except ValueError as error:
+        raise SettingsError("PHOTO_C2PA_KEY_FILE contains no private key in PEM") from error
+    if isinstance(key, ed25519.Ed25519PrivateKey):
+        return key
+    if isinstance(key, ec.EllipticCurvePrivateKey) and key.curve.name in CURVES:
+        return key
+    raise SettingsError(
+        "PHOTO_C2PA_KEY_FILE: the key must be an elliptic one: P-256, P-384, P-521 or Ed25519"
+    )
+
+
+def _chain(own: x509.Certificate, found: Sequence[x509.Certificate]) -> list[x509.Certificate]:
+    """Return *own* and those of *found* that connect it with its root, without the root."""
+    chain = [own]
+    while issuer := next((each for each in found if each.subject == chain[-1].issuer), None):
+        if issuer.subject == issuer.issuer or issuer in chain:
+            break
+        chain.append(issuer)
+    return chain
+
+
+def _problem(certificate: x509.Certificate) -> str | None:
+    """Return why validators would refuse the signatures, or None."""
+    if certificate.subject == certificate.issuer:
+        return "is self-signed, which validators refuse"
+    try:
+        usage = certificate.extensions.get_extension_for_class(x509.KeyUsage).value
+        purposes = certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
+    except x509.ExtensionNotFound:
+        return "names no key usage"
+    if not usage.digital_signature or not any(each.dotted_string in PURPOSES for each in purposes):
+        return "is not for signing: it needs digitalSignature and a purpose that C2PA accepts"
+    return None

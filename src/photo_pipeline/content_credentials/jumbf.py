@@ -1,0 +1,114 @@
+"""Write and read JUMBF boxes (ISO/IEC 19566-5), of which a manifest store consists."""
+
+import json
+import struct
+from collections.abc import Iterator
+from itertools import count
+from typing import Any, Final, NamedTuple
+
+from photo_pipeline.content_credentials import cbor
+
+SUPERBOX: Final = b"jumb"
+DESCRIPTION: Final = b"jumd"
+TYPE_SUFFIX: Final = bytes.fromhex("00110010800000aa00389b71")
+"""The end of the UUID of every box type; it begins with four letters."""
+LABELLED: Final = 0b0010
+REQUESTABLE: Final = 0b0001
+PRIVATE: Final = 0b10000  # a salt follows
+TOGGLES_AT: Final = 16  # after the UUID
+MAX_DEPTH: Final = 16
+MAX_BOXES: Final = 10_000
+"""Some cameras and editors write a hundred."""
+MAX_STORE_BYTES: Final = 16 << 20
+"""Several generations of edits with their thumbnails have some 2 MB."""
+VALUES: Final = frozenset({b"cbor", b"json"})
+MAX_VALUE_BYTES: Final = 1 << 20
+"""Decoding them takes half a second at worst."""
+
+
+class Content(NamedTuple):
+    """A box with content: its type, such as ``cbor``, and the labels of the boxes around it."""
+
+    labels: tuple[str, ...]
+    kind: bytes
+    payload: bytes
+
+    def value(self) -> Any:
+        """Return the value in a box of CBOR or JSON, else None; raise ValueError if invalid."""
+        match self.kind:
+            case b"cbor":
+                return cbor.decode(self.payload)
+            case b"json":
+                return json.loads(self.payload)
+            case _:
+                return None
+
+
+def box(kind: bytes, payload: bytes) -> bytes:
+    """Return a box."""
+    return struct.pack(">I4s", 8 + len(payload), kind) + payload
+
+
+def superbox(kind: bytes, label: str, content: bytes) -> bytes:
+    """Return a labelled box that contains the boxes *content*."""
+    toggles = bytes((LABELLED | REQUESTABLE,))
+    description = kind + TYPE_SUFFIX + toggles + label.encode() + b"\0"
+    return box(SUPERBOX, box(DESCRIPTION, description) + content)
+
+
+def cbor_box(label: str, value: Any) -> bytes:
+    """Return a labelled box that contains *value* in CBOR."""
+    return superbox(b"cbor", label, box(b"cbor", cbor.encode(value)))
+
+
+def read_contents(data: bytes) -> Iterator[Content]:
+    """Yield every box with content in the manifest store *data*, which is not trusted.
+
+    The salt of a superbox is a box of the type ``salt``. Raises ValueError if a box is invalid, or
+    beyond a limit.
+    """
+    if len(data) > MAX_STORE_BYTES:
+        raise ValueError(f"more than {MAX_STORE_BYTES} bytes")
+    value_bytes = 0
+    for found in _read(data, (), MAX_DEPTH, count()):
+        if found.kind in VALUES:
+            value_bytes += len(found.payload)
+            if value_bytes > MAX_VALUE_BYTES:
+                raise ValueError(f"more than {MAX_VALUE_BYTES} bytes of values")
+        yield found
+
+
+def _read(
+    data: bytes, labels: tuple[str, ...], depth: int, numbers: Iterator[int]
+) -> Iterator[Content]:
+    at = 0
+    while at < len(data):
+        if next(numbers) == MAX_BOXES:
+            raise ValueError(f"more than {MAX_BOXES} boxes")
+        kind, payload, at = _next(data, at)
+        if kind != SUPERBOX:
+            yield Content(labels, kind, payload)
+            continue
+        if not depth:
+            raise ValueError("invalid JUMBF: too many levels")
+        description_kind, description, content = _next(payload, 0)
+        if description_kind != DESCRIPTION or len(description) <= TOGGLES_AT:
+            raise ValueError("invalid JUMBF: a box without description")
+        toggles, label, rest = description[TOGGLES_AT], b"", description[TOGGLES_AT + 1 :]
+        if toggles & LABELLED:
+            label, _, rest = rest.partition(b"\0")
+        inner = (*labels, label.decode())
+        if rest:
+            yield Content(inner, b"salt" if toggles & PRIVATE else b"????", rest)
+        yield from _read(payload[content:], inner, depth - 1, numbers)
+
+
+def _next(data: bytes, at: int) -> tuple[bytes, bytes, int]:
+    """Return type and payload of the box at offset *at*, and the offset of the next one."""
+    if len(data) - at < 8:  # noqa: PLR2004  # length and type
+        raise ValueError("invalid JUMBF: a box is cut short")
+    length, kind = struct.unpack_from(">I4s", data, at)
+    end = at + length if length else len(data)
+    if not at + 8 <= end <= len(data):
+        raise ValueError("invalid JUMBF: a box is cut short")
+    return kind, data[at + 8 : end], end

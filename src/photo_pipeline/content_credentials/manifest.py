@@ -1,0 +1,235 @@
+"""Sign a rendition: write a C2PA manifest that names our edits, and nothing else.
+
+It contains no time, no place, no person and nothing of the upload, not even its manifest. All ids
+are hashes of the content, so that the same rendition always gives the same bytes.
+
+Sources: C2PA 2.4, and version 0.2 of its "Additional Conformance Requirements".
+"""
+
+import json
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from functools import lru_cache
+from hashlib import sha256
+from typing import Any, Final, NamedTuple
+from uuid import UUID
+
+from photo_pipeline.content_credentials import cbor
+from photo_pipeline.content_credentials.embedding import (
+    MAGIC,
+    inserted,
+    insertion_offset,
+    removed,
+    with_size,
+    wrapped,
+)
+from photo_pipeline.content_credentials.jumbf import box, cbor_box, read_contents, superbox
+from photo_pipeline.domain.provenance import SOURCE_TYPES
+
+GENERATOR: Final = {"name": "Photo Pipeline", "specVersion": "2.4"}
+ALTERED: Final = "algorithmicallyEnhanced"
+"""Source type of an edit that changes what the picture shows, but not by a generative AI."""
+NOT_EDITORIAL: Final = frozenset({"c2pa.converted", "c2pa.resized.proportional"})
+"""Edits that need no source type."""
+INGREDIENT: Final = "c2pa.ingredient.v3"
+ACTIONS: Final = "c2pa.actions.v2"
+HASH: Final = "c2pa.hash.data"
+CLAIM: Final = "c2pa.claim.v2"
+SIGNATURE: Final = "c2pa.signature"
+ASSERTIONS: Final = "c2pa.assertions"
+STORE: Final = "c2pa"
+USUAL_BYTES: Final = 2000  # of a manifest store
+FORMAT: Final = b"2"
+"""Change it whenever the same rendition and certificate give other bytes."""
+_ID_CHARACTERS: Final = 32
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Certificate:
+    """Signs claims until it expires. Equal claims get equal signatures.
+
+    ``header`` is the protected header of each signature, with the certificate and those between it
+    and its root. ``expires`` is when the first of them does, which ends the signatures made before
+    too. ``signature`` returns that of a message, which has ``signature_bytes`` bytes.
+    """
+
+    header: bytes
+    expires: datetime
+    signature: Callable[[bytes], bytes]
+    signature_bytes: int
+
+    @property
+    def id(self) -> str:
+        """Identify the certificates and the form of manifests, for recipe hashes."""
+        return sha256(FORMAT + self.header).hexdigest()[:_ID_CHARACTERS]
+
+    def sign(self, claim: bytes) -> bytes:
+        """Return the COSE_Sign1 structure (RFC 9052) for *claim*, without the claim itself."""
+        return self._cose(self.signature(cbor.encode(["Signature1", self.header, b"", claim])))
+
+    def unsigned(self) -> bytes:
+        """Return a structure as long as that of ``sign``."""
+        return self._cose(bytes(self.signature_bytes))
+
+    def _cose(self, signature: bytes) -> bytes:
+        tag = b"\xd2"  # 18: COSE_Sign1
+        return tag + cbor.encode([self.header, {}, None, signature])
+
+
+class Signed(NamedTuple):
+    """A signed file and its manifest store, which is in the file if that was wanted.
+
+    ``unsigned_sha256`` is that of the file before, in hex.
+    """
+
+    data: bytes
+    store: bytes
+    unsigned_sha256: str
+
+
+def sign(
+    data: bytes,
+    signer: Certificate,
+    actions: Sequence[str],
+    *,
+    source_type: str = "",
+    embed: bool,
+) -> Signed:
+    """Sign the rendition *data*, and put the manifest into it if *embed* is true.
+
+    *actions* are what was done to the photo, such as ``c2pa.cropped``. *source_type* is the IPTC
+    code of how it came about, such as ``trainedAlgorithmicMedia``.
+    """
+    data = removed(data)  # two manifests in a file would make both invalid
+    unsigned, history = sha256(data), _history(tuple(actions), source_type)
+    content = json.dumps([unsigned.hexdigest(), signer.id, actions, source_type, embed])
+    # In the form of a random UUID, which C2PA demands.
+    number = UUID(bytes=sha256(content.encode()).digest()[:16], version=4)
+    if not embed:
+        store = _store(number, history, unsigned.digest(), signer.sign)
+        return Signed(data, store, unsigned.hexdigest())
+    at, magic = insertion_offset(data), next(filter(data.startswith, MAGIC))
+    space = _space(magic, cbor.smallest_alike(at), history, signer.unsigned())._replace(at=at)
+    # The hash covers the finished file without the manifest.
+    others = with_size(data, len(data) + space.length)
+    digest = unsigned if others is data else sha256(others)
+    store = _store(number, history, digest.digest(), signer.sign, space)
+    return Signed(inserted(data, wrapped(data, store)), store, unsigned.hexdigest())
+
+
+def is_unchanged(data: bytes, store: bytes) -> bool:
+    """Return whether the file *data* is still the one that was signed with the manifest *store*.
+
+    Raises ValueError if *store* is not from ``sign``.
+    """
+    payloads = (box.payload for box in read_contents(store) if box.labels[-1:] == (HASH,))
+    try:
+        binding, digest, at = cbor.decode(next(payloads)), sha256(), 0
+        for exclusion in binding["exclusions"]:
+            digest.update(memoryview(data)[at : exclusion["start"]])
+            at = exclusion["start"] + exclusion["length"]
+        digest.update(memoryview(data)[at:])
+        return bool(digest.digest() == binding["hash"])
+    except (StopIteration, KeyError, TypeError) as error:
+        raise ValueError("no hash of the picture") from error
+
+
+class _Assertion(NamedTuple):
+    """A statement about the file: its box, and the URL and hash by which others refer to it."""
+
+    content: bytes
+    url: str
+    digest: bytes
+
+    @property
+    def reference(self) -> Mapping[str, Any]:
+        return {"url": self.url, "hash": self.digest}
+
+
+class _Space(NamedTuple):
+    """Where a manifest is in its file, and its length there, which ``pad`` makes even."""
+
+    at: int
+    length: int
+    pad: bytes
+
+
+@lru_cache(maxsize=256)
+def _history(actions: tuple[str, ...], source_type: str) -> tuple[_Assertion, ...]:
+    """Return what was done to the upload; cached, because most photos have the same."""
+    ingredient = _assertion(INGREDIENT, {"relationship": "parentOf", **_source_type(source_type)})
+    opened = {"action": "c2pa.opened", "parameters": {"ingredients": [ingredient.reference]}}
+    edits = [
+        {"action": action, **_source_type("" if action in NOT_EDITORIAL else ALTERED)}
+        for action in actions
+    ]
+    # A stage may have done more than it says, but not if the picture is only saved anew.
+    done = {"actions": [opened, *edits], "allActionsIncluded": not actions}
+    return ingredient, _assertion(ACTIONS, done)
+
+
+def _source_type(code: str) -> dict[str, str]:
+    return {"digitalSourceType": SOURCE_TYPES + code} if code else {}
+
+
+@lru_cache(maxsize=256)
+def _space(magic: bytes, at: int, history: tuple[_Assertion, ...], signature: bytes) -> _Space:
+    """Return the space for a manifest at the offset *at* of a file that begins with *magic*.
+
+    Cached, because it takes longer than a signature, and most photos need the same.
+    """
+    space = _Space(at, USUAL_BYTES, b"")
+    while True:
+        store = _store(UUID(int=0), history, bytes(32), lambda _: signature, space)
+        length = len(wrapped(magic, store))
+        if len(store) % 2:
+            # An odd chunk of a WebP is followed by a byte that only some validators hash.
+            space = space._replace(pad=b"" if space.pad else b"\0")
+        elif len(cbor.encode(length)) == len(cbor.encode(space.length)):
+            # The manifest contains its length, and depends only on the size of that number.
+            return space._replace(length=length)
+        else:
+            space = space._replace(length=length)
+
+
+def _store(
+    number: UUID,
+    history: tuple[_Assertion, ...],
+    digest: bytes,
+    sign: Callable[[bytes], bytes],
+    space: _Space | None = None,
+) -> bytes:
+    """Return the manifest store for a file whose hash is *digest*.
+
+    *space* is what the hash does not cover: the store itself, if it is in the file.
+    """
+    binding = {
+        "exclusions": [{"start": space.at, "length": space.length}] if space else [],
+        "alg": "sha256",
+        "hash": digest,
+        "pad": space.pad if space else b"",
+    }
+    assertions = *history, _assertion(HASH, binding)
+    label = f"urn:c2pa:{number}"
+    claim = cbor.encode(
+        {
+            "instanceID": f"xmp:iid:{number}",
+            "claim_generator_info": GENERATOR,
+            "signature": f"self#jumbf={SIGNATURE}",
+            "created_assertions": [assertion.reference for assertion in assertions],
+            "alg": "sha256",
+        }
+    )
+    manifest = (
+        superbox(b"c2as", ASSERTIONS, b"".join(assertion.content for assertion in assertions)),
+        superbox(b"c2cl", CLAIM, box(b"cbor", claim)),
+        superbox(b"c2cs", SIGNATURE, box(b"cbor", sign(claim))),
+    )
+    return superbox(b"c2pa", STORE, superbox(b"c2ma", label, b"".join(manifest)))
+
+
+def _assertion(label: str, value: Any) -> _Assertion:
+    content = cbor_box(label, value)
+    # Length and type of the box are not hashed.
+    return _Assertion(content, f"self#jumbf={ASSERTIONS}/{label}", sha256(content[8:]).digest())

@@ -1,0 +1,35 @@
+"""Open the operator's certificate, if there is one."""
+
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Final
+
+import structlog
+
+from photo_pipeline.content_credentials.manifest import Certificate
+from photo_pipeline.errors import SettingsError
+
+log = structlog.get_logger()
+
+WARNING: Final = timedelta(days=30)
+"""Enough time for an authority to issue another certificate."""
+
+
+def open_signer(chain_file: Path | None, key_file: Path | None) -> Certificate | None:
+    """Return the signer with the certificate and key in these files; None if they are not set.
+
+    Logs a warning if it expires soon. Raises SettingsError if it cannot sign.
+    """
+    if chain_file is None or key_file is None:
+        return None
+    try:
+        from photo_pipeline.content_credentials.certificate import read_certificate  # noqa: PLC0415
+    except ImportError as error:
+        raise SettingsError(
+            "PHOTO_C2PA_KEY_FILE needs the extra credentials: "
+            "pip install 'photo-pipeline[credentials]'"
+        ) from error
+    signer = read_certificate(chain_file, key_file)
+    if signer.expires - datetime.now(UTC) < WARNING:
+        log.warning("credentials.expiring", expires=signer.expires.isoformat())
+    return signer

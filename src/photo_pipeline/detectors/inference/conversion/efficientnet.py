@@ -1,0 +1,122 @@
+"""Build EfficientNet-Lite0 as ONNX from the weights of timm, the PyTorch image models.
+
+Tan and Le, "EfficientNet: rethinking model scaling for convolutional neural networks" (2019),
+in the Lite variant: no squeeze-and-excite, ReLU6 instead of swish.
+"""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from photo_pipeline.detectors.inference.conversion import onnx
+from photo_pipeline.detectors.inference.conversion.onnx import Graph
+
+SIDE: Final = 224
+"""Width and height of the input in pixels."""
+CLASSES: Final = 1000
+INPUT, OUTPUT = "input", "probabilities"
+
+EPSILON: Final = 1e-5
+"""Of batch normalisation, as in training."""
+STEM_STRIDE: Final = 2
+STAGE_STRIDES: Final = (1, 2, 2, 2, 1, 2, 1)
+"""Of the first block of each stage. The others have stride 1, and add their input."""
+
+Weights = Mapping[str, NDArray[Any]]
+
+
+def convert(data: bytes) -> bytes:
+    """Convert weights in the format of safetensors."""
+    from safetensors.numpy import load  # noqa: PLC0415  # optional
+
+    return to_onnx(load(data))
+
+
+def to_onnx(weights: Weights) -> bytes:
+    """Return the network, from N x 3 x 224 x 224 to N x 1000 probabilities.
+
+    The input is RGB, normalised by the mean and deviation of ImageNet. Batch normalisation is
+    folded into the convolutions. The result has the same bytes on every machine, because IEEE 754
+    defines exactly how single sums, products, quotients and roots are rounded.
+    """
+    network = _Network(weights)
+    graph = network.graph
+    last = network.convolution(INPUT, "conv_stem", "bn1", stride=STEM_STRIDE)
+    for stage, stride in enumerate(STAGE_STRIDES):
+        last = _stage(network, last, f"blocks.{stage}", stride)
+    last = network.convolution(last, "conv_head", "bn2")
+    last = graph.add("GlobalAveragePool", [last])
+    last = graph.add("Flatten", [last], axis=1)
+    dense = [graph.tensor(weights[f"classifier.{part}"]) for part in ("weight", "bias")]
+    last = graph.add("Gemm", [last, *dense], transB=1)
+    graph.nodes.append(onnx.node("Softmax", [last], OUTPUT, axis=1))
+    return onnx.model(
+        name="efficientnet_lite0",
+        nodes=graph.nodes,
+        tensors=graph.tensors,
+        inputs=[onnx.value(INPUT, ["N", 3, SIDE, SIDE])],
+        outputs=[onnx.value(OUTPUT, ["N", CLASSES])],
+    )
+
+
+def _stage(network: "_Network", last: str, name: str, stride: int) -> str:
+    """Append the blocks of a stage; all but the first add their input."""
+    number = 0
+    while f"{name}.{number}.conv_dw.weight" in network.weights:
+        output = _block(network, last, f"{name}.{number}", 1 if number else stride)
+        last = network.graph.add("Add", [last, output]) if number else output
+        number += 1
+    return last
+
+
+def _block(network: "_Network", last: str, name: str, stride: int) -> str:
+    """Append one block: expand the channels (not in the first stage), filter each, project."""
+    norms = iter(f"{name}.bn{number}" for number in (1, 2, 3))
+    expands = f"{name}.conv_pwl.weight" in network.weights
+    if expands:
+        last = network.convolution(last, f"{name}.conv_pw", next(norms))
+    last = network.convolution(last, f"{name}.conv_dw", next(norms), stride=stride, depthwise=True)
+    project = f"{name}.conv_pwl" if expands else f"{name}.conv_pw"
+    return network.convolution(last, project, next(norms), active=False)
+
+
+class _Network:
+    """The weights, and the graph that is built from them."""
+
+    def __init__(self, weights: Weights) -> None:
+        self.weights = weights
+        self.graph = Graph()
+        self._relu6 = [self.graph.tensor(np.array(bound, np.float32)) for bound in (0, 6)]
+
+    def convolution(
+        self,
+        last: str,
+        kernel: str,
+        norm: str,
+        *,
+        stride: int = 1,
+        depthwise: bool = False,
+        active: bool = True,
+    ) -> str:
+        values = self.weights[f"{kernel}.weight"]
+        edge = values.shape[2] // 2
+        gain, shift, mean, variance = (
+            self.weights[f"{norm}.{part}"]
+            for part in ("weight", "bias", "running_mean", "running_var")
+        )
+        scale = gain / np.sqrt(variance + np.float32(EPSILON))
+        output = self.graph.add(
+            "Conv",
+            [
+                last,
+                self.graph.tensor(values * scale[:, None, None, None]),
+                self.graph.tensor(shift - mean * scale),
+            ],
+            kernel_shape=values.shape[2:],
+            strides=(stride, stride),
+            group=values.shape[0] if depthwise else 1,
+            pads=(edge, edge, edge, edge),
+        )
+        return self.graph.add("Clip", [output, *self._relu6]) if active else output

@@ -1,0 +1,147 @@
+"""Pictures that are to stay out, and how a photo is recognized as one of them."""
+
+from collections.abc import Iterator
+from datetime import datetime
+from enum import StrEnum
+from typing import Annotated, Any, Final, NamedTuple, Self
+
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+
+from photo_pipeline.domain.photo import DETECT, Photo, new_photo_id
+from photo_pipeline.domain.search.terms import HASH_BITS, NEAR, bands, hamming
+from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
+
+MAX_LABEL: Final = 100  # a word, or the name of a list
+
+MAX_KNOWN: Final = 1_000_000
+"""With so many, each photo is compared with some 1300 of them, which takes 11 ms."""
+
+
+def _one_line(text: Any) -> Any:
+    return " ".join(text.split()) if isinstance(text, str) else text
+
+
+Label = Annotated[str, Field(min_length=1, max_length=MAX_LABEL), BeforeValidator(_one_line)]
+"""The label of a known picture; people read it as the reason of a verdict."""
+
+
+BLOCK_BITS: Final = 16
+"""If at most 6 bits of two hashes differ, one of the 4 blocks differs in at most one bit. So a
+photo is compared with one of 1000 known pictures; with the bands of ``search.py`` it would be 14 of
+1000, and lists are long."""
+
+
+class Kind(StrEnum):
+    """By what a photo is recognized."""
+
+    PHASH64 = "phash64"  #: it looks the same
+    SHA256 = "sha256"  #: it is the same file
+
+
+class Likeness(NamedTuple):
+    """The SHA-256 of a file, and the perceptual hash of its picture.
+
+    The hash is None if it is unknown, or if too many pictures have a similar one.
+    """
+
+    sha256: str | None
+    hash: str | None = None
+
+    @classmethod
+    def of(cls, photo: Photo) -> Self:
+        """Return the likeness of *photo*, without a hash before detection."""
+        found = cls(photo.sha256, photo.facts(DETECT).get("dct_hash", {}).get("value"))
+        return found if found.is_distinct else cls(photo.sha256)
+
+    @property
+    def is_distinct(self) -> bool:
+        """Whether few other pictures have a similar hash; those of blank pictures all are."""
+        return self.hash is None or bool(bands(self.hash))
+
+    @property
+    def keys(self) -> tuple[str, ...]:
+        """The SHA-256 and the blocks of the hash, to be indexed."""
+        return (*filter(None, [self.sha256]), *(_key(*block) for block in self._blocks()))
+
+    @property
+    def similar_keys(self) -> tuple[str, ...]:
+        """Of these keys, all likenesses of the same picture have at least one."""
+        flips = (0, *(1 << bit for bit in range(BLOCK_BITS)))
+        similar = (_key(n, block ^ flip) for n, block in self._blocks() for flip in flips)
+        return (*filter(None, [self.sha256]), *similar)
+
+    def _blocks(self) -> Iterator[tuple[int, int]]:
+        if self.hash is not None:
+            bits = int(self.hash, 16)
+            for number in range(HASH_BITS // BLOCK_BITS):
+                yield number, bits >> number * BLOCK_BITS & (1 << BLOCK_BITS) - 1
+
+    def distance(self, other: "Likeness") -> int | None:
+        """Return in how many bits *other* differs, or None if it is another picture.
+
+        The same file has the distance -1.
+        """
+        if self.sha256 is not None and self.sha256 == other.sha256:
+            return -1
+        if self.hash is None or other.hash is None:
+            return None
+        bits = hamming(self.hash, other.hash)
+        return bits if bits <= NEAR else None
+
+
+def likenesses(photo: Photo) -> list[Likeness]:
+    """Return the likeness of *photo*, then those of its other views, such as on an HDR screen."""
+    views = (Likeness(None, view["dct_hash"]) for view in photo.facts(DETECT).get("views", ()))
+    return [Likeness.of(photo), *dict.fromkeys(view for view in views if view.is_distinct)]
+
+
+def _key(number: int, block: int) -> str:
+    return f"{number}:{block:04x}"
+
+
+class KnownPicture(BaseModel):
+    """A picture that is to stay out.
+
+    That of a rejected photo has the photo's id, so that a withdrawn rejection finds it. Any other
+    has its hashes as the id, so that adding it again only changes it. ``place`` is the place in the
+    list; places grow, because MongoDB would take three times as long to index random ones.
+    """
+
+    model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True)
+
+    id: str = Field(alias="_id")
+    label: str
+    sha256: str | None = None
+    hash: str | None = None
+    photo_id: str | None = None
+    by: str | None = None
+    at: datetime
+    place: str = Field(default_factory=new_photo_id)
+
+    @property
+    def likeness(self) -> Likeness:
+        """By what photos are compared with it."""
+        return Likeness(self.sha256, self.hash)
+
+
+def known_photo(photo: Photo, *, label: str, by: str | None, at: datetime) -> KnownPicture:
+    """Return the entry that keeps the picture of *photo* out."""
+    sha256, hash_ = Likeness.of(photo)
+    return KnownPicture(
+        id=photo.id, label=label, sha256=sha256, hash=hash_, photo_id=photo.id, by=by, at=at
+    )
+
+
+def listed_picture(
+    sha256: str | None, hash_: str | None, *, label: str, by: str | None, at: datetime
+) -> KnownPicture:
+    """Return the entry for a picture of which at least one hash is known."""
+    # Different for one hash and for both, so that no list takes a hash from another one's entry.
+    id_ = f"{hash_}-{sha256[:16]}" if hash_ and sha256 else hash_ or sha256 or ""
+    return KnownPicture(id=id_, label=label, sha256=sha256, hash=hash_, by=by, at=at)
+
+
+def approved(photo: Photo) -> bool:
+    """Return whether a moderator has approved *photo*, perhaps before it lost its gate."""
+    verdicts = [entry.type for entry in photo.timeline if entry.type in VERDICT_EVENTS]
+    return verdicts[-1:] == [EventType.PHOTO_APPROVED]

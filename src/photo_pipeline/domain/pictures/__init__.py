@@ -1,0 +1,1 @@
+"""Formats, on-demand sizes, Content Credentials and detection inputs of pictures."""

@@ -1,0 +1,1 @@
+"""How runs start: for an upload, by reprocessing, or in a job."""

@@ -1,0 +1,1 @@
+"""Search terms, index keys and label names."""

@@ -1,0 +1,119 @@
+"""Names of labels in other languages, to find photos by them and to show them."""
+
+from bisect import bisect_left
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Final
+
+from photo_pipeline.domain.search.index_keys import fold, split_words
+
+Names = Mapping[str, str | list[str]]
+"""By label: its name in a language, or a list with that and other words for it."""
+
+SHORTEST_BEGINNING: Final = 2
+"""Nearly every label has a name with a word that begins with a given letter."""
+
+PARTICLE: Final = 50
+"""A word in the names of more labels says nothing about them, such as ``de``."""
+
+_AFTER_ALL: Final = "\U0010ffff"
+
+
+class LabelNames:
+    """The names of labels by the code of their language, such as ``es``.
+
+    Letter case, accents and separators make no difference.
+    """
+
+    def __init__(self, languages: Mapping[str, Names]) -> None:
+        self._shown = {
+            language: {label: next(_each(known)) for label, known in names.items()}
+            for language, names in languages.items()
+        }
+        self._words = {language: _by_word(names) for language, names in languages.items()}
+        self._particles = {code: _frequent(words) for code, words in self._words.items()}
+        self._telling = {
+            code: [each for each in words if each[0] not in self._particles[code]]
+            for code, words in self._words.items()
+        }
+        self._english = {
+            word for names in languages.values() for label in names for word in split_words(label)
+        }
+
+    def name(self, language: str, label: str) -> str | None:
+        """Return what people who speak *language* call *label*."""
+        return self._shown.get(language, {}).get(label)
+
+    def labels_of(self, word: str) -> tuple[str, ...]:
+        """Return the labels that have a name with this *word*, or with one that it begins.
+
+        A word of an English label, such as ``car``, is no beginning, so that English searches do
+        not return tents (``carpa``).
+        """
+        if len(word) < SHORTEST_BEGINNING:
+            return ()
+        whole = word in self._english
+        return _unique(
+            label
+            for words in self._words.values()
+            for label in (_with(words, word) if whole else _beginning(words, word))
+        )
+
+    def labels_like(self, language: str, text: str) -> tuple[str, ...]:
+        """Return the labels with names in *language* whose words *text* begins.
+
+        Those come first whose shown name begins with it.
+        """
+        typed = split_words(text)
+        if language not in self._words or not typed or len(text) < SHORTEST_BEGINNING:
+            return ()
+        particles = self._particles[language]
+        wanted = [word for word in typed if word not in particles] or typed
+        words = self._telling[language]
+        found = set.intersection(*(set(_beginning(words, word)) for word in wanted))
+        shown, begin = self._shown[language], " ".join(typed)
+        return tuple(
+            sorted(found, key=lambda label: (not fold(shown[label]).startswith(begin), label))
+        )
+
+
+_Words = list[tuple[str, str]]
+
+
+def _each(names: str | list[str]) -> Iterator[str]:
+    yield from [names] if isinstance(names, str) else names
+
+
+def _by_word(names: Names) -> _Words:
+    """Return each word of each name with its label, sorted."""
+    return sorted(
+        {
+            (word, label)
+            for label, known in names.items()
+            for name in _each(known)
+            for word in split_words(name)
+        }
+    )
+
+
+def _frequent(words: _Words) -> set[str]:
+    labels = Counter(word for word, _ in words)
+    return {word for word, number in labels.items() if number > PARTICLE}
+
+
+def _beginning(words: _Words, word: str) -> Iterator[str]:
+    """Yield the labels of the *words* that begin with *word*, or whose plural it is."""
+    begin, end = (bisect_left(words, (each,)) for each in (word, word + _AFTER_ALL))
+    yield from (label for _, label in words[begin:end])
+    for ending in ("s", "es"):  # as in Spanish, French and Portuguese
+        if word.endswith(ending):
+            yield from _with(words, word.removesuffix(ending))
+
+
+def _with(words: _Words, word: str) -> Iterator[str]:
+    begin, end = (bisect_left(words, (each,)) for each in (word, f"{word}\0"))
+    yield from (label for _, label in words[begin:end])
+
+
+def _unique(labels: Iterable[str]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(labels))

@@ -1,0 +1,1 @@
+"""Batches and file names of uploads."""

@@ -1,0 +1,55 @@
+"""The folders and endings of file names."""
+
+import posixpath
+import re
+import unicodedata
+from pathlib import PurePath
+from typing import Final
+
+from photo_pipeline.domain.pictures.formats import FORMATS
+
+LONGEST_FOLDER: Final = 1000
+"""Characters: enough for 20 levels, as photo archives have them, and few for each document."""
+_BEGINS_AT_ROOT: Final = re.compile(r"[/\\]|[A-Za-z]:")
+
+_ENDING: Final = re.compile(r"\.[A-Za-z][A-Za-z0-9]{1,4}$")
+
+
+def plain_folder(path: str) -> str | None:
+    """Return the path of a folder as every system writes it: ``1890/scans``; "" is None.
+
+    Separators of Windows, drives, dots and control characters do not matter. ``é`` becomes one
+    character, because macOS writes two.
+    """
+    text = unicodedata.normalize("NFC", re.sub(r"^\s*[A-Za-z]:", "", path).replace("\\", "/"))
+    printable = "".join(c if c.isprintable() else " " for c in text)
+    names = [name.strip() for name in printable.split("/")]
+    return posixpath.normpath("/" + "/".join(filter(None, names))).strip("/") or None
+
+
+def folder_of(path: str) -> str | None:
+    """Return the folder in the relative *path* of a file.
+
+    None for an absolute path, which says more about a person's computer than about the photo.
+    """
+    if _BEGINS_AT_ROOT.match(path):
+        return None
+    folder = plain_folder(path.replace("\\", "/").rpartition("/")[0])
+    return folder if folder and len(folder) <= LONGEST_FOLDER else None
+
+
+def without_ending(filename: str) -> str:
+    """Return ``harbour`` for ``harbour.png``; ``Dr. Smith`` has no ending."""
+    return _ENDING.sub("", filename)
+
+
+def with_ending(filename: str, format_: str) -> str:
+    """Return *filename* with an ending of its format, a key of FORMATS.
+
+    Systems decide by the ending how to open a file: a GIF with the name ``x.html`` could run the
+    script behind the picture. Every usual ending of the format stays as it is.
+    """
+    image_format = FORMATS[format_]
+    if PurePath(filename).suffix[1:].lower() in image_format.suffixes:
+        return filename
+    return f"{without_ending(filename).rstrip('. ') or 'photo'}.{image_format.extension}"

@@ -1,0 +1,1 @@
+"""What lists, moderators and uploaders see of a photo."""

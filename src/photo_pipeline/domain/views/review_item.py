@@ -1,0 +1,156 @@
+"""What moderators see of a photo beside its picture."""
+
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Any, Final, Self
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from photo_pipeline.domain.document import (
+    ALT_TEXT_MEANS,
+    FOLDER_MEANS,
+    MAX_DECISIONS,
+    ORIGIN_MEANS,
+    UPLOADED_BY_MEANS,
+)
+from photo_pipeline.domain.moderation import UNSAFE, WAITING, Moderation, Verdict
+from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, TimelineEntry
+from photo_pipeline.domain.provenance import Origin
+from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.status import VERDICT_EVENTS
+from photo_pipeline.urls.public_url import PublicUrl
+
+MOST_COUNTED: Final = 1000
+"""Of an uploader's photos. Whoever has sent more is known by then, and counting stays quick."""
+
+SHOWN_BY_BROWSERS: Final = ("jpeg", "png", "gif", "webp", "avif")
+
+
+class ReviewThresholds(BaseModel):
+    """The scores from which detection flags a photo for review, and as unsafe."""
+
+    review: float
+    block: float
+
+
+class OtherPhotos(BaseModel):
+    """How many other photos of the same uploader wait or were rejected, up to MOST_COUNTED."""
+
+    waiting: int
+    rejected: int
+
+
+class DecisionDocument(BaseModel):
+    """A moderator's decision: ``approved``, ``rejected``, or ``undecided`` if it was withdrawn."""
+
+    verdict: str
+    by: str | None
+    at: datetime | None
+    reason: str | None
+
+    @classmethod
+    def of_entry(cls, entry: TimelineEntry) -> Self:
+        """Return the decision that *entry* of a timeline has recorded."""
+        verdict = entry.type.removeprefix("photo.")
+        return cls(verdict=verdict, by=entry.by, at=entry.at, reason=entry.reason)
+
+
+class ReviewItem(BaseModel):
+    """A photo with a gate; ``pictures`` are the addresses of its pictures."""
+
+    model_config = ConfigDict(extra="ignore")
+
+    id: str
+    filename: str
+    preset: str
+    revision: int
+    width: int
+    height: int
+    created_at: datetime
+    moderation: Moderation
+    thresholds: ReviewThresholds | None = Field(description="Null if no model judged the photo.")
+    pictures: dict[str, str]
+    whole: dict[str, int] = Field(
+        default_factory=dict,
+        description="The pictures to judge, because they show all of the photo, with the longest "
+        "side of each in pixels.",
+    )
+    uploaded_by: str | None = Field(None, description=UPLOADED_BY_MEANS)
+    same_uploader: OtherPhotos | None = Field(
+        None,
+        description="How many other photos of this uploader wait or were rejected, each counted "
+        f"up to {MOST_COUNTED}. Null if the uploader is not known.",
+    )
+    folder: str | None = Field(None, description=FOLDER_MEANS)
+    metadata: Mapping[str, Any] = Field(
+        default_factory=dict, description="What the client has sent with the photo."
+    )
+    alt_text: str | None = Field(None, description=ALT_TEXT_MEANS)
+    headline: str | None = None
+    caption: str | None = None
+    keywords: list[str] = Field(default_factory=list)
+    origin: Origin | None = Field(None, description=ORIGIN_MEANS)
+    labels: list[str] = Field(
+        default_factory=list, description="What detection has found, the most likely first."
+    )
+    decisions: list[DecisionDocument] = Field(
+        default_factory=list,
+        description=f"The latest {MAX_DECISIONS} decisions about the photo, oldest first.",
+    )
+
+
+def review_item(
+    photo: Photo,
+    moderation: Moderation,
+    public_url: PublicUrl,
+    of_uploader: Mapping[Verdict, int] | None = None,
+) -> ReviewItem:
+    """Return what moderators see of *photo*; *of_uploader* counts its uploader's photos."""
+    detection = photo.facts(DETECT)
+    names = [ORIGINAL, *(rendition.name for rendition in photo.renditions)]
+    decisions = [entry for entry in photo.timeline if entry.type in VERDICT_EVENTS]
+    fields = {
+        **dict(photo),
+        "preset": photo.preset.name,
+        "moderation": moderation,
+        "thresholds": _thresholds(detection),
+        "pictures": {name: public_url.http(f"/review/{photo.id}/{name}") for name in names},
+        "whole": _whole(photo),
+        "same_uploader": of_uploader and _others(moderation, of_uploader),
+        "keywords": photo.keywords or (),
+        "labels": [label["name"] for label in detection.get("labels", ())],
+        "decisions": [DecisionDocument.of_entry(entry) for entry in decisions[-MAX_DECISIONS:]],
+    }
+    return ReviewItem(**fields)
+
+
+def _whole(photo: Photo) -> dict[str, int]:
+    """Return the sizes of the pictures to judge.
+
+    A crop, or a still of an animation, may lack what matters.
+    """
+    same = [
+        r
+        for r in photo.renditions
+        if abs(r.width * photo.height - r.height * photo.width) <= max(photo.width, photo.height)
+    ]
+    clean = [r for r in same if r.stage == RESIZE] or same
+    found = [r for r in clean if r.moving] if photo.moves else clean
+    if not found and photo.format in SHOWN_BY_BROWSERS:
+        return {ORIGINAL: max(photo.width, photo.height)}
+    return {r.name: max(r.width, r.height) for r in found or clean}
+
+
+def _thresholds(detection: Mapping[str, Any]) -> ReviewThresholds | None:
+    report = detection.get("detectors", {}).get(UNSAFE, {})
+    if report.get("status") != "run":
+        return None
+    return ReviewThresholds.model_validate(report["thresholds"])
+
+
+def _others(moderation: Moderation, counts: Mapping[Verdict, int]) -> OtherPhotos:
+    others = {**counts, moderation.verdict: max(0, counts.get(moderation.verdict, 0) - 1)}
+    return OtherPhotos(
+        waiting=sum(others.get(verdict, 0) for verdict in WAITING),
+        rejected=others.get(Verdict.REJECTED, 0),
+    )

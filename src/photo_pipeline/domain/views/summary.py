@@ -1,0 +1,78 @@
+"""The summary of a photo in lists."""
+
+from datetime import datetime
+from typing import Final
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from photo_pipeline.domain.document import (
+    ALT_TEXT_MEANS,
+    BATCH_MEANS,
+    DATA_MINING_MEANS,
+    FOLDER_MEANS,
+    ORIGIN_MEANS,
+    VERSION_MEANS,
+    LinksDocument,
+    RenditionDocument,
+    links,
+    placeholder,
+    rendition_documents,
+)
+from photo_pipeline.domain.moderation import Moderation
+from photo_pipeline.domain.photo import DETECT, Photo, PhotoError
+from photo_pipeline.domain.provenance import Origin
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
+
+SHOWN_LABELS: Final = 2  # enough for a short description
+
+
+class PhotoSummary(BaseModel):
+    """The status document without stages and timeline; ``stage`` is the current one."""
+
+    model_config = ConfigDict(frozen=True, extra="ignore")
+
+    id: str
+    status: PhotoStatus
+    revision: int
+    stage: str | None
+    filename: str
+    folder: str | None = Field(None, description=FOLDER_MEANS)
+    batch: str | None = Field(None, description=BATCH_MEANS)
+    content_type: str
+    bytes: int
+    width: int
+    height: int
+    preset: str
+    preset_version: str = Field(description=VERSION_MEANS)
+    alt_text: str | None = Field(None, description=ALT_TEXT_MEANS)
+    labels: list[str] = Field(
+        default_factory=list,
+        description=f"The names of the first {SHOWN_LABELS} labels that detection has found, the "
+        "most likely first.",
+    )
+    origin: Origin | None = Field(None, description=ORIGIN_MEANS)
+    data_mining: str | None = Field(None, description=DATA_MINING_MEANS)
+    created_at: datetime
+    updated_at: datetime
+    finished_at: datetime | None
+    renditions: list[RenditionDocument]
+    placeholder: str | None
+    moderation: Moderation | None
+    error: PhotoError | None
+    links: LinksDocument
+
+
+def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
+    """Return the summary of *photo*."""
+    fields = {
+        **dict(photo),
+        "stage": photo.position.stage if photo.position else None,
+        "preset": photo.preset.name,
+        "preset_version": photo.preset.version,
+        "labels": [each["name"] for each in photo.facts(DETECT).get("labels", ())[:SHOWN_LABELS]],
+        "renditions": rendition_documents(photo, public_url),
+        "placeholder": placeholder(photo),
+        "links": links(photo, public_url),
+    }
+    return PhotoSummary(**fields)

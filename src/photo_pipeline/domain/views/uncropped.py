@@ -1,0 +1,32 @@
+"""Which renditions show the whole photo, so that a page may choose from them by width."""
+
+from collections.abc import Collection
+from typing import Final
+
+from photo_pipeline.domain.photo import Photo, Rendition
+from photo_pipeline.domain.pictures.content_credentials import is_copy
+
+_SAME_PICTURE: Final = ("resize", "watermark", "detect")
+"""Stages whose renditions show the photo as it is, except for marks and blurred faces."""
+
+
+def whole_pictures(photo: Photo, stages: Collection[str] = _SAME_PICTURE) -> list[Rendition]:
+    """Return the uncropped renditions for everybody, in the order of the pipeline.
+
+    Renditions of other stages than *stages* count only if they have ``in_srcset``. Animations are
+    among them only if there are no stills.
+    """
+    others = [r.name for r in photo.renditions if r.stage not in stages and not r.in_srcset]
+    same = [
+        r
+        for r in photo.renditions
+        if not photo.withholds(r.name, r.stage)
+        and not photo.preset.reserves(r.name, r.stage)
+        and not any(r.name == o or is_copy(r.name, o) for o in others)
+    ]
+    # The same aspect ratio, except that a side may be rounded to whole pixels.
+    return [
+        r
+        for r in [r for r in same if not r.moving] or same
+        if abs(r.width * photo.height - r.height * photo.width) <= max(photo.width, photo.height)
+    ]

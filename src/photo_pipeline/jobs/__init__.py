@@ -1,0 +1,1 @@
+"""Bulk jobs and background uploads, which the role ``reconcile`` runs."""

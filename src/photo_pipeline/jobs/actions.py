@@ -1,0 +1,132 @@
+"""What jobs do with a photo.
+
+An action takes a photo one step further. It may be repeated at any time, because the process may
+die before it has counted the photo.
+"""
+
+from collections.abc import Awaitable, Callable
+from typing import Final
+
+import structlog
+
+from photo_pipeline.broker.publisher import Publisher
+from photo_pipeline.domain.messages import outcome_of_run
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, Result
+from photo_pipeline.domain.runs.reprocessing import RerunPlan, rerun
+from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus
+from photo_pipeline.errors import PermanentError, UnknownPhotoError, UnknownStageError
+from photo_pipeline.outbox import begin_run, erase_deleted
+from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.blocklist import KnownPictures, label_to_hold
+from photo_pipeline.storage.dead_letters import DeadLetters
+from photo_pipeline.storage.interfaces import Jobs
+from photo_pipeline.storage.photos import Photos, find_photo, mark_deleted
+
+log = structlog.get_logger()
+
+MAX_PLANS: Final = 10  # in memory; few jobs run at a time
+
+SKIPPED: Final = Ended(Result.SKIPPED)
+DONE: Final = Ended(Result.DONE)
+
+Action = Callable[[Job, ActivePhoto, tuple[int, PhotoStatus] | None], Awaitable[Ended | None]]
+"""Take a photo of a job one step further; return its end, or None if more is to follow.
+
+The last argument has its present run and status, None if it does not exist any more. May raise a
+RetryableError, after which the action is repeated."""
+
+
+class Reprocess:
+    """Start another run of each photo, and wait for its outcome.
+
+    A photo in progress finishes its run first.
+    """
+
+    def __init__(
+        self, jobs: Jobs, photos: Photos, known: KnownPictures, publisher: Publisher
+    ) -> None:
+        self._jobs = jobs
+        self._photos = photos
+        self._known = known
+        self._publisher = publisher
+        self._plans: dict[int, RerunPlan] = {}
+
+    async def __call__(
+        self, job: Job, active: ActivePhoto, now: tuple[int, PhotoStatus] | None
+    ) -> Ended | None:
+        """Start the run, or return its end."""
+        if now is None:
+            return SKIPPED
+        run, status = now
+        if run == active.run:
+            return await self._start(job, active) if status in TERMINAL else None
+        if run == active.run + 1 and status is PhotoStatus.DONE:
+            return DONE
+        if run == active.run + 1 and status not in TERMINAL:
+            return None
+        photo = await find_photo(self._photos, active.id)
+        return _end_of_run(photo, active.run + 1) if photo else SKIPPED
+
+    async def _start(self, job: Job, active: ActivePhoto) -> Ended | None:
+        photo = await find_photo(self._photos, active.id)
+        if photo is None or photo.status is PhotoStatus.DELETED:
+            return SKIPPED
+        if photo.run != active.run:  # somebody has just begun one, which serves as well
+            return None
+        planned = (await self._plan_of(job)).for_photo(photo)
+        if planned.problem:
+            return Ended(Result.FAILED, planned.problem)
+        try:
+            change = rerun(
+                photo,
+                preset=planned.preset,
+                pipeline=planned.pipeline,
+                from_stage=job.from_stage,
+                known=await label_to_hold(photo, self._known),
+                at=utc_now(),
+            )
+        except UnknownStageError:  # photos with this preset do not go through the stage
+            return SKIPPED
+        except PermanentError as error:
+            return Ended(Result.FAILED, error.message)
+        result = await self._photos.apply(photo.id, photo.run, change)
+        if result.applied:
+            log.info("photo.requeued", photo_id=photo.id, run=result.photo.run, job=job.id)
+            await begin_run(result.photo, self._photos, self._publisher)
+        return None
+
+    async def _plan_of(self, job: Job) -> RerunPlan:
+        if job.id not in self._plans:
+            if len(self._plans) >= MAX_PLANS:
+                self._plans.clear()
+            self._plans[job.id] = await self._jobs.plan(job.id)
+        return self._plans[job.id]
+
+
+def _end_of_run(photo: Photo, run: int) -> Ended:
+    """Return how *run* has ended, even if the photo was deleted or has begun another one since."""
+    outcome = outcome_of_run(photo, run)
+    if outcome is None:
+        return SKIPPED
+    if outcome.type is EventType.PHOTO_DONE:
+        return DONE
+    return Ended(Result.FAILED, photo.error.message if photo.error else None)
+
+
+def delete_photos(
+    photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: DeadLetters | None = None
+) -> Action:
+    """Return the action that deletes photos."""
+
+    async def delete(job: Job, active: ActivePhoto, _: object) -> Ended:
+        try:
+            result = await mark_deleted(photos, active.id)
+        except UnknownPhotoError:
+            return SKIPPED
+        if result.applied:
+            log.info("photo.deleted", photo_id=active.id, job=job.id)
+            await erase_deleted(result.photo, photos, blobs, publisher, dead_letters)
+        return DONE
+
+    return delete

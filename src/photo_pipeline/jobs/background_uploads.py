@@ -1,0 +1,49 @@
+"""Start the photos of uploads that may wait, while the queues have room for them."""
+
+import asyncio
+from typing import Final
+
+from photo_pipeline.broker.publisher import Publisher
+from photo_pipeline.domain.status import TERMINAL, PhotoStatus
+from photo_pipeline.errors import BrokerUnavailableError
+from photo_pipeline.jobs.throttle import MAX_ACTIVE, QueueRoom
+from photo_pipeline.outbox import start_background
+from photo_pipeline.running.lifecycle import wait_for_stop
+from photo_pipeline.storage.photos import Photos
+
+EVERY_S: Final = 1.0  # how long a new upload waits at least
+STEP_S: Final = 0.1  # from one look at the queues to the next, while photos wait
+
+
+async def start_waiting(
+    room: QueueRoom, photos: Photos, publisher: Publisher, stop: asyncio.Event
+) -> int:
+    """Start photos while any wait; return how many. May raise a RetryableError.
+
+    Another reconcile process may do the same: each photo is started once.
+    """
+    active: set[str] = set()
+    started = 0
+    while not stop.is_set() and await photos.background(1):
+        active -= (ended := await _ended(active, photos))
+        room.add_ended(len(ended))
+        if (free := min(await _free(room, len(active)), MAX_ACTIVE - len(active))) > 0:
+            waiting = await photos.background(free)
+            starts = (start_background(photo, photos, publisher) for photo in waiting)
+            started += sum(await asyncio.gather(*starts))
+            active |= {photo.id for photo in waiting}
+        await wait_for_stop(stop, STEP_S)
+    return started
+
+
+async def _free(room: QueueRoom, active: int) -> int:
+    try:
+        return await room.photos(active)
+    except BrokerUnavailableError:
+        return 0
+
+
+async def _ended(active: set[str], photos: Photos) -> set[str]:
+    now = await photos.runs(list(active)) if active else {}
+    gone = (0, PhotoStatus.DELETED)
+    return {photo_id for photo_id in active if now.get(photo_id, gone)[1] in TERMINAL}

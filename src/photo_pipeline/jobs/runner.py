@@ -1,0 +1,170 @@
+"""Work on jobs: start the next photos while the queues have room, and count those that have ended.
+
+One process does this at a time; if it dies, another one goes on. Both may believe to be the one for
+a moment. So each step begins with the stored job, and is saved only if that has not changed:
+
+1. make the next photos of the list active
+2. take the active photos a step further
+3. count those that have ended
+
+A process can die after any of them. The next one finds the same active photos, and repeats step 2.
+"""
+
+import asyncio
+import random
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+import structlog
+
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, JobAction, JobState, Result
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.errors import BrokerUnavailableError, RetryableError
+from photo_pipeline.jobs.actions import SKIPPED, Action
+from photo_pipeline.jobs.throttle import MAX_ACTIVE, QueueRoom
+from photo_pipeline.running.lifecycle import only_first_error, wait_for_stop
+from photo_pipeline.storage.interfaces import Jobs
+from photo_pipeline.storage.photos import Photos
+
+log = structlog.get_logger()
+
+EVERY_S: Final = 1.0  # how long a new job waits
+STEP_S: Final = 0.1  # from one look at the queues to the next, while there is a job
+PAUSE_S: Final = 2.0  # after an error
+LEAD_S: Final = 10.0  # how long jobs rest after the process that worked on them has died
+
+DROP_LISTS_EVERY_S: Final = 3600.0
+
+NEED_WORKERS: Final = frozenset({JobAction.REPROCESS})
+
+AT_ONCE: Final = 20
+"""Photos of a job that needs no worker, such as a deletion: a fraction of a second."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class JobRunner:
+    """Work on the jobs with these *actions*, as the only one of several processes of a *role*."""
+
+    jobs: Jobs
+    photos: Photos
+    actions: Mapping[JobAction, Action]
+    process: str
+    role: str = "leader"
+    room: QueueRoom | None = None  # for actions that need workers
+
+    async def run(self, stop: asyncio.Event) -> int:
+        """Work on jobs until none is left. May raise a RetryableError.
+
+        The jobs go on side by side, and a slow step of one delays no other.
+        """
+        steps: dict[int, asyncio.Task[None]] = {}
+        now = asyncio.get_running_loop().time
+        leads_until = now()
+        with only_first_error():
+            async with asyncio.TaskGroup() as group:
+                while not stop.is_set():
+                    await self.jobs.begin_due()  # also for a process of an earlier version
+                    busy = {job_id for job_id, step in steps.items() if not step.done()}
+                    jobs = [job for job in await self.jobs.to_do() if job.action in self.actions]
+                    if not jobs and not busy:
+                        break
+                    if now() >= leads_until:
+                        if not await self.jobs.lead(self.process, LEAD_S, self.role):
+                            break
+                        leads_until = now() + LEAD_S / 2
+                    room = await self._room(jobs)
+                    for job in (job for job in jobs if job.id not in busy):
+                        steps[job.id] = group.create_task(self._step(job, room))
+                    await wait_for_stop(stop, STEP_S)
+            if now() < leads_until:  # let another process go on at once
+                await self.jobs.lead(self.process, 0, self.role)
+        return 0
+
+    async def _room(self, jobs: Sequence[Job]) -> float:
+        """Return how many photos each of those *jobs* may start that need workers."""
+        active = [len(job.active) for job in jobs if job.action in NEED_WORKERS]
+        if not active or self.room is None:
+            return 0
+        try:
+            return await self.room.photos(sum(active)) / len(active)
+        except BrokerUnavailableError:  # photos that were started can end nevertheless
+            return 0
+
+    async def _step(self, job: Job, room: float) -> None:
+        share = int(room + random.random())  # noqa: S311  # jobs that share one place take turns
+        now = asyncio.get_running_loop().time
+        until = now() + STEP_S
+        try:
+            # Skipped photos need no worker, so others take their places at once.
+            while (
+                await self.advance(job, share if job.action in NEED_WORKERS else AT_ONCE)
+                and now() < until
+            ):
+                job = await self.jobs.get(job.id)
+        except RetryableError as error:
+            log.warning("job.interrupted", job=job.id, code=error.code, error=error.message)
+            await asyncio.sleep(PAUSE_S)
+        except Exception as error:
+            log.exception("job.step_failed", job=job.id, error=str(error))
+            await asyncio.sleep(PAUSE_S)
+
+    async def advance(self, job: Job, room: int) -> bool:
+        """Start at most *room* more photos of *job*, and count those that have ended.
+
+        Return whether all of them were skipped. Raises a RetryableError when a server is
+        unavailable.
+        """
+        begun = await self._begin(job, min(room, MAX_ACTIVE - len(job.active)))
+        if begun is None:
+            return False  # changed meanwhile: the next step reads it again
+        job = begun
+        now = await self.photos.runs([photo.id for photo in job.active])
+        ends = await asyncio.gather(
+            *(self._act(job, each, now.get(each.id)) for each in job.active)
+        )
+        ended = {photo.id: end for photo, end in zip(job.active, ends, strict=True) if end}
+        await self._count(
+            job, {photo_id: end for photo_id, end in ended.items() if isinstance(end, Ended)}
+        )
+        for end in ended.values():
+            if isinstance(end, RetryableError):
+                raise end
+        return bool(ends) and all(end == SKIPPED for end in ends)
+
+    async def _act(
+        self, job: Job, photo: ActivePhoto, now: tuple[int, PhotoStatus] | None
+    ) -> Ended | RetryableError | None:
+        """Take a photo a step further; its error must not keep others from being counted."""
+        try:
+            return await self.actions[job.action](job, photo, now)
+        except RetryableError as error:
+            return error
+        except Exception as error:  # an invalid document, for example
+            log.exception("job.photo_failed", job=job.id, photo_id=photo.id, error=str(error))
+            return Ended(Result.FAILED, f"{type(error).__name__}: {error}")
+
+    async def _count(self, job: Job, ended: Mapping[str, Ended]) -> None:
+        if job.action in NEED_WORKERS and self.room is not None:
+            self.room.add_ended(sum(end != SKIPPED for end in ended.values()))
+        while True:
+            at = utc_now()
+            following = job.end(ended, at).measure(at)
+            if following == job or await self.jobs.save(following):
+                break
+            job = await self.jobs.get(job.id)  # it was paused meanwhile, for example
+        if following.state is not job.state:
+            log.info("job.ended", job=job.id, state=following.state, reason=following.reason)
+
+    async def _begin(self, job: Job, limit: int) -> Job | None:
+        """Make the next photos active, at most *limit*; return None if *job* has changed."""
+        if job.state is not JobState.RUNNING or limit <= 0 or job.begun == job.total:
+            return job
+        ids = await self.jobs.next_photos(job, limit)
+        if not ids:
+            raise LookupError(f"photo {job.begun} of {job.total} is missing in the list of the job")
+        now = await self.photos.runs(ids)
+        gone = (0, PhotoStatus.DELETED)
+        photos = (ActivePhoto(id=each, run=now.get(each, gone)[0]) for each in ids)
+        return await self.jobs.save(job.begin(tuple(photos)))

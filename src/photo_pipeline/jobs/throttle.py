@@ -1,0 +1,83 @@
+"""Decide how many photos may be started so that uploads hardly wait for them.
+
+Waiting work stays in MongoDB. A queue of RabbitMQ is first in, first out, so a new photo waits for
+all that are in it. (Versions of RabbitMQ differ in what they make of priorities.)
+"""
+
+import math
+import time
+from collections.abc import Callable, Collection
+from typing import Final
+
+from photo_pipeline.broker.queue_counts import CountQueues
+
+AHEAD_S: Final = 0.1
+"""How much work may wait in the queues, so that the workers have some until the next look. It is a
+time and not a number of photos, because their sizes, the models and the workers differ."""
+
+FULL_S: Final = 0.5
+"""With more work than this in the queues, which others have put there, no photo is started."""
+
+TRY_S: Final = 1.0
+"""How often one photo more is started to find out whether the workers can take it."""
+
+MAX_ACTIVE: Final = 200
+"""Photos that wait for another attempt are in no queue. Many of them are a reason to wait too."""
+
+SPEED_OVER_S: Final = 2.0
+
+
+class QueueRoom:
+    """How much room the workers have for photos that can wait.
+
+    ``places`` is how many photos they have taken at a time, which depends on their number and
+    settings. ``speed`` is how many photos that could wait end per second.
+    """
+
+    def __init__(
+        self,
+        queues: Collection[str],
+        count_queues: CountQueues,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._queues = queues
+        self._count_queues = count_queues
+        self._clock = clock
+        self._at = self._busy_at = clock()
+        self._ended = 0
+        self.places = 1
+        self.speed = 0.0
+
+    def add_ended(self, photos: int) -> None:
+        """Count photos whose run has ended."""
+        self._ended += photos
+
+    async def photos(self, active: int) -> int:
+        """Return how many photos may be started while *active* ones have not ended.
+
+        Raises BrokerUnavailableError.
+        """
+        counts = await self._count_queues(self._queues)
+        ready = sum(count.ready for count in counts.values())
+        self._measure()
+        if ready:  # the workers are busy; a photo can also be on its way to one
+            self.places = max(1, active - ready, self.places - 1)
+            self._busy_at = self._at
+        else:
+            self.places = max(self.places, active)
+        if ready > self.speed * FULL_S:
+            return 0
+        ahead = round(self.speed * AHEAD_S)
+        if active >= self.places and self._at - self._busy_at >= TRY_S:
+            self._busy_at = self._at
+            ahead = max(1, ahead)
+        # Photos that wait for another attempt are active too. When they end, others must not follow
+        # all at once.
+        return max(0, min(self.places + ahead - active, ahead + 1))
+
+    def _measure(self) -> None:
+        now = self._clock()
+        if (seconds := now - self._at) > 0:
+            weight = 1 - math.exp(-seconds / SPEED_OVER_S)
+            self.speed += weight * (self._ended / seconds - self.speed)
+            self._at, self._ended = now, 0

@@ -1,0 +1,101 @@
+"""Store the list of known pictures in MongoDB."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from pymongo import ASCENDING, DESCENDING, IndexModel, ReplaceOne
+
+from photo_pipeline.domain.blocklist import KnownPicture, Likeness
+from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, translated
+
+_BATCH: Final = 1000
+"""Decoding a batch blocks the event loop, and writing one must end within the time limit."""
+
+_HASHES: Final = {"_id": False, "hash": True, "sha256": True}
+"""The index has these as well, so that no document is read of the many candidates. With a million
+pictures and a small cache, that takes a quarter of the time."""
+_BY_KEY: Final = IndexModel([("keys", ASCENDING), ("hash", ASCENDING), ("sha256", ASCENDING)])
+
+
+class MongoKnownPictures:
+    """The list in the collection ``known_pictures``.
+
+    ``keys`` are for finding similar pictures.
+    """
+
+    def __init__(self, database: Database) -> None:
+        self._collection = database["known_pictures"]
+
+    async def ensure_indexes(self) -> None:
+        by_label = IndexModel([("label", ASCENDING), ("place", DESCENDING)])
+        await create_indexes(self._collection, [_BY_KEY, IndexModel("place"), by_label])
+
+    async def label_of(self, likeness: Likeness, ignore: str | None = None) -> str | None:
+        best: tuple[int, Document] | None = None
+        similar: Document = {"keys": {"$in": list(likeness.similar_keys)}}
+        if ignore is not None:
+            similar["_id"] = {"$ne": ignore}
+        with translated():
+            candidates = self._collection.find(similar, _HASHES).batch_size(_BATCH)
+            async for other in candidates:
+                distance = likeness.distance(Likeness(other["sha256"], other["hash"]))
+                if distance is not None and (best is None or distance < best[0]):
+                    best = distance, other
+            if best is None:
+                return None
+            found = await self._collection.find_one({**similar, **best[1]}, {"label": True})
+        # If it was removed meanwhile, another one may be similar too.
+        return found["label"] if found else await self.label_of(likeness, ignore)
+
+    async def put(self, pictures: Sequence[KnownPicture]) -> int:
+        added = 0
+        for start in range(0, len(pictures), _BATCH):
+            writes = [
+                ReplaceOne({"_id": each.id}, _document(each), upsert=True)
+                for each in pictures[start : start + _BATCH]
+            ]
+            with translated():
+                result = await self._collection.bulk_write(writes, ordered=False)
+            added += result.upserted_count
+        return added
+
+    async def remove(self, picture_id: str) -> bool:
+        with translated():
+            result = await self._collection.delete_one({"_id": picture_id})
+        return result.deleted_count == 1
+
+    async def remove_labelled(self, label: str, limit: int) -> int:
+        removed = 0
+        while removed < limit:
+            some = min(limit - removed, _BATCH)
+            with translated():
+                found = (
+                    await self._collection.find({"label": label}, {"_id": True})
+                    .limit(some)
+                    .to_list(some)
+                )
+                ids = {"$in": [each["_id"] for each in found]}
+                result = await self._collection.delete_many({"_id": ids, "label": label})
+            removed += result.deleted_count
+            if len(found) < some:
+                break
+        return removed
+
+    async def count(self) -> int:
+        with translated():
+            return await self._collection.estimated_document_count()
+
+    async def page(
+        self, before: str | None, limit: int, label: str | None = None
+    ) -> list[KnownPicture]:
+        matching: Document = {} if before is None else {"place": {"$lt": before}}
+        if label is not None:
+            matching["label"] = label
+        with translated():
+            found = self._collection.find(matching).sort("place", DESCENDING).limit(limit)
+            return [KnownPicture.model_validate(each) for each in await found.to_list(limit)]
+
+
+def _document(picture: KnownPicture) -> Document:
+    document = picture.model_dump(mode="python", by_alias=True)
+    return {**document, "keys": list(picture.likeness.keys)}

@@ -1,0 +1,98 @@
+"""Read a text file with hashes of pictures."""
+
+import codecs
+import re
+from collections.abc import Iterator, Mapping
+from itertools import zip_longest
+from pathlib import Path
+from typing import Final
+
+from photo_pipeline.domain.blocklist import MAX_KNOWN, Likeness
+from photo_pipeline.errors import SettingsError
+
+MAX_LINE: Final = 1_000_000  # characters; a longer line is no list, and would fill the memory
+MOST_NAMED: Final = 5  # of the wrong lines; more are counted
+
+_BETWEEN: Final = re.compile(r"[\s,;|=:*\"'`\\()\[\]{}<>]+")
+"""What separates or surrounds values in tables, in JSON, and in the output of ``sha256sum``."""
+_HASH: Final = re.compile(r"(?:0x)?([0-9a-f]{64}|[0-9a-f]{16})")
+_ATTEMPT: Final = re.compile(r"(?=.*[0-9])[0-9a-z]{12,}")
+"""A word like this in the first line is a wrong hash; others name columns."""
+_COMMENT: Final = ("#", "//", ";")
+
+_WRONG_COLUMNS: Final = ("perceptual_hash", "dhash", "dhash64", "pdq", "md5", "sha1", "photodna")
+_RIGHT_COLUMNS: Final = ("sha256", "dct_hash", "phash", "phash64")
+_OTHER_HASHES: Final = {32: "an MD5 hash", 40: "a SHA-1 hash", 96: "a SHA-384 hash"}
+
+Hashes = Mapping[str, str]
+"""The fields ``sha256`` and ``hash`` of a picture, at least one of them."""
+
+
+def read_hash_list(path: Path) -> list[Hashes]:
+    """Return the pictures in the list at *path*; raise SettingsError that names wrong lines.
+
+    A line has a SHA-256, the ``dct_hash`` of a status document, or both, anywhere among other
+    values. Blank lines, comments and a header are ignored, and so is the hash of a nearly blank
+    picture, because too many look like it.
+    """
+    found: list[Hashes] = []
+    problems: list[str] = []
+    first = True
+    for number, line in _lines(path):
+        words = [word for word in _BETWEEN.split(line.lower()) if word]
+        if not words or line.lstrip().startswith(_COMMENT):
+            continue
+        hashes = [match[1] for word in words if (match := _HASH.fullmatch(word))]
+        if hashes:
+            found += _pictures(hashes)
+        elif problem := _problem(words, line, first=first):
+            problems.append(f"{path.name}, line {number}: {problem}")
+        first = False
+        if len(found) > MAX_KNOWN:
+            raise SettingsError(f"{path.name}: more than {MAX_KNOWN:,} pictures")
+    if problems:
+        more = len(problems) - MOST_NAMED
+        also = [f"{path.name}: {more} more wrong lines"] if more > 0 else []
+        raise SettingsError("\n".join((*problems[:MOST_NAMED], *also, "nothing was added")))
+    return found
+
+
+def _lines(path: Path) -> Iterator[tuple[int, str]]:
+    with path.open("rb") as binary:
+        is_utf_16 = binary.read(2) in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
+    encoding = "utf-16" if is_utf_16 else "utf-8-sig"
+    with path.open(encoding=encoding, errors="replace") as file:
+        number = 0
+        while line := file.readline(MAX_LINE):
+            number += 1
+            if len(line) == MAX_LINE or "\0" in line:
+                raise SettingsError(f"{path.name} is neither a picture nor a list of hashes")
+            yield number, line
+
+
+def _pictures(hashes: list[str]) -> Iterator[Hashes]:
+    """Yield the pictures of a line; a SHA-256 and another hash in it are of the same one."""
+    files = [value for value in hashes if len(value) == 64]  # noqa: PLR2004  # digits of SHA-256
+    looks = [value for value in hashes if value not in files]
+    # A number of 16 digits beside a hash is an id.
+    looks = [value for value in looks if not value.isdecimal()] or ([] if files else looks)
+    for sha256, look in zip_longest(files, looks):
+        distinct = look if Likeness(None, look).is_distinct else None
+        if sha256 or distinct:
+            fields = {"sha256": sha256, "hash": distinct}
+            yield {name: value for name, value in fields.items() if value}
+
+
+def _problem(words: list[str], line: str, *, first: bool) -> str | None:
+    """Return what is wrong with a line without a hash, None if it is the header."""
+    if first and not any(_ATTEMPT.fullmatch(word) for word in words):
+        wrong = next((word for word in words if word in _WRONG_COLUMNS), None)
+        if wrong is None or any(word in _RIGHT_COLUMNS for word in words):
+            return None
+        return f"{wrong} cannot be compared; needs sha256 or dct_hash"
+    for word in words:
+        if (other := _OTHER_HASHES.get(len(word))) and re.fullmatch("[0-9a-f]+", word):
+            return f"{other} cannot be compared; needs SHA-256 or dct_hash"
+    text = line.strip()
+    shown = text if len(text) <= 80 else f"{text[:79]}…"  # noqa: PLR2004  # a line of a terminal
+    return f"{shown!r} has neither a SHA-256 (64 hexadecimal digits) nor a 64-bit hash (16)"

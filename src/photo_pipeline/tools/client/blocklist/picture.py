@@ -1,0 +1,52 @@
+"""Compute the hashes of a picture on this machine, as the stage ``detect`` does."""
+
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import aclosing, asynccontextmanager
+from functools import partial
+from pathlib import Path
+from typing import Any, Final
+
+from photo_pipeline.domain.blocklist import Likeness
+from photo_pipeline.domain.photo import DETECT, RESIZE
+from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.settings import WorkSettings
+from photo_pipeline.stages import load
+from photo_pipeline.tools.client.service import checksum
+from photo_pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
+
+_STAGES: Final = (RESIZE, DETECT)
+
+HashPicture = Callable[[Path], Awaitable[Mapping[str, str]]]
+
+
+@asynccontextmanager
+async def hashing() -> AsyncIterator[HashPicture]:
+    """Yield a function that returns the fields ``sha256`` and ``hash`` of a picture file.
+
+    The picture may be dangerous, so it is decoded as in a worker: in a child process without
+    network and files, and through the same stages with the parameters of the standard preset.
+    """
+    stages = {name: load(name) for name in _STAGES}
+    preset = make_presets({}, stages).named("default")
+    detect = {**preset.stages[DETECT], "detectors": ()}
+    steps = [Step(RESIZE, _json(stages[RESIZE].typed(preset.stages[RESIZE])))]
+    steps.append(Step(DETECT, _json(stages[DETECT].typed(detect))))
+    async with sandbox(_STAGES, WorkSettings()) as children:
+        yield partial(_hashes_of, children, steps)
+
+
+def _json(parameters: Any) -> Mapping[str, Any]:
+    document: Mapping[str, Any] = parameters.model_dump(mode="json")
+    return document
+
+
+async def _hashes_of(children: Sandbox, steps: list[Step], path: Path) -> Mapping[str, str]:
+    facts: Mapping[str, Any] = {}
+    with path.open("rb") as file:
+        async with aclosing(children.run_all({ORIGINAL: file}, steps)) as outputs:
+            async for output in outputs:
+                facts = output.facts
+    found = Likeness(checksum(path), facts["dct_hash"]["value"])
+    hash_ = {"hash": found.hash} if found.hash and found.is_distinct else {}
+    return {"sha256": found.sha256 or "", **hash_}

@@ -1,0 +1,43 @@
+"""The address under which clients reach the API."""
+
+from dataclasses import dataclass, field
+from typing import Final
+
+from yarl import URL
+
+from photo_pipeline.urls.signed_urls import Signer
+
+
+@dataclass(frozen=True, slots=True)
+class PublicUrl:
+    """A URL such as ``https://example.org/photos-api``, without a slash at its end.
+
+    Without text it is unknown. Addresses are then paths on the host that the client has called.
+    """
+
+    text: str = ""
+    signer: Signer = field(default_factory=Signer)  # of the pictures below it
+
+    def __str__(self) -> str:
+        return self.text
+
+    @property
+    def origin(self) -> str:
+        """The origin (RFC 6454) of pages below this URL."""
+        return str(URL(self.text).origin()) if self.text else ""
+
+    @property
+    def path(self) -> str:
+        """The path that a proxy puts in front of the API's own, such as ``/photos-api``."""
+        return URL(self.text).raw_path.rstrip("/") if self.text else ""
+
+    def http(self, path: str) -> str:
+        """Return the address of *path*."""
+        return self.text + path
+
+    def websocket(self, path: str) -> str:
+        """Return the address of the WebSocket at *path*."""
+        return self.text.replace("http", "ws", 1) + path
+
+
+UNKNOWN: Final = PublicUrl()

@@ -1,0 +1,65 @@
+"""Make pictures in other sizes, when somebody asks for their address the first time."""
+
+import asyncio
+import time
+from contextlib import aclosing
+from dataclasses import dataclass
+from typing import Final
+
+import structlog
+
+from photo_pipeline.broker.deliveries import Delivery, Settlement
+from photo_pipeline.domain.messages import SizeMessage
+from photo_pipeline.domain.photo import RESIZE
+from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
+from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.errors import PhotoPipelineError
+from photo_pipeline.storage.blobs import Blobs, size_key
+from photo_pipeline.storage.photos import Photos
+from photo_pipeline.worker.sandbox.executor import Sandbox, Step
+
+log = structlog.get_logger()
+
+PAUSE: Final = 4
+"""How many times as long as a size took do the next ones wait while photos need the processes. So
+somebody who asks for all sizes of all photos hardly delays uploads."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Sizes:
+    """Make one picture for each message, unless it is there by now.
+
+    Failures are only logged: the client has got a larger picture instead, and asks again some day.
+    """
+
+    photos: Photos
+    blobs: Blobs
+    executor: Sandbox
+
+    async def __call__(self, delivery: Delivery) -> Settlement:
+        """Handle one delivery; it is always acknowledged."""
+        if delivery.redelivered:  # it has probably killed a worker: it must not kill another
+            return Settlement.ACK
+        started = time.monotonic()
+        try:
+            await self._make(SizeMessage.decode(delivery.body))
+        except PhotoPipelineError as error:
+            log.warning("size.failed", photo_id=delivery.correlation_id, error=str(error))
+        if self.executor.is_busy(RESIZE):
+            await asyncio.sleep(PAUSE * (time.monotonic() - started))
+        return Settlement.ACK
+
+    async def _make(self, request: SizeMessage) -> None:
+        size = Size.parse(request.size)
+        photo = await self.photos.get(request.photo_id)
+        picture = size and sized_picture(photo, size, request.format)
+        if not picture or await self.blobs.size(key := size_key(picture)) is not None:
+            return
+        inputs = {ORIGINAL: await self.blobs.read(picture.source.key)}
+        step = Step(RESIZE, picture.parameters)
+        async with aclosing(self.executor.run_all(inputs, [step], aside=True)) as outputs:
+            (made,) = (await anext(outputs)).pictures
+        await self.blobs.write(key, made.data)
+        if (await self.photos.get(photo.id)).status is PhotoStatus.DELETED:
+            await self.blobs.delete(key)  # the deletion may have erased the others before
