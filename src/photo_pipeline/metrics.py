@@ -9,12 +9,16 @@ from prometheus_client.gc_collector import GCCollector
 from prometheus_client.platform_collector import PlatformCollector
 from prometheus_client.process_collector import ProcessCollector
 
+from photo_pipeline.moved_names import find_moved_names
+
+__getattr__ = find_moved_names(__name__)
+
 _STAGE_BUCKETS = (0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60)
 _OUTCOME_BUCKETS = (0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800)
 _REQUEST_BUCKETS = (0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10)
 _LAG_BUCKETS = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10)
 
-LAG_EVERY_S: Final = 0.1
+LAG_INTERVAL_S: Final = 0.1
 """How often to measure the lag of the event loop: costs some 0.03 % of a core, and misses no delay
 that lasts longer."""
 
@@ -128,6 +132,6 @@ class Metrics:
         loop = asyncio.get_running_loop()
         due = loop.time()
         while True:
-            due += LAG_EVERY_S
+            due += LAG_INTERVAL_S
             await asyncio.sleep(due - loop.time())
             self.event_loop_lag.observe(max(0.0, loop.time() - due))

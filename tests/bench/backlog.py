@@ -18,7 +18,7 @@ from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 AT_ONCE: Final = 2000
-LOOK_EVERY_S: Final = 0.05
+POLL_INTERVAL_S: Final = 0.05
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +68,7 @@ async def multiply(space: Space, photo_id: str, many: int) -> None:
                 own = body.replace(photo_id.encode(), one["_id"].encode(), 1)
                 await publish(own, routing_key=space.queue, properties=properties, wait=False)
         while await _length(channel, space.queue) < wanted:
-            await asyncio.sleep(LOOK_EVERY_S)
+            await asyncio.sleep(POLL_INTERVAL_S)
 
 
 async def _length(channel: AbstractChannel, queue: str) -> int:

@@ -32,7 +32,7 @@ DEPTHS: Final = {"short": 100, "long": 100_000}
 ROUNDS: Final = 3
 WARM: Final = 10  # photos that a worker processes before the measurement
 COUNTED: Final = 100
-LOOK_EVERY_S: Final = 0.05
+POLL_INTERVAL_S: Final = 0.05
 RECONCILED_S: Final = 4.0  # after its start; by then every chore has run once
 REST_S: Final = 3.0
 WHOLE: Final = 8  # photos of 12 megapixels through all stages
@@ -53,7 +53,7 @@ async def done(worker: Role, http: aiohttp.ClientSession) -> float:
 async def reach(worker: Role, photos: int, http: aiohttp.ClientSession) -> tuple[float, float]:
     """Wait until *worker* has resized *photos*; return number and time."""
     while (so_far := await done(worker, http)) < photos:
-        await asyncio.sleep(LOOK_EVERY_S)
+        await asyncio.sleep(POLL_INTERVAL_S)
     return so_far, time.monotonic()
 
 

@@ -15,7 +15,7 @@ from tempfile import TemporaryDirectory
 from photo_pipeline.domain.blocklist import Likeness, listed_picture
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.search.terms import HASH_BITS
-from photo_pipeline.storage.mongo.blocklist import MongoKnownPictures
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
 
@@ -36,7 +36,7 @@ async def main(sizes: Sequence[int]) -> None:
         server = await start_mongod(binary, Path(folder))
         try:
             async with open_database(server.url) as database:
-                known = MongoKnownPictures(database)
+                known = MongoBlocklist(database)
                 await known.ensure_indexes()
                 for wanted in sizes:
                     while size < wanted:

@@ -22,7 +22,7 @@ from photo_pipeline.tools.embedded.servers import EmbeddedServers
 
 WORKERS: Final = 2  # processes for each queue, and of the floor
 END_WITHIN_S: Final = 180.0  # ten times the longest turn
-LOOK_EVERY_S: Final = 0.05
+POLL_INTERVAL_S: Final = 0.05
 WRITES: Final = ("insert", "update", "findAndModify", "delete", "bulkWrite")
 
 Database = AsyncDatabase[dict[str, Any]]
@@ -77,7 +77,7 @@ class Workers:
             ):  # querying only the last photo first costs the database little
                 wanted = {"_id": {"$in": some}, "status": {"$in": ["done", "failed"]}}
                 while await self.database["photos"].count_documents(wanted) < len(some):
-                    await asyncio.sleep(LOOK_EVERY_S)
+                    await asyncio.sleep(POLL_INTERVAL_S)
 
     async def _last_end(self, ids: Sequence[str]) -> datetime:
         found = await self.database["photos"].find({"_id": {"$in": ids}}).to_list()

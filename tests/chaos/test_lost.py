@@ -20,7 +20,7 @@ IMPATIENT = """
 import functools
 from photo_pipeline.reconcile import lost_messages
 lost_messages.LostMessageSearch = functools.partial(lost_messages.LostMessageSearch, margin_s=1)
-lost_messages.EVERY_S = 0.5
+lost_messages.INTERVAL_S = 0.5
 """
 """Runs first in the process of the role, and only shortens its margin and interval."""
 

@@ -7,7 +7,7 @@ from typing import Any, Final
 import pytest
 
 from photo_pipeline import __version__
-from photo_pipeline.api.endpoints.photos.status import LONGEST_POLL_S
+from photo_pipeline.api.endpoints.photos.status import MAX_POLL_S
 from photo_pipeline.api.serving.app import CUT_S
 from photo_pipeline.api.streaming.one_photo import HEARTBEAT_S
 from photo_pipeline.broker.consumer import CANCEL_TIMEOUT_S
@@ -194,7 +194,7 @@ def test_any_ingress_controller_fits() -> None:
     (size,) = re.findall(r"^\| request bodies of (\d+) MiB \|", guide, flags=re.MULTILINE)
     assert int(size) * MIB > read_settings({}).http.max_upload_bytes
     (silence_s,) = re.findall(r"^\| silence of (\d+) s \|", guide, flags=re.MULTILINE)
-    assert int(silence_s) > max(HEARTBEAT_S, LONGEST_POLL_S)
+    assert int(silence_s) > max(HEARTBEAT_S, MAX_POLL_S)
 
 
 def test_with_s3_the_roles_share_no_volume(tmp_path: Path) -> None:

@@ -15,7 +15,7 @@ from photo_pipeline.broker.deliveries import Delivery
 from photo_pipeline.broker.dry_run import ask_worker
 from photo_pipeline.broker.publisher import Publisher, open_publisher
 from photo_pipeline.broker.topology import Names, Topology
-from photo_pipeline.domain.messages import OutcomeEvent, TrialMessage, WorkMessage
+from photo_pipeline.domain.messages import DryRunMessage, OutcomeEvent, WorkMessage
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError
@@ -138,7 +138,7 @@ async def _succeed_and_fail(fleet: Fleet, api: RoleProcess, tmp_path: Path) -> N
 
 
 async def _try_out(url: str, names: Names, work: WorkMessage) -> None:
-    trial = TrialMessage(
+    trial = DryRunMessage(
         photo_id=work.photo_id, stage="resize", answer_before=utc_now() + timedelta(seconds=30)
     )
     assert (await ask_worker(url, names, trial, Trace(TRACE))).error is None

@@ -17,7 +17,7 @@ from photo_pipeline.storage.mongo.client import open_database
 from support.servers.processes import Fleet, Space
 from support.waiting import until
 
-MOST_MEMORY = 200_000_000
+MAX_MEMORY = 200_000_000
 PATIENCE_S = 900
 
 
@@ -65,7 +65,7 @@ async def test_an_import_creates_each_photo_once_whatever_interrupts_it(
         port = str(urlsplit(api.url).port)
         await fleet.start_api("api,reconcile", environment={"PHOTO_HTTP_PORT": port})
         await imported(0.9)
-        assert psutil.Process(process.pid).memory_info().rss < MOST_MEMORY
+        assert psutil.Process(process.pid).memory_info().rss < MAX_MEMORY
         assert await process.wait() == 0
 
         await database["idempotency_keys"].delete_many({})

@@ -31,7 +31,7 @@ async def test_a_batch_remembers_its_senders(batches: Batches) -> None:
     assert (second.id, second.by) == ("second", ())
     assert (first.id, sorted(first.by)) == ("first", ["ada", "shop"])
     assert await batches.page(None, 1) == [second]
-    assert await batches.page(second.place, 10) == [first]
+    assert await batches.page(second.sort_key, 10) == [first]
     assert await batches.page(None, 10, ["first", "third"]) == [first]
 
 

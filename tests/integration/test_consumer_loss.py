@@ -23,13 +23,13 @@ from support.pipeline import TRACE, make_photo
 from support.servers.rabbitmq import STAGES, Broker, consuming_first, is_up, open_broker
 from support.waiting import until
 
-CHECK_EVERY_S = 0.1
+CHECK_INTERVAL_S = 0.1
 
 
 @pytest.fixture
 async def broker(settings: Settings, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Broker]:
     for module in ("watchdog", "consumer"):
-        monkeypatch.setattr(f"photo_pipeline.broker.{module}.CHECK_EVERY_S", CHECK_EVERY_S)
+        monkeypatch.setattr(f"photo_pipeline.broker.{module}.CHECK_INTERVAL_S", CHECK_INTERVAL_S)
     monkeypatch.setattr("photo_pipeline.broker.deliveries.FIRST_PAUSE_S", 0.05)
     async with open_broker(settings) as broker:
         yield broker
@@ -89,7 +89,7 @@ async def test_a_consumer_to_which_nothing_comes_begins_anew_now_and_then(
     broker: Broker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Two of the messages are handed to it and get lost on the way; none waits in the queue."""
-    monkeypatch.setattr("photo_pipeline.broker.watchdog.LONGEST_IDLE_S", 0.5)
+    monkeypatch.setattr("photo_pipeline.broker.watchdog.MAX_IDLE_S", 0.5)
     async with consuming_first(broker, broker.collect, prefetch=3) as consumer:
         await until(is_up(consumer))
         channel, tag = _channel_and_tag(consumer)

@@ -17,7 +17,7 @@ from photo_pipeline.broker.dry_run import ask_worker
 from photo_pipeline.broker.publisher import Publisher, open_publisher
 from photo_pipeline.broker.topology import Names, Topology, build_topology
 from photo_pipeline.domain.dead_letters.case_file import case_id
-from photo_pipeline.domain.messages import TrialAnswer, TrialMessage
+from photo_pipeline.domain.messages import DryRunMessage, DryRunResponse
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.errors import BrokerUnavailableError, TrialUnansweredError
@@ -108,18 +108,18 @@ async def test_what_lies_too_deep_stays(dead: Dead, monkeypatch: pytest.MonkeyPa
     assert remaining == [b"body 2", b"body 3"]
 
 
-def _trial(seconds: float) -> TrialMessage:
+def _trial(seconds: float) -> DryRunMessage:
     before = utc_now() + timedelta(seconds=seconds)
-    return TrialMessage(photo_id="p", stage="first", answer_before=before)
+    return DryRunMessage(photo_id="p", stage="first", answer_before=before)
 
 
 async def test_a_worker_is_asked_and_its_answer_comes_back(dead: Dead) -> None:
-    answer = TrialAnswer(
+    answer = DryRunResponse(
         photo_id="p", stage="first", worker="w", version="1", work_ms=3, error=None
     )
 
     async def handle(delivery: Delivery) -> Settlement:
-        assert TrialMessage.decode(delivery.body).photo_id == delivery.correlation_id
+        assert DryRunMessage.decode(delivery.body).photo_id == delivery.correlation_id
         assert delivery.reply_to is not None
         for _ in range(2):  # a repeat changes nothing
             await dead.publisher.reply(answer, to=delivery.reply_to, trace=Trace(TRACE))

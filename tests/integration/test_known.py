@@ -5,32 +5,32 @@ from datetime import timedelta
 
 import pytest
 
-from photo_pipeline.domain.blocklist import KnownPicture, Likeness
+from photo_pipeline.domain.blocklist import BlocklistEntry, Likeness
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.search.terms import HASH_BITS, NEAR
-from photo_pipeline.storage.blocklist import KnownPictures
-from photo_pipeline.storage.mongo.blocklist import MongoKnownPictures
+from photo_pipeline.storage.blocklist import Blocklist
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.client import Database
-from support.fakes.stores import FakeKnownPictures
+from support.fakes.stores import FakeBlocklist
 
 NOW = utc_now()
 
 
 @pytest.fixture(params=["fake", "mongo"])
-async def known(request: pytest.FixtureRequest, database: Database) -> KnownPictures:
+async def known(request: pytest.FixtureRequest, database: Database) -> Blocklist:
     if request.param == "fake":
-        return FakeKnownPictures()
-    store = MongoKnownPictures(database)
+        return FakeBlocklist()
+    store = MongoBlocklist(database)
     await store.ensure_indexes()
     return store
 
 
-def _picture(number: int, **fields: str) -> KnownPicture:
+def _picture(number: int, **fields: str) -> BlocklistEntry:
     made = {"id": f"{number:064x}", "label": f"list {number}", "sha256": f"{number:064x}"}
-    return KnownPicture(**{**made, **fields}, at=NOW + timedelta(seconds=number // 2))
+    return BlocklistEntry(**{**made, **fields}, at=NOW + timedelta(seconds=number // 2))
 
 
-async def test_ignored_picture_does_not_count(known: KnownPictures) -> None:
+async def test_ignored_picture_does_not_count(known: Blocklist) -> None:
     own, other = _picture(1), _picture(2, sha256=f"{1:064x}")
     await known.put([own])
     assert await known.label_of(own.likeness, ignore=own.id) is None
@@ -39,13 +39,13 @@ async def test_ignored_picture_does_not_count(known: KnownPictures) -> None:
 
 
 async def test_pictures_are_listed_newest_first_until_they_are_removed(
-    known: KnownPictures,
+    known: Blocklist,
 ) -> None:
     pictures = [_picture(number) for number in range(5)]
     assert await known.put(pictures[:3]) == 3
     assert await known.put(pictures[2:]) == 2
     first = await known.page(None, 3)
-    assert first + await known.page(first[-1].place, 3) == pictures[::-1]
+    assert first + await known.page(first[-1].sort_key, 3) == pictures[::-1]
     assert await known.remove(pictures[1].id)
     assert not await known.remove(pictures[1].id)
     changed = _picture(3, label="other")
@@ -59,7 +59,7 @@ async def test_pictures_are_listed_newest_first_until_they_are_removed(
     assert await known.count() == 2
 
 
-async def test_every_hash_that_differs_in_few_bits_is_found(known: KnownPictures) -> None:
+async def test_every_hash_that_differs_in_few_bits_is_found(known: Blocklist) -> None:
     """Whichever bits these are, at least one of the indexed keys is the same."""
     chance = random.Random(1)  # noqa: S311  # repeatable
     look = chance.getrandbits(HASH_BITS)

@@ -9,10 +9,10 @@ import structlog
 from aio_pika.abc import AbstractIncomingMessage
 
 from photo_pipeline.broker import stranded_queues as left_queues
-from photo_pipeline.broker.stranded_queues import count_left
+from photo_pipeline.broker.stranded_queues import count_stranded
 from photo_pipeline.broker.topology import Names, build_topology, declare
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.reconcile.stranded_events import warn_of_left_events
+from photo_pipeline.reconcile.stranded_events import warn_of_stranded_events
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.installation import MongoTopologyPrefixes
@@ -29,11 +29,11 @@ async def test_events_left_behind_are_reported_by_queue(
         for prefix in (new, old)
     }
     prefixes = MongoTopologyPrefixes(database)
-    count = partial(count_left, url, topologies[new])
+    count = partial(count_stranded, url, topologies[new])
 
     async def warnings(prefix: str) -> list[dict[str, int]]:
         with structlog.testing.capture_logs() as lines:
-            assert await warn_of_left_events(prefix, prefixes, count, asyncio.Event()) == 0
+            assert await warn_of_stranded_events(prefix, prefixes, count, asyncio.Event()) == 0
         return [line["queues"] for line in lines]
 
     async with await aio_pika.connect(url) as connection:
@@ -72,4 +72,4 @@ async def test_a_frozen_rabbitmq_does_not_delay_a_stop(
     topology = build_topology(Names(), stages=(), subscribers=("one",), retry_delays_s=())
     async with asyncio.timeout(20):
         with pytest.raises(BrokerUnavailableError):
-            await count_left(settings.broker.amqp_url, topology, ["old."])
+            await count_stranded(settings.broker.amqp_url, topology, ["old."])

@@ -248,9 +248,9 @@ async def test_a_photo_that_came_late_to_its_address_is_the_newest(photos: Photo
                 joined += page
                 before = getattr(page[-1], cursor)
             assert [photo.id for photo in joined] == expected, (limit, cursor)
-    assert await photos.newest_id(None) == late[2].place
-    assert await photos.newest_id(late[2].place) == second.id
-    assert await photos.newest_id(late[0].place) == first.id
+    assert await photos.newest_id(None) == late[2].sort_key
+    assert await photos.newest_id(late[2].sort_key) == second.id
+    assert await photos.newest_id(late[0].sort_key) == first.id
 
 
 async def test_a_late_photo_counts_on_the_day_of_its_upload(photos: Photos) -> None:

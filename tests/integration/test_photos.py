@@ -244,7 +244,7 @@ async def test_detection_does_not_overwrite_a_concurrent_rejection(
         attempt: dict[str, Any] = {"attempt": 1, "worker": "w", "at": utc_now()}
         results: dict[str, Any] = {"recipe": "r", "renditions": (), "facts": {}, "next_stage": None}
         done = changes.stage_done(
-            "detect", **results, moderation=moderation, known="spam", **attempt
+            "detect", **results, moderation=moderation, blocklist_label="spam", **attempt
         )
         result = await photos.apply(photo.id, 1, changes.stage_started("detect", **attempt), done)
         assert result.applied is not rejected

@@ -18,7 +18,7 @@ from photo_pipeline.domain.search.index_keys import KEYS_VERSION, SOURCES, folde
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.errors import InvalidRequestError, StoreUnavailableError
-from photo_pipeline.reconcile.search_keys import renew_chore
+from photo_pipeline.reconcile.search_keys import reindex_task
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
@@ -146,7 +146,7 @@ async def test_reconcile_indexes_photos_again_whenever_they_were_written(library
     old = (await library.add("old")).created_at.replace(year=2020)
     photo = await library.add("a.jpg", folder="कोमल", metadata=MUCH, updated_at=old)
     keys = MongoSearchKeys(library.database)
-    renew = renew_chore(keys)
+    renew = reindex_task(keys)
     wanted = ((folder_key("कोमल"),), (metadata_key("owner", "ada"),))
     selection = Selection(statuses=NOT_DELETED, keys=wanted)
     for sources in (SOURCES, ["metadata"], ["folder"]):

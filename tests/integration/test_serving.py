@@ -74,7 +74,7 @@ async def _connect(address: str) -> tuple[asyncio.StreamReader, asyncio.StreamWr
 
 async def test_connections_without_a_request_are_closed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connections, "FIRST_REQUEST_S", 0.2)
-    monkeypatch.setattr(connections, "CHECK_EVERY_S", 0.05)
+    monkeypatch.setattr(connections, "CHECK_INTERVAL_S", 0.05)
 
     async def answer(_: web.Request) -> web.Response:
         return web.Response(text="ok")

@@ -179,7 +179,7 @@ async def test_the_right_volume_is_noticed_when_it_appears_and_disappears(
     with suppress(FileNotFoundError):
         shutil.rmtree(folder)
     elsewhere.rename(folder)
-    monkeypatch.setattr(comparison, "CHECK_EVERY_S", 0.05)
+    monkeypatch.setattr(comparison, "CHECK_INTERVAL_S", 0.05)
     watching = asyncio.create_task(identity.watch())
     while await _refuses(blobs):
         await asyncio.sleep(0.01)

@@ -19,7 +19,7 @@ from photo_pipeline.domain.search.index_keys import (
 )
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.storage.mongo.client import Database
-from photo_pipeline.storage.mongo.photo_selection import MOST_LABELS
+from photo_pipeline.storage.mongo.photo_selection import MAX_LABELS
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.search_keys import AT_ONCE, MongoSearchKeys
 from photo_pipeline.storage.photos import Photos, Selection
@@ -126,7 +126,7 @@ async def test_words_of_other_languages_match_labels(photos: Photos) -> None:
     assert await find(photos, "gato", labels=labels) == both
     assert await find(photos, "gato jpg", labels=labels) == both
     assert await find(photos, "gato", labels=labels, tags=("tabby",)) == ["dock.jpg"]
-    many = {"gato": (*labels["gato"], *(f"tag-{n}" for n in range(MOST_LABELS)))}
+    many = {"gato": (*labels["gato"], *(f"tag-{n}" for n in range(MAX_LABELS)))}
     assert await find(photos, "gato", labels=many) == both
 
 
@@ -177,12 +177,12 @@ async def test_days_and_order(photos: Photos) -> None:
     for oldest_first in (False, True):
         joined: list[Photo] = []
         while len(joined) < 3:
-            last = joined[-1].place if joined else None
+            last = joined[-1].sort_key if joined else None
             page = Selection(statuses=NOT_DELETED, oldest_first=oldest_first, before=last, **some)
             joined += await photos.page(page, 1)
         assert [photo.filename[0] for photo in joined] == list("123" if oldest_first else "321")
         end = Selection(
-            statuses=NOT_DELETED, oldest_first=oldest_first, before=joined[-1].place, **some
+            statuses=NOT_DELETED, oldest_first=oldest_first, before=joined[-1].sort_key, **some
         )
         assert await photos.page(end, 1) == []
 

@@ -10,7 +10,7 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.api.services.recent import RecentAnswers
+from photo_pipeline.api.services.recent import RecentResponses
 from photo_pipeline.api.serving.app import make_app
 from photo_pipeline.api.serving.routes import rules
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
@@ -20,7 +20,7 @@ from photo_pipeline.api.streaming.throughput import StageThroughput
 from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.broker.topology import Names, Topology
-from photo_pipeline.domain.messages import TrialAnswer
+from photo_pipeline.domain.messages import DryRunResponse
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.errors import TrialUnansweredError
@@ -36,8 +36,8 @@ from support.fakes.stores import (
     FakeIdempotencyKeys,
     FakeSessions,
     FakeStagePauses,
-    FakeUploadAddresses,
     FakeUploadCounts,
+    FakeUploadUrls,
 )
 from support.paths import SAMPLES
 from support.pipeline import STAGES, World
@@ -68,7 +68,7 @@ async def _nothing_there(*_: object) -> int:
     return 0
 
 
-async def _no_answer(*_: object) -> TrialAnswer:
+async def _no_answer(*_: object) -> DryRunResponse:
     raise TrialUnansweredError
 
 
@@ -89,12 +89,12 @@ def api_over(
             remove_dead_messages=_nothing_there,
             ask_worker=_no_answer,
             idempotency=keys or FakeIdempotencyKeys(world.injector),
-            upload_addresses=FakeUploadAddresses(),
+            upload_urls=FakeUploadUrls(),
             upload_counts=FakeUploadCounts(),
             downloads=FakeDownloads(),
             batches=FakeBatches(),
             stage_pauses=FakeStagePauses(),
-            known=world.known,
+            blocklist=world.blocklist,
             publisher=cast("Publisher", world.publisher),
             hint_router=HintRouter(),
             change_feed=ChangeFeed(world.photos),
@@ -116,7 +116,7 @@ def api_over(
 def partial_app(**services: object) -> web.Application:
     """Return an application without routes that has only these *services*."""
     app = web.Application()
-    app[SERVICES] = cast("Services", SimpleNamespace(**{"recent": RecentAnswers(), **services}))
+    app[SERVICES] = cast("Services", SimpleNamespace(**{"recent": RecentResponses(), **services}))
     app[PUBLIC_URL] = PublicUrl()
     app[RULES] = rules(all_endpoints())
     return app

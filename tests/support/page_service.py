@@ -44,7 +44,7 @@ class PageService:
         self.verdicts: list[tuple[str, str]] = []
         self.decided: dict[str, dict[str, Any]] = {}
         """What was sent about each photo whose decision is in force, the latest last."""
-        self.known: dict[str, Any] = {}
+        self.blocklist: dict[str, Any] = {}
         """More fields of all photos that wait."""
         self.reject_reasons: list[str] = []
         self.uploads: dict[str, str] = {}
@@ -173,7 +173,7 @@ class PageService:
             "moderation": {"verdict": "review", "score": 0.6, "reason": None, "by": None},
             "thresholds": {"review": 0.5, "block": 0.9},
             "pictures": {"1280": f"/review/{photo_id}/1280"},
-            **self.known,
+            **self.blocklist,
         }
 
     async def _show(self, request: web.Request) -> web.Response:

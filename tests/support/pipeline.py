@@ -30,7 +30,7 @@ from support.fakes.executor import InlineExecutor
 from support.fakes.faults import FaultInjector, ProcessKilled
 from support.fakes.photos import FakePhotos
 from support.fakes.publisher import FakePublisher
-from support.fakes.stores import FakeKnownPictures, FakeStagePauses
+from support.fakes.stores import FakeBlocklist, FakeStagePauses
 
 WAYS = ("separate", "fused", "slow")
 """Run each stage in its own process, or all in one; there also so slowly that everything is
@@ -131,7 +131,7 @@ class World:
         self.signer: Certificate | None = None
         self.metrics = Metrics()
         self.pauses = Pauses(FakeStagePauses(), self.metrics)
-        self.known = FakeKnownPictures()
+        self.blocklist = FakeBlocklist()
         self.cuts = 0
 
     def use(self, injector: FaultInjector) -> None:
@@ -151,7 +151,7 @@ class World:
                 stages=stages, blobs=self.blobs, executor=self.executor, signer=self.signer
             ),
             recorder=recorder,
-            known=self.known,
+            blocklist=self.blocklist,
             failures=Failures(
                 recorder=recorder, publisher=publisher, worker="worker-1", retry_delays_s=DELAYS_S
             ),

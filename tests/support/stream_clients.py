@@ -15,7 +15,7 @@ import aiohttp
 Frame = dict[str, Any]
 _NETWORK = (aiohttp.ClientError, ConnectionError, TimeoutError)
 _PAUSE_S = 0.1
-MOST_FRAMES = 1500
+MAX_FRAMES = 1500
 """Number of messages after which a client of the stream of all photos disconnects: often during the
 replay of recent changes at the start, but not always, because new changes follow it."""
 
@@ -154,7 +154,7 @@ class FollowerOfAll:
         query = {"since": since} if since else {}
         async with self.bench.http.ws_connect(f"{self.bench.url()}/ws", params=query) as socket:
             last: dict[str, int] = {}
-            left = self.bench.chance.randint(1, MOST_FRAMES)
+            left = self.bench.chance.randint(1, MAX_FRAMES)
             try:
                 async for message in socket:
                     self._take(json.loads(message.data), last)

@@ -17,7 +17,7 @@ from PIL import Image, ImageChops, ImageStat
 from photo_pipeline import errors
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
-from photo_pipeline.api.uploading.file_names import LONGEST_NAME
+from photo_pipeline.api.uploading.file_names import MAX_NAME_LENGTH
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.pipeline import PIPELINE
@@ -257,7 +257,7 @@ def test_the_page_states_the_limits_of_pictures() -> None:
     for limit in (
         header.MAX_SIDE,
         limited_reads.MAX_READS,
-        *(jpeg.MAX_SCANS, gif.MAX_SUB_BLOCKS, gif.MAX_FRAMES, LONGEST_NAME, MAX_FIELD),
+        *(jpeg.MAX_SCANS, gif.MAX_SUB_BLOCKS, gif.MAX_FRAMES, MAX_NAME_LENGTH, MAX_FIELD),
     ):
         assert f"| {limit:,}" in rows
     for limit in (jpeg.MAX_SCANNED_PIXELS, MAX_DECODED_PIXELS):

@@ -3,7 +3,7 @@
 import asyncio
 import time
 
-from photo_pipeline.metrics import LAG_EVERY_S, Metrics
+from photo_pipeline.metrics import LAG_INTERVAL_S, Metrics
 from photo_pipeline.running.lifecycle import run_in_background
 
 
@@ -17,7 +17,7 @@ async def test_a_blocked_event_loop_is_measured_once_per_interval() -> None:
     metrics = Metrics()
     async with run_in_background(metrics.watch_loop()):
         await asyncio.sleep(0)
-        time.sleep(6.5 * LAG_EVERY_S)
-        await asyncio.sleep(LAG_EVERY_S / 2)
+        time.sleep(6.5 * LAG_INTERVAL_S)
+        await asyncio.sleep(LAG_INTERVAL_S / 2)
     assert _later_than(metrics, "0.25") >= 3
     assert _later_than(metrics, "0.1") >= 5

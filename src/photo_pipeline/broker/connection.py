@@ -34,14 +34,14 @@ CONNECT_TIMEOUT_S: Final = 10.0
 SET_UP_TIMEOUT_S: Final = 30.0  # a loaded RabbitMQ takes long to declare the whole topology
 CLOSE_TIMEOUT_S: Final = 3.0
 FIRST_PAUSE_S: Final = 0.2
-LONGEST_PAUSE_S: Final = 5.0
+MAX_PAUSE_S: Final = 5.0
 
 AMQP_ERRORS: Final = (AMQPError, ChannelInvalidStateError, ConnectionError, OSError, TimeoutError)
 """What aio-pika raises if RabbitMQ is unavailable; ChannelInvalidStateError is no AMQPError."""
 
 
 @contextmanager
-def translated() -> Iterator[None]:
+def amqp_errors() -> Iterator[None]:
     """Turn aio-pika's errors into BrokerUnavailableError."""
     task = asyncio.current_task()
     try:
@@ -81,7 +81,7 @@ async def connect(url: str, timeout_s: float = 5.0) -> AbstractConnection:
     random.shuffle(hosts)
     for remaining in reversed(range(len(hosts))):
         try:
-            with translated():
+            with amqp_errors():
                 return await aio_pika.connect(
                     hosts[remaining], timeout=timeout_s, connection_class=_Connection
                 )
@@ -176,7 +176,7 @@ class Link:
             try:
                 tries = 1 if await self._connect_once() else tries + 1
             except asyncio.CancelledError:
-                # As in translated(): a dropped connection may cancel this task's wait.
+                # As in amqp_errors(): a dropped connection may cancel this task's wait.
                 if (task := asyncio.current_task()) is not None and task.cancelling():
                     raise
                 tries += 1
@@ -184,7 +184,7 @@ class Link:
                 # The next try may succeed, so this is no reason to end the process.
                 tries += 1
                 log.exception("broker.link_failed", connection=self._name, error=str(error))
-            await asyncio.sleep(backoff_s(tries, first_s=FIRST_PAUSE_S, longest_s=LONGEST_PAUSE_S))
+            await asyncio.sleep(backoff_s(tries, first_s=FIRST_PAUSE_S, longest_s=MAX_PAUSE_S))
 
     def _next_url(self) -> URL:
         """Return the URL of the next host, with the password that its file has now."""
@@ -216,7 +216,7 @@ class Link:
         self._quietly = False
         reason = ""
         try:
-            with translated():
+            with amqp_errors():
                 async with asyncio.timeout(SET_UP_TIMEOUT_S):
                     self._channel = self._unconfirmed = await self._set_up(connection)
                     if self._confirms:

@@ -8,10 +8,10 @@ from typing import Final, Never
 import structlog
 from aio_pika.abc import AbstractChannel
 
-from photo_pipeline.broker.connection import AMQP_ERRORS, Link, open_link, translated
+from photo_pipeline.broker.connection import AMQP_ERRORS, Link, amqp_errors, open_link
 from photo_pipeline.broker.deliveries import ConsumerLimits, Handler, InFlight
 from photo_pipeline.broker.topology import Topology
-from photo_pipeline.broker.watchdog import CHECK_EVERY_S, ConsumerState, Watchdog
+from photo_pipeline.broker.watchdog import CHECK_INTERVAL_S, ConsumerState, Watchdog
 from photo_pipeline.errors import BrokerUnavailableError, RetryableError
 from photo_pipeline.running.lifecycle import run_in_background
 
@@ -59,7 +59,7 @@ async def consuming(
         try:
             async with (
                 run_in_background(Watchdog(link, consumer.state).run()),
-                run_in_background(consumer.pause_when_useless(writable, link)),
+                run_in_background(consumer.pause_while_blocked(writable, link)),
             ):
                 yield consumer
         finally:
@@ -107,7 +107,7 @@ class Consumer:
             free=in_progress < self._prefetch,
         )
 
-    async def pause_when_useless(self, writable: Writable, link: Link) -> Never:
+    async def pause_while_blocked(self, writable: Writable, link: Link) -> Never:
         """Stop consuming while the queue is paused, or no delivery could be handled.
 
         The second is so while RabbitMQ accepts no messages, as under a memory or disk alarm: photos
@@ -115,7 +115,7 @@ class Consumer:
         RabbitMQ 4.2, an alarm of some hours would use up their delivery limit.
         """
         while True:
-            await asyncio.sleep(CHECK_EVERY_S)
+            await asyncio.sleep(CHECK_INTERVAL_S)
             reason = await self._unusable() or await _failure(writable(PAUSE_AFTER_S))
             try:
                 channel = await link.channel(timeout_s=0)
@@ -123,7 +123,7 @@ class Consumer:
                 continue  # disconnected altogether: the link reconnects
             self._note(reason)
             try:
-                with translated():
+                with amqp_errors():
                     await (self._cancel() if reason else self._consume(channel))
             except BrokerUnavailableError as error:
                 log.warning("consumer.not_switched", queue=self._queue, error=error.message)

@@ -7,7 +7,7 @@ from typing import Final
 import structlog
 from aio_pika.abc import AbstractChannel
 
-from photo_pipeline.broker.connection import connect, translated
+from photo_pipeline.broker.connection import amqp_errors, connect
 from photo_pipeline.broker.topology import Names
 from photo_pipeline.domain.dead_letters.case_file import case_id
 
@@ -36,7 +36,7 @@ class DeadLetterQueues:
         closes. Raises BrokerUnavailableError.
         """
         async with self._lock:
-            with translated():
+            with amqp_errors():
                 async with (
                     asyncio.timeout(TIMEOUT_S),
                     await connect(self._url) as connection,

@@ -19,7 +19,7 @@ from photo_pipeline.running.lifecycle import wait_for_stop
 log = structlog.get_logger()
 
 FIRST_PAUSE_S: Final = 2.0
-LONGEST_PAUSE_S: Final = 30.0
+MAX_PAUSE_S: Final = 30.0
 
 
 class Settlement(Enum):
@@ -129,7 +129,7 @@ class InFlight:
                 settlement = Settlement.REQUEUE
             if settlement is Settlement.ACK or loop.time() > deadline:
                 return settlement
-            pause_s = backoff_s(attempt, first_s=FIRST_PAUSE_S, longest_s=LONGEST_PAUSE_S)
+            pause_s = backoff_s(attempt, first_s=FIRST_PAUSE_S, longest_s=MAX_PAUSE_S)
             if await wait_for_stop(self.stopping, pause_s) or channel.is_closed:
                 break
             # No other consumer has had it since, so the next attempt is no sign of a crash.

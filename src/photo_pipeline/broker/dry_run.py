@@ -6,10 +6,10 @@ from typing import Final
 from aio_pika.abc import AbstractIncomingMessage
 from aio_pika.exceptions import PublishError
 
-from photo_pipeline.broker.connection import connect, translated
+from photo_pipeline.broker.connection import amqp_errors, connect
 from photo_pipeline.broker.publisher import CONFIRM_TIMEOUT_S, as_message
 from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.messages import TrialAnswer, TrialMessage
+from photo_pipeline.domain.messages import DryRunMessage, DryRunResponse
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.errors import MalformedMessageError, TrialUnansweredError
@@ -17,14 +17,16 @@ from photo_pipeline.errors import MalformedMessageError, TrialUnansweredError
 _MAX_ANSWERS: Final = 1  # further ones are ignored
 
 
-async def ask_worker(url: str, names: Names, message: TrialMessage, trace: Trace) -> TrialAnswer:
+async def ask_worker(
+    url: str, names: Names, message: DryRunMessage, trace: Trace
+) -> DryRunResponse:
     """Send *message* to a worker of its stage and return the answer.
 
     Opens a connection for each call, because the queue for the answer must die with it; people
     seldom request dry runs. Raises BrokerUnavailableError, or TrialUnansweredError if no answer
     arrives in time.
     """
-    with translated():
+    with amqp_errors():
         async with await connect(url) as connection:
             channel = await connection.channel(on_return_raises=True)
             answers: asyncio.Queue[bytes] = asyncio.Queue(_MAX_ANSWERS)
@@ -52,10 +54,10 @@ async def ask_worker(url: str, names: Names, message: TrialMessage, trace: Trace
             return await _first(answers, message.stage, limit_s)
 
 
-async def _first(answers: asyncio.Queue[bytes], stage: str, limit_s: float) -> TrialAnswer:
+async def _first(answers: asyncio.Queue[bytes], stage: str, limit_s: float) -> DryRunResponse:
     try:
         async with asyncio.timeout(limit_s):
-            return TrialAnswer.decode(await answers.get())
+            return DryRunResponse.decode(await answers.get())
     except TimeoutError:
         raise TrialUnansweredError(
             f"no worker for stage {stage} answered within {limit_s:.0f} s"

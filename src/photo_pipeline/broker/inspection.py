@@ -6,7 +6,7 @@ from uuid import uuid4
 from aio_pika.abc import AbstractConnection
 from aio_pika.exceptions import ChannelNotFoundEntity
 
-from photo_pipeline.broker.connection import connect, translated
+from photo_pipeline.broker.connection import amqp_errors, connect
 from photo_pipeline.broker.topology import Exchange, Queue, Topology, declare
 
 
@@ -24,7 +24,7 @@ async def inspect_broker(url: str, topology: Topology) -> BrokerState:
     This needs the same permissions as the start of a role, and fails if a queue has other
     arguments. Raises BrokerUnavailableError.
     """
-    with translated():
+    with amqp_errors():
         async with await connect(url) as connection:
             exchanges = [each for each in topology.exchanges if await _exists(connection, each)]
             queues = [each for each in topology.queues if await _exists(connection, each)]

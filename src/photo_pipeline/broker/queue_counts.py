@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from photo_pipeline.broker.connection import Link, translated
+from photo_pipeline.broker.connection import Link, amqp_errors
 
 TIMEOUT_S: Final = 5.0
 
@@ -31,7 +31,7 @@ async def count_messages(link: Link, queues: Iterable[str]) -> dict[str, QueueCo
     memory alarm. A missing queue closes the link's channel, and the link then declares the
     topology again. Raises BrokerUnavailableError.
     """
-    with translated():
+    with amqp_errors():
         channel = await link.channel(timeout_s=0)
         async with asyncio.timeout(TIMEOUT_S):
             results = {

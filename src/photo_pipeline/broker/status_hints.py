@@ -12,7 +12,7 @@ from typing import Final
 from photo_pipeline.domain.messages import StatusEvent, StatusHint, status_hint
 from photo_pipeline.domain.trace_context import Trace
 
-PROGRESS_EVERY_S: Final = 0.25  # soon enough for people
+PROGRESS_INTERVAL_S: Final = 0.25  # soon enough for people
 
 Publish = Callable[[StatusHint, Trace], Coroutine[None, None, None]]
 """Publish a hint; never raises."""
@@ -29,13 +29,13 @@ class StatusHints:
         self._publishing: set[asyncio.Task[None]] = set()
 
     def add(self, *events: StatusEvent, trace: Trace) -> None:
-        """Publish *events* at once, or together with others PROGRESS_EVERY_S after the last hint.
+        """Publish *events* at once, or with others PROGRESS_INTERVAL_S after the last hint.
 
         Does not wait for it.
         """
         self._waiting += ((event, trace) for event in events)
         loop = asyncio.get_running_loop()
-        due = self._published_at + PROGRESS_EVERY_S
+        due = self._published_at + PROGRESS_INTERVAL_S
         if loop.time() >= due or any(event.ends_photo for event in events):
             self._publish_all()
         elif self._timer is None:

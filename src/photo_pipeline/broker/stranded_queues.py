@@ -6,13 +6,13 @@ from typing import Final
 
 from aio_pika.exceptions import ChannelNotFoundEntity
 
-from photo_pipeline.broker.connection import connect, translated
+from photo_pipeline.broker.connection import amqp_errors, connect
 from photo_pipeline.broker.topology import Names, Topology
 
 TIMEOUT_S: Final = 15.0  # a process that stops waits for the search
 
 
-async def count_left(
+async def count_stranded(
     url: str, topology: Topology, prefixes: Iterable[str]
 ) -> dict[str, dict[str, int]]:
     """Return the messages that wait for subscribers, by prefix and queue, if no process consumes.
@@ -21,7 +21,7 @@ async def count_left(
     subscribers and retry delays. Raises BrokerUnavailableError.
     """
     found: dict[str, dict[str, int]] = {}
-    with translated():
+    with amqp_errors():
         async with asyncio.timeout(TIMEOUT_S), await connect(url) as connection:
             for prefix in prefixes:
                 names = Names(prefix)

@@ -22,7 +22,7 @@ from photo_pipeline.errors import BrokerUnavailableError, ConsumerStuckError
 
 log = structlog.get_logger()
 
-CHECK_EVERY_S: Final = 5.0  # one passive declare: no load for RabbitMQ, even from 200 processes
+CHECK_INTERVAL_S: Final = 5.0  # one passive declare: no load for RabbitMQ, even from 200 processes
 OBSERVATIONS: Final = 3
 """A fault must show in this many observations in a row. A single one may fall between the sending
 and the arrival of a delivery, or between a restart of RabbitMQ and the election of a leader."""
@@ -31,7 +31,7 @@ MAX_REBUILDS: Final = 5
 """After so many new connections without a single delivery, another one will not help. A new
 process may: the orchestrator starts it when this one ends."""
 
-LONGEST_IDLE_S: Final = 300.0
+MAX_IDLE_S: Final = 300.0
 """An idle consumer reconnects this often although nothing seems wrong; no photo is affected.
 
 This is for a state of RabbitMQ 3.10 that nothing else ends: after a queue was deleted and declared
@@ -94,11 +94,11 @@ class Watchdog:
         loop = asyncio.get_running_loop()
         self._busy_at = loop.time()
         while True:
-            await asyncio.sleep(CHECK_EVERY_S)
+            await asyncio.sleep(CHECK_INTERVAL_S)
             await self._observe(loop.time())
             if (fault := diagnosis(tuple(self._observations))) is not None:
                 self._rebuild(fault)
-            elif self._observations and loop.time() - self._busy_at > LONGEST_IDLE_S:
+            elif self._observations and loop.time() - self._busy_at > MAX_IDLE_S:
                 self._busy_at = loop.time()
                 self._observations.clear()
                 self._link.rebuild(quietly=True)

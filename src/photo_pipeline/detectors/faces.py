@@ -15,8 +15,8 @@ from photo_pipeline.detectors.inference.bounding_boxes import (
     FRACTION_DIGITS,
     Boxes,
     as_fractions,
+    non_max_suppression,
     overlaps,
-    suppress,
 )
 from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
 from photo_pipeline.detectors.models import FACE_MODEL as MODEL
@@ -102,7 +102,7 @@ def detect(
                     for name, point in zip(LANDMARKS, points[i], strict=True)
                 },
             }
-            for i in suppress(boxes, scores, OVERLAP, most=effort.faces)
+            for i in non_max_suppression(boxes, scores, OVERLAP, most=effort.faces)
         ]
     }
 
@@ -135,7 +135,7 @@ def _search(network: Session, image: Image.Image, least: float, effort: Effort) 
     while True:
         boxes, scores, points = _scan(network, image)
         kept = np.flatnonzero(scores >= least)
-        kept = kept[suppress(boxes[kept], scores[kept], OVERLAP, most=effort.candidates)]
+        kept = kept[non_max_suppression(boxes[kept], scores[kept], OVERLAP, most=effort.candidates)]
         sides = np.sqrt((boxes[kept, 2:] - boxes[kept, :2]).prod(1))
         is_first, is_last = not found, min(image.size) < SMALLEST_PICTURE
         counted.append((is_first | (sides >= SMALLEST)) & (is_last | (sides < LARGEST)))

@@ -9,7 +9,7 @@ from PIL import Image
 
 from photo_pipeline.detectors.detector import Detector, Facts, Thresholds
 from photo_pipeline.detectors.faces import FACES, OVERLAP, Effort, detect, split
-from photo_pipeline.detectors.inference.bounding_boxes import suppress
+from photo_pipeline.detectors.inference.bounding_boxes import non_max_suppression
 from photo_pipeline.detectors.inference.session import Session
 from photo_pipeline.detectors.registry import run_detectors
 from photo_pipeline.domain.stage import Box
@@ -114,7 +114,7 @@ def _detect_all_ways(network: Session, picture: Image.Image, thresholds: Thresho
     boxes[:, 2:] += boxes[:, :2]
     ranks = np.array([face["score"] for face in found], np.float32)
     ranks[:usual] += 1
-    kept = suppress(boxes, ranks, OVERLAP, most=THOROUGH.faces)
+    kept = non_max_suppression(boxes, ranks, OVERLAP, most=THOROUGH.faces)
     return {"faces": [{name: found[i][name] for name in ("box", "score")} for i in kept]}
 
 

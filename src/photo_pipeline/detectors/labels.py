@@ -24,11 +24,11 @@ MAX_LABELS: Final = 5
 """With the default threshold of 0.15, there can be six at most."""
 CENTRE: Final = 0.875
 """Share of the shorter side that is used, as in training."""
-SURE: Final = 0.5
+CONFIDENT: Final = 0.5
 """If no label or group reaches this score, labels must also be found in the mirrored picture with
 its edges: things that ImageNet has no class for often resemble one in a single view only."""
 MEAN: Final = np.array([123.675, 116.28, 103.53], np.float32)  # red, green, blue of ImageNet
-DEVIATION: Final = np.array([58.395, 57.12, 57.375], np.float32)
+STD: Final = np.array([58.395, 57.12, 57.375], np.float32)
 
 GROUPS: Final[Mapping[str, Iterable[int]]] = {
     "airplane": (404, 895),
@@ -60,7 +60,7 @@ def detect(session: Session, picture: Image.Image, thresholds: Thresholds) -> Fa
     """Return ``labels`` and ``groups``, highest score first, with name and score (0 to 1)."""
     scores = _look(session, picture, CENTRE)
     best = scores.max()
-    if thresholds["label"] <= best and max(best, *_groups(scores).values()) < SURE:
+    if thresholds["label"] <= best and max(best, *_groups(scores).values()) < CONFIDENT:
         scores = np.minimum(scores, _look(session, ImageOps.mirror(picture), 1))
     return {
         "labels": _above(zip(NAMES, scores, strict=True), thresholds["label"])[:MAX_LABELS],
@@ -77,7 +77,7 @@ def _look(session: Session, picture: Image.Image, share: float) -> Array:
     side = max(1, round(min(picture.size) * share))
     left, top = (picture.width - side) // 2, (picture.height - side) // 2
     small = shrink(picture, (SIDE, SIDE), (left, top, left + side, top + side), by=BICUBIC)
-    pixels = (np.asarray(small, np.float32) - MEAN) / DEVIATION
+    pixels = (np.asarray(small, np.float32) - MEAN) / STD
     ((scores,),) = run(session, np.ascontiguousarray(pixels.transpose(2, 0, 1)[None]))
     return np.asarray(scores, np.float32)
 

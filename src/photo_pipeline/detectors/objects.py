@@ -10,7 +10,7 @@ import numpy as np
 from PIL import Image
 
 from photo_pipeline.detectors.detector import SCORE_DIGITS, Detector, Facts, Loaded, Thresholds
-from photo_pipeline.detectors.inference.bounding_boxes import as_fractions, suppress
+from photo_pipeline.detectors.inference.bounding_boxes import as_fractions, non_max_suppression
 from photo_pipeline.detectors.inference.model_files import (
     ModelUnavailableError,
     missing_runtime,
@@ -39,7 +39,7 @@ class YoloModel:
     layout: Layout
     names: tuple[str, ...]
     side: int
-    rows_first: bool
+    channels_last: bool
     """Whether the input is rows x columns x RGB, not RGB x rows x columns."""
 
 
@@ -64,14 +64,14 @@ def detect(model: YoloModel, picture: Image.Image, thresholds: Thresholds) -> Fa
                 "score": round(float(scores[i]), SCORE_DIGITS),
                 "box": as_fractions(shown[i], (width, height)),
             }
-            for i in suppress(apart, scores, OVERLAP, most=MAX_OBJECTS)
+            for i in non_max_suppression(apart, scores, OVERLAP, most=MAX_OBJECTS)
         ]
     }
 
 
 def _input(model: YoloModel, pixels: Array) -> Array:
     values = model.layout.feed(pixels)
-    ordered = values if model.rows_first else values.transpose(2, 0, 1)
+    ordered = values if model.channels_last else values.transpose(2, 0, 1)
     return np.ascontiguousarray(ordered[None], np.float32)
 
 
@@ -88,14 +88,14 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
         found = ", ".join(f"{each.type} {each.shape}" for each in inputs)
         raise ModelUnavailableError(f"the object model takes {found}, not one picture in float32")
     shape = inputs[0].shape
-    rows_first = shape[3] == RGB
-    rows, columns = shape[1:3] if rows_first else shape[2:]
+    channels_last = shape[3] == RGB
+    rows, columns = shape[1:3] if channels_last else shape[2:]
     side, *others = {each for each in (rows, columns) if isinstance(each, int)} or {USUAL_SIDE}
     if others:
         raise ModelUnavailableError(
             f"the object model takes {columns} x {rows} pixels, not a square"
         )
-    blank = np.zeros((1, side, side, RGB) if rows_first else (1, RGB, side, side), np.float32)
+    blank = np.zeros((1, side, side, RGB) if channels_last else (1, RGB, side, side), np.float32)
     shapes = [tuple(output.shape) for output in run(session, blank)]
     names = _names(session, labels)
     layout = recognise_layout(shapes, len(names), side)
@@ -105,7 +105,9 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
             f"{len(names)} classes at {side} pixels"
             + (f"; {labels} must have one class a line" if labels else "")
         )
-    model = YoloModel(session=session, layout=layout, names=names, side=side, rows_first=rows_first)
+    model = YoloModel(
+        session=session, layout=layout, names=names, side=side, channels_last=channels_last
+    )
     return Loaded(model, sha256)
 
 

@@ -99,12 +99,12 @@ def _key(number: int, block: int) -> str:
     return f"{number}:{block:04x}"
 
 
-class KnownPicture(BaseModel):
+class BlocklistEntry(BaseModel):
     """A picture that is to stay out.
 
     That of a rejected photo has the photo's id, so that a withdrawn rejection finds it. Any other
-    has its hashes as the id, so that adding it again only changes it. ``place`` is the place in the
-    list; places grow, because MongoDB would take three times as long to index random ones.
+    has its hashes as the id, so that adding it again only changes it. ``sort_key`` orders the list;
+    it grows, because MongoDB would take three times as long to index random ones.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True)
@@ -116,7 +116,7 @@ class KnownPicture(BaseModel):
     photo_id: str | None = None
     by: str | None = None
     at: datetime
-    place: str = Field(default_factory=new_photo_id)
+    sort_key: str = Field(default_factory=new_photo_id, alias="place")
 
     @property
     def likeness(self) -> Likeness:
@@ -124,21 +124,21 @@ class KnownPicture(BaseModel):
         return Likeness(self.sha256, self.hash)
 
 
-def known_photo(photo: Photo, *, label: str, by: str | None, at: datetime) -> KnownPicture:
+def blocklist_entry(photo: Photo, *, label: str, by: str | None, at: datetime) -> BlocklistEntry:
     """Return the entry that keeps the picture of *photo* out."""
     sha256, hash_ = Likeness.of(photo)
-    return KnownPicture(
+    return BlocklistEntry(
         id=photo.id, label=label, sha256=sha256, hash=hash_, photo_id=photo.id, by=by, at=at
     )
 
 
 def listed_picture(
     sha256: str | None, hash_: str | None, *, label: str, by: str | None, at: datetime
-) -> KnownPicture:
+) -> BlocklistEntry:
     """Return the entry for a picture of which at least one hash is known."""
     # Different for one hash and for both, so that no list takes a hash from another one's entry.
     id_ = f"{hash_}-{sha256[:16]}" if hash_ and sha256 else hash_ or sha256 or ""
-    return KnownPicture(id=id_, label=label, sha256=sha256, hash=hash_, by=by, at=at)
+    return BlocklistEntry(id=id_, label=label, sha256=sha256, hash=hash_, by=by, at=at)
 
 
 def approved(photo: Photo) -> bool:

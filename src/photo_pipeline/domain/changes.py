@@ -126,7 +126,7 @@ def stage_done(
     next_stage: str | None,
     moderation: Moderation | None = None,
     moves: bool = False,
-    known: str | None = None,
+    blocklist_label: str | None = None,
     first_run: bool = False,
     alt_text: str | None = None,
     attempt: int,
@@ -136,8 +136,9 @@ def stage_done(
     """Record the results of a stage, and that the photo now waits for *next_stage*.
 
     Detection also updates *moderation*, the verdict so far, and is legal only while the photo has
-    that verdict. *moves*: the photo is an animation. *known* is the label of a picture that is to
-    stay out. *alt_text* is that of the photo, which the one in its file does not replace.
+    that verdict. *moves*: the photo is an animation. *blocklist_label* is the label of a picture
+    that is to stay out. *alt_text* is that of the photo, which the one in its file does not
+    replace.
     """
     sets = _slot(
         stage,
@@ -158,11 +159,11 @@ def stage_done(
             del of_file[ALT_TEXT]
     if stage == DETECT:
         sets["found"] = SearchTerms.of(facts).model_dump(mode="python")
-        if moderation is not None or known is not None:
+        if moderation is not None or blocklist_label is not None:
             before = moderation
             if first_run and before is not None:  # the picture may be let in since the upload
-                before = awaiting(before.gate, before, known=known, at=at)
-            verdict = after_detection(before, facts, at, moves=moves, known=known)
+                before = awaiting(before.gate, before, known=blocklist_label, at=at)
+            verdict = after_detection(before, facts, at, moves=moves, known=blocklist_label)
             sets["moderation"] = verdict.model_dump(mode="python") if verdict else None
             expects = _same_verdict(moderation)
     if next_stage is None:  # until ``photo_done``, before which the worker may crash
@@ -242,12 +243,13 @@ def photo_requeued(
     pipeline: Sequence[str],
     from_stage: str,
     alt_text: str | None = None,
-    known: str | None = None,
+    blocklist_label: str | None = None,
     at: datetime,
 ) -> Change:
     """Start another run at *from_stage*; earlier stages are not repeated.
 
-    *alt_text* replaces that of the photo. *known* is the label of a picture that is to stay out.
+    *alt_text* replaces that of the photo. *blocklist_label* is the label of a picture that is to
+    stay out.
 
     The results of repeated stages stay until new ones replace them. Legal only while the verdict is
     that of *photo*, because a moderator may decide at the same time and that decision must stand.
@@ -259,12 +261,14 @@ def photo_requeued(
         old = photo.stages.get(name, StageSlot())
         repeated[name] = StageSlot(recipe=old.recipe, renditions=old.renditions, facts=old.facts)
     repeated[from_stage] = repeated[from_stage].model_copy(update={"queued_at": at})
-    moderation = awaiting(preset.gate, photo.moderation, known=known, at=at)
+    moderation = awaiting(preset.gate, photo.moderation, known=blocklist_label, at=at)
     if moderation is not None:
         if DETECT in reused:
             facts = reused[DETECT].facts
-            moderation = after_detection(moderation, facts, at, moves=photo.moves, known=known)
-        elif photo.moderation and known is None and _stays_passed(photo, preset):
+            moderation = after_detection(
+                moderation, facts, at, moves=photo.moves, known=blocklist_label
+            )
+        elif photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
             moderation = photo.moderation.model_copy(update={"gate": preset.gate})
     return Change(
         photo_status=PhotoStatus.QUEUED,
@@ -349,22 +353,26 @@ def photo_judged(photo: Photo, moderation: Moderation, *, at: datetime) -> Chang
 
 
 def decision_withdrawn(
-    photo: Photo, *, by: str, reason: str | None, known: str | None = None, at: datetime
+    photo: Photo, *, by: str, reason: str | None, blocklist_label: str | None = None, at: datetime
 ) -> Change:
     """Withdraw the moderators' decision, so that the verdict of detection applies again.
 
-    *known* is the label of a picture that is to stay out. Legal under the same condition as a
-    decision, and published like one.
+    *blocklist_label* is the label of a picture that is to stay out. Legal under the same condition
+    as a decision, and published like one.
     """
     before = photo.moderation or Moderation(gate=Gate.OFF)
     moderation = judged(
-        Moderation(gate=before.gate), photo.facts(DETECT), at, moves=photo.moves, known=known
+        Moderation(gate=before.gate),
+        photo.facts(DETECT),
+        at,
+        moves=photo.moves,
+        known=blocklist_label,
     )
     if moderation.released and before.band not in (None, moderation.band):
         # Detection flagged it, and passed it only in a later run, which releases nothing.
         flagged = {"verdict": Verdict.REVIEW, "by": None, "reason": FLAGGED, "at": at}
         moderation = before.model_copy(update=flagged)
-    elif _awaits_detection(photo) and known is None and moderation.band in (None, "ok"):
+    elif _awaits_detection(photo) and blocklist_label is None and moderation.band in (None, "ok"):
         moderation = Moderation(gate=before.gate)  # facts of an earlier run release nothing
     entry = TimelineEntry(at=at, type=EventType.PHOTO_UNDECIDED, by=by, reason=reason)
     return _verdict_changed(photo, moderation, entry)

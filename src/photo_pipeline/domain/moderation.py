@@ -89,7 +89,7 @@ def awaiting(
         if before.verdict in BY_A_PERSON:
             kept = before.model_copy(update={"gate": gate})
             return None if loses_gate and kept.released else kept
-        if before.verdict in WAITING and (known is not None or not known_label(before)):
+        if before.verdict in WAITING and (known is not None or not blocklist_label_of(before)):
             kept = before if loses_gate else before.model_copy(update={"gate": gate})
             return kept if known is None else _blocked(kept, known, at)
         if loses_gate and not before.released:
@@ -118,7 +118,9 @@ def after_detection(
     after = judged(before, facts, at, moves=moves, known=known)
     if before.verdict in WAITING and known is None and (after.released or after.band is None):
         # This run may have another hash, so the next one must not take the picture as let in.
-        return before.model_copy(update={"reason": _WAS_KNOWN} if known_label(before) else {})
+        return before.model_copy(
+            update={"reason": _WAS_KNOWN} if blocklist_label_of(before) else {}
+        )
     return after
 
 
@@ -167,7 +169,7 @@ def _blocked(before: Moderation, known: str, at: datetime | None) -> Moderation:
     return before.model_copy(update={"verdict": Verdict.BLOCKED, "reason": reason, "at": at})
 
 
-def known_label(moderation: Moderation | None) -> str | None:
+def blocklist_label_of(moderation: Moderation | None) -> str | None:
     """Return the label of the known picture for which a photo is blocked, else None."""
     if moderation is None or moderation.verdict is not Verdict.BLOCKED:
         return None

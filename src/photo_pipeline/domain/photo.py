@@ -207,9 +207,14 @@ class Photo(_Facts):
     owed_since: datetime | None = None
 
     @property
-    def place(self) -> str:
+    def sort_key(self) -> str:
         """The place in lists, newest first: an id, which begins with the time of the upload."""
         return self.listed_as or self.id
+
+    @property
+    def place(self) -> str:
+        """The released name of ``sort_key``."""
+        return self.sort_key
 
     @property
     def trace(self) -> Trace:

@@ -13,7 +13,7 @@ from pydantic_core import CoreSchema, core_schema
 
 from photo_pipeline.errors import BodyTooLargeError, InvalidRequestError
 from photo_pipeline.text.typed_text import (
-    TYPING_ERROR,
+    MIN_SIMILARITY,
     clean,
     decode_text,
     find_similar,
@@ -65,7 +65,7 @@ def parse_query(
         if name is not None:
             values[name].append(value)
         elif (exact or given not in _CACHE_BUSTERS) and (
-            strict or find_similar(given, fields, likeness=TYPING_ERROR)
+            strict or find_similar(given, fields, likeness=MIN_SIMILARITY)
         ):
             raise InvalidRequestError(f"invalid query: {given}: {unknown_field(model)}")
     one = {name for name in values if get_origin(fields[name].annotation) is not tuple}

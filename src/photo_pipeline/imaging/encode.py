@@ -25,9 +25,12 @@ from photo_pipeline.imaging.modes import (
     with_palette,
     without_hidden_colours,
 )
+from photo_pipeline.moved_names import find_moved_names
+
+__getattr__ = find_moved_names(__name__)
 
 QUALITY: Final = {"jpeg": 82, "webp": 82, "avif": 60}
-LEAST_QUALITY: Final = 60
+MIN_QUALITY: Final = 60
 """Of a JPEG: below it, blocks become visible in a photograph that had none."""
 JPEG_EXCESS: Final = {"jpeg": 1.0, "webp": 1.2, "avif": 1.7}
 """How many times the bytes of each format a JPEG has, if the photograph was compressed before."""
@@ -139,7 +142,7 @@ def _quality_by_size(size: int, image: Image.Image, format_: str) -> int:
     excess = len(jpeg.data) / size / JPEG_EXCESS[format_]
     # The steps of a JPEG's colours are proportional to 100 - quality, and its bytes to about the
     # root of their inverse.
-    quality = max(LEAST_QUALITY, 100 - (100 - QUALITY["jpeg"]) * excess**2)
+    quality = max(MIN_QUALITY, 100 - (100 - QUALITY["jpeg"]) * excess**2)
     return round(quality * QUALITY[format_] / QUALITY["jpeg"])
 
 

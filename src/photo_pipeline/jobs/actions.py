@@ -18,7 +18,7 @@ from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus
 from photo_pipeline.errors import PermanentError, UnknownPhotoError, UnknownStageError
 from photo_pipeline.outbox import begin_run, erase_deleted
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.blocklist import KnownPictures, label_to_hold
+from photo_pipeline.storage.blocklist import Blocklist, label_to_hold
 from photo_pipeline.storage.dead_letters import DeadLetters
 from photo_pipeline.storage.interfaces import Jobs
 from photo_pipeline.storage.photos import Photos, find_photo, mark_deleted
@@ -43,9 +43,7 @@ class Reprocess:
     A photo in progress finishes its run first.
     """
 
-    def __init__(
-        self, jobs: Jobs, photos: Photos, known: KnownPictures, publisher: Publisher
-    ) -> None:
+    def __init__(self, jobs: Jobs, photos: Photos, known: Blocklist, publisher: Publisher) -> None:
         self._jobs = jobs
         self._photos = photos
         self._known = known
@@ -83,7 +81,7 @@ class Reprocess:
                 preset=planned.preset,
                 pipeline=planned.pipeline,
                 from_stage=job.from_stage,
-                known=await label_to_hold(photo, self._known),
+                blocklist_label=await label_to_hold(photo, self._known),
                 at=utc_now(),
             )
         except UnknownStageError:  # photos with this preset do not go through the stage

@@ -6,17 +6,17 @@ from typing import Final
 from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.status import TERMINAL, PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.jobs.throttle import MAX_ACTIVE, QueueRoom
+from photo_pipeline.jobs.throttle import MAX_ACTIVE, Throttle
 from photo_pipeline.outbox import start_background
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.photos import Photos
 
-EVERY_S: Final = 1.0  # how long a new upload waits at least
+INTERVAL_S: Final = 1.0  # how long a new upload waits at least
 STEP_S: Final = 0.1  # from one look at the queues to the next, while photos wait
 
 
 async def start_waiting(
-    room: QueueRoom, photos: Photos, publisher: Publisher, stop: asyncio.Event
+    room: Throttle, photos: Photos, publisher: Publisher, stop: asyncio.Event
 ) -> int:
     """Start photos while any wait; return how many. May raise a RetryableError.
 
@@ -36,9 +36,9 @@ async def start_waiting(
     return started
 
 
-async def _free(room: QueueRoom, active: int) -> int:
+async def _free(room: Throttle, active: int) -> int:
     try:
-        return await room.photos(active)
+        return await room.may_start(active)
     except BrokerUnavailableError:
         return 0
 

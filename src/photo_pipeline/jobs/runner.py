@@ -23,19 +23,19 @@ from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, JobAction, J
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError, RetryableError
 from photo_pipeline.jobs.actions import SKIPPED, Action
-from photo_pipeline.jobs.throttle import MAX_ACTIVE, QueueRoom
+from photo_pipeline.jobs.throttle import MAX_ACTIVE, Throttle
 from photo_pipeline.running.lifecycle import only_first_error, wait_for_stop
 from photo_pipeline.storage.interfaces import Jobs
 from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
 
-EVERY_S: Final = 1.0  # how long a new job waits
+INTERVAL_S: Final = 1.0  # how long a new job waits
 STEP_S: Final = 0.1  # from one look at the queues to the next, while there is a job
 PAUSE_S: Final = 2.0  # after an error
 LEAD_S: Final = 10.0  # how long jobs rest after the process that worked on them has died
 
-DROP_LISTS_EVERY_S: Final = 3600.0
+DROP_LISTS_INTERVAL_S: Final = 3600.0
 
 NEED_WORKERS: Final = frozenset({JobAction.REPROCESS})
 
@@ -52,7 +52,7 @@ class JobRunner:
     actions: Mapping[JobAction, Action]
     process: str
     role: str = "leader"
-    room: QueueRoom | None = None  # for actions that need workers
+    room: Throttle | None = None  # for actions that need workers
 
     async def run(self, stop: asyncio.Event) -> int:
         """Work on jobs until none is left. May raise a RetryableError.
@@ -88,7 +88,7 @@ class JobRunner:
         if not active or self.room is None:
             return 0
         try:
-            return await self.room.photos(sum(active)) / len(active)
+            return await self.room.may_start(sum(active)) / len(active)
         except BrokerUnavailableError:  # photos that were started can end nevertheless
             return 0
 

@@ -27,7 +27,7 @@ MAX_ACTIVE: Final = 200
 SPEED_OVER_S: Final = 2.0
 
 
-class QueueRoom:
+class Throttle:
     """How much room the workers have for photos that can wait.
 
     ``places`` is how many photos they have taken at a time, which depends on their number and
@@ -45,14 +45,14 @@ class QueueRoom:
         self._clock = clock
         self._at = self._busy_at = clock()
         self._ended = 0
-        self.places = 1
+        self.slots = 1
         self.speed = 0.0
 
     def add_ended(self, photos: int) -> None:
         """Count photos whose run has ended."""
         self._ended += photos
 
-    async def photos(self, active: int) -> int:
+    async def may_start(self, active: int) -> int:
         """Return how many photos may be started while *active* ones have not ended.
 
         Raises BrokerUnavailableError.
@@ -61,19 +61,19 @@ class QueueRoom:
         ready = sum(count.ready for count in counts.values())
         self._measure()
         if ready:  # the workers are busy; a photo can also be on its way to one
-            self.places = max(1, active - ready, self.places - 1)
+            self.slots = max(1, active - ready, self.slots - 1)
             self._busy_at = self._at
         else:
-            self.places = max(self.places, active)
+            self.slots = max(self.slots, active)
         if ready > self.speed * FULL_S:
             return 0
         ahead = round(self.speed * AHEAD_S)
-        if active >= self.places and self._at - self._busy_at >= TRY_S:
+        if active >= self.slots and self._at - self._busy_at >= TRY_S:
             self._busy_at = self._at
             ahead = max(1, ahead)
         # Photos that wait for another attempt are active too. When they end, others must not follow
         # all at once.
-        return max(0, min(self.places + ahead - active, ahead + 1))
+        return max(0, min(self.slots + ahead - active, ahead + 1))
 
     def _measure(self) -> None:
         now = self._clock()

@@ -27,7 +27,7 @@ from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
 
-EVERY_S: Final = 30.0
+INTERVAL_S: Final = 30.0
 """Lost messages are rare, and each photo has already waited for the margin."""
 
 MARGIN_S: Final = 60.0

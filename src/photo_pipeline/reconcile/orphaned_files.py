@@ -32,12 +32,12 @@ AGE_UNKNOWN: Final = timedelta(days=7)
 """For files of photos without a status document. A database restored from last night's backup does
 not contain today's photos; this leaves time to notice and repair that."""
 
-EVERY_S: Final = 300.0
+INTERVAL_S: Final = 300.0
 """Sweeps one of 256 shards at a time: all of them within a day, without load peaks on a large
 storage."""
 
 
-def sweep_chore(
+def sweep_task(
     photos: Photos, blobs: Blobs, metrics: Metrics
 ) -> Callable[[asyncio.Event], Awaitable[int]]:
     """Return a chore that sweeps another shard each time; it may raise a RetryableError.

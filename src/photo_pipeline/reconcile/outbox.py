@@ -32,7 +32,7 @@ log = structlog.get_logger()
 MIN_AGE_S: Final = PATIENCE_S + 2 * CONFIRM_TIMEOUT_S
 """The API may still be publishing what has been pending for a shorter time."""
 
-EVERY_S: Final = 2.0
+INTERVAL_S: Final = 2.0
 """How long an accepted photo waits once RabbitMQ is back."""
 
 RECONNECT_S: Final = 5.0

@@ -9,7 +9,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 
-EVERY_S: Final = 5.0
+INTERVAL_S: Final = 5.0
 """Jobs begin slowly while any photo has outdated keys, and finding none costs two lookups."""
 PAUSE_S: Final = 0.05
 """After each batch, so that MongoDB has time for uploads. A million photos take half an hour."""
@@ -23,7 +23,7 @@ UPGRADE: Final = timedelta(hours=1)
 Keys of an earlier version are recognised at any time."""
 
 
-def renew_chore(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[int]]:
+def reindex_task(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[int]]:
     """Return the chore that adds and corrects search keys."""
     started = utc_now()
     since = started - UPGRADE

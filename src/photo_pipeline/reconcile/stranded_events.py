@@ -13,21 +13,21 @@ from photo_pipeline.storage.mongo.installation import MongoTopologyPrefixes
 
 log = structlog.get_logger()
 
-EVERY_S: Final = 3600.0
+INTERVAL_S: Final = 3600.0
 
 CountLeft = Callable[[Iterable[str]], Awaitable[Mapping[str, Mapping[str, int]]]]
 """Return how many messages no process takes, by prefix and queue."""
 
 
-async def warn_of_left_events(
-    prefix: str, prefixes: MongoTopologyPrefixes, count_left: CountLeft, _: asyncio.Event
+async def warn_of_stranded_events(
+    prefix: str, prefixes: MongoTopologyPrefixes, count_stranded: CountLeft, _: asyncio.Event
 ) -> int:
     """Log the queues of earlier prefixes that still have events; repair nothing.
 
     Raises BrokerUnavailableError or StoreUnavailableError.
     """
     if others := await prefixes.others(prefix):
-        for other, queues in (await count_left(others)).items():
+        for other, queues in (await count_stranded(others)).items():
             log.warning(
                 "events.left_behind",
                 queues=dict(queues),

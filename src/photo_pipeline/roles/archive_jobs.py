@@ -17,7 +17,7 @@ from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.actions import DONE, SKIPPED, Action
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.running.periodic import Chore, run_chores
+from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.storage.photos import Photos, find_photo
 from photo_pipeline.subscribers.archive import Archive
 from photo_pipeline.urls.public_url import PublicUrl
@@ -68,7 +68,7 @@ async def filling_archive(
         process=resources.worker,
         role="archive",
     )
-    chore = Chore("archive", jobs.EVERY_S, runner.run)
+    chore = PeriodicTask("archive", jobs.INTERVAL_S, runner.run)
     # Cancelled at the end: whoever goes on with the job copies what is missing.
-    async with run_in_background(run_chores([chore], asyncio.Event(), create_indexes=())):
+    async with run_in_background(run_periodic_tasks([chore], asyncio.Event(), create_indexes=())):
         yield

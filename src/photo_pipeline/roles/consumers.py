@@ -62,7 +62,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
                 name=name,
                 runner=runner,
                 recorder=recorder,
-                known=resources.known,
+                blocklist=resources.blocklist,
                 failures=failures,
                 metrics=resources.metrics,
                 worker=worker,

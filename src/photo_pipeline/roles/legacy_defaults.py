@@ -17,7 +17,7 @@ NOTICE: Final = (
 )
 
 
-def left_open(settings: Settings, roles: Collection[str]) -> list[str]:
+def insecure_defaults(settings: Settings, roles: Collection[str]) -> list[str]:
     """Return what the earlier defaults leave open in a process with *roles*, and strict ones not.
 
     Nothing if the operator has chosen the defaults.
@@ -38,7 +38,7 @@ def left_open(settings: Settings, roles: Collection[str]) -> list[str]:
 
 def notice(settings: Settings, roles: Collection[str], defaults: Defaults) -> str | None:
     """Return a line for operators if earlier defaults hold and leave something open."""
-    return NOTICE if defaults.strict is False and left_open(settings, roles) else None
+    return NOTICE if defaults.strict is False and insecure_defaults(settings, roles) else None
 
 
 async def report_earlier_defaults(
@@ -47,4 +47,4 @@ async def report_earlier_defaults(
     """Log what is open, as soon as it is known which defaults hold."""
     await defaults.known()
     if notice(settings, roles, defaults):
-        log.warning("defaults.earlier", open=left_open(settings, roles), remedy=REMEDY)
+        log.warning("defaults.earlier", open=insecure_defaults(settings, roles), remedy=REMEDY)

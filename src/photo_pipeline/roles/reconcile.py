@@ -9,24 +9,24 @@ from typing import Final
 from photo_pipeline.broker.connection import Link, open_link
 from photo_pipeline.broker.dead_letter_queues import DeadLetterQueues
 from photo_pipeline.broker.queue_counts import count_messages
-from photo_pipeline.broker.stranded_queues import count_left
+from photo_pipeline.broker.stranded_queues import count_stranded
 from photo_pipeline.domain.runs.job import JobAction
+from photo_pipeline.jobs import background_uploads
+from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.actions import Reprocess, delete_photos
-from photo_pipeline.jobs.throttle import QueueRoom
+from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.reconcile import (
-    background,
     deleted_texts,
-    jobs,
-    left_events,
     lost_messages,
     orphaned_files,
     outbox,
     search_keys,
+    stranded_events,
 )
 from photo_pipeline.reconcile.dead_letters import PREFETCH, DeadLetterRecorder
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
-from photo_pipeline.running.periodic import Chore, run_chores
+from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.storage.mongo import tombstones
 from photo_pipeline.storage.mongo.installation import MongoTopologyPrefixes
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
@@ -49,8 +49,8 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
     )
     stores = (
         *(photos, dead_letters, resources.deliveries, resources.idempotency),
-        *(resources.sessions, resources.upload_addresses, resources.upload_counts, resources.jobs),
-        *(resources.batches, resources.known, resources.downloads),
+        *(resources.sessions, resources.upload_urls, resources.upload_counts, resources.jobs),
+        *(resources.batches, resources.blocklist, resources.downloads),
     )
     create_indexes = [store.ensure_indexes for store in stores]
     stop = asyncio.Event()
@@ -62,14 +62,16 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
         asyncio.TaskGroup() as group,
     ):
         chores = _chores(resources, link, dead_queues)
-        group.create_task(run_chores(chores, stop, create_indexes=create_indexes))
+        group.create_task(run_periodic_tasks(chores, stop, create_indexes=create_indexes))
         try:
             yield
         finally:
             stop.set()
 
 
-def _chores(resources: Resources, link: Link, dead_queues: DeadLetterQueues) -> tuple[Chore, ...]:
+def _chores(
+    resources: Resources, link: Link, dead_queues: DeadLetterQueues
+) -> tuple[PeriodicTask, ...]:
     settings, photos, blobs = resources.settings, resources.photos, resources.blobs
     publisher, metrics, dead_letters = (
         resources.publisher,
@@ -93,10 +95,10 @@ def _chores(resources: Resources, link: Link, dead_queues: DeadLetterQueues) -> 
         jobs=resources.jobs,
         photos=photos,
         actions={
-            JobAction.REPROCESS: Reprocess(resources.jobs, photos, resources.known, publisher),
+            JobAction.REPROCESS: Reprocess(resources.jobs, photos, resources.blocklist, publisher),
             JobAction.DELETE: delete_photos(photos, blobs, publisher, dead_letters),
         },
-        room=QueueRoom(search.queues.values(), count_queues),
+        room=Throttle(search.queues.values(), count_queues),
         process=resources.worker,
     )
 
@@ -104,19 +106,19 @@ def _chores(resources: Resources, link: Link, dead_queues: DeadLetterQueues) -> 
         await resources.jobs.drop_lists()
         return 0
 
-    room = QueueRoom(search.queues.values(), count_queues)
-    start_waiting = partial(background.start_waiting, room, photos, publisher)
+    room = Throttle(search.queues.values(), count_queues)
+    start_waiting = partial(background_uploads.start_waiting, room, photos, publisher)
     flush_outbox = partial(
         outbox.flush_outbox, photos, blobs, publisher, metrics, dead_letters=dead_letters
     )
-    warn_of_left_events = partial(
-        left_events.warn_of_left_events,
+    warn_of_stranded_events = partial(
+        stranded_events.warn_of_stranded_events,
         resources.names.prefix,
         MongoTopologyPrefixes(resources.database),
-        partial(count_left, settings.broker.amqp_url, resources.topology),
+        partial(count_stranded, settings.broker.amqp_url, resources.topology),
     )
-    sweep = orphaned_files.sweep_chore(photos, blobs, metrics)
-    renew_keys = search_keys.renew_chore(MongoSearchKeys(resources.database))
+    sweep = orphaned_files.sweep_task(photos, blobs, metrics)
+    renew_keys = search_keys.reindex_task(MongoSearchKeys(resources.database))
     erase_texts = deleted_texts.DeletedTexts(
         dead_letters=dead_letters,
         photos=photos,
@@ -124,13 +126,13 @@ def _chores(resources: Resources, link: Link, dead_queues: DeadLetterQueues) -> 
         clear_tombstones=partial(tombstones.clear_texts, resources.database),
     )
     return (
-        Chore("outbox", outbox.EVERY_S, flush_outbox),
-        Chore("background uploads", background.EVERY_S, start_waiting),
-        Chore("jobs", jobs.EVERY_S, runner.run),
-        Chore("lists of jobs", jobs.DROP_LISTS_EVERY_S, drop_lists),
-        Chore("lost messages", lost_messages.EVERY_S, republish_lost),
-        Chore("orphaned files", orphaned_files.EVERY_S, sweep),
-        Chore("search keys", search_keys.EVERY_S, renew_keys),
-        Chore("texts of deleted photos", deleted_texts.INTERVAL_S, erase_texts),
-        Chore("left events", left_events.EVERY_S, warn_of_left_events),
+        PeriodicTask("outbox", outbox.INTERVAL_S, flush_outbox),
+        PeriodicTask("background uploads", background_uploads.INTERVAL_S, start_waiting),
+        PeriodicTask("jobs", jobs.INTERVAL_S, runner.run),
+        PeriodicTask("lists of jobs", jobs.DROP_LISTS_INTERVAL_S, drop_lists),
+        PeriodicTask("lost messages", lost_messages.INTERVAL_S, republish_lost),
+        PeriodicTask("orphaned files", orphaned_files.INTERVAL_S, sweep),
+        PeriodicTask("search keys", search_keys.INTERVAL_S, renew_keys),
+        PeriodicTask("texts of deleted photos", deleted_texts.INTERVAL_S, erase_texts),
+        PeriodicTask("left events", stranded_events.INTERVAL_S, warn_of_stranded_events),
     )

@@ -24,7 +24,7 @@ from photo_pipeline.storage.defaults import Defaults, reading_defaults
 from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.batches import MongoBatches
-from photo_pipeline.storage.mongo.blocklist import MongoKnownPictures
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.client import READINESS_S, Database, check, open_database
 from photo_pipeline.storage.mongo.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.delivery_log import MongoDeliveryLog
@@ -34,7 +34,7 @@ from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.sessions import MongoSessions
 from photo_pipeline.storage.mongo.upload_counts import MongoUploadCounts
-from photo_pipeline.storage.mongo.upload_urls import MongoUploadAddresses
+from photo_pipeline.storage.mongo.upload_urls import MongoUploadUrls
 from photo_pipeline.text.typed_text import parse_word
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -51,13 +51,13 @@ class Resources:
     deliveries: MongoDeliveryLog
     idempotency: MongoIdempotencyKeys
     sessions: MongoSessions
-    upload_addresses: MongoUploadAddresses
+    upload_urls: MongoUploadUrls
     upload_counts: MongoUploadCounts
     downloads: MongoDownloads
     batches: MongoBatches
     dead_letters: MongoDeadLetters
     jobs: MongoJobs
-    known: MongoKnownPictures
+    blocklist: MongoBlocklist
     publisher: Publisher
     public_url: PublicUrl
     names: Names
@@ -149,13 +149,13 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
             deliveries=MongoDeliveryLog(database),
             idempotency=MongoIdempotencyKeys(database),
             sessions=MongoSessions(database),
-            upload_addresses=MongoUploadAddresses(database),
+            upload_urls=MongoUploadUrls(database),
             upload_counts=MongoUploadCounts(database),
             downloads=MongoDownloads(database),
             batches=MongoBatches(database),
             dead_letters=MongoDeadLetters(database),
             jobs=MongoJobs(database),
-            known=MongoKnownPictures(database),
+            blocklist=MongoBlocklist(database),
             publisher=publisher,
             public_url=public_url,
             names=names,

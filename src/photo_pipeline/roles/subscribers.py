@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from photo_pipeline.subscribers.archive import Archive
 
 DISTRIBUTED_AT_ONCE: Final = 100  # events that wait for RabbitMQ's confirms only
-NOTE_EVERY_S: Final = 60.0
+HEARTBEAT_INTERVAL_S: Final = 60.0
 
 log = structlog.get_logger()
 
@@ -107,7 +107,7 @@ async def _note_regularly(note: Callable[[], Awaitable[None]]) -> Never:
             await note()
         except StoreUnavailableError as error:
             log.debug("subscriber.not_noted", error=error.message)
-        await asyncio.sleep(NOTE_EVERY_S)
+        await asyncio.sleep(HEARTBEAT_INTERVAL_S)
 
 
 @asynccontextmanager

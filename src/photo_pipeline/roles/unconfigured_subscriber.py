@@ -17,7 +17,7 @@ from photo_pipeline.subscribers import Handle
 REMEMBERED: Final = timedelta(minutes=10)
 """How long events are kept for a process that has the setting, after it was last seen. Somebody who
 removes the setting everywhere sees the events end after this time."""
-ASK_EVERY: Final = timedelta(seconds=5)
+POLL_INTERVAL: Final = timedelta(seconds=5)
 
 
 @dataclass(slots=True, kw_only=True)
@@ -35,7 +35,7 @@ class HandleWithoutSetting:
     async def __call__(self, event: OutcomeEvent) -> None:
         """Handle *event*; raise MissingSettingError to leave it to the other process."""
         now = utc_now()
-        if self._asked_at is None or now - self._asked_at > ASK_EVERY:
+        if self._asked_at is None or now - self._asked_at > POLL_INTERVAL:
             self._last, self._asked_at = await self.uses.last(self.subscriber), now
         # After a stop of all processes, this one may be the first that runs again.
         if self._last and now - max(self._last.at, self._started_at) < REMEMBERED:

@@ -25,7 +25,7 @@ CreateIndexes = Callable[[], Awaitable[None]]
 
 
 @dataclass(frozen=True, slots=True)
-class Chore:
+class PeriodicTask:
     """Something to repair every *every_s* seconds.
 
     ``do`` gets the stop event and returns how many photos it has repaired. It may raise a
@@ -37,8 +37,8 @@ class Chore:
     do: Callable[[asyncio.Event], Awaitable[int]]
 
 
-async def run_chores(
-    chores: Sequence[Chore], stop: asyncio.Event, *, create_indexes: Sequence[CreateIndexes]
+async def run_periodic_tasks(
+    chores: Sequence[PeriodicTask], stop: asyncio.Event, *, create_indexes: Sequence[CreateIndexes]
 ) -> None:
     """Run all *chores* concurrently until *stop*, and create missing indexes meanwhile."""
     async with asyncio.TaskGroup() as group:
@@ -50,7 +50,7 @@ async def run_chores(
             task.cancel()
 
 
-async def _repeat(chore: Chore, stop: asyncio.Event) -> None:
+async def _repeat(chore: PeriodicTask, stop: asyncio.Event) -> None:
     while not stop.is_set():
         try:
             if photos := await chore.do(stop):

@@ -24,7 +24,7 @@ CHUNK_BYTES: Final = 1024 * 1024
 """Size of a streamed chunk. Large enough that one thread call per chunk costs little compared with
 the disk, small enough that a hundred concurrent streams fit in memory."""
 
-_LONGEST_NAME: Final = 100  # characters; file systems allow 255 bytes
+_MAX_NAME_LENGTH: Final = 100  # characters; file systems allow 255 bytes
 _UNSAFE: Final = re.compile(r"[^A-Za-z0-9._-]+")
 _MISREAD: Final = re.compile(r"(?<=Slow)(?=Down)|(?<=Internal)(?=Error)")
 """Between words that clients of S3 take for a failure, wherever an answer has them."""
@@ -196,6 +196,6 @@ def safe_name(filename: str) -> str:
     name = PurePosixPath(filename.replace("\\", "/")).name
     cleaned = _UNSAFE.sub("_", name).lstrip(".")
     stem, dot, extension = cleaned.rpartition(".")
-    if dot and len(extension) < _LONGEST_NAME // 2:
-        return f"{stem[: _LONGEST_NAME - len(extension) - 1] or 'photo'}.{extension}"
-    return cleaned[:_LONGEST_NAME] or "photo"
+    if dot and len(extension) < _MAX_NAME_LENGTH // 2:
+        return f"{stem[: _MAX_NAME_LENGTH - len(extension) - 1] or 'photo'}.{extension}"
+    return cleaned[:_MAX_NAME_LENGTH] or "photo"

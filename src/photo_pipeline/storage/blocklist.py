@@ -3,12 +3,12 @@
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Protocol
 
-from photo_pipeline.domain.blocklist import KnownPicture, Likeness, approved, likenesses
-from photo_pipeline.domain.moderation import known_label
+from photo_pipeline.domain.blocklist import BlocklistEntry, Likeness, approved, likenesses
+from photo_pipeline.domain.moderation import blocklist_label_of
 from photo_pipeline.domain.photo import DETECT, Photo
 
 
-class KnownPictures(Protocol):
+class Blocklist(Protocol):
     """The pictures that are to stay out. Every method may raise StoreUnavailableError."""
 
     async def ensure_indexes(self) -> None:
@@ -20,7 +20,7 @@ class KnownPictures(Protocol):
         The picture with the id *ignore* does not count.
         """
 
-    async def put(self, pictures: Sequence[KnownPicture]) -> int:
+    async def put(self, pictures: Sequence[BlocklistEntry]) -> int:
         """Remember *pictures*, instead of those with the same ids; return how many are new."""
 
     async def remove(self, picture_id: str) -> bool:
@@ -34,7 +34,7 @@ class KnownPictures(Protocol):
 
     async def page(
         self, before: str | None, limit: int, label: str | None = None
-    ) -> list[KnownPicture]:
+    ) -> list[BlocklistEntry]:
         """Return at most *limit* pictures, newest first, that come after the place *before*.
 
         With a *label*, only those that have it.
@@ -51,7 +51,7 @@ async def find_label(
     return None
 
 
-async def label_to_hold(photo: Photo, known: KnownPictures) -> str | None:
+async def label_to_hold(photo: Photo, known: Blocklist) -> str | None:
     """Return the label under which *photo* must be held.
 
     Return None if its picture is not known, or if a moderator has approved this photo.
@@ -61,7 +61,7 @@ async def label_to_hold(photo: Photo, known: KnownPictures) -> str | None:
     if (label := await find_label(photo, known.label_of)) is not None:
         return label
     # A preset without detection drops the hash that matched: then the label must leave the list.
-    label = known_label(photo.moderation)
+    label = blocklist_label_of(photo.moderation)
     was_detected = any(entry.stage == DETECT for entry in photo.timeline)
     lost_hash = was_detected and not any(likeness.hash for likeness in likenesses(photo))
     return label if label and lost_hash and await known.page(None, 1, label) else None

@@ -11,7 +11,7 @@ from typing import Any, BinaryIO, Final, Self, TypeVar
 
 from photo_pipeline.storage.blobs import Written
 from photo_pipeline.storage.local.durable import write
-from photo_pipeline.storage.local.os_errors import translated
+from photo_pipeline.storage.local.os_errors import os_errors
 
 BUFFER_BYTES: Final = 512 * 1024
 """Write the buffer when it has this size. As much may arrive during the write."""
@@ -109,7 +109,7 @@ class BufferedUpload:
         return result
 
     def _append(self, chunks: Sequence[bytes], then: Callable[[FileIO], T]) -> T:
-        with translated("an upload"):
+        with os_errors("an upload"):
             if self._file is None:
                 self._file = self._create()
             for chunk in chunks:
@@ -120,7 +120,7 @@ class BufferedUpload:
 
 
 def _examine(look: Callable[[BinaryIO], T], file: FileIO) -> T:
-    with translated("an upload"):
+    with os_errors("an upload"):
         again = reopened(file)
     with again:
         return look(again)

@@ -10,7 +10,7 @@ from typing import Final
 
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.storage.mongo.client import Database, translated
+from photo_pipeline.storage.mongo.client import Database, mongo_errors
 from photo_pipeline.storage.mongo.first_defaults import began_strict
 
 RETRY_S: Final = 1.0
@@ -49,7 +49,7 @@ async def reading_defaults(database: Database, *, chosen: bool | None) -> AsyncI
 async def _read(database: Database, defaults: Defaults) -> None:
     while defaults.strict is None:
         try:
-            with translated():
+            with mongo_errors():
                 defaults.decide(strict=await began_strict(database))
         except StoreUnavailableError:
             await asyncio.sleep(RETRY_S)

@@ -61,7 +61,7 @@ class IdempotencyKeys(Protocol):
         """
 
 
-class UploadAddress(BaseModel):
+class UploadUrl(BaseModel):
     """What may be uploaded at an address; ``token`` is the SHA-256 of its secret part, in hex.
 
     Its photo has the id ``photo_id``. The store of photos accepts an id once, which makes the
@@ -83,13 +83,13 @@ class UploadAddress(BaseModel):
     max_per_day: int | None = None
 
 
-class UploadAddresses(Protocol):
+class UploadUrls(Protocol):
     """The one-time upload addresses, until FOLLOWED after their expiry."""
 
-    async def add(self, address: UploadAddress) -> None:
+    async def add(self, address: UploadUrl) -> None:
         """Store a new address."""
 
-    async def find(self, photo_id: str) -> UploadAddress | None:
+    async def find(self, photo_id: str) -> UploadUrl | None:
         """Return the address for the photo *photo_id*, or None if there is none (any more)."""
 
 

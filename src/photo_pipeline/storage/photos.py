@@ -130,7 +130,7 @@ class PhotoCounts(Protocol):
     async def of_uploader(self, name: str) -> Mapping[Verdict, int]:
         """Count the photos of an uploader that wait for a moderator or were rejected, by verdict.
 
-        At most MOST_COUNTED of each.
+        At most MAX_COUNTED of each.
         """
 
     async def by_tag(self, prefix: str, others: Sequence[str] = ()) -> Mapping[str, int]:

@@ -14,7 +14,7 @@ from typing import Final, Never
 
 import structlog
 
-from photo_pipeline.domain.document import map_addresses
+from photo_pipeline.domain.document import map_urls
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.trace_context import trace_headers
 from photo_pipeline.errors import (
@@ -70,7 +70,7 @@ class Webhook:
     async def _send(self, event: OutcomeEvent) -> None:
         async with self.receiver.calling():
             # Signatures may have expired, if the event has waited for a long time.
-            photo = map_addresses(event.photo, self.sign_again)
+            photo = map_urls(event.photo, self.sign_again)
             body = event.model_copy(update={"photo": photo}).encode()
             now = int(time.time())
             headers = {

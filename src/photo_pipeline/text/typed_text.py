@@ -15,7 +15,7 @@ from typing import Final
 
 import webcolors
 
-_MARKS: Final = {
+_BOMS: Final = {
     codecs.BOM_UTF8: "utf-8",
     codecs.BOM_UTF32_LE: "utf-32-le",  # before UTF-16, whose mark it begins with
     codecs.BOM_UTF32_BE: "utf-32-be",
@@ -37,7 +37,7 @@ _AMBIGUOUS: Final = re.compile(r"(?<![\d.,])[1-9]\d{0,2}[.,]\d{3}(?![\d.,])")
 _PART: Final = r"(\d[\d_]*\.?\d*|\.\d+)(e[+-]?\d+)?\s*([^\W\d_]*)\s*"
 _QUANTITY: Final = re.compile(f"(?:{_PART})+")
 
-TYPING_ERROR: Final = 0.75
+MIN_SIMILARITY: Final = 0.75
 """The likeness of a misspelt name: ``presett`` is, ``exifdata`` is no ``metadata``."""
 
 BYTE_UNITS: Final = {
@@ -95,8 +95,8 @@ def decode_text(data: bytes) -> str:
     It is UTF-8 with or without a byte order mark, or UTF-16 or UTF-32 with one. Line ends become
     those of Unix. Raises ValueError that names the line which is not UTF-8.
     """
-    mark = next((mark for mark in _MARKS if data.startswith(mark)), b"")
-    encoding = _MARKS.get(mark, "utf-8")
+    mark = next((mark for mark in _BOMS if data.startswith(mark)), b"")
+    encoding = _BOMS.get(mark, "utf-8")
     data = data.removeprefix(mark)
     try:
         text = data.decode(encoding)

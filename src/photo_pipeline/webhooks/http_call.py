@@ -10,9 +10,9 @@ from yarl import URL
 
 from photo_pipeline import __version__
 from photo_pipeline.http.request_urls import basic_credentials
-from photo_pipeline.webhooks.response import Answer, read_answer
+from photo_pipeline.webhooks.response import Response, read_response
 
-MAX_ANSWER_BYTES: Final = 65_536  # beyond that a failure is judged by what has arrived
+MAX_RESPONSE_BYTES: Final = 65_536  # beyond that a failure is judged by what has arrived
 
 
 def post_request(target: URL, body: bytes, headers: Mapping[str, str]) -> bytes:
@@ -41,7 +41,7 @@ class HttpCall(asyncio.Protocol):
         self._request = request
         self._received = b""
         self._transport: asyncio.Transport | None = None
-        self.answer: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
+        self.answer: asyncio.Future[Response] = asyncio.get_running_loop().create_future()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Send the request."""
@@ -51,7 +51,7 @@ class HttpCall(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         """Look for the answer in what has arrived."""
         self._received += data
-        self._read(ended=len(self._received) > MAX_ANSWER_BYTES)
+        self._read(ended=len(self._received) > MAX_RESPONSE_BYTES)
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Judge by what has arrived."""
@@ -61,17 +61,17 @@ class HttpCall(asyncio.Protocol):
         if self.answer.done():
             return
         try:
-            answer = read_answer(self._received, ended=ended)
+            answer = read_response(self._received, ended=ended)
         except ValueError as malformed:
             self.answer.set_exception(error or malformed)
             return
         if answer is not None:
             self.answer.set_result(answer)
 
-    def answer_so_far(self) -> Answer | None:
+    def response_so_far(self) -> Response | None:
         """Return the answer if at least its status has arrived."""
         with suppress(ValueError):
-            return read_answer(self._received, ended=True)
+            return read_response(self._received, ended=True)
         return None
 
     def close(self) -> None:

@@ -18,7 +18,7 @@ _END_OF_HEADERS: Final = re.compile(rb"\r?\n\r?\n")
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class Response:
     """The status of an answer; for failures also ``Retry-After`` and the start of the body."""
 
     status: int
@@ -26,7 +26,7 @@ class Answer:
     text: str = ""
 
 
-def read_answer(received: bytes, *, ended: bool) -> Answer | None:
+def read_response(received: bytes, *, ended: bool) -> Response | None:
     """Return the answer in *received*, or None if more must arrive first.
 
     *ended* means that nothing more will arrive. Raises ValueError if this is not HTTP.
@@ -47,14 +47,14 @@ def read_answer(received: bytes, *, ended: bool) -> Answer | None:
         if not rest and not ended:
             return None
     if status in SUCCESS:
-        return Answer(status)
+        return Response(status)
     if not ended and not (rest and _has_enough(status, head, rest[0])):
         return None
     body = rest[0] if rest else b""
     if b"chunked" in (_header(head, b"Transfer-Encoding") or b"").lower():
         body = _joined(body)
     retry_after = _header(head, b"Retry-After")
-    return Answer(
+    return Response(
         status=status,
         retry_after=None if retry_after is None else retry_after.decode("latin-1"),
         text=_one_line(body[:QUOTED_BYTES]),

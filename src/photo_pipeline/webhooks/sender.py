@@ -33,7 +33,7 @@ from photo_pipeline.http.retry_after import retry_after_s
 from photo_pipeline.moved_names import find_moved_names
 from photo_pipeline.webhooks.addresses import Network, may_be_reached
 from photo_pipeline.webhooks.http_call import HttpCall, post_request
-from photo_pipeline.webhooks.response import REDIRECTION, SUCCESS, Answer
+from photo_pipeline.webhooks.response import REDIRECTION, SUCCESS, Response
 
 __getattr__ = find_moved_names(__name__)
 
@@ -133,7 +133,7 @@ class _Sender:
             raise WebhookGoneError(message)
         raise WebhookFailedError(message, wait_s=retry_after_s(answer.retry_after) or 0.0)
 
-    async def _post(self, url: str, body: bytes, headers: Mapping[str, str]) -> Answer:
+    async def _post(self, url: str, body: bytes, headers: Mapping[str, str]) -> Response:
         target = _target(url)
         call = HttpCall(post_request(target, body, headers))
         try:
@@ -141,7 +141,7 @@ class _Sender:
                 await self._connect(target, call)
                 return await call.answer
         except TimeoutError:
-            if (late := call.answer_so_far()) is None:
+            if (late := call.response_so_far()) is None:
                 raise
             return late
         finally:

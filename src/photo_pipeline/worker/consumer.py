@@ -44,7 +44,7 @@ from photo_pipeline.errors import (
 )
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import erase_bytes
-from photo_pipeline.storage.blocklist import KnownPictures, label_to_hold
+from photo_pipeline.storage.blocklist import Blocklist, label_to_hold
 from photo_pipeline.worker.failures import Failures
 from photo_pipeline.worker.pauses import Pauses
 from photo_pipeline.worker.progress import Progress
@@ -73,7 +73,7 @@ class StageConsumer:
     name: str
     runner: StageRunner
     recorder: Recorder
-    known: KnownPictures
+    blocklist: Blocklist
     failures: Failures
     metrics: Metrics
     worker: str
@@ -157,10 +157,10 @@ class StageConsumer:
                 progress.result = Result.REUSED if results.reused else Result.DONE
                 if go_on := stage != stages[-1]:
                     self._count(progress, progress.result)
-                known = None
+                blocklist_label = None
                 if stage == DETECT:
-                    known = await label_to_hold(results.photo, self.known)
-                progress.finish(results, go_on=go_on, known=known)
+                    blocklist_label = await label_to_hold(results.photo, self.blocklist)
+                progress.finish(results, go_on=go_on, blocklist_label=blocklist_label)
 
     async def _next(
         self, run: AsyncGenerator[Results, None], progress: Progress, *, last: bool
@@ -199,7 +199,9 @@ class StageConsumer:
         """Store the new files, then record all that has happened in one update."""
         await self._store(progress)
         recorded = await self.recorder.apply(progress, *progress.changes)
-        while not recorded.applied and await progress.adopt_decision(recorded.photo, self.known):
+        while not recorded.applied and await progress.adopt_decision(
+            recorded.photo, self.blocklist
+        ):
             recorded = await self.recorder.apply(progress, *progress.changes)
         if recorded.applied:
             for key in progress.saved():

@@ -11,7 +11,7 @@ import structlog
 from photo_pipeline import __version__
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.dead_letters.error_origin import fingerprint, origin_of
-from photo_pipeline.domain.messages import TrialAnswer, TrialError, TrialMessage
+from photo_pipeline.domain.messages import DryRunError, DryRunMessage, DryRunResponse
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import MalformedMessageError
 from photo_pipeline.worker.consumer import StageConsumer
@@ -34,7 +34,7 @@ class DryRuns:
         if delivery.reply_to is None:
             return await self.consumer(delivery)
         try:
-            request = TrialMessage.decode(delivery.body)
+            request = DryRunMessage.decode(delivery.body)
         except MalformedMessageError:
             return await self.consumer(delivery)
         # A redelivered dry run has probably killed a worker: it must not kill another.
@@ -44,7 +44,7 @@ class DryRuns:
             await publisher.reply(answer, to=delivery.reply_to, trace=delivery.trace)
         return Settlement.ACK
 
-    async def _answer(self, request: TrialMessage) -> TrialAnswer:
+    async def _answer(self, request: DryRunMessage) -> DryRunResponse:
         started, failure = time.monotonic(), None
         try:
             photo = await self.consumer.recorder.photos.get(request.photo_id)
@@ -52,13 +52,13 @@ class DryRuns:
                 await anext(run)
         except Exception as error:  # noqa: BLE001  # any error is the answer
             reason, origin = stage_error(error), origin_of(error)
-            failure = TrialError(
+            failure = DryRunError(
                 code=reason.code,
                 message=reason.message,
                 type=origin.type,
                 fingerprint=fingerprint(self.consumer.name, reason.code, origin),
             )
-        answer = TrialAnswer(
+        answer = DryRunResponse(
             photo_id=request.photo_id,
             stage=self.consumer.name,
             worker=self.consumer.worker,

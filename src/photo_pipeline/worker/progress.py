@@ -11,7 +11,7 @@ from photo_pipeline.domain.messages import WorkMessage
 from photo_pipeline.domain.photo import DETECT, Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.domain.trace_context import Trace
-from photo_pipeline.storage.blocklist import KnownPictures, label_to_hold
+from photo_pipeline.storage.blocklist import Blocklist, label_to_hold
 from photo_pipeline.worker.result import Result
 from photo_pipeline.worker.stage_runner import Results
 
@@ -80,10 +80,10 @@ class Progress:
         self.began = time.monotonic()
         self.changes.append(started)
 
-    def finish(self, results: Results, *, go_on: bool, known: str | None = None) -> None:
+    def finish(self, results: Results, *, go_on: bool, blocklist_label: str | None = None) -> None:
         """End the current stage, and start the next one if the photo is to *go_on* here.
 
-        Detection holds the photo if it is *known* under a label.
+        Detection holds the photo if it is *blocklist_label* under a label.
         """
         stage, photo, at = self.current.stage, results.photo, utc_now()
         self.pictures |= results.pictures
@@ -98,7 +98,7 @@ class Progress:
             next_stage=following.stage if following and not go_on else None,
             moderation=photo.moderation,
             moves=photo.moves,
-            known=known,
+            blocklist_label=blocklist_label,
             first_run=photo.run == 1,
             alt_text=photo.alt_text,
             attempt=self.current.attempt,
@@ -115,7 +115,7 @@ class Progress:
             self.current = following
             self.start()
 
-    async def adopt_decision(self, stored: Photo, known: KnownPictures) -> bool:
+    async def adopt_decision(self, stored: Photo, blocklist: Blocklist) -> bool:
         """Base the verdict of detection on a decision that a moderator has made during the run.
 
         Return whether *stored* has such a decision, so that the changes can be recorded now.
@@ -125,8 +125,10 @@ class Progress:
             return False
         decision = {"moderation": stored.moderation, "timeline": stored.timeline}
         photo = detection.photo.model_copy(update=decision)
-        label = await label_to_hold(photo, known)
-        self.changes[detection.index] = detection.done(moderation=photo.moderation, known=label)
+        label = await label_to_hold(photo, blocklist)
+        self.changes[detection.index] = detection.done(
+            moderation=photo.moderation, blocklist_label=label
+        )
         self.detection = replace(detection, photo=photo)
         return True
 

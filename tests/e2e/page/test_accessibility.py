@@ -28,11 +28,11 @@ GO_TO = """address => new Promise(shown => {
 
 Checks = dict[str, dict[int | str, tuple[str, ...] | None]]
 """By language and width (or in the dark) the rules to check; None for all."""
-MOST_TELLING: Checks = {
+MAX_TELLING: Checks = {
     "en-GB": {320: None, 1280: PLACED, DARK: ("color-contrast",)},
     "es-MX": {320: PLACED, 640: PLACED},
 }
-ALL: Checks = {language: dict.fromkeys((*WIDTHS, DARK)) for language in MOST_TELLING}
+ALL: Checks = {language: dict.fromkeys((*WIDTHS, DARK)) for language in MAX_TELLING}
 
 
 class Place(NamedTuple):
@@ -140,7 +140,7 @@ async def _beyond(page: Page) -> list[str]:
 @pytest.mark.parametrize(
     "checks",
     [
-        pytest.param(MOST_TELLING, id="most telling"),
+        pytest.param(MAX_TELLING, id="most telling"),
         pytest.param(ALL, id="all", marks=[pytest.mark.long, pytest.mark.timeout(1800)]),
     ],
 )

@@ -21,7 +21,7 @@ from support.servers.processes import Fleet, RoleProcess
 from support.waiting import until
 
 WITHIN_MS = 60_000
-MOST_TILES = 150
+MAX_TILES = 150
 
 
 async def test_every_day_is_reached_in_the_same_way_and_newer_photos_stay_above(
@@ -57,7 +57,7 @@ async def test_every_day_is_reached_in_the_same_way_and_newer_photos_stay_above(
             await expect(heading).to_be_in_viewport()
         for _ in range(10):
             await page.mouse.wheel(0, 900)
-            assert await page.locator(".tile").count() <= MOST_TILES
+            assert await page.locator(".tile").count() <= MAX_TILES
         assert page.url.rstrip("/") == service.url
         assert seen.complaints == []
 

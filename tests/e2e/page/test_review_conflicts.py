@@ -80,7 +80,7 @@ async def test_stale_approval_is_refused(
         await expect(page.locator(".desk")).to_contain_text("b.jpg")
         await expect(page.locator("[data-name=undo]")).to_have_count(0)
     assert await review.verdicts() == ["rejected", "review"]
-    assert len(review.world.known.pictures) == 1
+    assert len(review.world.blocklist.pictures) == 1
 
 
 async def test_undo_withdraws_only_the_own_decision(review: Review, page: Page) -> None:

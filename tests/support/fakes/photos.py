@@ -111,25 +111,25 @@ class FakePhotos:
 
     async def _all(self) -> list[Photo]:
         photos = [await self.get(photo_id) for photo_id in self._documents]
-        return sorted(photos, key=lambda photo: photo.place, reverse=True)
+        return sorted(photos, key=lambda photo: photo.sort_key, reverse=True)
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         before = selection.before
         if before in self._documents:
-            before = (await self.get(before)).place
+            before = (await self.get(before)).sort_key
         found = [
             photo
             for photo in await self._all()
             if photo.status in selection.statuses
-            and (before is None or (photo.place < before) != selection.oldest_first)
-            and photo.place != before
+            and (before is None or (photo.sort_key < before) != selection.oldest_first)
+            and photo.sort_key != before
             and matches(selection.stage, [photo.position.stage] if photo.position else [])
             and _has(photo.found or SearchTerms(), selection)
             and not (selection.ai and not (photo.origin and photo.origin.ai))
             and _has_keys(photo, selection)
             and _is_in(photo.folder, selection.folders)
-            and (selection.begin is None or photo.place >= selection.begin)
-            and (selection.end is None or photo.place < selection.end)
+            and (selection.begin is None or photo.sort_key >= selection.begin)
+            and (selection.end is None or photo.sort_key < selection.end)
             and not (selection.without_alt_text and photo.alt_text is not None)
             and matches(selection.sha256, [photo.sha256])
             and matches(selection.ids, [photo.id])
@@ -185,7 +185,7 @@ class FakePhotos:
         return Counter((each.stage, each.status) for each in at if each.status in counted)
 
     async def newest_id(self, before: str | None) -> str | None:
-        kept = [p.place for p in await self._all() if p.status is not PhotoStatus.DELETED]
+        kept = [p.sort_key for p in await self._all() if p.status is not PhotoStatus.DELETED]
         return next((place for place in kept if before is None or place < before), None)
 
     async def oldest_waiting(self, stage: str) -> datetime | None:
@@ -320,7 +320,7 @@ class FakePhotoCounts:
         kept = [
             photo for photo in await self._photos._all() if photo.status is not PhotoStatus.DELETED
         ]
-        return sum(begin <= photo.place < end for photo in kept)
+        return sum(begin <= photo.sort_key < end for photo in kept)
 
     async def of_batches(self, batches: Sequence[str]) -> Mapping[str, Mapping[PhotoStatus, int]]:
         kept = [each for each in await self._photos._all() if each.status in NOT_DELETED]

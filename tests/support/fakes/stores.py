@@ -3,11 +3,11 @@
 from collections import Counter
 from collections.abc import Collection, Sequence
 
-from photo_pipeline.domain.blocklist import KnownPicture, Likeness
+from photo_pipeline.domain.blocklist import BlocklistEntry, Likeness
 from photo_pipeline.domain.photo import new_photo_id, utc_now
 from photo_pipeline.domain.uploads.batch import Batch
 from photo_pipeline.errors import KeyReusedError
-from photo_pipeline.storage.interfaces import FOLLOWED, Download, UploadAddress
+from photo_pipeline.storage.interfaces import FOLLOWED, Download, UploadUrl
 from support.fakes.faults import FaultInjector
 
 
@@ -57,19 +57,19 @@ class FakeSessions:
         self.keys.pop(session, None)
 
 
-class FakeUploadAddresses:
+class FakeUploadUrls:
     """One-time upload addresses in memory."""
 
     def __init__(self) -> None:
-        self.addresses: dict[str, UploadAddress] = {}
+        self.addresses: dict[str, UploadUrl] = {}
 
     async def ensure_indexes(self) -> None:
         return None
 
-    async def add(self, address: UploadAddress) -> None:
+    async def add(self, address: UploadUrl) -> None:
         self.addresses[address.photo_id] = address
 
-    async def find(self, photo_id: str) -> UploadAddress | None:
+    async def find(self, photo_id: str) -> UploadUrl | None:
         address = self.addresses.get(photo_id)
         return address if address and address.expires_at > utc_now() - FOLLOWED else None
 
@@ -123,7 +123,7 @@ class FakeBatches:
         return None
 
     async def add(self, batch: str, sender: str | None) -> None:
-        known = self.batches.get(batch) or Batch(id=batch, place=new_photo_id())
+        known = self.batches.get(batch) or Batch(id=batch, sort_key=new_photo_id())
         by = tuple(dict.fromkeys([*known.by, *([sender] if sender else [])]))
         self.batches[batch] = known.model_copy(update={"by": by})
 
@@ -131,9 +131,9 @@ class FakeBatches:
         found = [
             batch
             for batch in self.batches.values()
-            if (before is None or batch.place < before) and (not only or batch.id in only)
+            if (before is None or batch.sort_key < before) and (not only or batch.id in only)
         ]
-        return sorted(found, key=lambda batch: batch.place, reverse=True)[:limit]
+        return sorted(found, key=lambda batch: batch.sort_key, reverse=True)[:limit]
 
 
 class FakeDeliveries:
@@ -170,11 +170,11 @@ class FakeStagePauses:
         self.stages.discard(stage)
 
 
-class FakeKnownPictures:
+class FakeBlocklist:
     """The list of known pictures in memory."""
 
     def __init__(self) -> None:
-        self.pictures: dict[str, KnownPicture] = {}
+        self.pictures: dict[str, BlocklistEntry] = {}
 
     async def ensure_indexes(self) -> None:
         return None
@@ -188,7 +188,7 @@ class FakeKnownPictures:
         ]
         return min(same)[2] if same else None
 
-    async def put(self, pictures: Sequence[KnownPicture]) -> int:
+    async def put(self, pictures: Sequence[BlocklistEntry]) -> int:
         before = len(self.pictures)
         self.pictures |= {each.id: each for each in pictures}
         return len(self.pictures) - before
@@ -205,7 +205,7 @@ class FakeKnownPictures:
 
     async def page(
         self, before: str | None, limit: int, label: str | None = None
-    ) -> list[KnownPicture]:
-        found = sorted(self.pictures.values(), key=lambda each: each.place, reverse=True)
+    ) -> list[BlocklistEntry]:
+        found = sorted(self.pictures.values(), key=lambda each: each.sort_key, reverse=True)
         wanted = [each for each in found if label in (None, each.label)]
-        return [each for each in wanted if before is None or each.place < before][:limit]
+        return [each for each in wanted if before is None or each.sort_key < before][:limit]

@@ -9,7 +9,7 @@ from motor.motor_asyncio import AsyncIOMotorClient
 from pymongo.errors import PyMongoError
 
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.mongo.client import translated
+from photo_pipeline.storage.mongo.client import mongo_errors
 
 ELECTION_TIMEOUT_MS: Final = 3000  # the default of 10 s is for networks; this is one machine
 PRIMARY_TIMEOUT_S: Final = 60.0  # takes about ELECTION_TIMEOUT_MS, more on a busy machine
@@ -31,7 +31,7 @@ async def initiate(name: str, members: Sequence[str]) -> None:
         f"mongodb://{members[0]}/?directConnection=true"
     )
     try:
-        with translated():
+        with mongo_errors():
             await client.admin.command("replSetInitiate", configuration)
         with suppress(TimeoutError):
             async with asyncio.timeout(PRIMARY_TIMEOUT_S):
@@ -50,7 +50,7 @@ async def primary_of(url: str) -> str | None:
     """
     client: AsyncIOMotorClient[dict[str, Any]] = AsyncIOMotorClient(url)
     try:
-        with translated():
+        with mongo_errors():
             return await _primary(client)
     finally:
         client.close()

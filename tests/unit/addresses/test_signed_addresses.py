@@ -8,7 +8,7 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 
 from photo_pipeline.api.streaming.summaries import RecentSummaries
-from photo_pipeline.domain.document import map_addresses, status_document, unsigned
+from photo_pipeline.domain.document import map_urls, status_document, unsigned
 from photo_pipeline.domain.messages import status_events
 from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.presets.preset import Preset, Serve
@@ -147,8 +147,8 @@ def test_signatures_in_a_document_are_renewed_and_removed(clock: list[float]) ->
     for public_url in ("", "https://example.org/photos"):
         document = status_document(photo, PublicUrl(public_url, signer))
         clock[0] += 2 * DAY_S
-        renewed = map_addresses(document, signer.sign_again)
+        renewed = map_urls(document, signer.sign_again)
         assert renewed == status_document(photo, PublicUrl(public_url, signer)) != document
-        assert map_addresses(document, Signer().sign_again) == document
+        assert map_urls(document, Signer().sign_again) == document
         assert unsigned(document) == status_document(photo, PublicUrl(public_url))
-    assert map_addresses(plain, signer.sign_again) == plain
+    assert map_urls(plain, signer.sign_again) == plain

@@ -157,7 +157,7 @@ async def test_a_fast_beginning_allows_a_pause(monkeypatch: pytest.MonkeyPatch) 
 
 
 async def test_bytes_after_a_long_pause_allow_another_one(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(IncomingBody, "silent_s", incoming.LONGEST_PATIENCE_S)
+    monkeypatch.setattr(IncomingBody, "silent_s", incoming.MAX_STALL_S)
     client = Client()
     body = IncomingBody(client, 1000)
     client.send(bytes(1_000_000))

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.api.uploading.fields import FIELD_BYTES, LONGEST_ALT_TEXT
+from photo_pipeline.api.uploading.fields import FIELD_BYTES, MAX_ALT_TEXT_LENGTH
 from photo_pipeline.domain.changes import photo_deleted, photo_edited, stage_done, stage_started
 from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
 from photo_pipeline.domain.runs.reprocessing import rerun
@@ -110,7 +110,7 @@ async def test_an_edit_of_an_outdated_copy_is_refused(client: Client, world: Wor
 @pytest.mark.parametrize(
     ("edits", "code"),
     [
-        ({"alt_text": "x" * (LONGEST_ALT_TEXT + 1)}, "invalid_request"),
+        ({"alt_text": "x" * (MAX_ALT_TEXT_LENGTH + 1)}, "invalid_request"),
         ({"keywords": ["x" * 99] * 2 + [f"{n:0>99}" for n in range(10)]}, "field_too_large"),
         ({"metadata": {"x": "é" * (FIELD_BYTES // 2)}}, "field_too_large"),
         ({"metadata": {"$x": 1}}, "invalid_request"),

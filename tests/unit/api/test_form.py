@@ -5,14 +5,14 @@ import pytest
 
 from photo_pipeline.api.uploading.fields import (
     DEEPEST_METADATA,
-    LONGEST_ALT_TEXT,
+    MAX_ALT_TEXT_LENGTH,
     parse_alt_text,
     parse_focal_point,
     parse_folder,
     parse_metadata,
 )
-from photo_pipeline.api.uploading.file_names import LONGEST_NAME, plain_name
-from photo_pipeline.domain.uploads.file_names import LONGEST_FOLDER
+from photo_pipeline.api.uploading.file_names import MAX_NAME_LENGTH, plain_name
+from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
 
 
@@ -43,7 +43,7 @@ def test_an_invalid_focal_point(value: str) -> None:
         ("<b>Two</b> cats &amp; 'a' dog", "<b>Two</b> cats &amp; 'a' dog"),
         ("one\r\ntwo\n", "one\ntwo"),
         ("a\0b\x1b[31m", "a b [31m"),
-        ("ü" * LONGEST_ALT_TEXT, "ü" * LONGEST_ALT_TEXT),
+        ("ü" * MAX_ALT_TEXT_LENGTH, "ü" * MAX_ALT_TEXT_LENGTH),
     ],
 )
 def test_an_alt_text_stays_as_it_was_typed(value: str, text: str | None) -> None:
@@ -52,7 +52,7 @@ def test_an_alt_text_stays_as_it_was_typed(value: str, text: str | None) -> None
 
 def test_an_alt_text_has_a_limit() -> None:
     with pytest.raises(FieldTooLargeError, match="alt_text has 1001 characters; at most 1000"):
-        parse_alt_text("a" * (LONGEST_ALT_TEXT + 1))
+        parse_alt_text("a" * (MAX_ALT_TEXT_LENGTH + 1))
 
 
 @pytest.mark.parametrize(
@@ -66,7 +66,7 @@ def test_an_alt_text_has_a_limit() -> None:
         ("a\0b/c\n", "a b/c"),
         ("Cafe\u0301", "Caf\u00e9"),
         *[("", None), (" / ", None), ("..", None)],
-        ("ü" * LONGEST_FOLDER, "ü" * LONGEST_FOLDER),
+        ("ü" * MAX_FOLDER_LENGTH, "ü" * MAX_FOLDER_LENGTH),
     ],
 )
 def test_a_folder_is_written_alike_by_all_systems(value: str, folder: str | None) -> None:
@@ -75,7 +75,7 @@ def test_a_folder_is_written_alike_by_all_systems(value: str, folder: str | None
 
 def test_a_folder_has_a_limit() -> None:
     with pytest.raises(FieldTooLargeError, match="folder has 1001 characters; at most 1000"):
-        parse_folder("a" * (LONGEST_FOLDER + 1))
+        parse_folder("a" * (MAX_FOLDER_LENGTH + 1))
 
 
 @pytest.mark.parametrize("value", ["", "{}", '{"a": {"b": [1, 2.5, null, true, "é"]}}'])
@@ -124,7 +124,7 @@ def test_an_error_in_metadata_has_its_place() -> None:
         ("say %22cheese%22.jpg", 'say "cheese".jpg'),
         ("..", "photo"),
         ("", "photo"),
-        ("x" * 300, "x" * LONGEST_NAME),
+        ("x" * 300, "x" * MAX_NAME_LENGTH),
     ],
 )
 def test_the_name_of_a_file_is_plain(filename: str, plain: str) -> None:

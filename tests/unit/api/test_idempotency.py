@@ -10,7 +10,7 @@ from aiohttp import hdrs
 from aiohttp.test_utils import TestClient, TestServer
 from multidict import CIMultiDict, CIMultiDictProxy
 
-from photo_pipeline.api.uploading.idempotency import LONGEST_KEY, REPLAYED, idempotency_key
+from photo_pipeline.api.uploading.idempotency import MAX_KEY_LENGTH, REPLAYED, idempotency_key
 from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import PhotoStatus
@@ -53,7 +53,7 @@ def _headers(*values: str) -> CIMultiDictProxy[str]:
         ('"8e03978e-40d5"', "8e03978e-40d5"),
         (" a b ", "a b"),
         (r'"a \" and a \\"', r'a " and a \\'[:-1]),
-        ("x" * LONGEST_KEY, "x" * LONGEST_KEY),
+        ("x" * MAX_KEY_LENGTH, "x" * MAX_KEY_LENGTH),
     ],
 )
 def test_a_key(value: str, key: str) -> None:
@@ -70,7 +70,7 @@ def test_no_key() -> None:
         [""],
         ['""'],
         ["  "],
-        ["x" * (LONGEST_KEY + 1)],
+        ["x" * (MAX_KEY_LENGTH + 1)],
         ["a\tb"],
         ["a\x7f"],
         ["é"],
@@ -312,7 +312,7 @@ async def test_the_free_space_is_not_read_for_every_upload(
         return await real()
 
     monkeypatch.setattr(world.blobs, "free_bytes", free_bytes)
-    monkeypatch.setattr("photo_pipeline.api.uploading.admission.CHECK_SPACE_EVERY_S", 3600)
+    monkeypatch.setattr("photo_pipeline.api.uploading.admission.CHECK_SPACE_INTERVAL_S", 3600)
     for _ in range(5):
         assert (await _post(client, _form(), {}))[0] == 202
     assert reads == 1

@@ -85,7 +85,7 @@ async def test_a_rejected_picture_stays_out_until_the_rejection_is_withdrawn(
     first = await _process(world, SPAM)
     for _ in range(2):  # a repeated request changes nothing
         assert (await _decide(client, first, "reject", known=" spam\n"))["verdict"] == "rejected"
-    assert [(p.id, p.label, p.by) for p in world.known.pictures.values()] == [
+    assert [(p.id, p.label, p.by) for p in world.blocklist.pictures.values()] == [
         (first.id, "spam", "ada")
     ]
     near, far = SPAM ^ 0b111 ^ 0b111 << 40, SPAM ^ 0b1111 ^ 0b111 << 40
@@ -98,12 +98,12 @@ async def test_a_rejected_picture_stays_out_until_the_rejection_is_withdrawn(
         same_file = await _process(world, BLANK, gate, sha256=first.sha256)
         assert _verdict(same_file.moderation) == HELD
     assert await _decide(client, first, "reject", reason="again")  # says nothing about the list
-    assert len(world.known.pictures) == 1
+    assert len(world.blocklist.pictures) == 1
 
     for verdict in ("undecided", "approve"):
         await _decide(client, first, "reject", known="spam")
         await _decide(client, first, verdict)
-        assert world.known.pictures == {}
+        assert world.blocklist.pictures == {}
     assert not (await _process(world, SPAM)).held
     assert await _again(world, again) is None  # what is processed again is judged again
 
@@ -120,7 +120,7 @@ async def test_one_photo_can_be_approved_and_stays_so(client: Client, world: Wor
             assert moderation.verdict is Verdict.APPROVED
         withdrawn = await _decide(client, photo, "undecided")
         assert (withdrawn["verdict"], withdrawn["reason"]) == HELD
-    assert len(world.known.pictures) == 1
+    assert len(world.blocklist.pictures) == 1
     gated = await _process(world, SPAM)
     await _decide(client, gated, "approve")
     assert await _again(world, gated, preset=photo.preset) is None  # without a gate from now on
@@ -140,13 +140,13 @@ async def test_a_known_picture_is_held_by_a_run_that_skips_detection(
 async def test_a_photo_waits_while_the_list_cannot_be_read(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    label_of = world.known.label_of
+    label_of = world.blocklist.label_of
 
     async def fail(_: object) -> None:
-        monkeypatch.setattr(world.known, "label_of", label_of)
+        monkeypatch.setattr(world.blocklist, "label_of", label_of)
         raise StoreUnavailableError
 
-    monkeypatch.setattr(world.known, "label_of", fail)
+    monkeypatch.setattr(world.blocklist, "label_of", fail)
     photo = await _process(world, SPAM)
     assert photo.moderation
     assert photo.moderation.verdict is Verdict.PASSED
@@ -164,4 +164,4 @@ async def test_only_a_rejection_takes_a_word(client: Client, world: World) -> No
         async with client.post(f"/review/{photo.id}", json={**body, "by": "ada"}) as answer:
             assert answer.status == 400
             assert told in (await answer.json())["detail"]
-    assert world.known.pictures == {}
+    assert world.blocklist.pictures == {}

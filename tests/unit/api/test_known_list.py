@@ -32,7 +32,7 @@ async def test_pictures_are_added_listed_and_removed(client: Client, world: Worl
         200,
         {"added": 1, "changed": 1},
     )
-    assert await world.known.label_of(Likeness(FILE)) == "list b"
+    assert await world.blocklist.label_of(Likeness(FILE)) == "list b"
 
     items: list[dict[str, Any]] = []
     cursor = ""
@@ -59,7 +59,7 @@ async def test_pictures_are_added_listed_and_removed(client: Client, world: Worl
         {"removed": 2, "more": False},
     )
     assert (await _ask(client, "DELETE", "/known"))[0] == 400
-    assert world.known.pictures == {}
+    assert world.blocklist.pictures == {}
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,7 @@ async def test_a_full_list_is_refused(
     async def count() -> int:
         return MAX_KNOWN
 
-    monkeypatch.setattr(world.known, "count", count)
+    monkeypatch.setattr(world.blocklist, "count", count)
     status, problem = await _add(client, {"hash": LOOK})
     assert (status, problem["code"]) == (409, "known_pictures_full")
     assert "1,000,000" in problem["detail"]

@@ -10,7 +10,7 @@ import pytest
 
 from photo_pipeline.api.streaming import one_photo
 from photo_pipeline.api.streaming.all_photos import (
-    LONGEST_REPLAY,
+    MAX_REPLAY,
     RESUME_OVERLAP,
     read_since,
     stream_all_photos,
@@ -151,7 +151,7 @@ def test_no_time_or_one_long_ago_means_a_snapshot(text: str | None) -> None:
 
 
 def test_the_longest_replay_is_not_a_snapshot() -> None:
-    at = utc_now() - LONGEST_REPLAY + timedelta(seconds=10)
+    at = utc_now() - MAX_REPLAY + timedelta(seconds=10)
     assert read_since(at.isoformat()) == at
 
 

@@ -137,7 +137,7 @@ def test_recorded_responses_match_their_models() -> None:
     used = {"streamStatus", "streamAll", "streamEvents 200", "getLiveness 200"}
     used |= {"getReadiness 200", "getReadiness 503"}  # the others without a model
     for endpoint in all_endpoints():
-        for status, answer in endpoint.answers.items():
+        for status, answer in endpoint.responses.items():
             name = f"{endpoint.operation_id} {status}"
             if isinstance(answer.content, type) and name in EXAMPLES:
                 written = answer.content.model_validate(EXAMPLES[name]).model_dump_json()

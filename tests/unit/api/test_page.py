@@ -12,7 +12,7 @@ from photo_pipeline.api.serving.routes import routes
 from support.api import partial_app
 
 HTML = {"Accept": "text/html,application/xhtml+xml,*/*;q=0.8"}
-MOST_FILES = 3  # script, style and icon: each further one is another request before the page works
+MAX_FILES = 3  # script, style and icon: each further one is another request before the page works
 LARGEST_PAGE = 130_000
 """Bytes of all files, compressed, so that the page opens quickly on a slow line."""
 
@@ -44,7 +44,7 @@ async def test_files_are_few_small_and_cached_forever(aiohttp_client: AiohttpCli
     page = await (await client.get("/", headers=HTML)).text()
     assert not re.search(r'(?:href|src)="(?:/|https?:)', page)
     paths = re.findall(r'(?:href|src)="(page/[^"]+)"', page)
-    assert len(paths) == MOST_FILES
+    assert len(paths) == MAX_FILES
     total = 0
     for path in paths:
         answer = await client.get(f"/{path}", headers={"Accept-Encoding": "gzip"})

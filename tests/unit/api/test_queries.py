@@ -208,8 +208,8 @@ async def test_the_status_document(world: World, client: Client, path: str) -> N
 async def test_a_long_poll_answers_before_a_proxy_gives_up(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    assert status.LONGEST_POLL_S < 50
-    monkeypatch.setattr(status, "LONGEST_POLL_S", 0.1)
+    assert status.MAX_POLL_S < 50
+    monkeypatch.setattr(status, "MAX_POLL_S", 0.1)
     photo = make_photo()
     await world.photos.become(photo)
     async with asyncio.timeout(10), client.get(f"/status/{photo.id}?wait=60") as response:

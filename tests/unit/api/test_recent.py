@@ -2,7 +2,7 @@ import asyncio
 
 import pytest
 
-from photo_pipeline.api.services.recent import PAUSE, SHORTEST_S, RecentAnswers
+from photo_pipeline.api.services.recent import PAUSE, SHORTEST_S, RecentResponses
 
 
 class Counter:
@@ -25,7 +25,7 @@ class Counter:
 
 async def test_requests_within_a_second_share_an_answer() -> None:
     counter = Counter()
-    recent = RecentAnswers(counter.clock)
+    recent = RecentResponses(counter.clock)
     answers = await asyncio.gather(*(recent.get("a", counter.find) for _ in range(9)))
     assert answers == [1] * 9
     assert await recent.get("b", counter.find) == 2
@@ -35,7 +35,7 @@ async def test_requests_within_a_second_share_an_answer() -> None:
 
 async def test_what_takes_long_is_repeated_for_longer() -> None:
     counter = Counter(seconds=0.5)
-    recent = RecentAnswers(counter.clock)
+    recent = RecentResponses(counter.clock)
     assert await recent.get("a", counter.find) == 1
     counter.now += PAUSE * 0.5 - 0.1
     assert await recent.get("a", counter.find) == 1
@@ -48,7 +48,7 @@ async def test_a_failure_is_not_repeated() -> None:
         raise ConnectionError
 
     counter = Counter()
-    recent = RecentAnswers(counter.clock)
+    recent = RecentResponses(counter.clock)
     with pytest.raises(ConnectionError):
         await recent.get("a", fail)
     assert await recent.get("a", counter.find) == 1
@@ -56,7 +56,7 @@ async def test_a_failure_is_not_repeated() -> None:
 
 async def test_requests_during_a_search_share_the_next_one() -> None:
     counter = Counter(seconds=0.5)
-    recent = RecentAnswers(counter.clock)
+    recent = RecentResponses(counter.clock)
 
     async def later(seconds: float) -> int:
         counter.now += seconds

@@ -156,7 +156,7 @@ async def test_undo_without_gate_serves_the_photo_again(client: Client, world: W
     assert [await _decide(client, photo, v) for v in ("approve", "undecided")] == [409, 409]
     assert await _decide(client, photo, "reject", known="spam") == 200
     assert await _decide(client, photo, "undecided") == 200
-    assert (await _get(client, photo), world.known.pictures) == (200, {})
+    assert (await _get(client, photo), world.blocklist.pictures) == (200, {})
 
 
 async def test_undo_during_a_run_waits_for_detection(client: Client, world: World) -> None:
@@ -228,7 +228,7 @@ async def test_stale_decision_gets_412_and_changes_nothing(
     assert await _decide(client, photo, "reject", photo.revision, known="spam") == 200
     assert await _decide(client, photo, verdict, photo.revision) == 412
     assert await _verdict(world, photo) is Verdict.REJECTED
-    assert list(world.known.pictures) == [photo.id]
+    assert list(world.blocklist.pictures) == [photo.id]
     for match in (f"{photo.revision + 1}-1767225600", None):
         assert await _decide(client, photo, verdict, match) == 200
 
@@ -239,12 +239,12 @@ async def test_if_match_is_atomic(
 ) -> None:
     photo = await _upload(world, _preset(band="review"))
     entry = listed_picture(None, HASH, label="spam", by="bob", at=utc_now())
-    await world.known.put([entry.model_copy(update={"id": photo.id})])
+    await world.blocklist.put([entry.model_copy(update={"id": photo.id})])
     world.use(Meanwhile({1: [lambda: _reject(world, photo.id)]}))  # between read and update
     match = photo.revision if conditional else None
     assert await _decide(client, photo, "approve", match) == status
     assert (await world.photos.get(photo.id)).held is conditional
-    assert bool(world.known.pictures) is conditional
+    assert bool(world.blocklist.pictures) is conditional
 
 
 @pytest.mark.parametrize("to", list(Gate))
@@ -285,12 +285,12 @@ async def test_pending_photo_that_loses_its_gate_waits_for_a_moderator(world: Wo
 
 
 async def test_blocked_photo_stays_held_when_it_loses_its_hash(world: World) -> None:
-    await world.known.put([listed_picture(None, HASH, label="spam", by="ada", at=utc_now())])
+    await world.blocklist.put([listed_picture(None, HASH, label="spam", by="ada", at=utc_now())])
     photo = await _upload(world, _preset(Gate.OFF))
     photo = photo.model_copy(update={"pipeline": ("resize",), "stages": {}})
-    assert await label_to_hold(photo, world.known) == "spam"
-    await world.known.remove_labelled("spam", 1)
-    assert await label_to_hold(photo, world.known) is None
+    assert await label_to_hold(photo, world.blocklist) == "spam"
+    await world.blocklist.remove_labelled("spam", 1)
+    assert await label_to_hold(photo, world.blocklist) is None
 
 
 async def test_blocked_photo_stays_held_when_its_hash_changes(world: World) -> None:
@@ -302,7 +302,7 @@ async def test_blocked_photo_stays_held_when_its_hash_changes(world: World) -> N
             preset=photo.preset,
             pipeline=photo.pipeline,
             from_stage=None,
-            known=known,
+            blocklist_label=known,
             at=utc_now(),
         )
         world._send((await world.photos.apply(photo.id, photo.run, change)).photo)
@@ -312,7 +312,7 @@ async def test_blocked_photo_stays_held_when_its_hash_changes(world: World) -> N
 
 
 async def test_replayed_run_keeps_a_blocked_photo_held(client: Client, world: World) -> None:
-    await world.known.put([listed_picture(None, HASH, label="spam", by="ada", at=utc_now())])
+    await world.blocklist.put([listed_picture(None, HASH, label="spam", by="ada", at=utc_now())])
     world.failures["late"].append(UnreadableImageError("broken"))
     photo = await _upload(world, _preset(Gate.OFF))
     case = make_case(photo, stage="late")

@@ -15,9 +15,9 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.interfaces import FOLLOWED, UploadAddress
+from photo_pipeline.storage.interfaces import FOLLOWED, UploadUrl
 from support.api import PHOTO, Client, api_over
-from support.fakes.stores import FakeSessions, FakeUploadAddresses
+from support.fakes.stores import FakeSessions, FakeUploadUrls
 from support.pipeline import World
 
 KEY = make_key()
@@ -103,14 +103,14 @@ async def test_its_token_shows_that_photo_only(client: Client) -> None:
 async def test_a_websocket_lasts_as_long_as_the_token(
     client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    store = client.server.app[SERVICES].upload_addresses  # type: ignore[attr-defined]
+    store = client.server.app[SERVICES].upload_urls  # type: ignore[attr-defined]
     address = await new_address(client)
     assert (await post(client, address["url"]))[0] == 202
     checks = asyncio.Semaphore(0)
 
-    async def find(photo_id: str) -> UploadAddress | None:
+    async def find(photo_id: str) -> UploadUrl | None:
         checks.release()
-        return await FakeUploadAddresses.find(store, photo_id)
+        return await FakeUploadUrls.find(store, photo_id)
 
     monkeypatch.setattr(store, "find", find)
     monkeypatch.setattr(control, "RECHECK_S", 0.01)
@@ -139,7 +139,7 @@ async def test_a_refused_upload_leaves_nothing_and_can_be_corrected(
 
 async def test_an_address_expires(client: Client, world: World) -> None:
     app = client.server.app  # type: ignore[attr-defined]  # of a TestServer
-    store = app[SERVICES].upload_addresses
+    store = app[SERVICES].upload_urls
     used, unused = [await new_address(client, lifetime_s="15 min") for _ in range(2)]
     assert (await post(client, used["url"]))[0] == 202
     for photo_id, address in store.addresses.items():

@@ -9,7 +9,7 @@ from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.fields import FIELD_BYTES
-from photo_pipeline.api.uploading.form import MOST_PARTS
+from photo_pipeline.api.uploading.form import MAX_PARTS
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.trace_context import Trace
@@ -67,7 +67,7 @@ async def test_fields_that_others_add_are_ignored(client: Client, parts: list[Pa
         ([FILE, ("filepond", PHOTO, "b.jpg")], "send one file per request"),
         ([("dztotalchunkcount", "3"), FILE], "send a photo in one piece"),
         ([FILE, ("resumableTotalChunks", "2")], "send a photo in one piece"),
-        ([("tag", "")] * MOST_PARTS + [FILE], f"the form has more than {MOST_PARTS} parts"),
+        ([("tag", "")] * MAX_PARTS + [FILE], f"the form has more than {MAX_PARTS} parts"),
     ],
 )
 async def test_a_mistake_is_named(client: Client, parts: list[Part], detail: str) -> None:

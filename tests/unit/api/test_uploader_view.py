@@ -20,7 +20,7 @@ from photo_pipeline.domain.photo import (
     utc_now,
 )
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
-from photo_pipeline.storage.interfaces import UploadAddress
+from photo_pipeline.storage.interfaces import UploadUrl
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.pipeline import World, make_photo
@@ -74,8 +74,8 @@ async def test_status_and_verdict_but_not_who_and_why(world: World) -> None:
     keys = parse_keys(key_line("reader", [Scope.READ], KEY))
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(keys))
     app = api_over(world, access=access)
-    await app[SERVICES].upload_addresses.add(
-        UploadAddress(
+    await app[SERVICES].upload_urls.add(
+        UploadUrl(
             photo_id=photo.id,
             token=digest,
             preset=None,

@@ -71,7 +71,7 @@ async def _publish(broker: Broker) -> None:
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
     """Divide all times by a hundred."""
-    for name in ("CONFIRM_TIMEOUT_S", "PATIENCE_S", "FIRST_PAUSE_S", "LONGEST_PAUSE_S"):
+    for name in ("CONFIRM_TIMEOUT_S", "PATIENCE_S", "FIRST_PAUSE_S", "MAX_PAUSE_S"):
         monkeypatch.setattr(publishing, name, getattr(publishing, name) / 100)
 
 

@@ -31,7 +31,7 @@ def end(photo_id: str) -> StatusEvent:
 async def test_an_end_is_told_at_once_with_everything_that_waits(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(status_hints, "PROGRESS_EVERY_S", 600)
+    monkeypatch.setattr(status_hints, "PROGRESS_INTERVAL_S", 600)
     told = Told()
     hints = StatusHints(told.publish)
     for event in (progress("a"), progress("b"), progress("c"), end("a"), progress("d"), end("b")):
@@ -41,7 +41,7 @@ async def test_an_end_is_told_at_once_with_everything_that_waits(
 
 
 async def test_progress_is_told_soon(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(status_hints, "PROGRESS_EVERY_S", 0.05)
+    monkeypatch.setattr(status_hints, "PROGRESS_INTERVAL_S", 0.05)
     told = Told()
     hints = StatusHints(told.publish)
     for photo_id in "abc":
@@ -55,7 +55,7 @@ async def test_progress_is_told_soon(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 async def test_nothing_is_left_when_a_process_ends(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(status_hints, "PROGRESS_EVERY_S", 600)
+    monkeypatch.setattr(status_hints, "PROGRESS_INTERVAL_S", 600)
     told = Told()
     hints = StatusHints(told.publish)
     hints.add(progress("a"), trace=Trace(TRACE))

@@ -6,8 +6,8 @@ import pytest
 
 from photo_pipeline.domain.search.index_keys import (
     KEYS_VERSION,
-    LONGEST_KEY,
-    MOST_KEYS,
+    MAX_KEY_LENGTH,
+    MAX_KEYS,
     folder_key,
     metadata_key,
     search_keys,
@@ -59,9 +59,9 @@ def test_source_without_words_has_the_empty_key(caption: str | None) -> None:
 
 
 def test_keys_are_few_and_short() -> None:
-    assert len(search_keys("caption", " ".join(map(str, range(1000))))) == 1 + MOST_KEYS
-    assert len(split_words("a" * 1000)[0]) == LONGEST_KEY
+    assert len(search_keys("caption", " ".join(map(str, range(1000))))) == 1 + MAX_KEYS
+    assert len(split_words("a" * 1000)[0]) == MAX_KEY_LENGTH
     long = "a" * 1000
     for key in (folder_key, lambda text: metadata_key("note", text)):
         assert key(long) != key(f"{long}b")
-        assert max(len(key(long)), len(key("short"))) <= LONGEST_KEY + 2
+        assert max(len(key(long)), len(key("short"))) <= MAX_KEY_LENGTH + 2

@@ -13,7 +13,7 @@ from photo_pipeline.domain.messages import WorkMessage
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.jobs import background_uploads as background
-from photo_pipeline.jobs.throttle import QueueRoom
+from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.outbox import start_background
 from photo_pipeline.reconcile.lost_messages import LostMessageSearch, republish_lost
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
@@ -84,7 +84,7 @@ async def test_waiting_photos_start_while_the_queues_have_room(
             await world.run()
         return {"first": QueueCount(others.pop(0) if others else 0, 1)}
 
-    room = QueueRoom(["first"], count)
+    room = Throttle(["first"], count)
     publisher = cast("Publisher", world.publisher)
     started = await background.start_waiting(room, world.photos, publisher, asyncio.Event())
     assert started == len(photos)

@@ -9,7 +9,7 @@ import pytest
 
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.dead_letters.case_file import CaseFile, CaseState
-from photo_pipeline.domain.messages import TrialAnswer, TrialMessage, first_message
+from photo_pipeline.domain.messages import DryRunMessage, DryRunResponse, first_message
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import Trace
@@ -176,20 +176,20 @@ class Replies:
     """Records the answers to dry runs."""
 
     def __init__(self) -> None:
-        self.answers: list[TrialAnswer] = []
+        self.answers: list[DryRunResponse] = []
 
-    async def reply(self, answer: TrialAnswer, *, to: str, trace: Trace) -> None:
+    async def reply(self, answer: DryRunResponse, *, to: str, trace: Trace) -> None:
         assert to == "asker"
         self.answers.append(answer)
 
 
-def _trial(photo: Photo, seconds: float = 60) -> TrialMessage:
-    return TrialMessage(
+def _trial(photo: Photo, seconds: float = 60) -> DryRunMessage:
+    return DryRunMessage(
         photo_id=photo.id, stage="first", answer_before=utc_now() + timedelta(seconds=seconds)
     )
 
 
-def _asked(message: TrialMessage, *, redelivered: bool = False) -> Delivery:
+def _asked(message: DryRunMessage, *, redelivered: bool = False) -> Delivery:
     return Delivery(
         body=message.encode(),
         headers={"traceparent": TRACE},

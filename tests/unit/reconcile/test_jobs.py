@@ -19,7 +19,7 @@ from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.jobs.actions import Reprocess, delete_photos
 from photo_pipeline.jobs.runner import JobRunner
-from photo_pipeline.jobs.throttle import QueueRoom
+from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.reconcile.outbox import flush_outbox
 from support.fakes.faults import Death, FaultInjector, ProcessKilled
 from support.fakes.jobs import FakeJobs
@@ -39,10 +39,10 @@ def _runner(world: World, jobs: FakeJobs, process: str = "one") -> JobRunner:
         jobs=jobs,
         photos=world.photos,
         actions={
-            JobAction.REPROCESS: Reprocess(jobs, world.photos, world.known, publisher),
+            JobAction.REPROCESS: Reprocess(jobs, world.photos, world.blocklist, publisher),
             JobAction.DELETE: delete_photos(world.photos, world.blobs, publisher),
         },
-        room=QueueRoom(tuple(STAGES), count),
+        room=Throttle(tuple(STAGES), count),
         process=process,
     )
 
@@ -212,7 +212,7 @@ async def test_skipped_photos_wait_for_no_worker(world: World) -> None:
         looks += 1
         return dict.fromkeys(queues, QueueCount(0, 1))
 
-    room = QueueRoom(tuple(STAGES), count)
+    room = Throttle(tuple(STAGES), count)
     await replace(runner, room=room).run(asyncio.Event())
     assert _numbers(await jobs.get(job.id)) == (0, 0, 30, 0)
     assert looks < 15  # at each look there was room for one

@@ -10,7 +10,7 @@ from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.photo import Photo, created_at, new_photo_id, utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.reconcile.orphaned_files import AGE, AGE_UNKNOWN, sweep, sweep_chore
+from photo_pipeline.reconcile.orphaned_files import AGE, AGE_UNKNOWN, sweep, sweep_task
 from photo_pipeline.storage.blobs import IDENTITIES, SHARDS, original_key, rendition_key
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos
@@ -122,7 +122,7 @@ async def test_the_chore_takes_one_shard_after_the_other() -> None:
     await photos.insert(make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)}))
     for shard in SHARDS:
         await _old(blobs, original_key(_id_of(AGE_UNKNOWN * 2)[:-2] + shard, "a.jpg"))
-    chore = sweep_chore(photos, blobs, Metrics())
+    chore = sweep_task(photos, blobs, Metrics())
     for left in reversed(range(len(SHARDS))):
         assert await chore(asyncio.Event()) == 1
         assert len(blobs.data) == left

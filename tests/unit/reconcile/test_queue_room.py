@@ -11,7 +11,7 @@ import pytest
 
 from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.jobs.runner import STEP_S
-from photo_pipeline.jobs.throttle import QueueRoom
+from photo_pipeline.jobs.throttle import Throttle
 
 LASTS_S = 300
 Stages = Sequence[tuple[float, int]]
@@ -36,7 +36,7 @@ class Pipeline:
         return {"all": QueueCount(sum(map(len, self._queues)), 1)}
 
     async def run(self, *, job: bool) -> None:
-        room, active, next_look = QueueRoom(("all",), self.counts, lambda: self.now), 0, 0.0
+        room, active, next_look = Throttle(("all",), self.counts, lambda: self.now), 0, 0.0
         self._later(1, -1, None)
         while self.now < LASTS_S:
             while self._events[0][0] <= next_look:
@@ -48,7 +48,7 @@ class Pipeline:
                 room.add_ended(self.ended)
                 active -= self.ended
                 self.ended = 0
-                started = await room.photos(active)
+                started = await room.may_start(active)
                 active += started
                 self._queues[0].extend([None] * started)
                 self._start(0)
@@ -106,13 +106,13 @@ async def test_photos_that_were_in_no_queue_are_not_replaced_all_at_once() -> No
     async def empty(_: Iterable[str]) -> dict[str, QueueCount]:
         return {"resize": QueueCount(0, 2)}
 
-    room = QueueRoom(("resize",), empty)
-    assert await room.photos(200) == 0  # they wait for another attempt
-    assert await room.photos(0) <= 2
+    room = Throttle(("resize",), empty)
+    assert await room.may_start(200) == 0  # they wait for another attempt
+    assert await room.may_start(0) <= 2
 
 
 async def test_nothing_is_started_behind_a_long_queue() -> None:
     async def full(_: Iterable[str]) -> dict[str, QueueCount]:
         return {"resize": QueueCount(1000, 2), "detect": QueueCount(0, 2)}
 
-    assert await QueueRoom(("resize", "detect"), full).photos(0) == 0
+    assert await Throttle(("resize", "detect"), full).may_start(0) == 0

@@ -33,7 +33,7 @@ async def test_all_photos_get_keys_and_recent_changes_are_corrected(
 ) -> None:
     monkeypatch.setattr(search_keys, "PAUSE_S", 0)
     keys, begin = Keys(missing=5), utc_now()
-    renew = search_keys.renew_chore(cast(MongoSearchKeys, keys))
+    renew = search_keys.reindex_task(cast(MongoSearchKeys, keys))
     assert await renew(asyncio.Event()) == 6
     assert keys.missing == 0
     assert await renew(asyncio.Event()) == 0
@@ -46,7 +46,7 @@ async def test_all_photos_get_keys_and_recent_changes_are_corrected(
 async def test_changes_are_not_compared_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search_keys, "COMPARE_INTERVAL_S", 0)
     keys = Keys(missing=0)
-    renew = search_keys.renew_chore(cast(MongoSearchKeys, keys))
+    renew = search_keys.reindex_task(cast(MongoSearchKeys, keys))
     await renew(asyncio.Event())
     monkeypatch.setattr(search_keys, "UPGRADE", -search_keys.UPGRADE)
     assert await renew(asyncio.Event()) == 0
@@ -56,5 +56,5 @@ async def test_changes_are_not_compared_for_ever(monkeypatch: pytest.MonkeyPatch
 async def test_the_work_stops_with_the_process() -> None:
     keys, stop = Keys(missing=5), asyncio.Event()
     stop.set()
-    await search_keys.renew_chore(cast(MongoSearchKeys, keys))(stop)
+    await search_keys.reindex_task(cast(MongoSearchKeys, keys))(stop)
     assert keys.missing == 5

@@ -16,7 +16,7 @@ from huggingface_hub.constants import HF_HOME
 
 from photo_pipeline.detectors import labels, unsafe
 from photo_pipeline.detectors.inference import model_files, session
-from photo_pipeline.detectors.inference.bounding_boxes import as_fractions, suppress
+from photo_pipeline.detectors.inference.bounding_boxes import as_fractions, non_max_suppression
 from photo_pipeline.detectors.inference.conversion import cache, efficientnet, onnx
 from photo_pipeline.detectors.inference.model_files import Model, ModelUnavailableError
 from photo_pipeline.detectors.inference.session import open_session, run
@@ -246,9 +246,9 @@ def test_a_failed_write_leaves_no_file(tmp_path: Path, monkeypatch: pytest.Monke
 def test_suppression_keeps_the_best_of_those_that_overlap() -> None:
     boxes = np.array([[0, 0, 10, 10], [1, 1, 11, 11], [50, 50, 60, 60]], np.float32)
     scores = np.array([0.6, 0.9, 0.5], np.float32)
-    assert suppress(boxes, scores, 0.5, most=10) == [1, 2]
-    assert suppress(boxes, scores, 0.9, most=10) == [1, 0, 2]
-    assert suppress(boxes, scores, 0.9, most=2) == [1, 0]
+    assert non_max_suppression(boxes, scores, 0.5, most=10) == [1, 2]
+    assert non_max_suppression(boxes, scores, 0.9, most=10) == [1, 0, 2]
+    assert non_max_suppression(boxes, scores, 0.9, most=2) == [1, 0]
 
 
 def test_fractions_are_cut_off_at_the_edges() -> None:

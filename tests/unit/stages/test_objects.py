@@ -119,12 +119,12 @@ def test_names_come_from_the_file_then_the_model_then_coco(tmp_path: Path) -> No
 
 def test_inputs_may_have_channels_last_or_a_variable_size(tmp_path: Path) -> None:
     rows = yolo(tmp_path / "m.onnx", always(*onnx_files.yolov10(), shape=(1, SIDE, SIDE, 3)))
-    assert rows.rows_first
+    assert rows.channels_last
     assert len(detect(rows, WIDE, LEVEL)["objects"]) == 1
     free = yolo(
         tmp_path / "m.onnx", always(*onnx_files.yolov10(), shape=("n", 3, "height", "width"))
     )
-    assert (free.rows_first, free.side) == (False, 640)
+    assert (free.channels_last, free.side) == (False, 640)
 
 
 @pytest.mark.parametrize(

@@ -29,7 +29,7 @@ from photo_pipeline.worker.stage_runner import StageRunner
 from support import hdr_photos
 from support.fakes.blobs import FakeBlobs
 from support.fakes.executor import InlineExecutor, run_one
-from support.fakes.stores import FakeKnownPictures
+from support.fakes.stores import FakeBlocklist
 from support.hdr_photos import hidden_in_gain_map, phone_photo, stored_gain_map, with_gain_map
 from support.paths import ROOT
 from support.pictures import save
@@ -140,7 +140,7 @@ HIDDEN: dict[str, tuple[Callable[[Image.Image], bytes], dict[str, Any], dict[str
 async def test_blocklist_finds_a_hidden_picture(where: str) -> None:
     hide, shown, options = HIDDEN[where]
     blocked = phash(portrait().convert("L"))
-    known = FakeKnownPictures()
+    known = FakeBlocklist()
     await known.put([listed_picture(None, blocked, label="spam", by=None, at=utc_now())])
     photo = await Run(hide(portrait()), shown, **options).through()
     assert await label_to_hold(photo, known) == "spam"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from photo_pipeline.webhooks.response import Answer, read_answer
+from photo_pipeline.webhooks.response import Response, read_response
 
 OK = b"HTTP/1.1 200 OK\r\n"
 
@@ -24,7 +24,7 @@ OK = b"HTTP/1.1 200 OK\r\n"
     ],
 )
 def test_a_2xx_is_success_whatever_else_the_answer_contains(answer: bytes) -> None:
-    assert read_answer(answer, ended=False) == Answer(200)
+    assert read_response(answer, ended=False) == Response(200)
 
 
 @pytest.mark.parametrize(
@@ -40,7 +40,7 @@ def test_a_2xx_is_success_whatever_else_the_answer_contains(answer: bytes) -> No
     ],
 )
 def test_an_answer_is_complete_or_awaited(answer: bytes) -> None:
-    assert read_answer(answer, ended=False) is None
+    assert read_response(answer, ended=False) is None
 
 
 @pytest.mark.parametrize(
@@ -48,19 +48,19 @@ def test_an_answer_is_complete_or_awaited(answer: bytes) -> None:
 )
 def test_what_is_not_http_is_no_answer(answer: bytes) -> None:
     with pytest.raises(ValueError, match="answer"):
-        read_answer(answer, ended=True)
+        read_response(answer, ended=True)
 
 
 def test_a_failure_is_quoted_with_its_pause() -> None:
     head = b"HTTP/1.1 503 Busy\r\nretry-after:  7 \r\n"
     text = b"try\r\n later\x00"
     chunks = b"4;a=b\r\ntry\r\r\n7\r\n\n later\r\n0\r\n\r\n"
-    expected = Answer(503, "7", "try later")
+    expected = Response(503, "7", "try later")
     for rest in (
         b"Content-Length: 12\r\n\r\n" + text,
         b"Transfer-Encoding: Chunked\r\n\r\n" + chunks,
     ):
-        assert read_answer(head + rest, ended=False) == expected
-    assert read_answer(head + b"\r\n" + text, ended=True) == expected
-    long = read_answer(head + b"\r\n" + b"x" * 5000, ended=False)
-    assert long == Answer(503, "7", "x" * 200)
+        assert read_response(head + rest, ended=False) == expected
+    assert read_response(head + b"\r\n" + text, ended=True) == expected
+    long = read_response(head + b"\r\n" + b"x" * 5000, ended=False)
+    assert long == Response(503, "7", "x" * 200)

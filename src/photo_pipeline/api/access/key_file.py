@@ -16,7 +16,7 @@ from photo_pipeline.text.typed_text import read_text
 
 log = structlog.get_logger()
 
-CHECK_EVERY_S: Final = 2.0  # how long a removed key stays valid
+CHECK_INTERVAL_S: Final = 2.0  # how long a removed key stays valid
 
 
 @asynccontextmanager
@@ -49,7 +49,7 @@ def read_keys(path: Path) -> tuple[ApiKey, ...]:
 async def _follow(path: Path, keyring: Keyring, hangup: asyncio.Event) -> Never:
     reported = ""
     while True:
-        asked = await wait_for_stop(hangup, CHECK_EVERY_S)
+        asked = await wait_for_stop(hangup, CHECK_INTERVAL_S)
         hangup.clear()
         try:
             keys = await asyncio.to_thread(read_keys, path)

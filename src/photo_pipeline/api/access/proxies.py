@@ -10,7 +10,7 @@ from aiohttp import web
 
 from photo_pipeline.api.access.caller import Caller, Scope, parse_scopes
 
-LONGEST_NAME: Final = 100  # as for the reviewer's name in a request
+MAX_NAME_LENGTH: Final = 100  # as for the reviewer's name in a request
 EVERYONE: Final = "*"
 
 _ENTRY_END: Final = re.compile(r"[;\n]")
@@ -35,7 +35,7 @@ class TrustedProxies:
             return None
         groups = _BETWEEN_GROUPS.split(_only_value(request, self.groups_header))
         allowed = [self.scopes.get(group.strip(), frozenset()) for group in (EVERYONE, *groups)]
-        return Caller(name[:LONGEST_NAME], frozenset().union(*allowed), person=True)
+        return Caller(name[:MAX_NAME_LENGTH], frozenset().union(*allowed), person=True)
 
     def _trusts(self, remote: str | None) -> bool:
         try:

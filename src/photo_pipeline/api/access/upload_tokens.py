@@ -8,13 +8,13 @@ from aiohttp import web
 from photo_pipeline.api.access.keys import digest_of
 from photo_pipeline.api.access.rules import rule_of
 from photo_pipeline.errors import UnknownUploadAddressError
-from photo_pipeline.storage.interfaces import UploadAddress, UploadAddresses
+from photo_pipeline.storage.interfaces import UploadUrl, UploadUrls
 
 TOKEN: Final = "token"  # noqa: S105  # the name of the query parameter
-UPLOAD_ADDRESSES: Final = web.AppKey("upload_addresses", UploadAddresses)
+UPLOAD_ADDRESSES: Final = web.AppKey("upload_addresses", UploadUrls)
 
 
-async def upload_address(request: web.Request) -> UploadAddress:
+async def upload_url(request: web.Request) -> UploadUrl:
     """Return the upload address of the photo in the path, if *request* has its token.
 
     Raises UnknownUploadAddressError.
@@ -31,6 +31,6 @@ async def may_follow(request: web.Request) -> bool:
     if not (rule_of(request).by_token and request.query.get(TOKEN)):
         return False
     try:
-        return bool(await upload_address(request))
+        return bool(await upload_url(request))
     except UnknownUploadAddressError:
         return False

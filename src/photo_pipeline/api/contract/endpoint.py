@@ -15,7 +15,7 @@ SWITCHING_PROTOCOLS: Final = 101  # the status of WebSockets
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Answer:
+class Response:
     """A response; *content* is the model of its JSON body, or schemas by media type."""
 
     text: str
@@ -43,7 +43,7 @@ class Endpoint:
     parameters: tuple[Json, ...] = ()
     query: type[BaseModel] | None = None
     body: Json | None = None
-    answers: Mapping[int, Answer] = field(default_factory=dict)
+    responses: Mapping[int, Response] = field(default_factory=dict)
     errors: str = ""
     allow_head: bool = True
     handler: Handler = _not_implemented

@@ -6,7 +6,7 @@ from typing import Final
 
 from pydantic import BaseModel
 
-from photo_pipeline.api.contract.endpoint import Answer
+from photo_pipeline.api.contract.endpoint import Response
 from photo_pipeline.api.contract.schemas import Json
 
 EXAMPLES: Final[Json] = json.loads(
@@ -35,7 +35,7 @@ NO_CACHE: Final = {"Cache-Control": header("Caches must revalidate each time.", 
 NO_STORE: Final = {"Cache-Control": header("Caches must not store it.", "no-store")}
 
 
-def page_answer(model: type[BaseModel], path: str, example: str = "listPhotos") -> Answer:
+def documented_page(model: type[BaseModel], path: str, example: str = "listPhotos") -> Response:
     """Describe a page of the list at *path*; the operation *example* has an example of a cursor."""
     cursor = EXAMPLES[f"{example} 200"]["next_cursor"]
     link = header(
@@ -43,7 +43,7 @@ def page_answer(model: type[BaseModel], path: str, example: str = "listPhotos") 
         f'<{path}?limit=1&cursor={cursor}>; rel="next"',
         required=False,
     )
-    return Answer("A page.", model, {"Link": link, **NO_CACHE})
+    return Response("A page.", model, {"Link": link, **NO_CACHE})
 
 
 def json_body(model: type[BaseModel], limit: int, *, required: bool, **examples: Json) -> Json:

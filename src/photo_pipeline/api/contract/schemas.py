@@ -1,7 +1,7 @@
 """Build JSON documents that refer to Pydantic models by their schemas."""
 
 import json
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from pydantic import BaseModel
 from pydantic.json_schema import GenerateJsonSchema, models_json_schema
@@ -9,6 +9,13 @@ from pydantic.json_schema import GenerateJsonSchema, models_json_schema
 Json = dict[str, Any]
 
 SCHEMAS: Final = "#/components/schemas/"
+
+RELEASED_NAMES: Final = {
+    "DryRunError": "TrialError",
+    "DryRunMessage": "TrialMessage",
+    "DryRunResponse": "TrialAnswer",
+}
+"""Renamed models keep their schema names, because generated clients use them."""
 
 
 def with_schemas(
@@ -33,4 +40,7 @@ def with_schemas(
     )
     components = resolved.setdefault("components", {})
     components["schemas"] = {**schemas["$defs"], **components.get("schemas", {})}
-    return resolved
+    text = json.dumps(resolved)
+    for name, released in RELEASED_NAMES.items():
+        text = text.replace(f'{name}"', f'{released}"')
+    return cast("Json", json.loads(text))

@@ -11,20 +11,20 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_valida
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import REVIEW
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import (
     EXAMPLES,
     PHOTOS,
+    documented_page,
     in_path,
     json_body,
-    page_answer,
 )
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.blocklist import (
     MAX_KNOWN,
     MAX_LABEL,
+    BlocklistEntry,
     Kind,
-    KnownPicture,
     Label,
     Likeness,
     listed_picture,
@@ -152,15 +152,15 @@ _ID: Final = in_path("id", "The entry's id.", EXAMPLES["listKnown 200"]["items"]
     "Return a page of the pictures that are kept out, newest first: those that were rejected with "
     "a label in `known`, and those of lists.",
     query=KnownQuery,
-    answers={200: page_answer(KnownPage, "/known", "listKnown")},
+    responses={200: documented_page(KnownPage, "/known", "listKnown")},
 )
 async def list_known(request: web.Request) -> web.Response:
     """List known pictures."""
     query = read_query(request, KnownQuery)
-    known = request.app[SERVICES].known
+    known = request.app[SERVICES].blocklist
     found = await known.page(query.cursor, query.limit + 1, query.label)
     shown = found[: query.limit]
-    cursor = shown[-1].place if len(found) > query.limit else None
+    cursor = shown[-1].sort_key if len(found) > query.limit else None
     page = KnownPage(items=[_document(each) for each in shown], next_cursor=cursor)
     return page_response(request, "/known", page, cursor)
 
@@ -180,13 +180,13 @@ async def list_known(request: web.Request) -> web.Response:
         the_same_file={"label": "list-a", "pictures": [{"sha256": "0f" * 32}]},
         what_looks_the_same={"label": "spam", "pictures": [{"hash": "9c3a5f1e07d2b648"}]},
     ),
-    answers={200: Answer("All are kept out.", KnownAdded)},
+    responses={200: Response("All are kept out.", KnownAdded)},
     errors="known_pictures_full",
 )
 async def add_known(request: web.Request) -> web.Response:
     """Keep pictures out."""
     body = await read_body(request, KnownBody, limit=KNOWN_BODY_BYTES)
-    known, by, at = request.app[SERVICES].known, caller_of(request).name, utc_now()
+    known, by, at = request.app[SERVICES].blocklist, caller_of(request).name, utc_now()
     if await known.count() + len(body.pictures) > MAX_KNOWN:
         raise errors.KnownPicturesFullError(f"there can be {MAX_KNOWN:,} known pictures")
     pictures = {
@@ -206,13 +206,13 @@ async def add_known(request: web.Request) -> web.Response:
     "Let a picture in again. Photos that are held already stay so until somebody approves them or "
     "they are processed again.",
     parameters=(_ID,),
-    answers={200: Answer("The picture is no longer kept out.", KnownRemoved)},
+    responses={200: Response("The picture is no longer kept out.", KnownRemoved)},
     errors="unknown_picture",
 )
 async def remove_known(request: web.Request) -> web.Response:
     """Let a picture in again."""
     picture_id = request.match_info["id"]
-    if not await request.app[SERVICES].known.remove(picture_id.lower()):
+    if not await request.app[SERVICES].blocklist.remove(picture_id.lower()):
         raise errors.UnknownPictureError(f"no known picture {picture_id}")
     log.info("known.removed", id=picture_id, by=caller_of(request).name)
     return json_response(KnownRemoved(removed=1))
@@ -225,17 +225,17 @@ async def remove_known(request: web.Request) -> web.Response:
     "Let all pictures with a label in again, such as those of a list that was added by mistake. A "
     f"request removes at most {MAX_REMOVED:,}: repeat it while `more` is true.",
     query=RemovalQuery,
-    answers={200: Answer("They are no longer kept out.", LabelRemoved)},
+    responses={200: Response("They are no longer kept out.", LabelRemoved)},
 )
 async def remove_known_with_label(request: web.Request) -> web.Response:
     """Let all pictures with a label in again."""
     query = read_query(request, RemovalQuery)
-    removed = await request.app[SERVICES].known.remove_labelled(query.label, MAX_REMOVED)
+    removed = await request.app[SERVICES].blocklist.remove_labelled(query.label, MAX_REMOVED)
     log.info("known.removed", label=query.label, pictures=removed, by=caller_of(request).name)
     return json_response(LabelRemoved(removed=removed, more=removed == MAX_REMOVED))
 
 
-def _document(picture: KnownPicture) -> KnownDocument:
+def _document(picture: BlocklistEntry) -> KnownDocument:
     hash_, sha256 = picture.hash, picture.sha256
     return KnownDocument(
         **picture.model_dump(include={"id", "label", "sha256", "photo_id", "by", "at"}),

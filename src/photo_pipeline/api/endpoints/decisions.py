@@ -7,7 +7,7 @@ from pydantic import BaseModel, Field, StringConstraints
 
 from photo_pipeline.api.access.rules import REVIEW
 from photo_pipeline.api.contract.endpoint import Endpoint
-from photo_pipeline.api.contract.parts import PHOTOS, page_answer
+from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.review_items import review_items
 from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
@@ -52,7 +52,7 @@ class DecisionPage(BaseModel):
     "has one; `decisions` of the photo also has those before it. A decision that was withdrawn, or "
     "whose photo was deleted, is not listed any more.",
     query=DecisionQuery,
-    answers={200: page_answer(DecisionPage, "/review/decisions", "listDecisions")},
+    responses={200: documented_page(DecisionPage, "/review/decisions", "listDecisions")},
 )
 async def list_decisions(request: web.Request) -> web.Response:
     """List decisions of moderators."""

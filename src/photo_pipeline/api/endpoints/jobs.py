@@ -11,15 +11,15 @@ from pydantic import BaseModel, ConfigDict, Field
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import OPERATE
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import (
     EXAMPLES,
     NO_CACHE,
     OPERATION,
     PHOTO_ID,
+    documented_page,
     in_path,
     json_body,
-    page_answer,
 )
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.photo_choice import CHOICE_BYTES, MAX_IDS, SHOWN_IDS, choose_photos
@@ -158,7 +158,7 @@ _ID: Final = in_path("id", "The job's id.", EXAMPLES["createJob 202"]["id"])
         },
         complete_the_archive={"action": "archive", "photos": {}},
     ),
-    answers={202: Answer("Accepted.", JobDocument)},
+    responses={202: Response("Accepted.", JobDocument)},
     errors="unknown_preset unknown_stage detection_unavailable",
 )
 async def create_job(request: web.Request) -> web.Response:
@@ -224,7 +224,7 @@ def _invalid(reason: str, field: str) -> errors.InvalidRequestError:
     OPERATION,
     "Return a page of jobs, newest first. Jobs are kept for 90 days after their end.",
     query=JobQuery,
-    answers={200: page_answer(JobPage, "/jobs", "listJobs")},
+    responses={200: documented_page(JobPage, "/jobs", "listJobs")},
 )
 async def list_jobs(request: web.Request) -> web.Response:
     """List jobs."""
@@ -243,7 +243,7 @@ async def list_jobs(request: web.Request) -> web.Response:
     OPERATION,
     "Return a job with its progress.",
     parameters=(_ID,),
-    answers={200: Answer("The job.", JobDocument, NO_CACHE)},
+    responses={200: Response("The job.", JobDocument, NO_CACHE)},
     errors="unknown_job",
 )
 async def get_job(request: web.Request) -> web.Response:
@@ -267,7 +267,7 @@ async def get_job(request: web.Request) -> web.Response:
         go_on={"state": "running"},
         stop={"state": "stopped"},
     ),
-    answers={200: Answer("The job in its new state.", JobDocument)},
+    responses={200: Response("The job in its new state.", JobDocument)},
     errors="unknown_job job_ended",
 )
 async def change_job(request: web.Request) -> web.Response:

@@ -8,7 +8,7 @@ from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import ANY_KEY
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_CACHE, PHOTOS
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.moderation import Gate
@@ -50,7 +50,7 @@ class PresetsDocument(BaseModel):
     PHOTOS,
     "Return the presets that an upload can name, with all parameters of all stages. A photo keeps "
     "the version of the preset that it was uploaded with.",
-    answers={200: Answer("The presets, sorted by name.", PresetsDocument, NO_CACHE)},
+    responses={200: Response("The presets, sorted by name.", PresetsDocument, NO_CACHE)},
 )
 async def get_presets(request: web.Request) -> web.Response:
     """List the presets."""

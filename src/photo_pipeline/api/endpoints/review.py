@@ -11,12 +11,19 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Caller
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import REVIEW
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
-from photo_pipeline.api.contract.parts import ID, IF_MATCH, NO_CACHE, PHOTOS, json_body, page_answer
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
+from photo_pipeline.api.contract.parts import (
+    ID,
+    IF_MATCH,
+    NO_CACHE,
+    PHOTOS,
+    documented_page,
+    json_body,
+)
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.review_items import review_items
 from photo_pipeline.api.services.revisions import require_match
-from photo_pipeline.domain.blocklist import Label, known_photo
+from photo_pipeline.domain.blocklist import Label, blocklist_entry
 from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import latest_event
@@ -29,7 +36,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body, read_query
 from photo_pipeline.outbox import send_verdicts
-from photo_pipeline.storage.blocklist import KnownPictures, find_label
+from photo_pipeline.storage.blocklist import Blocklist, find_label
 
 log = structlog.get_logger()
 
@@ -77,7 +84,7 @@ class ReviewPage(BaseModel):
     "`gate`, and detection flagged them (`review`), blocked them (`blocked`), or could not check "
     "them. While `next_cursor` is not null there are more: pass it as `cursor`.",
     query=PhotoPageQuery,
-    answers={200: page_answer(ReviewPage, "/review", "listReview")},
+    responses={200: documented_page(ReviewPage, "/review", "listReview")},
 )
 async def list_review(request: web.Request) -> web.Response:
     """List photos under review."""
@@ -120,7 +127,9 @@ async def list_review(request: web.Request) -> web.Response:
         reject_and_keep_out={"verdict": "reject", "known": "spam", "by": "ada"},
         undo={"verdict": "undecided", "by": "ada"},
     ),
-    answers={200: Answer("The status document with the new verdict.", StatusDocument, NO_CACHE)},
+    responses={
+        200: Response("The status document with the new verdict.", StatusDocument, NO_CACHE)
+    },
     errors="photo_deleted not_moderated precondition_failed",
 )
 async def review_photo(request: web.Request) -> web.Response:
@@ -136,7 +145,7 @@ async def review_photo(request: web.Request) -> web.Response:
         if photo.status is PhotoStatus.DELETED:
             raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
         require_match(request, photo)
-        change = await _change(photo, body, by, services.known)
+        change = await _change(photo, body, by, services.blocklist)
         if change is None:
             break
         result = await services.photos.apply(photo_id, photo.run, change)
@@ -147,16 +156,18 @@ async def review_photo(request: web.Request) -> web.Response:
     # After the verdict, so that a refused request leaves the blocklist alone. Also if the photo had
     # the verdict already: an earlier request may have failed in between.
     if body.known:
-        await services.known.put([known_photo(photo, label=body.known, by=by, at=utc_now())])
+        await services.blocklist.put(
+            [blocklist_entry(photo, label=body.known, by=by, at=utc_now())]
+        )
     elif body.verdict != "reject":
-        await services.known.remove(photo.id)
+        await services.blocklist.remove(photo.id)
     document = status_document(photo, request.app[PUBLIC_URL])
     response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
     response.etag = ETag(str(photo.revision))
     return response
 
 
-async def _change(photo: Photo, body: ReviewBody, by: str, known: KnownPictures) -> Change | None:
+async def _change(photo: Photo, body: ReviewBody, by: str, known: Blocklist) -> Change | None:
     """Return the change that gives *photo* the verdict of *body*, None if it has it."""
     if body.verdict != "reject":
         _require_verdict(photo)
@@ -165,7 +176,7 @@ async def _change(photo: Photo, body: ReviewBody, by: str, known: KnownPictures)
         if moderation.verdict not in BY_A_PERSON:
             return None
         label = await find_label(photo, lambda each: known.label_of(each, ignore=photo.id))
-        return decision_withdrawn(photo, by=by, reason=body.reason, known=label, at=at)
+        return decision_withdrawn(photo, by=by, reason=body.reason, blocklist_label=label, at=at)
     approve = body.verdict == "approve"
     if moderation.verdict is (Verdict.APPROVED if approve else Verdict.REJECTED):
         return None

@@ -11,7 +11,7 @@ from photo_pipeline.api.access.caller import Caller, Scope
 from photo_pipeline.api.access.control import ACCESS, identify, sent_key
 from photo_pipeline.api.access.keys import digest_of
 from photo_pipeline.api.access.rules import PUBLIC
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, SESSION, header, json_body
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.http.problems import json_response
@@ -49,7 +49,7 @@ def _cookie(description: str, value: str, *, required: bool) -> Json:
     PUBLIC,
     SESSION,
     "Return the name and the scopes of the caller. Without keys everybody has all scopes.",
-    answers={200: Answer("The caller.", CallerDocument, NO_STORE)},
+    responses={200: Response("The caller.", CallerDocument, NO_STORE)},
     errors="not_authenticated store_unavailable",
 )
 async def get_session(request: web.Request) -> web.Response:
@@ -67,8 +67,8 @@ async def get_session(request: web.Request) -> web.Response:
     "browser sends another key. With HTTPS the cookie is called "
     f"`{browser_sessions.SECURE_COOKIE}`.",
     body=json_body(SessionBody, BODY_BYTES, required=False, a_key={"key": "photo_…"}),
-    answers={
-        200: Answer(
+    responses={
+        200: Response(
             "The caller.",
             CallerDocument,
             {**NO_STORE, **_cookie("Missing without keys.", "…", required=False)},
@@ -98,7 +98,7 @@ async def begin_session(request: web.Request) -> web.Response:
     PUBLIC,
     SESSION,
     "End the session and remove its cookie. Without a session nothing happens.",
-    answers={204: Answer("Ended.", headers=_cookie("Removes it.", '""', required=True))},
+    responses={204: Response("Ended.", headers=_cookie("Removes it.", '""', required=True))},
     errors="store_unavailable",
 )
 async def end_session(request: web.Request) -> web.Response:

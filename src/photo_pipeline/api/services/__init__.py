@@ -8,7 +8,7 @@ from typing import Final
 from aiohttp import web
 
 from photo_pipeline.api.services.background import BackgroundTasks
-from photo_pipeline.api.services.recent import RecentAnswers
+from photo_pipeline.api.services.recent import RecentResponses
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.summaries import RecentSummaries
@@ -16,14 +16,14 @@ from photo_pipeline.api.streaming.throughput import StageThroughput
 from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.broker.topology import Names, Topology
-from photo_pipeline.domain.messages import TrialAnswer, TrialMessage
+from photo_pipeline.domain.messages import DryRunMessage, DryRunResponse
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.blocklist import KnownPictures
+from photo_pipeline.storage.blocklist import Blocklist
 from photo_pipeline.storage.dead_letters import DeadLetters
 from photo_pipeline.storage.interfaces import (
     Batches,
@@ -32,8 +32,8 @@ from photo_pipeline.storage.interfaces import (
     Jobs,
     PictureLinks,
     StagePauses,
-    UploadAddresses,
     UploadCounts,
+    UploadUrls,
 )
 from photo_pipeline.storage.photos import Photos
 
@@ -49,16 +49,16 @@ class Services:
     photos: Photos
     blobs: Blobs
     idempotency: IdempotencyKeys
-    upload_addresses: UploadAddresses
+    upload_urls: UploadUrls
     upload_counts: UploadCounts
     downloads: Downloads
     batches: Batches
     stage_pauses: StagePauses
-    known: KnownPictures
+    blocklist: Blocklist
     dead_letters: DeadLetters
     jobs: Jobs
     remove_dead_messages: Callable[[str, Collection[str]], Awaitable[int]]
-    ask_worker: Callable[[TrialMessage, Trace], Awaitable[TrialAnswer]]
+    ask_worker: Callable[[DryRunMessage, Trace], Awaitable[DryRunResponse]]
     publisher: Publisher
     hint_router: HintRouter
     change_feed: ChangeFeed
@@ -73,7 +73,7 @@ class Services:
     health: Health
     metrics: Metrics
     picture_links: PictureLinks | None = None
-    recent: RecentAnswers = field(default_factory=RecentAnswers)
+    recent: RecentResponses = field(default_factory=RecentResponses)
     background: BackgroundTasks = field(default_factory=BackgroundTasks)
     stopping: asyncio.Event = field(default_factory=asyncio.Event)
 

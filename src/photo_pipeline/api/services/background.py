@@ -11,7 +11,7 @@ from photo_pipeline.errors import RetryableError
 log = structlog.get_logger()
 
 
-WARN_EVERY_S: Final = 60.0
+WARN_INTERVAL_S: Final = 60.0
 
 
 class BackgroundTasks:
@@ -43,7 +43,7 @@ class BackgroundTasks:
         """Log one interruption a minute: an outage interrupts all tasks, and none is lost."""
         self._interrupted += 1
         now = asyncio.get_running_loop().time()
-        if now < self._warned_at + WARN_EVERY_S:
+        if now < self._warned_at + WARN_INTERVAL_S:
             return
         log.warning(
             "background.interrupted",

@@ -37,9 +37,9 @@ SOURCES: Final = ("ai",)
 ALT_TEXTS: Final = ("missing",)
 ANY: Final = "any"
 ALL: Final = "all"
-MOST_WORDS: Final = 20
+MAX_WORDS: Final = 20
 SHA256: Final = matching("[0-9A-Fa-f]{64}", "64 hexadecimal digits")
-MOST_IDS: Final = 100  # with more, the address would be too long for some servers
+MAX_QUERY_IDS: Final = 100  # with more, the address would be too long for some servers
 MAX_EXACT_VALUES: Final = 1000
 """Values of ``folder``, of ``batch``, and of all ``metadata`` terms together."""
 _ID: Final = matching("[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}", "the id of a photo")
@@ -64,8 +64,8 @@ def _parse_words(texts: Sequence[str]) -> tuple[str, ...]:
     words = split_words(" ".join(texts))
     if not words:  # a script that deletes what it finds must not delete all
         raise ValueError("must have a letter or a digit")
-    if len(words) > MOST_WORDS:
-        raise ValueError(f"must have at most {MOST_WORDS} words")
+    if len(words) > MAX_WORDS:
+        raise ValueError(f"must have at most {MAX_WORDS} words")
     return tuple(words)
 
 
@@ -190,8 +190,8 @@ class PhotoTerms(BaseModel):
         (), description="Only photos whose file has this SHA-256, in hexadecimal digits."
     )
 
-    id: Annotated[tuple[Annotated[str, _ID], ...], splitting(MOST_IDS)] = Field(
-        (), description=f"Only these photos, at most {MOST_IDS}."
+    id: Annotated[tuple[Annotated[str, _ID], ...], splitting(MAX_QUERY_IDS)] = Field(
+        (), description=f"Only these photos, at most {MAX_QUERY_IDS}."
     )
 
     @property

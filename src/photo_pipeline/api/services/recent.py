@@ -24,7 +24,7 @@ class _Answer:
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
 
-class RecentAnswers:
+class RecentResponses:
     """The latest answers by key."""
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:

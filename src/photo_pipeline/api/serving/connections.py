@@ -14,7 +14,7 @@ from photo_pipeline.settings import MIB
 FIRST_REQUEST_S: Final = 30.0
 """In which the head of the first request must arrive. aiohttp has only one limit, of an hour, for
 this and for idle connections; with a shorter one, proxies would lose theirs."""
-CHECK_EVERY_S: Final = 1.0
+CHECK_INTERVAL_S: Final = 1.0
 
 DRAIN_S: Final = 60.0
 DRAIN_BYTES: Final = 256 * MIB
@@ -71,7 +71,7 @@ class Connections:
     async def _close_unused(self, runner: web.AppRunner) -> Never:
         since: dict[web.RequestHandler, float] = {}
         while True:
-            await asyncio.sleep(CHECK_EVERY_S)
+            await asyncio.sleep(CHECK_INTERVAL_S)
             now = asyncio.get_running_loop().time()
             opened = set(runner.server.connections) if runner.server else set()
             self._used &= opened

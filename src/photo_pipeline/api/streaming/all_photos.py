@@ -20,7 +20,7 @@ from photo_pipeline.storage.photos import Photos, Selection
 from photo_pipeline.text.typed_text import clean
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
-LONGEST_REPLAY: Final = timedelta(hours=1)
+MAX_REPLAY: Final = timedelta(hours=1)
 RESUME_OVERLAP: Final = OVERLAP + 2 * timedelta(seconds=SWEEP_S)
 """How far a replay goes back before the newest change that a client has seen. It may have missed an
 older one whose hint was lost, because that one arrives only with the next sweep."""
@@ -36,7 +36,7 @@ FirstFrame = tuple[dict[str, int], Frame]
 def read_since(text: str | None) -> datetime | None:
     """Parse the time (RFC 3339) from which a client resumes; None means a snapshot.
 
-    A time before LONGEST_REPLAY also gives a snapshot instead of an error, because a browser
+    A time before MAX_REPLAY also gives a snapshot instead of an error, because a browser
     cannot see why a WebSocket was refused. Raises InvalidRequestError.
     """
     if text is None:
@@ -49,7 +49,7 @@ def read_since(text: str | None) -> datetime | None:
     if since is None or since.tzinfo is None:
         raise InvalidRequestError("since must be a time with its zone, as 2026-01-31T12:00:00Z")
     now = utc_now()
-    if since < now - LONGEST_REPLAY:
+    if since < now - MAX_REPLAY:
         return None
     return min(since, now).astimezone(UTC)
 

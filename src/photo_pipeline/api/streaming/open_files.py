@@ -10,12 +10,12 @@ from photo_pipeline.errors import OverloadedError
 from photo_pipeline.http.problems import problem_of
 
 
-def leaving_descriptors(handler: Handler) -> Handler:
+def refuse_near_fd_limit(handler: Handler) -> Handler:
     """Let *handler* serve no stream on one of the last quarter of this process's descriptors."""
 
     @wraps(handler)
     async def serve(request: web.Request) -> web.StreamResponse:
-        if not _has_one_of_the_last(request):
+        if not _near_fd_limit(request):
             return await handler(request)
         response = problem_of(request, OverloadedError("too many open streams"))
         response.force_close()  # to get the descriptor back
@@ -24,7 +24,7 @@ def leaving_descriptors(handler: Handler) -> Handler:
     return serve
 
 
-def _has_one_of_the_last(request: web.Request) -> bool:
+def _near_fd_limit(request: web.Request) -> bool:
     """Compare descriptor and limit: a new one is the lowest free number, so it tells how many."""
     limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     connection = request.get_extra_info("socket")

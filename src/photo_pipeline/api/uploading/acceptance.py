@@ -44,7 +44,7 @@ from photo_pipeline.http.middleware import METRICS
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.outbox import erase_bytes
 from photo_pipeline.storage.blobs import original_key
-from photo_pipeline.storage.interfaces import UploadAddress
+from photo_pipeline.storage.interfaces import UploadUrl
 from photo_pipeline.storage.photos import find_photo
 
 log = structlog.get_logger()
@@ -61,7 +61,7 @@ async def accept(
     request: web.Request,
     respond: Callable[[Photo, Ignored], web.Response],
     sender: Sender,
-    address: UploadAddress | None = None,
+    address: UploadUrl | None = None,
 ) -> web.Response:
     """Accept one photo, start its first run, and return the response that *respond* builds."""
     result, form = "refused", Form()
@@ -87,7 +87,7 @@ async def accept(
 
 
 async def receive(
-    request: web.Request, form: Form, sender: Sender, address: UploadAddress | None = None
+    request: web.Request, form: Form, sender: Sender, address: UploadUrl | None = None
 ) -> Photo | AlreadyAccepted:
     """Read an upload into *form* and store it durably, unless it was accepted before.
 
@@ -144,7 +144,7 @@ async def receive(
             uploaded_by=sender.shown_name,
             original=original_key(photo_id, form.filename, probed.format),
             preset=preset,
-            known=await services.known.label_of(Likeness(written.sha256)),
+            blocklist_label=await services.blocklist.label_of(Likeness(written.sha256)),
             pipeline=plans.stages_of(preset),
             trace=trace_of(
                 {name: ",".join(request.headers.getall(name, ())) for name in TRACE_HEADERS}
@@ -165,7 +165,7 @@ async def receive(
     return await _created_before(services, photo, repeatable=bool(key))
 
 
-def _complete(form: Form, address: UploadAddress) -> None:
+def _complete(form: Form, address: UploadUrl) -> None:
     """Set the fields that *address* decides."""
     if form.preset or form.metadata:
         raise InvalidRequestError("the upload address decides preset and metadata: omit them")

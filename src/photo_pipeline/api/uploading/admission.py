@@ -17,10 +17,10 @@ from photo_pipeline.storage.blobs import Blobs
 
 log = structlog.get_logger()
 
-CHECK_SPACE_EVERY_S: Final = 1.0
+CHECK_SPACE_INTERVAL_S: Final = 1.0
 """How often to read the free space. In between, the size of each upload is subtracted from it."""
 
-WARN_EVERY_S: Final = 600.0  # while there is no space for uploads
+WARN_INTERVAL_S: Final = 600.0  # while there is no space for uploads
 
 LOST_AFTER_S: Final = 5.0
 """How long an upload waits for an earlier one at its address, which ends within this time or goes
@@ -111,11 +111,11 @@ class UploadLimiter:
         """Subtract an upload from the free space; leave the reserve for renditions."""
         now = asyncio.get_running_loop().time()
         needed = self._http.storage_reserve_bytes + upload_bytes
-        if now >= self._checked_at + CHECK_SPACE_EVERY_S or self._free_bytes < needed:
+        if now >= self._checked_at + CHECK_SPACE_INTERVAL_S or self._free_bytes < needed:
             self._free_bytes, self._checked_at = await self._blobs.free_bytes(), now
         if self._free_bytes < needed:
             error = StorageReserveError(self._free_bytes, needed)
-            if now >= self._warned_at + WARN_EVERY_S:
+            if now >= self._warned_at + WARN_INTERVAL_S:
                 self._warned_at = now
                 log.warning("uploads.refused", error=error.message)
             raise error

@@ -8,13 +8,13 @@ from typing import Any, Final
 
 from photo_pipeline.domain.stage import KEYWORDS
 from photo_pipeline.domain.uploads import batch
-from photo_pipeline.domain.uploads.file_names import LONGEST_FOLDER, plain_folder
+from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
 from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.text.typed_text import clean, split_list
 
 FIELD_BYTES: Final = 16 * 1024  # enough for metadata, too small for another document
-LONGEST_ALT_TEXT: Final = 1000  # characters, as in renditions; screen readers do not skip parts
+MAX_ALT_TEXT_LENGTH: Final = 1000  # characters, as in renditions; screen readers do not skip parts
 DEEPEST_METADATA: Final = 32  # levels; MongoDB allows 100, some of them above the metadata
 
 _SWITCHES: Final = {
@@ -45,9 +45,9 @@ def parse_alt_text(value: str) -> str | None:
         character if character == "\n" or unicodedata.category(character) != "Cc" else " "
         for character in value.replace("\r\n", "\n")  # the line end of browsers
     ).strip()
-    if len(text) > LONGEST_ALT_TEXT:
+    if len(text) > MAX_ALT_TEXT_LENGTH:
         raise FieldTooLargeError(
-            f"alt_text has {len(text)} characters; at most {LONGEST_ALT_TEXT} are allowed"
+            f"alt_text has {len(text)} characters; at most {MAX_ALT_TEXT_LENGTH} are allowed"
         )
     return text or None
 
@@ -66,9 +66,9 @@ def parse_text(name: str, value: str) -> str:
 def parse_folder(value: str) -> str | None:
     """Return the path of a folder, in one spelling for all systems; "" is None."""
     folder = plain_folder(value)
-    if folder and len(folder) > LONGEST_FOLDER:
+    if folder and len(folder) > MAX_FOLDER_LENGTH:
         raise FieldTooLargeError(
-            f"folder has {len(folder)} characters; at most {LONGEST_FOLDER} are allowed"
+            f"folder has {len(folder)} characters; at most {MAX_FOLDER_LENGTH} are allowed"
         )
     return folder
 

@@ -10,7 +10,7 @@ from email.header import decode_header, make_header
 from typing import Final
 from urllib.parse import unquote
 
-LONGEST_NAME: Final = 255  # characters, the usual limit of file systems
+MAX_NAME_LENGTH: Final = 255  # characters, the usual limit of file systems
 
 _WORD: Final = r"=\?[\w-]+(?:\*[\w-]+)?\?(?:[Bb]\?[A-Za-z0-9+/]*={0,2}|[Qq]\?[!->@-~]*)\?="
 _ENCODED_WORDS: Final = re.compile(rf"{_WORD}(?:\s+{_WORD})*", re.ASCII)
@@ -81,4 +81,4 @@ def plain_name(filename: str) -> str:
         filename = filename.replace(escaped, character)
     name = filename.replace("\\", "/").rsplit("/", 1)[-1]
     printable = "".join(c if c.isprintable() else " " for c in name).strip()
-    return printable[:LONGEST_NAME] if printable.strip(".") else "photo"
+    return printable[:MAX_NAME_LENGTH] if printable.strip(".") else "photo"

@@ -33,13 +33,13 @@ from photo_pipeline.http.validation import body_errors
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.settings import MIB
 from photo_pipeline.storage.blobs import Upload
-from photo_pipeline.text.typed_text import TYPING_ERROR, clean, find_similar
+from photo_pipeline.text.typed_text import MIN_SIMILARITY, clean, find_similar
 
 READ_BYTES: Final = 64 * 1024
 FORM_OVERHEAD_BYTES: Final = 64 * 1024  # boundaries, part headers and the other fields
 
 
-MOST_PARTS: Final = 100  # an upload widget adds about ten fields of its own
+MAX_PARTS: Final = 100  # an upload widget adds about ten fields of its own
 MAX_SHOWN_NAME: Final = 100  # characters of an ignored field's name that the response repeats
 
 _FILE: Final = ("file", "filepond", "files[]")
@@ -126,8 +126,8 @@ def _limit_reads(transport: Any) -> None:
 
 async def _read_part(part: Part, form: Form, upload: Upload, limits: FileLimits) -> None:
     form.received.append(part.name)
-    if len(form.received) > MOST_PARTS:
-        raise InvalidRequestError(f"the form has more than {MOST_PARTS} parts")
+    if len(form.received) > MAX_PARTS:
+        raise InvalidRequestError(f"the form has more than {MAX_PARTS} parts")
     if part.name in _FILE:
         if form.filename:
             raise InvalidRequestError("send one file per request")
@@ -146,7 +146,7 @@ async def _read_part(part: Part, form: Form, upload: Upload, limits: FileLimits)
 
 async def _skip_field(part: Part) -> bool:
     """Skip an unknown field, unless it is a mistake; return whether it has a value."""
-    if similar := find_similar(part.name, _STRICT, likeness=TYPING_ERROR):
+    if similar := find_similar(part.name, _STRICT, likeness=MIN_SIMILARITY):
         raise InvalidRequestError(f"unknown field {part.name!r}; did you mean {similar!r}?")
     value = bytearray()
     async for chunk in part.chunks:

@@ -17,7 +17,7 @@ from photo_pipeline.errors import InvalidRequestError
 KEY: Final = "Idempotency-Key"
 REPLAYED: Final = "Idempotency-Replayed"
 
-LONGEST_KEY: Final = 255  # characters: enough for any identifier, too few to store data in
+MAX_KEY_LENGTH: Final = 255  # characters: enough for any identifier, too few to store data in
 
 _QUOTED: Final = re.compile(r'"((?:[ !#-\[\]-~]|\\["\\])*)"')  # RFC 8941, 3.3.3
 _BARE: Final = re.compile(r"[!#-~][ -~]*")
@@ -27,7 +27,8 @@ def idempotency_key(headers: CIMultiDictProxy[str]) -> str | None:
     """Return the idempotency key of a request, or None without the header.
 
     The draft wants a quoted string (RFC 8941). Most clients leave the quotes out, which means the
-    same key. Raises InvalidRequestError unless it is 1 to LONGEST_KEY printable ASCII characters.
+    same key. Raises InvalidRequestError unless it is 1 to MAX_KEY_LENGTH printable ASCII
+    characters.
     """
     values = headers.getall(KEY, [])
     if not values:
@@ -39,8 +40,8 @@ def idempotency_key(headers: CIMultiDictProxy[str]) -> str | None:
         key = re.sub(r"\\(.)", r"\1", quoted[1])
     else:
         key = value if _BARE.fullmatch(value) else ""
-    if not 1 <= len(key) <= LONGEST_KEY:
-        raise InvalidRequestError(f"{KEY} must be 1 to {LONGEST_KEY} printable ASCII characters")
+    if not 1 <= len(key) <= MAX_KEY_LENGTH:
+        raise InvalidRequestError(f"{KEY} must be 1 to {MAX_KEY_LENGTH} printable ASCII characters")
     return key
 
 

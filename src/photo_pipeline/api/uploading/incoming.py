@@ -7,7 +7,7 @@ from photo_pipeline.errors import PhotoPipelineError, StalledUploadError
 
 PATIENCE_S: Final = 30.0
 """How long the API waits for bytes in all, besides the time that the received bytes have earned."""
-LONGEST_PATIENCE_S: Final = 120.0
+MAX_STALL_S: Final = 120.0
 """What a fast beginning can earn: a phone in tunnels, but not a place for hours."""
 
 
@@ -75,5 +75,5 @@ class IncomingBody:
         self.received += len(data)
         if self._min_bytes_per_s:
             earned_s = self._patience_s + len(data) / self._min_bytes_per_s
-            self._patience_s = min(earned_s, LONGEST_PATIENCE_S)
+            self._patience_s = min(earned_s, MAX_STALL_S)
         return data

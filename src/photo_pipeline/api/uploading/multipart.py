@@ -19,7 +19,7 @@ from photo_pipeline.errors import InvalidRequestError
 
 STALL_S: Final = 60.0  # a client that sends nothing for this long has gone
 HEADER_BYTES: Final = 16 * 1024  # of one part; browsers send about 200
-LONGEST_BOUNDARY: Final = 70  # characters (RFC 2046, 5.1.1)
+MAX_BOUNDARY_LENGTH: Final = 70  # characters (RFC 2046, 5.1.1)
 
 _CRLF: Final = b"\r\n"
 _FOLD: Final = re.compile(rb"\r\n[ \t]+")  # a header that continues on the next line
@@ -41,7 +41,7 @@ class MultipartReader:
 
     def __init__(self, content_type: str, body: Body) -> None:
         boundary = _parameters(content_type).get("boundary", "")
-        if not 1 <= len(boundary) <= LONGEST_BOUNDARY:
+        if not 1 <= len(boundary) <= MAX_BOUNDARY_LENGTH:
             raise InvalidRequestError("the Content-Type has no valid boundary")
         self._delimiter = _CRLF + b"--" + boundary.encode(errors="surrogateescape")
         self._body = body

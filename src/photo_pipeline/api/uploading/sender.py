@@ -10,7 +10,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.errors import DailyLimitError, PresetNotAllowedError
-from photo_pipeline.storage.interfaces import UploadAddress, UploadCounts
+from photo_pipeline.storage.interfaces import UploadCounts, UploadUrl
 
 _PERSON: Final = "person:"
 
@@ -29,7 +29,7 @@ class Sender:
         return cls(f"{_PERSON}{name}" if caller.person else name, caller.limits)
 
     @classmethod
-    def of_address(cls, address: UploadAddress) -> Self:
+    def of_upload_url(cls, address: UploadUrl) -> Self:
         """Return the sender who asked for *address*; its preset has been checked then."""
         return cls(address.sender, KeyLimits(max_per_day=address.max_per_day))
 

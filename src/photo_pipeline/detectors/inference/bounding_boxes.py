@@ -16,7 +16,7 @@ BLOCK: Final = 128
 TINY: Final = np.finfo(np.float32).tiny
 
 
-def suppress(boxes: Boxes, scores: Boxes, overlap: float, *, most: int) -> list[int]:
+def non_max_suppression(boxes: Boxes, scores: Boxes, overlap: float, *, most: int) -> list[int]:
     """Return the rows to keep, best first, by greedy non-maximum suppression.
 
     Of boxes that overlap by more than *overlap*, only the best is kept; *most* limits their number.

@@ -16,7 +16,7 @@ from photo_pipeline.detectors.inference.session import Array
 BLACK, GREY = 0, 114
 """Fills the rest of the square input, as in training."""
 MEAN: Final = np.array([103.53, 116.28, 123.675], np.float32)
-DEVIATION: Final = np.array([57.375, 57.12, 58.395], np.float32)
+STD: Final = np.array([57.375, 57.12, 58.395], np.float32)
 """Of NanoDet, for blue, green and red."""
 STRIDES, MORE_STRIDES = (8, 16, 32), (8, 16, 32, 64)
 ANCHORS: Final = 3
@@ -178,7 +178,7 @@ def _from_distances(centres: Array, distances: Array, cells: Array) -> Boxes:
 
 
 def _normalised(pixels: Array) -> Array:
-    return (pixels[..., ::-1] - MEAN) / DEVIATION
+    return (pixels[..., ::-1] - MEAN) / STD
 
 
 def _to_one(pixels: Array) -> Array:

@@ -44,11 +44,11 @@ Replay = RunAgain | SendAgain | NotifyAgain
 
 
 def decide(
-    case: CaseFile, photo: Photo | None, *, known: str | None = None, at: datetime
+    case: CaseFile, photo: Photo | None, *, blocklist_label: str | None = None, at: datetime
 ) -> Replay:
     """Return how to replay *case*; *photo* is None if it does not exist.
 
-    Another run holds the photo if its picture is *known* under a label.
+    Another run holds the photo if its picture is *blocklist_label* under a label.
     Raises DeadLetterClosedError, NotReplayableError or DeadLetterObsoleteError.
     """
     if case.state is not CaseState.OPEN:
@@ -70,7 +70,7 @@ def decide(
         raise DeadLetterObsoleteError("the photo was deleted")
     if isinstance(message, OutcomeEvent):
         return NotifyAgain(message)
-    return _decide_for_stage(message, photo, known, at)
+    return _decide_for_stage(message, photo, blocklist_label, at)
 
 
 def is_of_stage(case: CaseFile) -> bool:
@@ -79,7 +79,7 @@ def is_of_stage(case: CaseFile) -> bool:
 
 
 def _decide_for_stage(
-    message: WorkMessage, photo: Photo, known: str | None, at: datetime
+    message: WorkMessage, photo: Photo, blocklist_label: str | None, at: datetime
 ) -> Replay:
     slot = photo.stages.get(message.stage)
     if photo.run != message.run or slot is None:
@@ -90,7 +90,12 @@ def _decide_for_stage(
         # With the preset and pipeline of the failed run, not with the current ones.
         preset, pipeline = photo.preset, photo.pipeline
         change = rerun(
-            photo, preset=preset, pipeline=pipeline, from_stage=message.stage, known=known, at=at
+            photo,
+            preset=preset,
+            pipeline=pipeline,
+            from_stage=message.stage,
+            blocklist_label=blocklist_label,
+            at=at,
         )
         return RunAgain(photo, change)
     ended = (StageStatus.DONE, StageStatus.FAILED)

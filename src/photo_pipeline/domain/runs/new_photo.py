@@ -18,12 +18,12 @@ def new_photo(
     trace: Trace,
     texts: Mapping[str, str] | None = None,
     background: bool = False,
-    known: str | None = None,
+    blocklist_label: str | None = None,
     **upload: Any,
 ) -> Photo:
     """Return a photo that waits for its first stage; *upload* are its fields about the upload.
 
-    It is held from the start if it is *known* under a label.
+    It is held from the start if it is *blocklist_label* under a label.
     """
     now, texts = utc_now(), texts or {}
     stages = {name: StageSlot() for name in pipeline}
@@ -36,7 +36,7 @@ def new_photo(
         pipeline=pipeline,
         created_at=now,
         updated_at=now,
-        moderation=awaiting(preset.gate, known=known, at=now),
+        moderation=awaiting(preset.gate, known=blocklist_label, at=now),
         texts=texts,
         headline=texts.get(HEADLINE),
         caption=texts.get(CAPTION),

@@ -24,8 +24,10 @@ def stage_named(name: str, pipeline: Sequence[str]) -> str:
     try:
         return parse_word(name, pipeline)
     except ValueError:
-        known = ", ".join(pipeline)
-        raise UnknownStageError(f"unknown stage {name!r}; known stages: {known}") from None
+        blocklist_label = ", ".join(pipeline)
+        raise UnknownStageError(
+            f"unknown stage {name!r}; known stages: {blocklist_label}"
+        ) from None
 
 
 class PlannedPreset(BaseModel):
@@ -62,12 +64,12 @@ def rerun(
     pipeline: Sequence[str],
     from_stage: str | None,
     alt_text: str | None = None,
-    known: str | None = None,
+    blocklist_label: str | None = None,
     at: datetime,
 ) -> Change:
     """Return the change that starts another run of *photo* with *preset* and a new *alt_text*.
 
-    The photo is held if its picture is *known* under a label.
+    The photo is held if its picture is *blocklist_label* under a label.
     The run starts at *from_stage*, by default the first. Earlier stages must be done and have the
     same parameters in the new preset. Raises PhotoDeletedError, NotFinishedError,
     UnknownStageError or StageNotReusableError.
@@ -91,7 +93,7 @@ def rerun(
         pipeline=pipeline,
         from_stage=start,
         alt_text=alt_text,
-        known=known,
+        blocklist_label=blocklist_label,
         at=at,
     )
 

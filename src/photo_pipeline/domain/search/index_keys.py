@@ -30,9 +30,9 @@ It sorts before all other keys, so a source that begins with a greater key is ou
 among the keys because older processes replace exactly these lists during a rolling upgrade.
 """
 
-MOST_KEYS: Final = 200
+MAX_KEYS: Final = 200
 """Words of each source; a caption has 50. Exact values have no limit, or jobs would miss photos."""
-LONGEST_KEY: Final = 64  # characters
+MAX_KEY_LENGTH: Final = 64  # characters
 
 _LETTERS: Final = str.maketrans(
     {
@@ -74,7 +74,7 @@ def fold(text: str) -> str:
 
 def split_words(text: str) -> list[str]:
     """Return the words of *text*: ``Été-IMG2041.jpg`` has ete, img, 2041 and jpg."""
-    return list(dict.fromkeys(word[:LONGEST_KEY] for word in _word().findall(fold(text))))
+    return list(dict.fromkeys(word[:MAX_KEY_LENGTH] for word in _word().findall(fold(text))))
 
 
 @cache
@@ -119,7 +119,7 @@ def search_keys(source: str, value: Any) -> list[str]:
             text = " ".join(value)
         case _:
             text = value
-    keys = [*dict.fromkeys(exact), *split_words(text)[:MOST_KEYS]]
+    keys = [*dict.fromkeys(exact), *split_words(text)[:MAX_KEYS]]
     return [KEYS_VERSION, *keys] if keys else [""]
 
 
@@ -154,7 +154,7 @@ def metadata_key(name: str, value: str) -> str:
 
 
 def _short(key: str) -> str:
-    if len(key) <= LONGEST_KEY:
+    if len(key) <= MAX_KEY_LENGTH:
         return key
     return f"{key[0]}\0{sha256(key.encode(errors='surrogatepass')).hexdigest()}"
 

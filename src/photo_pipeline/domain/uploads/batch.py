@@ -5,11 +5,11 @@ from typing import Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
-LONGEST_BATCH: Final = 64  # characters: enough for any identifier
+MAX_BATCH_LENGTH: Final = 64  # characters: enough for any identifier
 
 
 class Batch(BaseModel):
-    """A batch of photos. ``place`` sorts lists: an id, made when its first photo came.
+    """A batch of photos. ``sort_key`` is an id that was made when its first photo arrived.
 
     ``by`` are the keys and people that have sent its photos.
     """
@@ -17,7 +17,7 @@ class Batch(BaseModel):
     model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True)
 
     id: str = Field(alias="_id")
-    place: str
+    sort_key: str = Field(alias="place")
     by: tuple[str, ...] = ()
 
 
@@ -27,8 +27,8 @@ def parse_batch(text: str) -> str | None:
     "" is None. Raises ValueError.
     """
     batch = unicodedata.normalize("NFC", text.strip())
-    if len(batch) > LONGEST_BATCH:
-        raise ValueError(f"has {len(batch)} characters; at most {LONGEST_BATCH} are allowed")
+    if len(batch) > MAX_BATCH_LENGTH:
+        raise ValueError(f"has {len(batch)} characters; at most {MAX_BATCH_LENGTH} are allowed")
     if not batch.isprintable():
         raise ValueError("has control characters")
     return batch or None

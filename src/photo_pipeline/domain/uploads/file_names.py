@@ -8,7 +8,7 @@ from typing import Final
 
 from photo_pipeline.domain.pictures.formats import FORMATS
 
-LONGEST_FOLDER: Final = 1000
+MAX_FOLDER_LENGTH: Final = 1000
 """Characters: enough for 20 levels, as photo archives have them, and few for each document."""
 _BEGINS_AT_ROOT: Final = re.compile(r"[/\\]|[A-Za-z]:")
 
@@ -35,7 +35,7 @@ def folder_of(path: str) -> str | None:
     if _BEGINS_AT_ROOT.match(path):
         return None
     folder = plain_folder(path.replace("\\", "/").rpartition("/")[0])
-    return folder if folder and len(folder) <= LONGEST_FOLDER else None
+    return folder if folder and len(folder) <= MAX_FOLDER_LENGTH else None
 
 
 def without_ending(filename: str) -> str:

@@ -20,7 +20,7 @@ from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import VERDICT_EVENTS
 from photo_pipeline.urls.public_url import PublicUrl
 
-MOST_COUNTED: Final = 1000
+MAX_COUNTED: Final = 1000
 """Of an uploader's photos. Whoever has sent more is known by then, and counting stays quick."""
 
 SHOWN_BY_BROWSERS: Final = ("jpeg", "png", "gif", "webp", "avif")
@@ -34,7 +34,7 @@ class ReviewThresholds(BaseModel):
 
 
 class OtherPhotos(BaseModel):
-    """How many other photos of the same uploader wait or were rejected, up to MOST_COUNTED."""
+    """How many other photos of the same uploader wait or were rejected, up to MAX_COUNTED."""
 
     waiting: int
     rejected: int
@@ -79,7 +79,7 @@ class ReviewItem(BaseModel):
     same_uploader: OtherPhotos | None = Field(
         None,
         description="How many other photos of this uploader wait or were rejected, each counted "
-        f"up to {MOST_COUNTED}. Null if the uploader is not known.",
+        f"up to {MAX_COUNTED}. Null if the uploader is not known.",
     )
     folder: str | None = Field(None, description=FOLDER_MEANS)
     metadata: Mapping[str, Any] = Field(

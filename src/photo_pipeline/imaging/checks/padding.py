@@ -22,7 +22,7 @@ NEAR: Final = 32
 have it."""
 
 
-def without_ground(made: Made) -> Made:
+def crop_padding(made: Made) -> Made:
     """Return the photo that *made* shows, without the ground around it, if it has one.
 
     The ground must have one colour, which is also at an edge of the photo. Otherwise the result is

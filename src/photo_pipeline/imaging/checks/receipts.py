@@ -7,7 +7,7 @@ from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.errors import FidelityViolationError, PrivacyViolationError
 from photo_pipeline.imaging.checks.fidelity import Made, compare, sample
-from photo_pipeline.imaging.checks.padding import without_ground
+from photo_pipeline.imaging.checks.padding import crop_padding
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.gain_map.container import split
 from photo_pipeline.imaging.metadata.file_metadata import Metadata
@@ -35,7 +35,7 @@ def receipts(expected: Mapping[str, Expected]) -> dict[str, Receipt]:
     photos, samples, privacy_receipts = [], [], []
     for each in distinct.values():
         picture, gain_map = split(each.made.data)
-        photos.append(without_ground(replace(each.made, data=picture)))
+        photos.append(crop_padding(replace(each.made, data=picture)))
         # Fidelity first: where only some rows of a JPEG changed, it reads just their segments,
         # and the privacy check then finds these in the cache.
         samples.append(sample(photos[-1]))

@@ -14,12 +14,15 @@ from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.readers.gif import MAX_FRAMES
 from photo_pipeline.imaging.modes import as_mode, plain
 from photo_pipeline.imaging.scale import Region, shrink
+from photo_pipeline.moved_names import find_moved_names
+
+__getattr__ = find_moved_names(__name__)
 
 MAX_DECODED_PIXELS: Final = 400_000_000
 """Of all frames together, as stored: some ten seconds of decoding."""
 MAX_HELD_PIXELS: Final = 50_000_000
 """Of all frames together, at the size of the rendition: 200 MB, and as much again to encode."""
-LEAST_DURATION_MS: Final = 11
+MIN_DURATION_MS: Final = 11
 """Browsers show a frame for 100 ms if its file says 10 ms or less, because such files are wrong."""
 USUAL_DURATION_MS: Final = 100
 
@@ -121,7 +124,7 @@ def _shown(
         image = to_srgb(shrink(frame, size, region), source.info.get("icc_profile"))
         image = as_mode(image, "RGBA" if image.mode.endswith("A") else "RGB")
         image.info = {}
-        yield image, duration if duration >= LEAST_DURATION_MS else USUAL_DURATION_MS
+        yield image, duration if duration >= MIN_DURATION_MS else USUAL_DURATION_MS
 
 
 def _first(source: ImageFile) -> int:

@@ -15,9 +15,9 @@ from PIL.TiffImagePlugin import TiffImageFile
 
 from photo_pipeline.imaging.decode.orientation import SIDEWAYS
 
-LEAST_RATIO: Final = 1.02
+MIN_RATIO: Final = 1.02
 """Below it, width and height of a pixel differ because the file has rounded them."""
-MOST_RATIO: Final = 4.0
+MAX_RATIO: Final = 4.0
 """Above it, a program has mixed up its numbers: no device has such pixels."""
 
 FAXES: Final = ((204, 98), (204, 196), (204, 391), (200, 100), (300, 600), (400, 800), (600, 1200))
@@ -57,7 +57,7 @@ def _ratios(image: Image.Image) -> Iterator[tuple[float, float]]:
             across, down = map(float, reversed(density) if _is_turned(image) else density)
             ratio = across / down
             is_known = isinstance(image, TiffImageFile) or _is_fax(across, down)
-            if is_known and LEAST_RATIO <= max(ratio, 1 / ratio) <= MOST_RATIO:
+            if is_known and MIN_RATIO <= max(ratio, 1 / ratio) <= MAX_RATIO:
                 yield max(1.0, 1 / ratio), max(1.0, ratio)
 
 

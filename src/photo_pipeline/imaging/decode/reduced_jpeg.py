@@ -17,7 +17,7 @@ from photo_pipeline.imaging.scale import Region
 BLOCK: Final = 8
 SCALES: Final = (8, 4, 2)
 """The scales, 1/8 to 1/2, that Pillow can ask of libjpeg."""
-LEAST_SIDE: Final = 100
+MIN_SIDE: Final = 100
 """In pixels: the last block, which may be incomplete, is less than a percent of it then."""
 
 DQT: Final = 0xDB
@@ -33,7 +33,7 @@ def load_reduced(
     """
     stored = source.size
     least = max(size) * (1 - tolerance)
-    fitting = (n for n in SCALES if max(stored) // n >= least and min(stored) // n >= LEAST_SIDE)
+    fitting = (n for n in SCALES if max(stored) // n >= least and min(stored) // n >= MIN_SIDE)
     scale = next(fitting, 1)
     if scale == 1:
         source.load()

@@ -11,7 +11,7 @@ from photo_pipeline.imaging.scale import BILINEAR, shrink
 
 OFFSET: Final = 1 / 64
 """Added to both lights, so that the noise of black has no stops."""
-LEAST: Final = 0.25
+MIN_GAIN: Final = 0.25
 """Stops above white from which the light is worth a map."""
 STRAIGHT: Final = 0.04045
 """Up to this value, the curve of sRGB is a line."""
@@ -30,7 +30,7 @@ def from_luminance(light: Image.Image, picture: Image.Image) -> GainMap | None:
     shown = linear[small] @ np.array(LUMINANCE)
     stops = np.log2((np.asarray(light, np.float64) + OFFSET) / (shown + OFFSET))
     most = round(float(stops.max()), 2)
-    if most < LEAST:
+    if most < MIN_GAIN:
         return None
     numbers = GainMapMetadata.checked((0, most), [Gain(0, most, 1, OFFSET, OFFSET)])
     return GainMap(

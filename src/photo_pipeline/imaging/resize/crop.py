@@ -8,6 +8,9 @@ import numpy as np
 from photo_pipeline.domain.stage import Box
 from photo_pipeline.imaging.resize.saliency import Map
 from photo_pipeline.imaging.scale import Region
+from photo_pipeline.moved_names import find_moved_names
+
+__getattr__ = find_moved_names(__name__)
 
 WHOLE: Final[Region] = (0.0, 0.0, 1.0, 1.0)
 
@@ -16,7 +19,7 @@ STEPS: Final = 200
 HAIR, CHIN, EAR = 0.4, 0.1, 0.15
 """What a head has above, below and beside its face, as shares of the face's sides: detectors return
 faces from the forehead to the chin."""
-LEAST_FACE: Final = 0.001
+MIN_FACE: Final = 0.001
 """Sides of a face that is given as a mere point, as shares of the picture."""
 UPPER: Final = 0.6
 """Where a crop lies if there is room around the heads, from the highest (0) to the lowest place
@@ -76,7 +79,7 @@ def _around(faces: Sequence[Box], extent: float, *, across: bool) -> float:
     Large ones count more, and those that are cut off hardly at all.
     """
     boxes, axis = np.array(faces, np.float64), 0 if across else 1
-    boxes[:, 2:] = np.maximum(boxes[:, 2:], LEAST_FACE)
+    boxes[:, 2:] = np.maximum(boxes[:, 2:], MIN_FACE)
     before, after = (EAR, EAR) if across else (HAIR, CHIN)
     first = np.maximum(boxes[:, axis] - before * boxes[:, axis + 2], 0)
     last = np.minimum(boxes[:, axis] + (1 + after) * boxes[:, axis + 2], 1)

@@ -8,10 +8,13 @@ from PIL import Image, ImageChops, ImageStat
 
 from photo_pipeline.imaging.modes import is_transparent, on_background, without_hidden_colours
 from photo_pipeline.imaging.scale import fit
+from photo_pipeline.moved_names import find_moved_names
+
+__getattr__ = find_moved_names(__name__)
 
 SIDE: Final = 256
 """Longest side in pixels to measure at: thin lines still count."""
-LEAST_DIFFERENCE: Final = 16.0
+MIN_DIFFERENCE: Final = 16.0
 """Mean distance of the visible pixels from the background, of 255. Below it, nothing is seen."""
 OTHERS: Final = ("#ffffff", "#222222")
 
@@ -24,7 +27,7 @@ def ground(image: Image.Image, wanted: str) -> str:
     if not is_transparent(image):
         return wanted
     small = image.resize(fit(image.size, SIDE), Image.Resampling.BOX, reducing_gap=2.0)
-    if _difference(small, wanted) >= LEAST_DIFFERENCE:
+    if _difference(small, wanted) >= MIN_DIFFERENCE:
         return wanted
     return max(OTHERS, key=lambda colour: _difference(small, colour))
 

@@ -4,7 +4,7 @@ import logging
 import time
 from typing import Final
 
-EVERY_S: Final = 1.0
+INTERVAL_S: Final = 1.0
 _MAX_KINDS: Final = 1000  # some texts differ each time; forgetting them costs a line more
 
 
@@ -26,7 +26,7 @@ class OncePerSecond(logging.Filter):
         exception = record.exc_info[0] if record.exc_info else None
         kind = record.name, str(record.msg).partition("\n")[0], exception
         at, left_out = self._seen.get(kind, (float("-inf"), 0))
-        if (now := time.monotonic()) < at + EVERY_S:
+        if (now := time.monotonic()) < at + INTERVAL_S:
             self._seen[kind] = at, left_out + 1
             return False
         if len(self._seen) >= _MAX_KINDS:

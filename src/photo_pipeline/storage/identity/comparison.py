@@ -26,7 +26,7 @@ from photo_pipeline.storage.photos import Photos, Selection
 
 log = structlog.get_logger()
 
-CHECK_EVERY_S: Final = 5.0  # one query and one look at a file, whatever the number of photos
+CHECK_INTERVAL_S: Final = 5.0  # one query and one look at a file, whatever the number of photos
 
 FIRST_S: Final = 2.0  # far more than a comparison takes while all servers answer
 
@@ -153,7 +153,7 @@ class StorageIdentity:
             except Exception as error:
                 # Nothing else depends on this task, so a bug here must not end the process.
                 log.exception("storage.not_confirmed", error=str(error))
-            await asyncio.sleep(CHECK_EVERY_S)
+            await asyncio.sleep(CHECK_INTERVAL_S)
 
     async def find_problem(self, *, may_claim: bool = True) -> Problem | None:
         """Return why this is not the right storage, or None if it is.

@@ -26,7 +26,7 @@ from photo_pipeline.storage.local.durable import (
     sync_folder,
     write_durably,
 )
-from photo_pipeline.storage.local.os_errors import translated
+from photo_pipeline.storage.local.os_errors import os_errors
 
 _REMOVE_ATTEMPTS: Final = 3
 
@@ -71,12 +71,12 @@ class FileBlobs:
         await self.write_all({key: data})
 
     async def write_all(self, blobs: Mapping[str, bytes]) -> None:
-        with translated(", ".join(blobs)):
+        with os_errors(", ".join(blobs)):
             await asyncio.to_thread(write_durably, self._root, blobs)
 
     async def delete(self, key: str) -> None:
         path = self._path(key)
-        with translated(key), suppress(FileNotFoundError):
+        with os_errors(key), suppress(FileNotFoundError):
             await aiofiles.os.remove(path)
         # Remove the photo's own folders once they are empty, but not the shared ones above: a
         # concurrent upload may just have created them for its file.
@@ -87,11 +87,11 @@ class FileBlobs:
 
     async def delete_under(self, prefix: str) -> None:
         folder = self._path(prefix)
-        with translated(prefix):
+        with os_errors(prefix):
             await asyncio.to_thread(_remove_tree, folder)
 
     async def size(self, key: str) -> int | None:
-        with translated(key), suppress(FileNotFoundError):
+        with os_errors(key), suppress(FileNotFoundError):
             return (await aiofiles.os.stat(self._path(key))).st_size
         return None
 
@@ -103,28 +103,28 @@ class FileBlobs:
 
     async def check(self) -> None:
         folder = self._root / TEMPORARY
-        with translated("the storage folder"):
+        with os_errors("the storage folder"):
             await aiofiles.os.makedirs(folder, exist_ok=True)
             if not await aiofiles.os.access(folder, os.W_OK):
                 raise BlobUnavailableError("storage: the folder is not writable")
 
     async def names(self, folder: str) -> list[str]:
-        with translated(folder), suppress(FileNotFoundError):
+        with os_errors(folder), suppress(FileNotFoundError):
             return await aiofiles.os.listdir(self._path(folder))
         return []
 
     async def aged(self, shard: str, before: datetime) -> AsyncIterator[tuple[str, list[str]]]:
-        with translated(f"shard {shard}"):
+        with os_errors(f"shard {shard}"):
             found = await asyncio.to_thread(_aged, self._root, shard, before)
         for photo_id, keys in found.items():
             yield photo_id, keys
 
     async def drop_stale(self, before: datetime) -> int:
-        with translated("the temporary folder"):
+        with os_errors("the temporary folder"):
             return await asyncio.to_thread(_drop_stale, self._root / TEMPORARY, before)
 
     async def free_bytes(self) -> int:
-        with translated("the storage folder"):
+        with os_errors("the storage folder"):
             return await asyncio.to_thread(_free_bytes, self._root)
 
 
@@ -134,7 +134,7 @@ def _create_temporary(folder: Path) -> FileIO:
 
 
 def _store(key: str, target: Path, file: FileIO) -> None:
-    with translated(key):
+    with os_errors(key):
         os.fsync(file.fileno())
         rename_durably(Path(file.name), target)
         file.close()  # only here: after an error the upload discards the file
@@ -151,7 +151,7 @@ def _reading(key: str) -> Iterator[None]:
 
     Do not use it for a write: there a missing folder is a fault of the storage.
     """
-    with translated(key):
+    with os_errors(key):
         try:
             yield
         except FileNotFoundError as error:

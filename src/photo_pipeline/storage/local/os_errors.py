@@ -14,7 +14,7 @@ _TOO_MANY_OPEN: Final = (errno.EMFILE, errno.ENFILE)
 
 
 @contextmanager
-def translated(what: str) -> Iterator[None]:
+def os_errors(what: str) -> Iterator[None]:
     """Turn an OSError about *what* into a BlobUnavailableError, StorageFullError if it is full."""
     try:
         yield

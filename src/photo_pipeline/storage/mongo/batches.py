@@ -9,7 +9,7 @@ from pymongo.errors import DuplicateKeyError
 
 from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.domain.uploads.batch import Batch
-from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, translated
+from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, mongo_errors
 
 _REMEMBERED: Final = 1000  # batches of the latest uploads; for all others, ``add`` writes again
 
@@ -40,13 +40,13 @@ class MongoBatches:
         update: Document = {"$setOnInsert": {"place": new_photo_id()}}
         if sender:
             update["$addToSet"] = {"by": sender}
-        with translated():
+        with mongo_errors():
             await self._collection.update_one({"_id": batch}, update, upsert=True)
 
     async def page(self, before: str | None, limit: int, only: Sequence[str] = ()) -> list[Batch]:
         matching: Document = {"_id": {"$in": list(only)}} if only else {}
         if before is not None:
             matching["place"] = {"$lt": before}
-        with translated():
+        with mongo_errors():
             found = self._collection.find(matching).sort("place", DESCENDING).limit(limit)
             return [Batch.model_validate(document) for document in await found.to_list(limit)]

@@ -5,8 +5,8 @@ from typing import Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel, ReplaceOne
 
-from photo_pipeline.domain.blocklist import KnownPicture, Likeness
-from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, translated
+from photo_pipeline.domain.blocklist import BlocklistEntry, Likeness
+from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, mongo_errors
 
 _BATCH: Final = 1000
 """Decoding a batch blocks the event loop, and writing one must end within the time limit."""
@@ -17,7 +17,7 @@ pictures and a small cache, that takes a quarter of the time."""
 _BY_KEY: Final = IndexModel([("keys", ASCENDING), ("hash", ASCENDING), ("sha256", ASCENDING)])
 
 
-class MongoKnownPictures:
+class MongoBlocklist:
     """The list in the collection ``known_pictures``.
 
     ``keys`` are for finding similar pictures.
@@ -35,7 +35,7 @@ class MongoKnownPictures:
         similar: Document = {"keys": {"$in": list(likeness.similar_keys)}}
         if ignore is not None:
             similar["_id"] = {"$ne": ignore}
-        with translated():
+        with mongo_errors():
             candidates = self._collection.find(similar, _HASHES).batch_size(_BATCH)
             async for other in candidates:
                 distance = likeness.distance(Likeness(other["sha256"], other["hash"]))
@@ -47,20 +47,20 @@ class MongoKnownPictures:
         # If it was removed meanwhile, another one may be similar too.
         return found["label"] if found else await self.label_of(likeness, ignore)
 
-    async def put(self, pictures: Sequence[KnownPicture]) -> int:
+    async def put(self, pictures: Sequence[BlocklistEntry]) -> int:
         added = 0
         for start in range(0, len(pictures), _BATCH):
             writes = [
                 ReplaceOne({"_id": each.id}, _document(each), upsert=True)
                 for each in pictures[start : start + _BATCH]
             ]
-            with translated():
+            with mongo_errors():
                 result = await self._collection.bulk_write(writes, ordered=False)
             added += result.upserted_count
         return added
 
     async def remove(self, picture_id: str) -> bool:
-        with translated():
+        with mongo_errors():
             result = await self._collection.delete_one({"_id": picture_id})
         return result.deleted_count == 1
 
@@ -68,7 +68,7 @@ class MongoKnownPictures:
         removed = 0
         while removed < limit:
             some = min(limit - removed, _BATCH)
-            with translated():
+            with mongo_errors():
                 found = (
                     await self._collection.find({"label": label}, {"_id": True})
                     .limit(some)
@@ -82,20 +82,20 @@ class MongoKnownPictures:
         return removed
 
     async def count(self) -> int:
-        with translated():
+        with mongo_errors():
             return await self._collection.estimated_document_count()
 
     async def page(
         self, before: str | None, limit: int, label: str | None = None
-    ) -> list[KnownPicture]:
+    ) -> list[BlocklistEntry]:
         matching: Document = {} if before is None else {"place": {"$lt": before}}
         if label is not None:
             matching["label"] = label
-        with translated():
+        with mongo_errors():
             found = self._collection.find(matching).sort("place", DESCENDING).limit(limit)
-            return [KnownPicture.model_validate(each) for each in await found.to_list(limit)]
+            return [BlocklistEntry.model_validate(each) for each in await found.to_list(limit)]
 
 
-def _document(picture: KnownPicture) -> Document:
+def _document(picture: BlocklistEntry) -> Document:
     document = picture.model_dump(mode="python", by_alias=True)
     return {**document, "keys": list(picture.likeness.keys)}

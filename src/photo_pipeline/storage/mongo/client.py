@@ -50,7 +50,7 @@ READINESS_S: Final = 1.5
 
 INDEXING_S: Final = 3600.0
 
-READ_URL_EVERY_S: Final = 5.0  # how long after a change of its file a new password is used
+READ_URL_INTERVAL_S: Final = 5.0  # how long after a change of its file a new password is used
 
 _DETAILS: Final = re.compile(r"\[SSL: \w+\] | \(_ssl\.c:\d+\)| \(configured timeouts: [^)]*\)")
 """What the driver adds to a reason, and no operator needs."""
@@ -65,7 +65,7 @@ Collection = AsyncIOMotorCollection[Document]
 
 
 @contextmanager
-def translated() -> Iterator[None]:
+def mongo_errors() -> Iterator[None]:
     """Turn the driver's errors into StoreUnavailableError, except those about one document.
 
     All others (shutdown, a new primary, a lost cursor, refused authentication) are faults of the
@@ -105,7 +105,7 @@ def one_or_any(value: object) -> object:
 async def insert(collection: Collection, document: Document) -> bool:
     """Insert *document* unless its id exists; return whether it was inserted."""
     try:
-        with translated():
+        with mongo_errors():
             await collection.insert_one(document)
     except DuplicateKeyError:
         return False
@@ -122,7 +122,7 @@ async def create_indexes(collection: Collection, indexes: Sequence[IndexModel]) 
     """
     database: Database = collection.database  # type: ignore[assignment]  # Motor's types lack it
     await check(database)  # fails soon without a server; the driver would wait for INDEXING_S
-    with translated(), pymongo.timeout(INDEXING_S):
+    with mongo_errors(), pymongo.timeout(INDEXING_S):
         await began_strict(database)  # before the first collection exists
         await collection.create_indexes(list(indexes))
 
@@ -175,7 +175,7 @@ async def _follow(url: UrlInFile, database: Database) -> Never:
     """Log in again after each change of the file of *url*, such as one of the password."""
     used, reported = str(url), ""
     while True:
-        await asyncio.sleep(READ_URL_EVERY_S)
+        await asyncio.sleep(READ_URL_INTERVAL_S)
         if (current := url.latest()) == used:
             continue
         try:
@@ -206,5 +206,5 @@ async def _log_in(url: str) -> AsyncIOMotorClient[Document]:
 
 async def check(database: Database, *, within_s: float | None = None) -> None:
     """Raise StoreUnavailableError unless the server answers within *within_s* or TIMEOUT_MS."""
-    with translated(), pymongo.timeout(within_s):
+    with mongo_errors(), pymongo.timeout(within_s):
         await database.command("ping")

@@ -16,8 +16,8 @@ from photo_pipeline.storage.mongo.client import (
     Document,
     create_indexes,
     insert,
+    mongo_errors,
     one_or_any,
-    translated,
 )
 from photo_pipeline.storage.mongo.paging import read_pages
 
@@ -47,19 +47,19 @@ class MongoDeadLetters:
         return await insert(self._collection, _document(case))
 
     async def get(self, case_id: str) -> CaseFile:
-        with translated():
+        with mongo_errors():
             document = await self._collection.find_one({"_id": case_id})
         if document is None:
             raise UnknownDeadLetterError(f"no dead letter {case_id}")
         return _case(document)
 
     async def page(self, selection: CaseSelection, limit: int) -> list[CaseFile]:
-        with translated():
+        with mongo_errors():
             cursor = self._collection.find(_filter(selection)).sort(_NEWEST).limit(limit)
             return [_case(document) for document in await cursor.to_list(limit)]
 
     async def count_open(self) -> int:
-        with translated():
+        with mongo_errors():
             return await self._collection.count_documents({"state": CaseState.OPEN})
 
     async def groups(self, selection: CaseSelection) -> list[CaseGroup]:
@@ -87,7 +87,7 @@ class MongoDeadLetters:
             {"$sort": {"count": DESCENDING, "last": DESCENDING, "_id": ASCENDING}},
             {"$limit": GROUPS},
         ]
-        with translated():
+        with mongo_errors():
             found = await self._collection.aggregate(pipeline).to_list(GROUPS)
             latest = {
                 document["_id"]: _case(document)
@@ -114,7 +114,7 @@ class MongoDeadLetters:
                 yield _case(document)
 
     async def close(self, case_id: str, entry: CaseEntry) -> CaseFile:
-        with translated():
+        with mongo_errors():
             await self._collection.update_one(
                 {"_id": case_id, "state": CaseState.OPEN}, _closing(entry)
             )
@@ -122,7 +122,7 @@ class MongoDeadLetters:
 
     async def close_all(self, case_ids: Sequence[str], entry: CaseEntry) -> list[CaseFile]:
         some = {"_id": {"$in": list(case_ids)}}
-        with translated():
+        with mongo_errors():
             await self._collection.update_many({**some, "state": CaseState.OPEN}, _closing(entry))
             found = await self._collection.find({**some, "state": entry.action}).to_list(None)
         return [_case(document) for document in found]
@@ -138,7 +138,7 @@ class MongoDeadLetters:
             "error.traceback": None,
             "photo": {"$cond": ["$photo", no_uploader, None]},
         }
-        with translated():
+        with mongo_errors():
             result = await self._collection.update_many(intact, [{"$set": erased}])
         return result.modified_count
 

@@ -4,7 +4,7 @@ from collections.abc import Collection
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.delivery_log import REMEMBERED
-from photo_pipeline.storage.mongo.client import Database, expire, insert, translated
+from photo_pipeline.storage.mongo.client import Database, expire, insert, mongo_errors
 
 
 class MongoDeliveryLog:
@@ -17,7 +17,7 @@ class MongoDeliveryLog:
         await expire(self._collection, "at", REMEMBERED)
 
     async def made(self, keys: Collection[str]) -> set[str]:
-        with translated():
+        with mongo_errors():
             found = self._collection.find({"_id": {"$in": list(keys)}}, {"_id": 1})
             return {document["_id"] async for document in found}
 

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.interfaces import Download
-from photo_pipeline.storage.mongo.client import Database, expire, translated
+from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors
 
 
 class MongoDownloads:
@@ -17,12 +17,12 @@ class MongoDownloads:
         await expire(self._collection, "expires_at", timedelta())
 
     async def add(self, download: Download) -> None:
-        with translated():
+        with mongo_errors():
             await self._collection.insert_one(download.model_dump(by_alias=True))
 
     async def find(self, download_id: str) -> Download | None:
         # MongoDB removes expired documents only about once a minute.
         known = {"_id": download_id, "expires_at": {"$gt": utc_now()}}
-        with translated():
+        with mongo_errors():
             found = await self._collection.find_one(known)
         return None if found is None else Download.model_validate(found)

@@ -6,7 +6,7 @@ from pymongo.errors import OperationFailure
 from pymongo.uri_parser import parse_uri
 from yarl import URL
 
-from photo_pipeline.storage.mongo.client import open_database, translated
+from photo_pipeline.storage.mongo.client import mongo_errors, open_database
 
 _UNAUTHORIZED: Final = 13  # the server has a user already
 
@@ -19,7 +19,7 @@ async def create_first_user(url: str) -> None:
     """
     user = parse_uri(url)
     async with open_database(str(URL(url).with_user(None))) as database:
-        with translated():
+        with mongo_errors():
             try:
                 await database.client.admin.command(
                     "createUser", user["username"], pwd=user["password"], roles=["root"]

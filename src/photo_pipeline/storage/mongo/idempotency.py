@@ -12,7 +12,7 @@ from pymongo.errors import DuplicateKeyError
 
 from photo_pipeline.errors import KeyReusedError
 from photo_pipeline.storage.interfaces import KEY_LIFETIME
-from photo_pipeline.storage.mongo.client import Database, Document, expire, translated
+from photo_pipeline.storage.mongo.client import Database, Document, expire, mongo_errors
 
 _CLAIMED: Final[Document] = {"fingerprint": {"$ne": None}}
 """Release 0.1.0 reserved a key when its upload began, without a fingerprint. A record of such an
@@ -30,7 +30,7 @@ class MongoIdempotencyKeys:
 
     async def find(self, key: str, fingerprint: str, sender: str = "") -> str | None:
         ids = [key, _own_id(key, sender)]
-        with translated():
+        with mongo_errors():
             records = await self._collection.find({"_id": {"$in": ids}, **_CLAIMED}).to_list(2)
         own = [record for record in records if _belongs(record, fingerprint, sender)]
         return _photo_id(own[0], fingerprint) if own else None
@@ -52,7 +52,7 @@ class MongoIdempotencyKeys:
         }
 
         async def upsert() -> Document:
-            with translated():
+            with mongo_errors():
                 record: Document = await self._collection.find_one_and_update(
                     {"_id": id_},
                     [{"$set": keep_or_set}],

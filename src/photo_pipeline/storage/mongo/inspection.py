@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from photo_pipeline.storage.mongo.client import Database, translated
+from photo_pipeline.storage.mongo.client import Database, mongo_errors
 
 
 @dataclass(frozen=True, slots=True)
@@ -15,7 +15,7 @@ class DatabaseState:
 
 async def inspect_database(database: Database) -> DatabaseState:
     """Read and write as a role does; raise StoreUnavailableError if that is not possible."""
-    with translated():
+    with mongo_errors():
         # No document has this id, so nothing changes, but it needs a primary and the permission.
         await database["photos"].update_one({"_id": ""}, {"$set": {"status": ""}})
         await database["photos"].find_one({"_id": ""})

@@ -11,7 +11,7 @@ from typing import Final
 from pymongo import ReturnDocument
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.mongo.client import Database, Document, insert, translated
+from photo_pipeline.storage.mongo.client import Database, Document, insert, mongo_errors
 from photo_pipeline.storage.mongo.first_defaults import began_strict
 
 PHOTO_STORAGE: Final = "photo storage"
@@ -42,7 +42,7 @@ class MongoStorageRecords:
         self._name = name
 
     async def find(self) -> StorageRecord | None:
-        with translated():
+        with mongo_errors():
             found = await self._collection.find_one({"_id": self._name})
         if found is None:
             return None
@@ -62,12 +62,12 @@ class MongoStorageRecords:
             "used_at": record.used_at,
         }
         if instead_of is None:
-            with translated():
+            with mongo_errors():
                 await began_strict(self._database)  # before there is any photo
             await insert(self._collection, document)
         else:
             unchanged = {"_id": self._name, "storage": instead_of.id, "used_at": instead_of.used_at}
-            with translated():
+            with mongo_errors():
                 await self._collection.replace_one(unchanged, document)
         return await self.find()
 
@@ -92,7 +92,7 @@ class MongoSubscriberUses:
 
     async def last(self, subscriber: str) -> SubscriberUse | None:
         """Return the last such record, if there is one."""
-        with translated():
+        with mongo_errors():
             found = await self._collection.find_one({"_id": f"subscriber {subscriber}"})
         return None if found is None else SubscriberUse(found["host"], found["used_at"])
 
@@ -112,12 +112,12 @@ class MongoSubscriberUses:
         """Return the queues to which the events of *homes* are distributed now."""
         wanted = {f"receivers {home}": home for home in homes}
         recent = {"_id": {"$in": list(wanted)}, "used_at": {"$gt": utc_now() - RECENT}}
-        with translated():
+        with mongo_errors():
             return {wanted[r["_id"]]: r["queues"] async for r in self._collection.find(recent)}
 
     async def _put(self, id_: str, **fields: object) -> None:
         record = {**fields, "used_at": utc_now()}
-        with translated():
+        with mongo_errors():
             await self._collection.update_one({"_id": id_}, {"$set": record}, upsert=True)
 
 
@@ -129,7 +129,7 @@ class MongoTopologyPrefixes:
 
     async def others(self, prefix: str) -> list[str]:
         """Record that *prefix* is in use, and return those that were used before."""
-        with translated():
+        with mongo_errors():
             record = await self._collection.find_one_and_update(
                 {"_id": _PREFIXES},
                 {"$addToSet": {"used": prefix}},
@@ -146,7 +146,7 @@ class MongoStagePauses:
         self._collection = database["installation"]
 
     async def paused(self) -> frozenset[str]:
-        with translated():
+        with mongo_errors():
             record = await self._collection.find_one({"_id": _PAUSES})
         return frozenset((record or {}).get("stages", ()))
 
@@ -157,5 +157,5 @@ class MongoStagePauses:
         await self._update({"$pull": {"stages": stage}})
 
     async def _update(self, update: Document) -> None:
-        with translated():
+        with mongo_errors():
             await self._collection.update_one({"_id": _PAUSES}, update, upsert=True)

@@ -13,7 +13,7 @@ from photo_pipeline.domain.runs.job import Job, JobState
 from photo_pipeline.domain.runs.reprocessing import RerunPlan
 from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.interfaces import JOBS_KEPT
-from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, translated
+from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, mongo_errors
 from photo_pipeline.storage.mongo.long_values import LongValues
 
 PHOTOS_PER_LIST: Final = 5000
@@ -52,7 +52,7 @@ class MongoJobs:
         await create_indexes(self._jobs, _INDEXES)
 
     async def add(self, job: Job, photo_ids: AsyncIterator[Sequence[str]], plan: RerunPlan) -> Job:
-        with translated():
+        with mongo_errors():
             latest: Any = await self._state.find_one_and_update(
                 {"_id": _LATEST},
                 {"$inc": {"job": 1}},
@@ -72,7 +72,7 @@ class MongoJobs:
             "photos": json.dumps(job.photos),
             "plan": await self._detached(plan),
         }
-        with translated():
+        with mongo_errors():
             await self._jobs.insert_one(stored)
         return job
 
@@ -92,7 +92,7 @@ class MongoJobs:
 
     async def _store_list(self, job_id: int, number: int, photos: Document) -> None:
         stored = {"_id": f"{job_id}/{number}", "job": job_id, **photos, "at": utc_now()}
-        with translated():
+        with mongo_errors():
             await self._lists.insert_one(stored)
 
     async def _detached(self, plan: RerunPlan) -> Document:
@@ -102,7 +102,7 @@ class MongoJobs:
         return document
 
     async def get(self, job_id: int) -> Job:
-        with translated():
+        with mongo_errors():
             document = await self._jobs.find_one({"_id": job_id}, _WITHOUT_PLAN)
         if document is None:
             raise UnknownJobError(f"no job {job_id}")
@@ -110,21 +110,21 @@ class MongoJobs:
 
     async def page(self, before: int | None, limit: int) -> list[Job]:
         older = {} if before is None else {"_id": {"$lt": before}}
-        with translated():
+        with mongo_errors():
             found = self._jobs.find(older, _WITHOUT_PLAN).sort("_id", DESCENDING).limit(limit)
             return [_job(document) for document in await found.to_list(limit)]
 
     async def save(self, job: Job) -> Job | None:
         saved = job.model_copy(update={"revision": job.revision + 1})
         unchanged = {"_id": job.id, "revision": job.revision}
-        with translated():
+        with mongo_errors():
             result = await self._jobs.update_one(unchanged, {"$set": _state(saved)})
         return saved if result.modified_count else None
 
     async def begin_due(self) -> None:
         now = utc_now()
         due = {"waiting": True, "state": JobState.RUNNING, "begins_at": {"$lte": now}}
-        with translated():
+        with mongo_errors():
             jobs = [_job(each) for each in await self._jobs.find(due, _WITHOUT_PLAN).to_list(None)]
             for job in jobs:
                 lists = [f"{job.id}/{n}" for n in range(-(-job.total // PHOTOS_PER_LIST))]
@@ -135,19 +135,19 @@ class MongoJobs:
 
     async def to_do(self) -> list[Job]:
         to_do = {"needs_work": True, "waiting": {"$ne": True}}  # see _PHOTOS_FOR_LATER
-        with translated():
+        with mongo_errors():
             found = self._jobs.find(to_do, _WITHOUT_PLAN).sort("_id", ASCENDING)
             return [_job(document) for document in await found.to_list(None)]
 
     async def next_photos(self, job: Job, limit: int) -> list[str]:
         number, first = divmod(job.begun, PHOTOS_PER_LIST)
         some = {_PHOTOS: {"$slice": [first, limit]}}
-        with translated():
+        with mongo_errors():
             found = await self._lists.find_one({"_id": f"{job.id}/{number}"}, some)
         return found[_PHOTOS] if found else []
 
     async def plan(self, job_id: int) -> RerunPlan:
-        with translated():
+        with mongo_errors():
             document = await self._jobs.find_one({"_id": job_id}, {"plan": True})
         if document is None:
             raise UnknownJobError(f"no job {job_id}")
@@ -159,7 +159,7 @@ class MongoJobs:
         free = {"$or": [{"process": process}, {"until": {"$lt": now}}]}
         leads = {"process": process, "until": now + timedelta(seconds=for_s)}
         try:
-            with translated():
+            with mongo_errors():
                 await self._state.update_one({"_id": role, **free}, {"$set": leads}, upsert=True)
         except DuplicateKeyError:  # another process leads
             return False
@@ -167,7 +167,7 @@ class MongoJobs:
 
     async def drop_lists(self) -> int:
         goes_on: Document = {"$or": [{"finished_at": None}, {"reason": {"$ne": None}}]}
-        with translated():
+        with mongo_errors():
             needed = await self._jobs.distinct("_id", goes_on)
             old = {"job": {"$nin": needed}, "at": {"$lt": utc_now() - LIST_AGE}}
             return (await self._lists.delete_many(old)).deleted_count

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from photo_pipeline.domain.presets.long_values import attach, detach
-from photo_pipeline.storage.mongo.client import Database, Document, insert, translated
+from photo_pipeline.storage.mongo.client import Database, Document, insert, mongo_errors
 
 HASHES: Final = "long_values"
 """The field of a stored preset that lists the hashes in it. Release 0.1.0 stored no such field, but
@@ -28,7 +28,7 @@ class LongValues:
             return preset
         new = values.keys() - self._cache.keys()
         if new:
-            with translated():
+            with mongo_errors():
                 stored = await self._collection.distinct("_id", {"_id": {"$in": list(new)}})
             for name in new.difference(stored):
                 await insert(self._collection, {"_id": name, "value": values[name]})
@@ -43,7 +43,7 @@ class LongValues:
             return
         values = {name: self._cache[name] for name in wanted & self._cache.keys()}
         if missing := list(wanted - values.keys()):
-            with translated():
+            with mongo_errors():
                 found = await self._collection.find({"_id": {"$in": missing}}).to_list(None)
             values |= {document["_id"]: document["value"] for document in found}
         self._remember(values)

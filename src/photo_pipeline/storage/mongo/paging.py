@@ -11,7 +11,7 @@ from typing import Any, Final
 import pymongo
 from pymongo import ASCENDING
 
-from photo_pipeline.storage.mongo.client import Collection, Document, translated
+from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
 
 PAGE_SIZE: Final = 200
 """Decoding a page blocks the event loop, and a whole status document has 10 kB."""
@@ -38,7 +38,7 @@ async def read_pages(
     tied: list[Any] = []  # the ids of the documents read so far whose value is *last*
     while True:
         cursor = collection.find(remaining, projection, sort=order, limit=size, batch_size=size)
-        with translated(), pymongo.timeout(timeout_s):
+        with mongo_errors(), pymongo.timeout(timeout_s):
             page = await cursor.to_list(size)
         for document in page:
             if (value := reduce(getitem, field.split("."), document)) != last:

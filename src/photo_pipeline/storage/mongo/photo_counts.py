@@ -12,8 +12,8 @@ from pymongo.errors import OperationFailure, PyMongoError
 
 from photo_pipeline.domain.moderation import WAITING, Verdict
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.domain.views.review_item import MOST_COUNTED
-from photo_pipeline.storage.mongo.client import Database, Document, translated
+from photo_pipeline.domain.views.review_item import MAX_COUNTED
+from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.photo_indexes import BY_END
 from photo_pipeline.storage.mongo.photo_selection import TAGS, distinct_keys, places_of, query_for
 from photo_pipeline.storage.mongo.upload_order import UploadOrder
@@ -43,7 +43,7 @@ class MongoPhotoCounts:
     async def by_status(self) -> Mapping[PhotoStatus, int]:
         # One count for each status takes half the time of grouping, because MongoDB then only
         # counts the keys of the index.
-        with translated():
+        with mongo_errors():
             counts = await asyncio.gather(
                 *(self._collection.count_documents({"status": status}) for status in NOT_DELETED)
             )
@@ -62,7 +62,7 @@ class MongoPhotoCounts:
             if not selection.tags:
                 without = {**matching, "status": PhotoStatus.DELETED}
             del matching["status"]
-        with translated():
+        with mongo_errors():
             try:
                 with pymongo.timeout(COUNTING_S):
                     count = await self._count(matching, places)
@@ -95,7 +95,7 @@ class MongoPhotoCounts:
         )
         times = {"finished_at": True, "created_at": True, "_id": False}  # as in the index
         latest = self._collection.find({**done, "run": 1}, times, sort=_LATEST, hint=BY_END)
-        with translated():
+        with mongo_errors():
             try:
                 count = self._collection.count_documents
                 counts = await count(done, hint=BY_END), await count(failed, hint=BY_END)
@@ -108,15 +108,15 @@ class MongoPhotoCounts:
         return Ended(*counts, typical_s=median_low(took) if took else None)
 
     async def under_review(self) -> int:
-        with translated():
+        with mongo_errors():
             return await self._collection.count_documents(UNDER_REVIEW)
 
     async def of_uploader(self, name: str) -> Mapping[Verdict, int]:
         verdicts = (*WAITING, Verdict.REJECTED)
-        with translated():
+        with mongo_errors():
             counts = [
                 await self._collection.count_documents(
-                    {"uploaded_by": name, "moderation.verdict": verdict}, limit=MOST_COUNTED
+                    {"uploaded_by": name, "moderation.verdict": verdict}, limit=MAX_COUNTED
                 )
                 for verdict in verdicts
             ]
@@ -135,7 +135,7 @@ class MongoPhotoCounts:
             return []
         first, *more = (_counted(query, number) for number, query in enumerate(queries))
         joined = [{"$unionWith": {"coll": "photos", "pipeline": each}} for each in more]
-        with translated():
+        with mongo_errors():
             found = await self._collection.aggregate([*first, *joined]).to_list(None)
         photos = {each["query"]: each["photos"] for each in found}  # without those that find none
         return [photos.get(number, 0) for number in range(len(queries))]

@@ -4,14 +4,14 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from photo_pipeline.domain.search.index_keys import preset_key, split_words
-from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any, translated
+from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors, one_or_any
 from photo_pipeline.storage.mongo.photo_indexes import KEYS, MADE_WITH_AI, WITHOUT_ALT_TEXT
 from photo_pipeline.storage.photos import Selection
 
-MOST_ENDINGS: Final = 20
+MAX_COMPLETIONS: Final = 20
 """Of the words that begin with a typed one. With fewer, the index has the newest photos first."""
 
-MOST_LABELS: Final = 150
+MAX_LABELS: Final = 150
 """Of one word. From 200 values on, MongoDB sorts all photos instead of merging them in order."""
 
 KEYS_AT_ONCE: Final = 50  # read to find out which words begin with a typed one
@@ -73,8 +73,8 @@ def _any_of(keys: Sequence[str]) -> object:
 
 async def _having(word: str, labels: Sequence[str], photos: Collection) -> list[Document]:
     """Return the conditions for photos with a text that has *word*, or with one of *labels*."""
-    words = await distinct_keys(photos, KEYS, word, MOST_ENDINGS + 1, at_once=KEYS_AT_ONCE)
-    few = len(words) <= MOST_ENDINGS
+    words = await distinct_keys(photos, KEYS, word, MAX_COMPLETIONS + 1, at_once=KEYS_AT_ONCE)
+    few = len(words) <= MAX_COMPLETIONS
     text = {KEYS: _any_of(words) if few else {"$regex": f"^{word}"}}
     if not labels:
         return [text]
@@ -82,7 +82,7 @@ async def _having(word: str, labels: Sequence[str], photos: Collection) -> list[
     if not words:
         return [label]
     either = {"$or": [text, label]}
-    if not few or len(labels) > MOST_LABELS:
+    if not few or len(labels) > MAX_LABELS:
         return [either]
     # The words of labels are keys as well. So one index has all these photos in order, and a few
     # others that only have such a word in a text.
@@ -121,7 +121,7 @@ async def distinct_keys(
     """
     found: dict[str, None] = {}
     after: Document = {"$gte": prefix}
-    with translated():
+    with mongo_errors():
         while most is None or len(found) < most:
             cursor = photos.find({field: after}, return_key=True).limit(at_once)
             # Without a key, ``reconcile`` has not created the index yet.

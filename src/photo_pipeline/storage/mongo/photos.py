@@ -29,7 +29,7 @@ from photo_pipeline.storage.mongo.client import (
     Document,
     create_indexes,
     insert,
-    translated,
+    mongo_errors,
 )
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.paging import read_pages
@@ -88,17 +88,17 @@ class MongoPhotos:
         return await insert(self._collection, document)
 
     async def remove(self, photo_id: str) -> bool:
-        with translated():
+        with mongo_errors():
             result = await self._collection.delete_one({"_id": photo_id})
         return result.deleted_count == 1
 
     async def get(self, photo_id: str) -> Photo:
-        with translated():
+        with mongo_errors():
             document = await self._collection.find_one({"_id": photo_id})
         return await self._photo(document, photo_id)
 
     async def get_all(self, photo_ids: Sequence[str]) -> list[Photo]:
-        with translated():
+        with mongo_errors():
             found = self._collection.find({"_id": {"$in": list(photo_ids)}})
             return await self._readable(await found.to_list(None))
 
@@ -111,7 +111,7 @@ class MongoPhotos:
             if preset := update["$set"].get("preset"):
                 update["$set"]["preset"] = await self._long_values.detach(preset)
             matching |= {f"texts.{name}": {"$exists": name in texts} for name in of_file}
-            with translated():
+            with mongo_errors():
                 document: Document | None = await self._collection.find_one_and_update(
                     matching, update, return_document=ReturnDocument.AFTER
                 )
@@ -141,7 +141,7 @@ class MongoPhotos:
 
     async def runs(self, photo_ids: Sequence[str]) -> Mapping[str, tuple[int, PhotoStatus]]:
         fields = {"run": True, "status": True}
-        with translated():
+        with mongo_errors():
             found = self._collection.find({"_id": {"$in": list(photo_ids)}}, fields)
             return {
                 document["_id"]: (document["run"], PhotoStatus(document["status"]))
@@ -154,7 +154,7 @@ class MongoPhotos:
             "_id": {"$ne": photo.id},
             "status": {"$ne": PhotoStatus.DELETED},
         }
-        with translated():
+        with mongo_errors():
             cursor = self._collection.find(duplicates).sort("_id", DESCENDING).limit(limit)
             return await self._readable(await cursor.to_list(limit))
 
@@ -164,7 +164,7 @@ class MongoPhotos:
         # Read only the hashes first: many photos share a part of the hash, but few are similar.
         candidates: Document = {"found.bands": {"$in": list(photo.found.bands)}}
         similar: list[tuple[int, str]] = []  # distance in bits, photo id
-        with translated():
+        with mongo_errors():
             hashes = self._collection.find(candidates, {"found.hash": True}).batch_size(_BATCH)
             async for other in hashes:
                 distance = hamming(other["found"]["hash"], photo.found.hash)
@@ -176,7 +176,7 @@ class MongoPhotos:
         for start in range(0, len(similar), limit):
             ids = [photo_id for _, photo_id in similar[start : start + limit]]
             other_bytes: Document = {"_id": {"$in": ids}, "sha256": {"$ne": photo.sha256}}
-            with translated():
+            with mongo_errors():
                 documents = await self._collection.find(other_bytes).to_list(limit)
             by_id = {other.id: other for other in await self._readable(documents)}
             photos += [by_id[photo_id] for photo_id in ids if photo_id in by_id]
@@ -195,7 +195,7 @@ class MongoPhotos:
                 yield document["_id"], document["revision"]
 
     async def standings(self) -> Standings:
-        with translated():
+        with mongo_errors():
             groups = await self._collection.aggregate(list(_STANDINGS)).to_list(None)
         return {
             (group["_id"]["stage"], StageStatus(group["_id"]["status"])): group["photos"]
@@ -215,7 +215,7 @@ class MongoPhotos:
             "status": {"$in": list(UNFINISHED)},
         }
         fields = {"position.since": True, "_id": False}  # in the index, so no document is read
-        with translated():
+        with mongo_errors():
             first = await self._collection.find_one(pending, fields, sort=[("position.since", 1)])
         return first["position"]["since"] if first else None
 
@@ -231,11 +231,11 @@ class MongoPhotos:
         if seen is not None:
             later = {"$slice": ["$timeline.type", seen, {"$size": "$timeline"}]}
             unchanged["$expr"] = {"$eq": [{"$setIntersection": [later, list(VERDICT_EVENTS)]}, []]}
-        with translated():
+        with mongo_errors():
             await self._collection.update_one(unchanged, {"$unset": {"owed_since": ""}})
 
     async def background(self, limit: int) -> list[Photo]:
-        with translated():
+        with mongo_errors():
             cursor = self._collection.find({"background": True}).sort("_id", ASCENDING).limit(limit)
             return await self._readable(await cursor.to_list(limit))
 
@@ -247,7 +247,7 @@ class MongoPhotos:
             "position": position.model_dump(),
             f"stages.{stage}.queued_at": at,
         }
-        with translated():
+        with mongo_errors():
             document: Document | None = await self._collection.find_one_and_update(
                 {"_id": photo.id, "background": True},
                 {"$set": started, "$unset": {"background": ""}},
@@ -259,7 +259,7 @@ class MongoPhotos:
         matching = dict(UNDER_REVIEW)
         if after is not None:
             matching["_id"] = {"$gt": after}
-        with translated():
+        with mongo_errors():
             cursor = self._collection.find(matching).sort("_id", ASCENDING).limit(limit)
             return await self._readable(await cursor.to_list(limit))
 
@@ -271,12 +271,12 @@ class MongoPhotos:
             matching["moderation.at"] = {"$lte": at}
             matching["$or"] = [{"moderation.at": {"$lt": at}}, {"_id": {"$lt": photo_id}}]
         latest_first = [("moderation.at", DESCENDING), ("_id", DESCENDING)]
-        with translated():
+        with mongo_errors():
             cursor = self._collection.find(matching).sort(latest_first).limit(limit)
             return await self._readable(await cursor.to_list(limit))
 
     async def queued_again(self, photo_id: str, run: int, at: datetime) -> None:
-        with translated():
+        with mongo_errors():
             await self._collection.update_one(
                 {"_id": photo_id, "run": run, "position.status": StageStatus.PENDING},
                 {"$set": {"position.since": at}},
@@ -289,7 +289,7 @@ class MongoPhotos:
             "updated_at": {"$gt": utc_now() - RECENT},
         }
         queued_at = f"stages.{stage}.queued_at"
-        with translated():
+        with mongo_errors():
             found = self._collection.find({"$or": [running, started]}, {queued_at: True})
             documents = await found.to_list(None)
         times = (document["stages"].get(stage, {}).get("queued_at") for document in documents)
@@ -312,7 +312,7 @@ class MongoPhotos:
             "revision": photo.revision,
             "owed_since": {"$exists": False},
         }
-        with translated():
+        with mongo_errors():
             result = await self._collection.update_one(
                 unchanged, {"$set": {"owed_since": at, "position.since": at}}
             )

@@ -11,7 +11,7 @@ from pymongo.errors import OperationFailure
 
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.search.index_keys import PRESET, SOURCES, keys_of
-from photo_pipeline.storage.mongo.client import Database, Document, translated
+from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.paging import read_pages
 from photo_pipeline.storage.mongo.photo_changes import search_fields
@@ -59,7 +59,7 @@ class MongoSearchKeys:
 
     async def _find(self, query: Document, index: str, limit: int) -> list[Document] | None:
         """Return some documents, or None if *index* is not built: a scan would take too long."""
-        with translated():
+        with mongo_errors():
             try:
                 found = self._collection.find(query, _FIELDS, hint=index, limit=limit)
                 return await found.to_list(limit)
@@ -76,7 +76,7 @@ class MongoSearchKeys:
                 unchanged = {"_id": document["_id"], "revision": document.get("revision")}
                 updates.append(UpdateOne(unchanged, {"$set": right}))
         if updates:
-            with translated():
+            with mongo_errors():
                 await self._collection.bulk_write(updates, ordered=False)
         return len(updates)
 

@@ -2,7 +2,7 @@
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.interfaces import SESSION_LIFETIME
-from photo_pipeline.storage.mongo.client import Database, expire, translated
+from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors
 
 
 class MongoSessions:
@@ -16,16 +16,16 @@ class MongoSessions:
 
     async def begin(self, session: str, key: str) -> None:
         began = {"key": key, "created_at": utc_now()}
-        with translated():
+        with mongo_errors():
             await self._collection.replace_one({"_id": session}, began, upsert=True)
 
     async def key_of(self, session: str) -> str | None:
         # MongoDB removes expired documents only about once a minute.
         valid = {"_id": session, "created_at": {"$gt": utc_now() - SESSION_LIFETIME}}
-        with translated():
+        with mongo_errors():
             found = await self._collection.find_one(valid)
         return None if found is None else str(found["key"])
 
     async def end(self, session: str) -> None:
-        with translated():
+        with mongo_errors():
             await self._collection.delete_one({"_id": session})

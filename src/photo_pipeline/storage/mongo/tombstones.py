@@ -6,7 +6,7 @@ from typing import Final
 from pymongo import DESCENDING
 
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.storage.mongo.client import Database, translated
+from photo_pipeline.storage.mongo.client import Database, mongo_errors
 from photo_pipeline.storage.mongo.paging import read_pages
 
 _BATCH: Final = 1000
@@ -21,7 +21,7 @@ async def clear_texts(database: Database, stop: asyncio.Event) -> int:
         if stop.is_set():
             break
         if ids := [document["_id"] for document in page if document.get("texts")]:
-            with translated():
+            with mongo_errors():
                 await photos.update_many({"_id": {"$in": ids}}, {"$set": {"texts": {}}})
             cleared += len(ids)
     return cleared

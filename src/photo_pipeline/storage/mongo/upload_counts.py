@@ -6,7 +6,7 @@ from typing import Final
 from pymongo.errors import DuplicateKeyError
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.mongo.client import Database, expire, translated
+from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors
 
 KEPT: Final = timedelta(days=2)
 
@@ -21,7 +21,7 @@ class MongoUploadCounts:
         await expire(self._collection, "created_at", KEPT)
 
     async def today(self, sender: str) -> int:
-        with translated():
+        with mongo_errors():
             found = await self._collection.find_one({"_id": _id(sender)})
         return int(found["photos"]) if found else 0
 
@@ -32,7 +32,7 @@ class MongoUploadCounts:
 
     async def _add(self, sender: str, limit: int) -> bool:
         try:
-            with translated():
+            with mongo_errors():
                 await self._collection.update_one(
                     {"_id": _id(sender), "photos": {"$lt": limit}},
                     {"$inc": {"photos": 1}, "$setOnInsert": {"created_at": utc_now()}},
@@ -43,7 +43,7 @@ class MongoUploadCounts:
         return True
 
     async def take_back(self, sender: str) -> None:
-        with translated():
+        with mongo_errors():
             await self._collection.update_one(
                 {"_id": _id(sender), "photos": {"$gt": 0}}, {"$inc": {"photos": -1}}
             )

@@ -11,7 +11,7 @@ from typing import Any, Final
 from pymongo import DESCENDING
 from pymongo.errors import OperationFailure
 
-from photo_pipeline.storage.mongo.client import Database, Document, translated
+from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.photo_changes import short_place
 from photo_pipeline.storage.mongo.photo_indexes import KEYS, LATE_PHOTOS, SHORT_PLACE
 
@@ -86,7 +86,7 @@ class UploadOrder:
         """Return the place of a photo; anything else than the id of a late photo is a place."""
         if not await self._is_indexed():
             return cursor
-        with translated():
+        with mongo_errors():
             late = await self._collection.find_one({_ID: cursor, _PLACE: {"$gt": ""}}, {_PLACE: 1})
         return place_of(late) if late else cursor
 
@@ -110,12 +110,12 @@ class UploadOrder:
     ) -> list[Document]:
         if places:
             matching = {**matching, field: places}
-        with translated():
+        with mongo_errors():
             found = self._collection.find(matching, fields).sort(field, direction).limit(limit)
             return await found.to_list(limit)
 
     async def _count(self, matching: Document) -> int:
-        with translated():
+        with mongo_errors():
             return await self._collection.count_documents(matching)
 
     async def _is_indexed(self) -> bool:
@@ -125,7 +125,7 @@ class UploadOrder:
         lists follow the ids alone.
         """
         if not self._indexed:
-            with translated():
+            with mongo_errors():
                 try:
                     await self._collection.find_one({}, {_ID: 1}, hint=LATE_PHOTOS)
                 except OperationFailure:  # there is no such index, or it is not complete

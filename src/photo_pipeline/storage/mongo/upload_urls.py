@@ -1,11 +1,11 @@
 """Store one-time upload addresses in MongoDB."""
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.interfaces import FOLLOWED, UploadAddress
-from photo_pipeline.storage.mongo.client import Database, expire, translated
+from photo_pipeline.storage.interfaces import FOLLOWED, UploadUrl
+from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors
 
 
-class MongoUploadAddresses:
+class MongoUploadUrls:
     """The addresses in the collection ``upload_addresses``."""
 
     def __init__(self, database: Database) -> None:
@@ -14,13 +14,13 @@ class MongoUploadAddresses:
     async def ensure_indexes(self) -> None:
         await expire(self._collection, "expires_at", FOLLOWED)
 
-    async def add(self, address: UploadAddress) -> None:
-        with translated():
+    async def add(self, address: UploadUrl) -> None:
+        with mongo_errors():
             await self._collection.insert_one(address.model_dump(by_alias=True))
 
-    async def find(self, photo_id: str) -> UploadAddress | None:
+    async def find(self, photo_id: str) -> UploadUrl | None:
         # MongoDB removes expired documents only about once a minute.
         known = {"_id": photo_id, "expires_at": {"$gt": utc_now() - FOLLOWED}}
-        with translated():
+        with mongo_errors():
             found = await self._collection.find_one(known)
-        return None if found is None else UploadAddress.model_validate(found)
+        return None if found is None else UploadUrl.model_validate(found)

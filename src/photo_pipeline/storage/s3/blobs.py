@@ -26,9 +26,10 @@ from photo_pipeline.storage.blobs import (
     checked_key,
 )
 from photo_pipeline.storage.buffered_upload import BufferedUpload, reopened
-from photo_pipeline.storage.local import durable, os_errors
+from photo_pipeline.storage.local import durable
+from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.storage.s3.connection import S3Folder
-from photo_pipeline.storage.s3.errors import translated
+from photo_pipeline.storage.s3.errors import s3_errors
 from photo_pipeline.storage.s3.versions import Versions
 
 log = structlog.get_logger()
@@ -117,7 +118,7 @@ class S3Blobs:
         self._keeps_versions = result["version"] is not None
 
     async def read(self, key: str) -> bytes:
-        with translated(key):
+        with s3_errors(key):
             found = await obstore.get_async(self._store, checked_key(key))
             return bytes(await found.bytes_async())
 
@@ -125,13 +126,13 @@ class S3Blobs:
         return await asyncio.to_thread(self._open, checked_key(key))
 
     def _open(self, key: str) -> BinaryIO:
-        with os_errors.translated(f"a temporary copy of {key}"), _temporary_file() as file:
+        with os_errors(f"a temporary copy of {key}"), _temporary_file() as file:
             for chunk in self._chunks(key):
                 durable.write(file.fileno(), [chunk])
             return reopened(file)
 
     def _chunks(self, key: str) -> Iterator[bytes]:
-        with translated(key):
+        with s3_errors(key):
             yield from obstore.get(self._store, key).stream(CHUNK_BYTES)
 
     async def stream(
@@ -146,7 +147,7 @@ class S3Blobs:
             if start >= stop:
                 return
             options = {"range": (start, stop)}
-        with translated(key):
+        with s3_errors(key):
             found = await obstore.get_async(self._store, checked_key(key), options=options)
             async for chunk in found.stream(CHUNK_BYTES):
                 for at in range(0, len(chunk), CHUNK_BYTES):
@@ -164,7 +165,7 @@ class S3Blobs:
 
     async def size(self, key: str) -> int | None:
         try:
-            with translated(key):
+            with s3_errors(key):
                 return (await obstore.head_async(self._store, checked_key(key)))["size"]
         except MissingBlobError:
             return None
@@ -175,7 +176,7 @@ class S3Blobs:
             await self._delete_versions(key)
 
     async def delete_under(self, prefix: str) -> None:
-        with translated(prefix):
+        with s3_errors(prefix):
             async for page in obstore.list(self._store, checked_key(prefix), chunk_size=PAGE):
                 await asyncio.gather(*(self._hide(found["path"]) for found in page))
         # Always, because the bucket may have kept versions until recently.
@@ -184,7 +185,7 @@ class S3Blobs:
     async def _hide(self, key: str) -> None:
         """Delete an object; a bucket with versions keeps its bytes."""
         async with self._deletions:
-            with suppress(MissingBlobError), translated(key):  # Google answers 404
+            with suppress(MissingBlobError), s3_errors(key):  # Google answers 404
                 await obstore.delete_async(self._store, key)
 
     async def _delete_versions(self, path: str) -> None:
@@ -212,7 +213,7 @@ class S3Blobs:
         if not self._writable:  # shown once, until a write fails: each costs money
             await self._put(CHECKED, b"", checked=True)
             self._writable = True
-        with translated("the bucket"):
+        with s3_errors("the bucket"):
             # A missing bucket looks like a missing blob, unless its keys are listed.
             async for _ in obstore.list(self._checked, CHECKED):
                 pass
@@ -221,21 +222,21 @@ class S3Blobs:
     def _writing(self, key: str) -> Iterator[None]:
         """Translate errors, and let the next check write too, so that it reports the reason."""
         try:
-            with translated(key):
+            with s3_errors(key):
                 yield
         except BlobUnavailableError:
             self._writable = False
             raise
 
     async def names(self, folder: str) -> list[str]:
-        with translated(folder):
+        with s3_errors(folder):
             pages = obstore.list(self._store, checked_key(folder), chunk_size=PAGE)
             return [found["path"].rpartition("/")[2] async for page in pages for found in page]
 
     async def aged(self, shard: str, before: datetime) -> AsyncIterator[tuple[str, list[str]]]:
         aged: defaultdict[str, list[str]] = defaultdict(list)
         for folder in (f"{kind}/{shard}" for kind in (ORIGINALS, RENDITIONS)):
-            with translated(folder):
+            with s3_errors(folder):
                 async for page in obstore.list(self._store, folder, chunk_size=PAGE):
                     for found in page:
                         if found["last_modified"] < before:

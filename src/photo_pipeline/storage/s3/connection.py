@@ -24,7 +24,7 @@ SILENCE: Final = timedelta(seconds=30)
 RETRIES: Final = timedelta(seconds=20)
 """How long a failed request is repeated. With its last try it takes at most 50 s, which is within
 the time that a stage has for reading and storing (``settings.STAGE_OVERHEAD_S``)."""
-LONGEST: Final = timedelta(hours=1)
+MAX_DURATION: Final = timedelta(hours=1)
 """For one response: a client may read a large original slowly."""
 
 MAX_RETRIES: Final = 100  # the time limit comes first
@@ -120,7 +120,7 @@ class S3Folder:
                 "allow_http": endpoint.startswith("http:"),
                 "connect_timeout": min(silence, timedelta(seconds=5)),
                 "read_timeout": silence,
-                "timeout": LONGEST,
+                "timeout": MAX_DURATION,
             },
             retry_config={
                 "max_retries": MAX_RETRIES if retries else 0,

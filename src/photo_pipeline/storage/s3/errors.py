@@ -46,7 +46,7 @@ _FULL: Final = ("507", "QuotaExceeded", "InsufficientStorage", "XMinioStorageFul
 
 
 @contextmanager
-def translated(what: str) -> Iterator[None]:
+def s3_errors(what: str) -> Iterator[None]:
     """Turn an error about *what* into one of ours; a missing blob raises MissingBlobError.
 
     The client's own message is left out, because it may contain tokens.

@@ -25,7 +25,7 @@ from photo_pipeline.running.backoff import backoff_s
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.storage.blobs import CHUNK_BYTES
 from photo_pipeline.storage.s3.connection import RETRIES, S3Folder
-from photo_pipeline.storage.s3.errors import translated
+from photo_pipeline.storage.s3.errors import s3_errors
 from photo_pipeline.storage.s3.signed_requests import (
     BUSY,
     FAILURES,
@@ -78,7 +78,7 @@ class S3Bucket:
                 async for data in response.content.iter_chunked(CHUNK_BYTES):
                     yield data
             return
-        with translated(key):
+        with s3_errors(key):
             found = await obstore.get_async(self._store, key)
             async for chunk in found.stream(CHUNK_BYTES):
                 yield bytes(chunk)

@@ -6,10 +6,10 @@ from photo_pipeline.api.access.keyless import keyless_access
 from photo_pipeline.api.access.opening import open_access
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.http.addresses import is_loopback
-from photo_pipeline.roles.legacy_defaults import REMEDY, left_open
+from photo_pipeline.roles.legacy_defaults import REMEDY, insecure_defaults
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.defaults import Defaults
-from photo_pipeline.storage.mongo.client import Database, open_database, translated
+from photo_pipeline.storage.mongo.client import Database, mongo_errors, open_database
 from photo_pipeline.storage.mongo.first_defaults import would_begin_strict
 from photo_pipeline.storage.mongo.sessions import MongoSessions
 from photo_pipeline.tools.check.finding import Finding, ok, warning
@@ -28,7 +28,7 @@ async def check_access(settings: Settings) -> Finding:
             settings.access, MongoSessions(database), host, keyless=keyless
         ) as access:
             pass
-    if defaults.strict is False and (found := left_open(settings, ["api"])):
+    if defaults.strict is False and (found := insecure_defaults(settings, ["api"])):
         return warning("; ".join(found), REMEDY)
     if access.enabled:
         return ok("callers need a key, or a proxy that has signed them in")
@@ -45,7 +45,7 @@ async def check_probes(settings: Settings) -> Finding:
     async with open_database(settings.store.mongo_url) as database:
         defaults = await _defaults(settings, database)
     if defaults.strict is False:
-        return warning("; ".join(left_open(settings, [])), REMEDY)
+        return warning("; ".join(insecure_defaults(settings, [])), REMEDY)
     return ok("for this machine only")
 
 
@@ -53,6 +53,6 @@ async def _defaults(settings: Settings, database: Database) -> Defaults:
     """Return the defaults that hold, without a record of it in *database*."""
     strict = settings.access.strict_defaults
     if strict is None:
-        with suppress(StoreUnavailableError), translated():
+        with suppress(StoreUnavailableError), mongo_errors():
             strict = await would_begin_strict(database)
     return Defaults(strict=strict)

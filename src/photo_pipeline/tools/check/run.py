@@ -8,7 +8,7 @@ from typing import Final
 
 from photo_pipeline.errors import SetupError
 from photo_pipeline.extensions import stage_names
-from photo_pipeline.roles.legacy_defaults import left_open
+from photo_pipeline.roles.legacy_defaults import insecure_defaults
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.settings import Settings, setting_sources
 from photo_pipeline.subscribers import load
@@ -43,7 +43,7 @@ def checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Chec
         if settings.http.refused_formats:
             yield "formats", partial(check_formats, settings.http)
         yield "access", partial(check_access, settings)
-    elif left_open(settings, roles):
+    elif insecure_defaults(settings, roles):
         yield "probes", partial(check_probes, settings)
     if stages := [role for role in roles if role in stage_names()]:
         yield "stages", partial(check_stages, stages, settings.work)

@@ -13,10 +13,10 @@ from photo_pipeline.tools.client.errors import BusyError, RefusedError, Unexpect
 from photo_pipeline.tools.client.service import Service
 from photo_pipeline.tools.client.sources import Source, short_hash
 
-_MOST: Final = "200"  # photos with the same bytes, the longest page
+_MAX_ITEMS: Final = "200"  # photos with the same bytes, the longest page
 
 
-class KnownPhotos:
+class UploadedPhotos:
     """The photos of this command and its journal, each with its source."""
 
     def __init__(self) -> None:
@@ -47,7 +47,9 @@ class KnownPhotos:
         if not self._can_search:
             return None
         try:
-            answer = await service.call("GET", "photos", query={"sha256": sha256, "limit": _MOST})
+            answer = await service.call(
+                "GET", "photos", query={"sha256": sha256, "limit": _MAX_ITEMS}
+            )
         except BusyError:
             raise
         except (RefusedError, UnexpectedAnswerError):  # earlier releases do not know this search

@@ -28,7 +28,7 @@ from photo_pipeline.tools.client.upload import (
 
 CONCURRENCY: Final = 4  # concurrent uploads: they fill a line and do not overload a small service
 FOLLOWED: Final = 50  # photos at a time; the others can wait, because their outcomes stay
-MOST_ACCEPTED: Final = 10_000  # photos without an outcome; before more are uploaded, some must end
+MAX_ACCEPTED: Final = 10_000  # photos without an outcome; before more are uploaded, some must end
 
 _LOST: Final = "this service does not have some photos of earlier commands: they are uploaded again"
 
@@ -151,7 +151,7 @@ class _Batch:
     uploads: asyncio.Semaphore
     downloads: asyncio.Semaphore
     accepted: asyncio.Queue[tuple[int, Source, Uploaded] | None] = field(
-        default_factory=lambda: asyncio.Queue(MOST_ACCEPTED)
+        default_factory=lambda: asyncio.Queue(MAX_ACCEPTED)
     )
     uploaders: int = 0  # that are at work
     outage: UnreachableError | None = None  # set when the service has gone and not come back

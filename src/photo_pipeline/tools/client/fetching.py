@@ -31,7 +31,7 @@ from photo_pipeline.tools.client.sources import Source
 if TYPE_CHECKING:
     from photo_pipeline.storage.backends import Bucket
 
-MOST_BYTES: Final = 100 * MIB  # as the service takes by default
+MAX_BYTES: Final = 100 * MIB  # as the service takes by default
 PAUSE_S: Final = 2.0
 MAX_PAUSES: Final = 8  # for one URL; other downloads may use up the host's limit first
 MAX_REDIRECTS: Final = 10
@@ -197,8 +197,8 @@ async def _write(chunks: AsyncIterator[bytes], file: IO[bytes]) -> None:
     size = 0
     async for chunk in chunks:
         size += len(chunk)
-        if size > MOST_BYTES:
-            raise FetchError(f"larger than {MOST_BYTES // MIB} MiB")
+        if size > MAX_BYTES:
+            raise FetchError(f"larger than {MAX_BYTES // MIB} MiB")
         await asyncio.to_thread(file.write, chunk)
     if not size:
         raise FetchError("an empty answer", PAUSE_S)

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.uploads.file_names import LONGEST_FOLDER, plain_folder
+from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.tools.client.console import printable
@@ -33,7 +33,7 @@ SYSTEM_NAMES: Final = frozenset(
 )
 """Files and folders of operating systems and network drives; some contain small pictures."""
 
-MOST_NAMED: Final = 3  # of the files of one kind that are passed over; more are counted
+MAX_NAMED: Final = 3  # of the files of one kind that are passed over; more are counted
 
 STORES: Final = "folders in which the service stores photos"
 """Their files are copies of photos, and each upload would add more of them."""
@@ -67,7 +67,7 @@ class PhotoFiles(Iterable[Source]):
         folders = [_absolute(path if _is_folder(path) else path.parent) for path in paths]
         self.base = Path(os.path.commonpath(folders or [Path.cwd()]))
         self.passed_over: dict[str, list[Path]] = {}
-        """The first files of each kind; MOST_NAMED are described by their number only."""
+        """The first files of each kind; MAX_NAMED are described by their number only."""
         self._count: Counter[str] = Counter()
 
     @property
@@ -128,7 +128,7 @@ class PhotoFiles(Iterable[Source]):
         if any(name.lower().endswith(SIDECAR) for name in files):
             files = without_sidecars(files, [name for name in files if _file_kind(name) is None])
         own = plain_folder(printable(name))
-        fields = {"folder": own} if own and len(own) <= LONGEST_FOLDER else {}
+        fields = {"folder": own} if own and len(own) <= MAX_FOLDER_LENGTH else {}
         for each in sorted((*files, *folders)):
             if each in folders:
                 if _is_hidden(each):
@@ -142,14 +142,14 @@ class PhotoFiles(Iterable[Source]):
 
     def _pass_over(self, kind: str, path: Path) -> None:
         self._count[kind] += 1
-        if self._count[kind] <= MOST_NAMED:
+        if self._count[kind] <= MAX_NAMED:
             self.passed_over.setdefault(kind, []).append(path)
 
     def describe_passed_over(self) -> str:
         """Return what was passed over in one line; empty if nothing was."""
         parts: list[str] = []
         for kind, paths in sorted(self.passed_over.items()):
-            if self._count[kind] > MOST_NAMED:
+            if self._count[kind] > MAX_NAMED:
                 parts.append(f"{self._count[kind]} {kind}")
             else:
                 parts += (os.path.relpath(path, self.base) for path in paths)

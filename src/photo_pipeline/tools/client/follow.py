@@ -13,7 +13,7 @@ from photo_pipeline.tools.client.service import Service
 
 TRIES: Final = 12  # in a row without a response: about 40 s with the pauses, longer than a restart
 FIRST_WAIT_S: Final = 0.5  # and after each change, so that longer stages are reported
-LONGEST_WAIT_S: Final = 20.0  # shorter than the idle timeouts of usual proxies
+MAX_WAIT_S: Final = 20.0  # shorter than the idle timeouts of usual proxies
 POLL_PAUSE_S: Final = 0.5  # from request to request, in case the service answers at once
 
 
@@ -37,7 +37,7 @@ async def follow(service: Service, photo_id: str, report: Report) -> StatusDocum
             await asyncio.sleep(backoff_s(failures))
             continue
         has_changed = document.revision > progress.revision
-        wait_s = FIRST_WAIT_S if has_changed else min(2 * wait_s, LONGEST_WAIT_S)
+        wait_s = FIRST_WAIT_S if has_changed else min(2 * wait_s, MAX_WAIT_S)
         progress, failures = progress_of(document), 0
         report(progress)
         if document.status in TERMINAL:

@@ -25,7 +25,7 @@ from photo_pipeline.tools.client.follow import TRIES
 from photo_pipeline.tools.client.search_terms import parse_terms
 from photo_pipeline.tools.client.service import Service, explained
 
-LOOK_EVERY_S: Final = 1.0
+POLL_INTERVAL_S: Final = 1.0
 FAILED: Final = 1
 INTERRUPTED: Final = 130
 _ABOUT_TERMS: Final = "invalid request body: photos: "
@@ -115,7 +115,7 @@ async def _follow(url: str, headers: Headers, job: Json, console: Console) -> Js
         ) as line:
             task = line.add_task("", total=job["total"])
             while not job["finished_at"]:
-                await asyncio.sleep(LOOK_EVERY_S)
+                await asyncio.sleep(POLL_INTERVAL_S)
                 job = await _look(service, job["id"])
                 ended = job["total"] - job["left"]
                 line.update(task, completed=ended, description=_facts(job))

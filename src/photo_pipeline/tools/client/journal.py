@@ -7,7 +7,7 @@ from pathlib import Path
 
 from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.tools.client.already_uploaded import KnownPhotos
+from photo_pipeline.tools.client.already_uploaded import UploadedPhotos
 from photo_pipeline.tools.client.errors import JournalError
 from photo_pipeline.tools.client.records import SOURCE, Record, Records
 from photo_pipeline.tools.client.service import checksum
@@ -65,7 +65,7 @@ class Journal:
 
 
 @contextmanager
-def open_journal(path: Path, known: KnownPhotos, service: str) -> Iterator[Journal]:
+def open_journal(path: Path, known: UploadedPhotos, service: str) -> Iterator[Journal]:
     """Open the journal at *path*, and assign its photos to their sources.
 
     Raises SettingsError if that fails, or if another command uses it.

@@ -14,7 +14,7 @@ from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.tools.client.console import fits, print_parts, printable, stacked_table
 from photo_pipeline.tools.client.files import labels
 from photo_pipeline.tools.client.result import Ending, SubmitResult
-from photo_pipeline.tools.client.tally import MOST_NAMES, Group, Tally
+from photo_pipeline.tools.client.tally import MAX_NAMES, Group, Tally
 
 _STYLES: Final = {
     Ending.DONE: "green",
@@ -107,11 +107,11 @@ def _held(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
 
 def _list(group: Group, names: Mapping[int, str], total: int) -> str:
     first = ", ".join(names[index] for index in sorted(group.first))
-    if group.count <= MOST_NAMES:
+    if group.count <= MAX_NAMES:
         return first
     if group.count == total:
         return f"all {total} files"
-    return f"{first} and {group.count - MOST_NAMES} more"
+    return f"{first} and {group.count - MAX_NAMES} more"
 
 
 def _totals(tally: Tally) -> Text:

@@ -34,7 +34,7 @@ from photo_pipeline.tools.client.errors import (
 CONNECT_S: Final = 10.0
 RESPONSE_S: Final = 60.0  # after the whole request is sent
 SLOWEST_BYTES_PER_S: Final = 16 * 1024  # a slower upload counts as stuck
-LONGEST_CALL_S: Final = 120.0  # the replay of hundreds of photos, or the dry run of a slow stage
+MAX_CALL_S: Final = 120.0  # the replay of hundreds of photos, or the dry run of a slow stage
 CHUNK_BYTES: Final = 1024 * 1024
 REPLAYED: Final = "Idempotency-Replayed"
 
@@ -167,7 +167,7 @@ class Service:
         url = self.base.joinpath(*(quote(part, safe="") for part in path), encoded=True)
         async with (
             _translate_errors(),
-            asyncio.timeout(LONGEST_CALL_S),
+            asyncio.timeout(MAX_CALL_S),
             self.session.request(
                 method, url.with_query(query), json=body, allow_redirects=False
             ) as response,

@@ -16,7 +16,7 @@ from rich.console import Console
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.text.typed_text import split_list
-from photo_pipeline.tools.client.already_uploaded import KnownPhotos
+from photo_pipeline.tools.client.already_uploaded import UploadedPhotos
 from photo_pipeline.tools.client.batch import CONCURRENCY, Watch, new_series, submit_each
 from photo_pipeline.tools.client.console import print_message, standard_error, standard_output
 from photo_pipeline.tools.client.errors import UnreachableError
@@ -35,7 +35,7 @@ from photo_pipeline.tools.client.tally import Tally
 from photo_pipeline.tools.client.upload import Order, unreachable
 
 NOTHING_TO_UPLOAD: Final = 2
-MOST_NAMED: Final = 24  # missing files
+MAX_NAMED: Final = 24  # missing files
 _FOCAL_POINT: Final = re.compile(r"(0?\.\d+|[01](\.0*)?),(0?\.\d+|[01](\.0*)?)")
 _SIGNAL_EXIT_BASE: Final = 128  # shells report 128 + number of the signal
 
@@ -73,7 +73,7 @@ async def submit(
         json_list = stack.enter_context(closing(JsonList())) if as_json else None
         results = _Results(json_list, photos.base, address)
         if not await asyncio.to_thread(_any_exists, photos):
-            missing = [photo.shown for photo in islice(photos, MOST_NAMED)] or paths
+            missing = [photo.shown for photo in islice(photos, MAX_NAMED)] or paths
             places = f"no photos found at {', '.join(map(str, missing))}"
             print_message(err, places if missing else "no files or folders given")
             if passed_over := photos.describe_passed_over():
@@ -81,7 +81,7 @@ async def submit(
             results.print(out)
             return NOTHING_TO_UPLOAD
         _check_alt_text(fields or {}, photos)
-        known = KnownPhotos()
+        known = UploadedPhotos()
         order = Order(
             {**(fields or {}), **({"background": "true"} if background else {})},
             save=stack.enter_context(open_save_folder(save, photos, photos.base)) if save else None,

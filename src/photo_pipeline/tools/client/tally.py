@@ -9,9 +9,9 @@ from typing import Final, Self
 from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.tools.client.result import GOOD, Ending, SubmitResult
 
-MOST_ROWS: Final = 24  # a screenful; more photos are only counted, and JSON lists them all
-MOST_ERRORS: Final = 24
-MOST_NAMES: Final = 10  # in front of an error that several files share
+MAX_ROWS: Final = 24  # a screenful; more photos are only counted, and JSON lists them all
+MAX_ERRORS: Final = 24
+MAX_NAMES: Final = 10  # in front of an error that several files share
 
 
 @dataclass(slots=True)
@@ -24,7 +24,7 @@ class Group:
     def add(self, index: int, file: Path | str) -> None:
         """Count *file*, and keep it if it is one of the first."""
         self.count += 1
-        if len(self.first) < MOST_NAMES:
+        if len(self.first) < MAX_NAMES:
             self.first[index] = file
 
 
@@ -60,13 +60,13 @@ class Tally:
         self.finished += 1
         self.renditions += len(result.document.renditions) if result.document else 0
         self.rendition_bytes += result.rendition_bytes
-        if self.finished <= MOST_ROWS:
+        if self.finished <= MAX_ROWS:
             self.rows[index] = result
         else:
             self.rows.clear()
         if result.error is not None:
             error = result.status, result.error
-            if error in self.errors or len(self.errors) < MOST_ERRORS:
+            if error in self.errors or len(self.errors) < MAX_ERRORS:
                 self.errors.setdefault(error, Group()).add(index, result.file)
             else:
                 self.other_errors += 1

@@ -19,7 +19,7 @@ from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingScopeError
 from photo_pipeline.running.backoff import backoff_s, with_jitter_s
-from photo_pipeline.tools.client.already_uploaded import KnownPhotos
+from photo_pipeline.tools.client.already_uploaded import UploadedPhotos
 from photo_pipeline.tools.client.errors import (
     BusyError,
     JournalError,
@@ -39,7 +39,7 @@ from photo_pipeline.tools.client.sources import Source
 
 UPLOAD_TRIES: Final = 12  # as for the outcome: long enough for a restart of the service
 BACKGROUND_TRIES: Final = 150  # some ten minutes: an import at night has time for an upgrade
-LONGEST_RETRY_AFTER_S: Final = 300.0  # report a longer outage instead of waiting
+MAX_RETRY_AFTER_S: Final = 300.0  # report a longer outage instead of waiting
 REPAIR_S: Final = 30.0  # the service asks for shorter pauses when it is only busy or restarting
 
 IDENTIFYING: Final = ("preset", "folder", "metadata")
@@ -63,7 +63,7 @@ class Order:
     preset_version: str = ""
     save: SaveFolder | None = None
     journal: Journal | None = None
-    known: KnownPhotos = field(default_factory=KnownPhotos)
+    known: UploadedPhotos = field(default_factory=UploadedPhotos)
     series: str = ""
     waits: bool = True
     batch: str = field(default_factory=lambda: uuid4().hex)
@@ -201,7 +201,7 @@ async def _with_retries(
         tries += 1
         if wait_s is None:
             wait_s = backoff_s(tries)
-        if tries >= most_tries or wait_s > LONGEST_RETRY_AFTER_S:
+        if tries >= most_tries or wait_s > MAX_RETRY_AFTER_S:
             raise problem
         is_long = wait_s >= REPAIR_S or tries >= UPLOAD_TRIES
         hindrance = problem.message if is_long else None

@@ -18,18 +18,20 @@ from photo_pipeline.tools.soak.stored_files import scan
 from photo_pipeline.tools.soak.verdict import Evidence
 
 POLL_S: Final = 1.0
-LONGEST_S: Final = 3600.0  # a pipeline that makes progress for ever does not pass the test either
-MOST_JOBS: Final = 100  # a request without a response may have begun one too
+MAX_DURATION_S: Final = (
+    3600.0  # a pipeline that makes progress for ever does not pass the test either
+)
+MAX_JOBS: Final = 100  # a request without a response may have begun one too
 READ_TRIES: Final = 30  # enough for a server that has just been restarted
 
 
 async def wait_until_finished(pipeline: RunningPipeline, load: Load, patience_s: float) -> bool:
     """Wait until every photo has its outcome and all queues are empty.
 
-    Return False after *patience_s* seconds without a new outcome, and after LONGEST_S.
+    Return False after *patience_s* seconds without a new outcome, and after MAX_DURATION_S.
     """
     loop, received = asyncio.get_running_loop(), pipeline.received
-    end = loop.time() + LONGEST_S
+    end = loop.time() + MAX_DURATION_S
     give_up, seen = loop.time() + patience_s, received.outcomes
     while loop.time() < min(give_up, end):
         with suppress(RetryableError):
@@ -74,5 +76,5 @@ async def read_evidence(pipeline: RunningPipeline, load: Load, planned: int) -> 
         disk=await scan(pipeline.blobs, photos, load.accepted),
         pending_outbox={photo.id async for photo in pipeline.photos.pending_outbox(later)},
         messages=await _messages(pipeline),
-        jobs=await pipeline.jobs.page(None, MOST_JOBS),
+        jobs=await pipeline.jobs.page(None, MAX_JOBS),
     )

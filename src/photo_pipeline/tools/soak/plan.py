@@ -14,8 +14,10 @@ PHOTOS_PER_S: Final = 2.0
 that photos are in progress at every fault."""
 SHORTEST_S: Final = 15.0  # for the uploads: enough for every kind of fault and its recovery
 
-WORKER_EVERY_S: Final = 2.5  # a role takes about as long to restart, so some are always missing
-SERVER_EVERY_S: Final = 20.0  # RabbitMQ takes 3 to 15 s to restart, and photos must follow
+WORKER_FAULT_INTERVAL_S: Final = (
+    2.5  # a role takes about as long to restart, so some are always missing
+)
+SERVER_FAULT_INTERVAL_S: Final = 20.0  # RabbitMQ takes 3 to 15 s to restart, and photos must follow
 EARLY: Final = 0.6  # a fault begins within this part of its time slot
 
 MONGO: Final = "mongo"
@@ -135,7 +137,7 @@ def make_plan(*, photos: int, kinds: Collection[str], seed: int, workers: Sequen
 def _worker_faults(
     chance: random.Random, duration_s: float, workers: Sequence[str]
 ) -> Iterator[Fault]:
-    for at_s in _times(chance, duration_s, WORKER_EVERY_S):
+    for at_s in _times(chance, duration_s, WORKER_FAULT_INTERVAL_S):
         target, action = chance.choice(workers), chance.choice(_WORKER_ACTIONS)
         for_s = _choose(chance, _WORKER_STALLS_S, duration_s - at_s)
         yield Fault(at_s, target, action, for_s if action is Action.STALL else 0.0)
@@ -143,7 +145,7 @@ def _worker_faults(
 
 def _server_faults(chance: random.Random, duration_s: float, server: str) -> Iterator[Fault]:
     durations_s = _SERVER_FAULTS_S[server]
-    for number, at_s in enumerate(_times(chance, duration_s, SERVER_EVERY_S)):
+    for number, at_s in enumerate(_times(chance, duration_s, SERVER_FAULT_INTERVAL_S)):
         # Kill it first, and later twice as often as anything else.
         action = chance.choice((Action.KILL, *durations_s)) if number else Action.KILL
         yield Fault(at_s, server, action, _choose(chance, durations_s[action], duration_s - at_s))

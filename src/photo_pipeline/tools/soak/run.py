@@ -25,7 +25,7 @@ from photo_pipeline.tools.soak.pipeline import running_pipeline
 from photo_pipeline.tools.soak.plan import Plan, make_plan
 from photo_pipeline.tools.soak.verdict import SoakResult, judge
 
-REPORT_EVERY_S: Final = 5.0
+REPORT_INTERVAL_S: Final = 5.0
 PARTS: Final = ("start", "load", "rest", "verdict")
 FAILED: Final = 1
 
@@ -133,7 +133,7 @@ async def _report_progress(
     began: Sequence[float], plan: Plan, load: Load, received: ReceivedEvents
 ) -> Never:
     while True:
-        await asyncio.sleep(REPORT_EVERY_S)
+        await asyncio.sleep(REPORT_INTERVAL_S)
         accepted = f"{len(load.accepted)} of {plan.photos} accepted"
         line = f"{time.monotonic() - began[-1]:7.1f} s  {accepted}, {len(received.events)} finished"
         print_message(standard_error(), line)

@@ -27,7 +27,7 @@ from photo_pipeline.domain.stage import ORIGINAL, Stage
 from photo_pipeline.errors import MemoryLimitError, PhotoPipelineError, UnexpectedError
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.stages import load
-from photo_pipeline.storage.local.os_errors import translated
+from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.worker.sandbox import protocol
 from photo_pipeline.worker.sandbox.barrier import confine
 from photo_pipeline.worker.sandbox.protocol import Packet
@@ -131,7 +131,7 @@ def _request(files: Sequence[BinaryIO]) -> tuple[Mapping[str, Any], list[bytes]]
     with ExitStack() as stack:
         packet, *stored = (stack.enter_context(file) for file in files)
         header, blobs = protocol.read(packet, protocol.MAX_REQUEST_BYTES)
-        with translated("the input of the stage"):
+        with os_errors("the input of the stage"):
             for file in stored:
                 file.seek(0)  # another child may have read it before
             return header, [*blobs, *(file.read() for file in stored)]

@@ -31,7 +31,7 @@ def path(tmp_path: Path) -> Path:
 
 
 async def test_a_changed_file_is_used(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(key_file, "CHECK_EVERY_S", 0.01)
+    monkeypatch.setattr(key_file, "CHECK_INTERVAL_S", 0.01)
     keyring = Keyring()
     async with following_key_file(path, keyring):
         assert names(keyring) == ["old"]
@@ -44,7 +44,7 @@ async def _is(keyring: Keyring, expected: list[str]) -> bool:
 
 
 async def test_sighup_reads_the_file_at_once(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(key_file, "CHECK_EVERY_S", 3600)
+    monkeypatch.setattr(key_file, "CHECK_INTERVAL_S", 3600)
     keyring = Keyring()
     async with following_key_file(path, keyring):
         path.write_text(line("new"))
@@ -56,7 +56,7 @@ async def test_sighup_reads_the_file_at_once(path: Path, monkeypatch: pytest.Mon
 async def test_a_broken_file_keeps_the_keys_and_is_reported_once(
     path: Path, monkeypatch: pytest.MonkeyPatch, content: str | None
 ) -> None:
-    monkeypatch.setattr(key_file, "CHECK_EVERY_S", 0.01)
+    monkeypatch.setattr(key_file, "CHECK_INTERVAL_S", 0.01)
     keyring = Keyring()
     with structlog.testing.capture_logs() as logs:
         async with following_key_file(path, keyring):

@@ -31,7 +31,7 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 async def test_an_address_without_a_photo_is_written_down(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, path: str, reason: str, tries: int
 ) -> None:
-    monkeypatch.setattr(fetching, "MOST_BYTES", 1000)
+    monkeypatch.setattr(fetching, "MAX_BYTES", 1000)
     journal = tmp_path / "import.jsonl"
     async with serving(Fake()) as fake, old_site() as (site, url):
         assert await submit([f"{url}{path}"], url=fake.url, journal=journal) == 1

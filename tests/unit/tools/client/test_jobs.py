@@ -55,7 +55,7 @@ def test_a_typing_mistake_chooses_nothing(words: list[str], error: str) -> None:
 @pytest.fixture
 async def url(world: World, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[str]:
     """Serve three photos, and end each running job at once: the first photo fails."""
-    monkeypatch.setattr(commands, "LOOK_EVERY_S", 0.01)
+    monkeypatch.setattr(commands, "POLL_INTERVAL_S", 0.01)
     for _ in range(3):
         await world.photos.become(make_photo(status=PhotoStatus.DONE))
     app = api_over(world)

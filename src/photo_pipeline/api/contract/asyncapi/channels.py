@@ -183,7 +183,7 @@ def _queue(names: Names, queue: Queue) -> Channel:
 
 def stream_channels(endpoints: Iterable[Endpoint]) -> list[Channel]:
     """Return the channels of the WebSockets."""
-    return [_stream(each) for each in endpoints if SWITCHING_PROTOCOLS in each.answers]
+    return [_stream(each) for each in endpoints if SWITCHING_PROTOCOLS in each.responses]
 
 
 def _stream(endpoint: Endpoint) -> Channel:

@@ -16,12 +16,12 @@ from photo_pipeline.domain.amqp_headers import (
     StatusHeaders,
 )
 from photo_pipeline.domain.messages import (
+    DryRunMessage,
+    DryRunResponse,
     OutcomeEvent,
     SizeMessage,
     StatusEvent,
     StatusHint,
-    TrialAnswer,
-    TrialMessage,
     WorkMessage,
 )
 from photo_pipeline.errors import MalformedMessageError
@@ -51,10 +51,10 @@ WORK: Final = Message(
 TRIAL: Final = Message(
     "trial",
     "A request for a dry run; `reply_to` names the queue for the answer.",
-    TrialMessage,
+    DryRunMessage,
     (Headers,),
 )
-TRIAL_ANSWER: Final = Message("trialAnswer", "The result of a dry run.", TrialAnswer)
+TRIAL_ANSWER: Final = Message("trialAnswer", "The result of a dry run.", DryRunResponse)
 SIZE: Final = Message(
     "size",
     "A request for a picture in another size. It expires after 2 s.",

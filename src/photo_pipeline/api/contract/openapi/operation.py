@@ -12,7 +12,7 @@ from pydantic_core import core_schema
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import KEY_HEADER
 from photo_pipeline.api.access.upload_tokens import TOKEN
-from photo_pipeline.api.contract.endpoint import SWITCHING_PROTOCOLS, Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import SWITCHING_PROTOCOLS, Endpoint, Response
 from photo_pipeline.api.contract.parts import EXAMPLES, ID, JSON, header, in_query
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.errors import (
@@ -104,7 +104,7 @@ def operation(endpoint: Endpoint, *, with_keys: bool) -> Json:
         "responses": {
             **{
                 str(status): _answer(answer, EXAMPLES.get(f"{endpoint.operation_id} {status}"))
-                for status, answer in endpoint.answers.items()
+                for status, answer in endpoint.responses.items()
             },
             **_problems(endpoint, with_keys=with_keys),
         },
@@ -126,7 +126,7 @@ def operation(endpoint: Endpoint, *, with_keys: bool) -> Json:
     return described
 
 
-def _answer(answer: Answer, example: Json | None = None) -> Json:
+def _answer(answer: Response, example: Json | None = None) -> Json:
     described: Json = {"description": answer.text, "headers": {**answer.headers, **_REQUEST_ID}}
     if answer.content is not None:
         schemas = {JSON: answer.content} if isinstance(answer.content, type) else answer.content
@@ -137,7 +137,7 @@ def _answer(answer: Answer, example: Json | None = None) -> Json:
 
 def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
     """Describe the responses to errors: those that *endpoint* names, and those that follow."""
-    needs_scope, upgrades = bool(endpoint.access.scopes), SWITCHING_PROTOCOLS in endpoint.answers
+    needs_scope, upgrades = bool(endpoint.access.scopes), SWITCHING_PROTOCOLS in endpoint.responses
     named = endpoint.errors.split()
     implied = {
         "invalid_request": endpoint.query or endpoint.body,
@@ -169,7 +169,7 @@ def _problem_response(status: int, problems: list[Problem]) -> Json:
     for each in problems:
         headers |= _HEADERS_BY_CODE.get(each.code, {})
     text = "\n".join(f"- `{each.code}`: {each.detail}" for each in problems)
-    described = _answer(Answer(text, {PROBLEM_JSON: Problem}, headers))
+    described = _answer(Response(text, {PROBLEM_JSON: Problem}, headers))
     described["content"][PROBLEM_JSON]["examples"] = {
         each.code: {"summary": each.code, "value": each.model_dump(exclude_none=True)}
         for each in problems

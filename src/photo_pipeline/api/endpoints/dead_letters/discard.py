@@ -7,7 +7,7 @@ from aiohttp import web
 from pydantic import BaseModel, ConfigDict, Field
 
 from photo_pipeline.api.access.rules import OPERATE
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import OPERATION, json_body
 from photo_pipeline.api.endpoints.dead_letters.documents import (
     GROUP,
@@ -50,7 +50,7 @@ class Discarded(BaseModel):
     "Close the case and remove the message from RabbitMQ. The photo does not change. If the case "
     "is closed already, only remove the message, in case it is still there.",
     parameters=(ID,),
-    answers={200: Answer("Discarded.", DeadLetterFile)},
+    responses={200: Response("Discarded.", DeadLetterFile)},
     errors="unknown_dead_letter",
 )
 async def discard_dead_letter(request: web.Request) -> web.Response:
@@ -71,7 +71,7 @@ async def discard_dead_letter(request: web.Request) -> web.Response:
     f"most {MAX_DISCARDED}, newest first. Repeat the request while `more` is true. The photos do "
     "not change.",
     body=json_body(DiscardBody, BODY_BYTES, required=True, a_group=GROUP),
-    answers={200: Answer("Discarded.", Discarded)},
+    responses={200: Response("Discarded.", Discarded)},
 )
 async def discard_dead_letters(request: web.Request) -> web.Response:
     """Discard a group of dead letters."""

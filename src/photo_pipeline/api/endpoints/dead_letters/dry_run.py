@@ -9,7 +9,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.services import Services
 from photo_pipeline.domain.dead_letters.case_file import CaseFile
 from photo_pipeline.domain.dead_letters.replay import NotifyAgain, RunAgain, SendAgain, decide
-from photo_pipeline.domain.messages import TrialError, TrialMessage
+from photo_pipeline.domain.messages import DryRunError, DryRunMessage
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.storage.dead_letters import CaseSelection
 from photo_pipeline.storage.photos import find_photo
@@ -27,7 +27,7 @@ class DeadLetterTrial(BaseModel):
     worker: str
     version: str
     work_ms: int
-    error: TrialError | None
+    error: DryRunError | None
 
 
 async def try_replay(services: Services, selection: CaseSelection) -> DeadLetterTrial:
@@ -41,7 +41,7 @@ async def try_replay(services: Services, selection: CaseSelection) -> DeadLetter
     if not (await services.count_queues([queue]))[queue].consumers:
         raise errors.TrialUnansweredError(f"no worker is running for stage {case.stage}")
     longest_s = services.settings.work.stage_timeout_s + MARGIN_S
-    request = TrialMessage(
+    request = DryRunMessage(
         photo_id=photo.id, stage=case.stage, answer_before=utc_now() + timedelta(seconds=longest_s)
     )
     answer = await services.ask_worker(request, photo.trace)

@@ -6,8 +6,8 @@ from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.rules import OPERATE
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
-from photo_pipeline.api.contract.parts import NO_CACHE, OPERATION, page_answer
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
+from photo_pipeline.api.contract.parts import NO_CACHE, OPERATION, documented_page
 from photo_pipeline.api.endpoints.dead_letters.documents import (
     ID,
     DeadLetter,
@@ -64,7 +64,7 @@ class DeadLetterPage(BaseModel):
     "error, raised at the same place of the code, in the same stage. The list comes from case "
     "files, which the role `reconcile` writes; the messages stay in RabbitMQ.",
     query=DeadLetterQuery,
-    answers={200: page_answer(DeadLetterPage, "/dead", "listDeadLetters")},
+    responses={200: documented_page(DeadLetterPage, "/dead", "listDeadLetters")},
 )
 async def list_dead_letters(request: web.Request) -> web.Response:
     """List dead letters."""
@@ -101,7 +101,7 @@ async def list_dead_letters(request: web.Request) -> web.Response:
     "Return the case file: the message with its headers, the error with its traceback, the "
     "worker, the number of attempts, the photo's state at that time, and what was done about it.",
     parameters=(ID,),
-    answers={200: Answer("The case file.", DeadLetterFile, NO_CACHE)},
+    responses={200: Response("The case file.", DeadLetterFile, NO_CACHE)},
     errors="unknown_dead_letter",
 )
 async def get_dead_letter(request: web.Request) -> web.Response:

@@ -12,7 +12,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.rules import OPERATE
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import OPERATION, json_body
 from photo_pipeline.api.endpoints.dead_letters.documents import (
     GROUP,
@@ -84,7 +84,7 @@ class Replayed(BaseModel):
     "- An event is published again, to the one subscriber that failed. If the photo is held now, "
     "the event has the current status document.",
     parameters=(ID,),
-    answers={202: Answer("Replayed.", DeadLetterFile)},
+    responses={202: Response("Replayed.", DeadLetterFile)},
     errors="unknown_dead_letter dead_letter_closed dead_letter_obsolete not_replayable "
     "broker_unavailable",
 )
@@ -116,9 +116,9 @@ async def replay_dead_letter(request: web.Request) -> web.Response:
         a_group=GROUP,
         all={},
     ),
-    answers={
-        200: Answer("The result of the dry run.", Replayed),
-        202: Answer("Replayed.", Replayed),
+    responses={
+        200: Response("The result of the dry run.", Replayed),
+        202: Response("Replayed.", Replayed),
     },
     errors="unknown_dead_letter dead_letter_obsolete not_replayable trial_unanswered "
     "broker_unavailable",
@@ -165,8 +165,8 @@ async def _restart(services: Services, case: CaseFile) -> int | None:
     """Start a run or publish the message again; return the photo's run, None for an event."""
     while True:
         stored = await find_photo(services.photos, case.photo_id)
-        known = await label_to_hold(stored, services.known) if stored else None
-        match decide(case, stored, known=known, at=utc_now()):
+        blocklist_label = await label_to_hold(stored, services.blocklist) if stored else None
+        match decide(case, stored, blocklist_label=blocklist_label, at=utc_now()):
             case RunAgain(photo, change):
                 result = await services.photos.apply(photo.id, photo.run, change)
                 if not result.applied:  # a concurrent request has changed the photo: decide again

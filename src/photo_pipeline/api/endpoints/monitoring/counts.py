@@ -8,7 +8,7 @@ from pydantic import BaseModel, Field
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import Rule
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OPERATION
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.recent import SHORTEST_S
@@ -39,7 +39,7 @@ class Counts(BaseModel):
     "Return how many photos have each status, how many wait for a moderator, and how many dead "
     "letters are open. This is for displays that ask every few seconds: the numbers are at least "
     f"{SHORTEST_S:g} s old before they are counted again, and older where counting takes long.",
-    answers={200: Answer("The numbers.", Counts, NO_STORE)},
+    responses={200: Response("The numbers.", Counts, NO_STORE)},
 )
 async def get_counts(request: web.Request) -> web.Response:
     """Count photos and dead letters."""

@@ -8,7 +8,7 @@ from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.rules import OPERATE
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OPERATION
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.domain.photo import utc_now
@@ -43,7 +43,7 @@ class Hours(BaseModel):
     "Return how many photos finished and failed in the latest 60 minutes, and in each hour of the "
     f"last {HOURS} hours. Photos count by their latest run, and deleted ones do not. All API "
     "processes return the same numbers, as they come from the status documents.",
-    answers={200: Answer("The hours.", Hours, NO_STORE)},
+    responses={200: Response("The hours.", Hours, NO_STORE)},
 )
 async def get_hours(request: web.Request) -> web.Response:
     """Count the photos of the last hours."""

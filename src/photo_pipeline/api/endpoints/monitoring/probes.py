@@ -1,4 +1,4 @@
-"""Answer probes on the port of the API, which may be public."""
+"""Response probes on the port of the API, which may be public."""
 
 from typing import Final
 
@@ -9,7 +9,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import identify
 from photo_pipeline.api.access.rules import OPERATE, PUBLIC
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import JSON, PROBES, TEXT, in_query
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.http.middleware import METRICS
@@ -36,8 +36,8 @@ _READINESS: Final = _health(
     "GET /healthz",
     PUBLIC,  # load balancers and containers probe without a key
     PROBES,
-    "Answer 200 as long as the process responds.",
-    answers={200: Answer("Alive.", _health("ok"))},
+    "Response 200 as long as the process responds.",
+    responses={200: Response("Alive.", _health("ok"))},
 )
 async def get_liveness(_: web.Request) -> web.Response:
     """Check liveness."""
@@ -51,9 +51,9 @@ async def get_liveness(_: web.Request) -> web.Response:
     "Check every connection and consumer of this process. The API is ready while MongoDB and the "
     "photo storage work: without RabbitMQ it accepts uploads and serves photos. `checks` shows "
     "that failure too.",
-    answers={
-        200: Answer("Ready; `checks` has the state of RabbitMQ too.", _READINESS),
-        503: Answer("Not ready; `checks` has the reasons.", _READINESS),
+    responses={
+        200: Response("Ready; `checks` has the state of RabbitMQ too.", _READINESS),
+        503: Response("Not ready; `checks` has the reasons.", _READINESS),
     },
 )
 async def get_readiness(request: web.Request) -> web.StreamResponse:
@@ -72,8 +72,8 @@ async def get_readiness(request: web.Request) -> web.StreamResponse:
     parameters=(
         in_query("name[]", "Only metrics with these names.", {"type": "array", "items": TEXT}),
     ),
-    answers={
-        200: Answer("The metrics.", {"text/plain": TEXT, "application/openmetrics-text": TEXT})
+    responses={
+        200: Response("The metrics.", {"text/plain": TEXT, "application/openmetrics-text": TEXT})
     },
 )
 async def get_metrics(request: web.Request) -> web.StreamResponse:

@@ -8,7 +8,7 @@ from aiohttp import hdrs, web
 from pydantic import BaseModel, ConfigDict, Field
 
 from photo_pipeline.api.access.rules import OPERATE
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OPERATION, in_path, json_body
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import utc_now
@@ -63,7 +63,7 @@ class Queues(BaseModel):
     "`ready`, `dead` and `consumers` come from RabbitMQ; `running`, `retrying` and `oldest_s` "
     "from the status documents; `rate` from the status hints that this replica received in the "
     "last minute.",
-    answers={200: Answer("The queues.", Queues, NO_STORE)},
+    responses={200: Response("The queues.", Queues, NO_STORE)},
     errors="broker_unavailable",
 )
 async def get_queues(request: web.Request) -> web.Response:
@@ -134,7 +134,7 @@ class StagePause(BaseModel):
     body=json_body(
         Pause, BODY_BYTES, required=True, pause={"paused": True}, go_on={"paused": False}
     ),
-    answers={200: Answer("What holds now.", StagePause)},
+    responses={200: Response("What holds now.", StagePause)},
     errors="unknown_stage",
 )
 async def pause_stage(request: web.Request) -> web.Response:

@@ -9,7 +9,7 @@ from pydantic import BaseModel, BeforeValidator, Field, WithJsonSchema
 
 from photo_pipeline.api.access.rules import READ
 from photo_pipeline.api.contract.endpoint import Endpoint
-from photo_pipeline.api.contract.parts import PHOTOS, page_answer
+from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.photo_query import parse_batch_term
 from photo_pipeline.domain.photo import created_at
@@ -55,7 +55,7 @@ class BatchPage(BaseModel):
     "its photos are ready. The batch whose first photo came last is the first one. "
     "`GET /photos?batch=…` lists the photos.",
     query=BatchQuery,
-    answers={200: page_answer(BatchPage, "/batches")},
+    responses={200: documented_page(BatchPage, "/batches")},
 )
 async def list_batches(request: web.Request) -> web.Response:
     """List batches."""
@@ -71,8 +71,10 @@ async def _page(services: Services, query: BatchQuery) -> BatchPage:
     counts = await services.photos.counts.of_batches([batch.id for batch in shown])
     items = [
         BatchDocument(
-            id=batch.id, created_at=created_at(batch.place), by=batch.by, photos=counts[batch.id]
+            id=batch.id, created_at=created_at(batch.sort_key), by=batch.by, photos=counts[batch.id]
         )
         for batch in shown
     ]
-    return BatchPage(items=items, next_cursor=shown[-1].place if len(found) > len(shown) else None)
+    return BatchPage(
+        items=items, next_cursor=shown[-1].sort_key if len(found) > len(shown) else None
+    )

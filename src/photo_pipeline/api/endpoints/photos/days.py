@@ -12,7 +12,7 @@ from pydantic import BaseModel, BeforeValidator, Field
 
 from photo_pipeline.api.access.rules import READ
 from photo_pipeline.api.contract.endpoint import Endpoint
-from photo_pipeline.api.contract.parts import PHOTOS, page_answer
+from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.photo import created_at, first_id
@@ -73,7 +73,7 @@ class DayPage(BaseModel):
     "are left. While `next_cursor` is not null there are more. With terms of a search, only its "
     "photos count.",
     query=DayQuery,
-    answers={200: page_answer(DayPage, "/days")},
+    responses={200: documented_page(DayPage, "/days")},
 )
 async def list_days(request: web.Request) -> web.Response:
     """Count the photos of each day."""
@@ -114,7 +114,7 @@ async def _newest(photos: Photos, selection: Selection | None, before: str | Non
     if selection is None:
         return await photos.newest_id(before)
     return next(
-        (each.place for each in await photos.page(replace(selection, before=before), 1)), None
+        (each.sort_key for each in await photos.page(replace(selection, before=before), 1)), None
     )
 
 

@@ -5,7 +5,7 @@ from aiohttp import web
 from pydantic import BaseModel
 
 from photo_pipeline.api.access.rules import OPERATE
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, PHOTOS
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.status import PhotoStatus
@@ -32,7 +32,7 @@ class Deleted(BaseModel):
     "`photo.deleted` is published. Stages that are "
     "processing the photo no longer change it. Deleting it again is no error.",
     parameters=(ID,),
-    answers={202: Answer("Deleted.", Deleted)},
+    responses={202: Response("Deleted.", Deleted)},
 )
 async def delete_photo(request: web.Request) -> web.Response:
     """Delete a photo."""

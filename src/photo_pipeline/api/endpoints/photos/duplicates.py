@@ -8,7 +8,7 @@ from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.rules import READ
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.document import LinksDocument, links
@@ -59,7 +59,7 @@ class Duplicates(BaseModel):
     "`near` is null until detection has finished. It is empty for nearly blank pictures, because "
     "these all look alike.",
     parameters=(ID,),
-    answers={200: Answer("The duplicates.", Duplicates, NO_CACHE)},
+    responses={200: Response("The duplicates.", Duplicates, NO_CACHE)},
     errors="photo_deleted",
 )
 async def list_duplicates(request: web.Request) -> web.Response:

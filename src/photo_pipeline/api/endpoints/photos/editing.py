@@ -10,13 +10,13 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import OPERATE
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.revisions import require_match
 from photo_pipeline.api.uploading.fields import (
     FIELD_BYTES,
-    LONGEST_ALT_TEXT,
+    MAX_ALT_TEXT_LENGTH,
     check_metadata,
     parse_alt_text,
 )
@@ -34,7 +34,7 @@ from photo_pipeline.imaging.metadata.items import one_line
 
 log = structlog.get_logger()
 
-EDITS_BYTES: Final = BODY_BYTES + 6 * FIELD_BYTES + 4 * 12 * LONGEST_ALT_TEXT
+EDITS_BYTES: Final = BODY_BYTES + 6 * FIELD_BYTES + 4 * 12 * MAX_ALT_TEXT_LENGTH
 """JSON may write a character of one byte as six, and one outside the basic plane as twelve."""
 
 MERGE_PATCH: Final = "application/merge-patch+json"
@@ -47,7 +47,7 @@ class Edits(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    alt_text: Annotated[str, Field(max_length=LONGEST_ALT_TEXT)] | None = None
+    alt_text: Annotated[str, Field(max_length=MAX_ALT_TEXT_LENGTH)] | None = None
     headline: _Text | None = None
     caption: _Text | None = None
     keywords: list[_Text] | None = Field(
@@ -127,7 +127,7 @@ _MERGING: Final = json_body(
     "is only changed if it still has that revision.",
     parameters=(ID, IF_MATCH),
     body=_REPLACING | {"content": _REPLACING["content"] | {MERGE_PATCH: _MERGING["content"][JSON]}},
-    answers={200: Answer("The status document with the new values.", StatusDocument, NO_CACHE)},
+    responses={200: Response("The status document with the new values.", StatusDocument, NO_CACHE)},
     errors="photo_deleted field_too_large precondition_failed",
 )
 async def edit_photo(request: web.Request) -> web.Response:

@@ -9,7 +9,7 @@ from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.rules import READ
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_CACHE, PHOTOS
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.languages import label_names
@@ -20,10 +20,10 @@ from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import matching, read_query
 from photo_pipeline.storage.photos import Selection
 
-MOST_NAMED: Final = 100
+MAX_NAMED: Final = 100
 """Counted for a beginning in another language. Only ``ca`` and ``co`` begin more in Spanish."""
 
-MOST_COMBINED: Final = 12
+MAX_COMBINED: Final = 12
 """Of the labels, the most frequent first, whose photos are compared with other search terms."""
 
 _LANGUAGE: Final = "[A-Za-z]{2,3}([-_][A-Za-z0-9]+)*"
@@ -67,7 +67,7 @@ class Labels(BaseModel):
     "`prefix`, the most frequent first: to offer them while somebody types. Pass one as `label` "
     "to `GET /photos`. With terms of a search, only its photos count.",
     query=LabelQuery,
-    answers={200: Answer("The labels.", Labels, NO_CACHE)},
+    responses={200: Response("The labels.", Labels, NO_CACHE)},
 )
 async def list_labels(request: web.Request) -> web.Response:
     """List labels in use."""
@@ -90,7 +90,7 @@ async def _find(
 ) -> Mapping[str, int]:
     """Count the photos of each label that *prefix* begins in *language*."""
     names = label_names()
-    named = names.labels_like(language, prefix)[:MOST_NAMED]
+    named = names.labels_like(language, prefix)[:MAX_NAMED]
     counts = await services.photos.counts.by_tag(prefix, named)
     # Who types "ca" in Spanish means "caballo", and not the English name of "gato".
     found = {
@@ -104,7 +104,7 @@ async def _find(
 async def _combine(
     services: Services, found: Mapping[str, int], selection: Selection
 ) -> Mapping[str, int]:
-    names: Sequence[str] = sorted(found, key=lambda name: -found[name])[:MOST_COMBINED]
+    names: Sequence[str] = sorted(found, key=lambda name: -found[name])[:MAX_COMBINED]
     counts = await asyncio.gather(
         *(
             services.photos.counts.selected(replace(selection, tags=(*selection.tags, name)))

@@ -8,7 +8,7 @@ from pydantic import BaseModel, Field, SerializerFunctionWrapHandler, model_seri
 
 from photo_pipeline.api.access.rules import READ
 from photo_pipeline.api.contract.endpoint import Endpoint
-from photo_pipeline.api.contract.parts import PHOTOS, page_answer
+from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.views.summary import PhotoSummary, summary
@@ -56,7 +56,7 @@ class PhotoPage(BaseModel):
     "it as `cursor`. New uploads do not shift the pages, so no photo is repeated or skipped.\n\n"
     "Deleted photos are only listed with `status=deleted`.",
     query=ListQuery,
-    answers={200: page_answer(PhotoPage, "/photos")},
+    responses={200: documented_page(PhotoPage, "/photos")},
 )
 async def list_photos(request: web.Request) -> web.Response:
     """List photos."""
@@ -68,7 +68,7 @@ async def list_photos(request: web.Request) -> web.Response:
     )
     found = await services.photos.page(selection, query.limit + 1)
     shown = found[: query.limit]
-    cursor = shown[-1].place if len(found) > query.limit else None
+    cursor = shown[-1].sort_key if len(found) > query.limit else None
     items = [summary(photo, request.app[PUBLIC_URL]) for photo in shown]
     total = {"total": await services.photos.counts.selected(selection)} if query.count else {}
     page = PhotoPage(items=items, next_cursor=cursor, **total)

@@ -8,11 +8,11 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.rules import OPERATE
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, PHOTOS, STATUS_ADDRESS, json_body
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.runs import Accepted, accepted_response, start_processing
-from photo_pipeline.api.uploading.fields import LONGEST_ALT_TEXT, parse_alt_text
+from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset, Presets
 from photo_pipeline.domain.runs.reprocessing import rerun
@@ -21,7 +21,7 @@ from photo_pipeline.storage.blocklist import label_to_hold
 
 log = structlog.get_logger()
 
-REPROCESS_BODY_BYTES: Final = BODY_BYTES + 12 * LONGEST_ALT_TEXT
+REPROCESS_BODY_BYTES: Final = BODY_BYTES + 12 * MAX_ALT_TEXT_LENGTH
 """A character outside the basic plane can have 12 bytes in JSON."""
 
 
@@ -33,7 +33,7 @@ class ReprocessBody(BaseModel):
     from_stage: str | None = Field(None, max_length=100)
     preset: str | None = Field(None, max_length=100)
     alt_text: str | None = Field(
-        None, max_length=LONGEST_ALT_TEXT, description="Replaces the alt text of the photo."
+        None, max_length=MAX_ALT_TEXT_LENGTH, description="Replaces the alt text of the photo."
     )
 
 
@@ -58,7 +58,7 @@ class ReprocessBody(BaseModel):
         from_a_stage={"from_stage": "watermark"},
         new_alt_text={"alt_text": "Two spaniels look out of a window"},
     ),
-    answers={202: Answer("Accepted.", Accepted, STATUS_ADDRESS)},
+    responses={202: Response("Accepted.", Accepted, STATUS_ADDRESS)},
     errors="photo_deleted not_finished stage_not_reusable unknown_preset unknown_stage "
     "detection_unavailable",
 )
@@ -76,7 +76,7 @@ async def reprocess_photo(request: web.Request) -> web.Response:
             pipeline=services.plans.stages_of(preset),
             from_stage=body.from_stage,
             alt_text=parse_alt_text(body.alt_text or ""),
-            known=await label_to_hold(photo, services.known),
+            blocklist_label=await label_to_hold(photo, services.blocklist),
             at=utc_now(),
         )
         result = await services.photos.apply(photo.id, photo.run, change)

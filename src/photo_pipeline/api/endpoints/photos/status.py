@@ -11,7 +11,7 @@ from pydantic import BaseModel, BeforeValidator, Field
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import follows_by_token
 from photo_pipeline.api.access.rules import FOLLOW
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import EXAMPLES, ID, NO_CACHE, PHOTOS, header, in_header
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming.one_photo import next_hint
@@ -27,7 +27,7 @@ from photo_pipeline.urls.signed_urls import Signer
 
 STOP_CHECK_S: Final = 1.0  # how late a long poll notices that this replica is stopping
 MAX_WAIT_S: Final = 60.0  # that a request may ask for
-LONGEST_POLL_S: Final = 45.0
+MAX_POLL_S: Final = 45.0
 """When a long poll answers at the latest. Otherwise a client gets 504 from its proxy: nginx and the
 load balancers of AWS give up after 60 s, HAProxy on Debian after 50 s."""
 
@@ -40,7 +40,7 @@ class StatusQuery(BaseModel):
         ge=0,
         le=MAX_WAIT_S,
         description="Wait for the outcome, at most this many seconds. The response comes after "
-        f"{LONGEST_POLL_S:g} s at the latest, before a proxy gives up: then ask again.",
+        f"{MAX_POLL_S:g} s at the latest, before a proxy gives up: then ask again.",
     )
 
 
@@ -71,9 +71,9 @@ _CACHED: Final = {
     f"For a photo that is `failed`, `error` has the reason with a stable code such as {_REASONS}.",
     parameters=(ID, in_header("If-None-Match", "The `ETag` of your copy.", _ETAG)),
     query=StatusQuery,
-    answers={
-        200: Answer("The status document.", StatusDocument, _CACHED),
-        304: Answer("The document has not changed.", headers=_CACHED),
+    responses={
+        200: Response("The status document.", StatusDocument, _CACHED),
+        304: Response("The document has not changed.", headers=_CACHED),
     },
 )
 async def get_status(request: web.Request) -> web.Response:
@@ -106,7 +106,7 @@ def _etag(photo: Photo, signer: Signer) -> str:
 async def _wait_for_outcome(request: web.Request, photo_id: str, wait_s: float) -> Photo:
     services = request.app[SERVICES]
     loop = asyncio.get_running_loop()
-    deadline = loop.time() + min(wait_s, LONGEST_POLL_S)
+    deadline = loop.time() + min(wait_s, MAX_POLL_S)
     # Subscribe before reading, so that no change is missed between the two.
     with services.hint_router.subscribe(photo_id) as inbox:
         while True:

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from photo_pipeline.api.contract.endpoint import Answer
+from photo_pipeline.api.contract.endpoint import Response
 from photo_pipeline.api.contract.parts import EXAMPLES, header, in_header
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints.pictures.caching import VERSIONED_CACHE, redirect_cache
@@ -32,7 +32,9 @@ _NOTICES: Final = {
 }
 
 
-def file_answers(cache_control: Json, content: Json = IMAGE, **headers: Json) -> dict[int, Answer]:
+def file_responses(
+    cache_control: Json, content: Json = IMAGE, **headers: Json
+) -> dict[int, Response]:
     """Describe the responses of an endpoint that serves a file, with *headers* of its own."""
     cached = {
         "ETag": header("The SHA-256 of the file in hex.", _ETAG),
@@ -47,11 +49,11 @@ def file_answers(cache_control: Json, content: Json = IMAGE, **headers: Json) ->
     }
     content_range = header("The range, and the size of the file.", "bytes 0-1023/214310")
     return {
-        200: Answer("The file.", content, served),
-        206: Answer(
+        200: Response("The file.", content, served),
+        206: Response(
             "The requested range of the file.", content, {**served, "Content-Range": content_range}
         ),
-        302: Answer(
+        302: Response(
             "With `PHOTO_PICTURE_DELIVERY=redirect`: the file is at another address for some "
             "minutes.",
             headers={
@@ -67,7 +69,7 @@ def file_answers(cache_control: Json, content: Json = IMAGE, **headers: Json) ->
                 **_NOTICES,
             },
         ),
-        304: Answer("Your copy is up to date.", headers=cached),
+        304: Response("Your copy is up to date.", headers=cached),
     }
 
 

@@ -19,7 +19,7 @@ from photo_pipeline.api.access.caller import ANYBODY
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.keys import make_token
 from photo_pipeline.api.access.rules import READ
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import (
     NO_STORE,
     PHOTO_ID,
@@ -83,7 +83,7 @@ _BODY: Final = json_body(
     originals={"photos": {"ids": [PHOTO_ID]}},
     pictures_for_a_website={"photos": {"folder": "Iceland"}, "picture": "w1280"},
 )
-_ANSWER: Final = Answer(
+_ANSWER: Final = Response(
     "The ZIP file.",
     {_ZIP: {"type": "string", "format": "binary"}},
     {
@@ -108,7 +108,7 @@ _ERRORS: Final = (
     "single pictures. `missing photos.txt` in the ZIP says which photos are not there, and why; if "
     "that is so for all, the answer is the error of the first.",
     body=_BODY,
-    answers={200: _ANSWER},
+    responses={200: _ANSWER},
     errors=_ERRORS,
 )
 async def download_photos(request: web.Request) -> web.StreamResponse:
@@ -125,8 +125,8 @@ async def download_photos(request: web.Request) -> web.StreamResponse:
     "save gigabytes without keeping them in memory. The address needs a key or session with the "
     f"scope `read`, and is valid for {LIFETIME // timedelta(minutes=1)} minutes.",
     body=_BODY,
-    answers={
-        201: Answer(
+    responses={
+        201: Response(
             "Created.",
             DownloadDocument,
             {"Location": header("The address.", f"/downloads/{_EXAMPLE}"), **NO_STORE},
@@ -161,7 +161,7 @@ async def prepare_download(request: web.Request) -> web.Response:
     PHOTOS,
     "Return the ZIP file of a prepared download, as `POST /photos/download` does.",
     parameters=(in_path("id", "The last part of the address.", _EXAMPLE),),
-    answers={200: _ANSWER},
+    responses={200: _ANSWER},
     errors="unknown_download store_unavailable",
     allow_head=False,
 )

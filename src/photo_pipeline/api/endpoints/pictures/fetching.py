@@ -11,7 +11,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.control import has_key_to_read
 from photo_pipeline.api.access.rules import PUBLIC, READ_OR_SIGNED, REVIEW
 from photo_pipeline.api.access.signatures import seconds_left
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import (
     ID,
     PHOTO_ID,
@@ -33,7 +33,7 @@ from photo_pipeline.api.endpoints.pictures.description import (
     CONDITIONS,
     FILE_ERRORS,
     IMAGE,
-    file_answers,
+    file_responses,
 )
 from photo_pipeline.api.endpoints.pictures.finding import Asked, check_exists, find_picture
 from photo_pipeline.api.endpoints.pictures.sending import send_file
@@ -67,7 +67,7 @@ _SIGNED: Final = (
     PHOTOS,
     f"Return the uploaded file, unchanged and with its metadata. {_DATES}",
     parameters=(ID, *_SIGNED, *CONDITIONS),
-    answers=file_answers(
+    responses=file_responses(
         header(
             "Shared caches must not store it, because its metadata may contain the location. "
             "Browsers ask again each time, with the `ETag`.",
@@ -105,7 +105,7 @@ async def get_original(request: web.Request) -> web.StreamResponse:
         *_SIGNED,
         *CONDITIONS,
     ),
-    answers=file_answers(
+    responses=file_responses(
         header(
             f"With the current `{VERSION}`. Without: `{PLAIN_CACHE}`; with an old one: "
             f"`{OUTDATED_CACHE}`. If the preset has a gate: `{CONFIRMED_CACHE}`. With a "
@@ -120,7 +120,7 @@ async def get_original(request: web.Request) -> web.StreamResponse:
         ),
     )
     | {
-        308: Answer(
+        308: Response(
             "The next width that there is.",
             headers={"Location": header("Its address.", f"/photos/{PHOTO_ID}/w960")},
         )
@@ -144,7 +144,7 @@ async def get_rendition(request: web.Request) -> web.StreamResponse:
         in_path("rendition", "`original`, or the rendition's name.", "1280"),
         *CONDITIONS,
     ),
-    answers=file_answers(header("Caches must not store it.", REVIEW_CACHE)),
+    responses=file_responses(header("Caches must not store it.", REVIEW_CACHE)),
     errors=f"{FILE_ERRORS} unknown_rendition not_moderated",
 )
 async def get_reviewed_picture(request: web.Request) -> web.StreamResponse:

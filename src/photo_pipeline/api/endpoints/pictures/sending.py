@@ -25,7 +25,7 @@ them would break pages that show such URLs."""
 
 
 async def send_file(request: web.Request, file: StoredFile) -> web.StreamResponse:
-    """Answer *request* with *file*, or raise MissingBlobError."""
+    """Response *request* with *file*, or raise MissingBlobError."""
     services = request.app[SERVICES]
     if await services.blobs.size(file.key) != file.size:
         raise errors.MissingBlobError(f"{file.key} is missing")

@@ -14,7 +14,7 @@ from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.uploads.file_names import with_ending, without_ending
 from photo_pipeline.storage.blobs import safe_name, size_key
 
-_LONGEST_STEM: Final = 70  # characters, so that safe_name keeps the name of the rendition
+_MAX_STEM_LENGTH: Final = 70  # characters, so that safe_name keeps the name of the rendition
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -127,4 +127,4 @@ def _download_name(filename: str, rendition: Rendition) -> str:
 
 
 def _stem(filename: str) -> str:
-    return without_ending(filename).strip(". ")[:_LONGEST_STEM] or "photo"
+    return without_ending(filename).strip(". ")[:_MAX_STEM_LENGTH] or "photo"

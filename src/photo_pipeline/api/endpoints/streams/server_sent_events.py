@@ -14,7 +14,7 @@ from aiohttp_sse import EventSourceResponse, sse_response
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import follows_by_token, wait_until_refused
 from photo_pipeline.api.access.rules import FOLLOW
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, STREAM, in_header
 from photo_pipeline.api.endpoints.streams.frames import SINCE
 from photo_pipeline.api.services import SERVICES
@@ -25,7 +25,7 @@ from photo_pipeline.api.streaming.one_photo import (
     read_revision,
     stream_photo,
 )
-from photo_pipeline.api.streaming.open_files import leaving_descriptors
+from photo_pipeline.api.streaming.open_files import refuse_near_fd_limit
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 
@@ -62,8 +62,8 @@ class _EventStream(EventSourceResponse):
         ),
         SINCE,
     ),
-    answers={
-        200: Answer(
+    responses={
+        200: Response(
             "The events.",
             {
                 "text/event-stream": {
@@ -73,12 +73,12 @@ class _EventStream(EventSourceResponse):
                 }
             },
         ),
-        204: Answer("You have received all events."),
+        204: Response("You have received all events."),
     },
     errors="invalid_request overloaded",
     allow_head=False,
 )
-@leaving_descriptors
+@refuse_near_fd_limit
 async def stream_events(request: web.Request) -> web.StreamResponse:
     """Follow a photo by Server-Sent Events.
 

@@ -11,12 +11,12 @@ from aiohttp import WSCloseCode, web
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import follows_by_token, wait_until_refused
 from photo_pipeline.api.access.rules import FOLLOW, READ
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, STREAM, in_query
 from photo_pipeline.api.endpoints.streams.frames import ALL_PHOTOS, ONE_PHOTO, SINCE
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming.all_photos import (
-    LONGEST_REPLAY,
+    MAX_REPLAY,
     read_flag,
     read_since,
     read_snapshot,
@@ -31,7 +31,7 @@ from photo_pipeline.api.streaming.one_photo import (
     read_revision,
     stream_photo,
 )
-from photo_pipeline.api.streaming.open_files import leaving_descriptors
+from photo_pipeline.api.streaming.open_files import refuse_near_fd_limit
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 
 log = structlog.get_logger()
@@ -39,7 +39,7 @@ log = structlog.get_logger()
 CLOSE_TIMEOUT_S: Final = 5.0  # for the client to read the last frames and the close frame
 MAX_MESSAGE_BYTES: Final = 4096  # the API ignores messages, but some client libraries send them
 
-_OPEN: Final = {101: Answer("The WebSocket is open.")}
+_OPEN: Final = {101: Response("The WebSocket is open.")}
 
 
 @Endpoint(
@@ -48,11 +48,11 @@ _OPEN: Final = {101: Answer("The WebSocket is open.")}
     STREAM,
     ONE_PHOTO,
     parameters=(ID, SINCE),
-    answers=_OPEN,
+    responses=_OPEN,
     errors="invalid_request overloaded",
     allow_head=False,
 )
-@leaving_descriptors
+@refuse_near_fd_limit
 async def stream_status(request: web.Request) -> web.WebSocketResponse:
     """Follow a photo.
 
@@ -83,18 +83,18 @@ async def stream_status(request: web.Request) -> web.WebSocketResponse:
         in_query(
             "since",
             "Only send changes from this time on (RFC 3339). If it is more than "
-            f"{LONGEST_REPLAY.total_seconds():g} s ago, the stream begins with a snapshot.",
+            f"{MAX_REPLAY.total_seconds():g} s ago, the stream begins with a snapshot.",
             {"type": "string", "format": "date-time"},
         ),
         in_query(
             "photos", "Add summaries of the changed photos.", {"type": "boolean", "default": False}
         ),
     ),
-    answers=_OPEN,
+    responses=_OPEN,
     errors="invalid_request overloaded",
     allow_head=False,
 )
-@leaving_descriptors
+@refuse_near_fd_limit
 async def stream_all(request: web.Request) -> web.WebSocketResponse:
     """Follow all photos.
 

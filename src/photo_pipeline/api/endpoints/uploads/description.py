@@ -5,13 +5,13 @@ from typing import Final
 
 from photo_pipeline.api.contract.parts import JSON, header, in_header
 from photo_pipeline.api.contract.schemas import Json
-from photo_pipeline.api.uploading.fields import DEEPEST_METADATA, FIELD_BYTES, LONGEST_ALT_TEXT
-from photo_pipeline.api.uploading.idempotency import KEY, LONGEST_KEY, REPLAYED
+from photo_pipeline.api.uploading.fields import DEEPEST_METADATA, FIELD_BYTES, MAX_ALT_TEXT_LENGTH
+from photo_pipeline.api.uploading.idempotency import KEY, MAX_KEY_LENGTH, REPLAYED
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.metadata import MAX_FIELD
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
-from photo_pipeline.domain.uploads.batch import LONGEST_BATCH
-from photo_pipeline.domain.uploads.file_names import LONGEST_FOLDER
+from photo_pipeline.domain.uploads.batch import MAX_BATCH_LENGTH
+from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.storage.interfaces import KEY_LIFETIME
 
 # Defaults, not examples, because the documentation page fills its form with both and sends them.
@@ -32,7 +32,7 @@ _FIELDS: Final[Json] = {
     "alt_text": {
         "type": "string",
         "description": "What the photo shows, for people who do not see it. By default the alt "
-        f"text in the file. At most {LONGEST_ALT_TEXT} characters.",
+        f"text in the file. At most {MAX_ALT_TEXT_LENGTH} characters.",
         "default": "",
     },
     **{
@@ -54,14 +54,14 @@ _FIELDS: Final[Json] = {
     "folder": {
         "type": "string",
         "description": "The path of the file's folder, such as `Iceland/day 1`: from the folder "
-        f"that was chosen on. At most {LONGEST_FOLDER} characters.",
+        f"that was chosen on. At most {MAX_FOLDER_LENGTH} characters.",
         "default": "",
     },
     "batch": {
         "type": "string",
         "description": "The same text with all photos that are uploaded together, such as a UUID: "
         "`GET /photos?batch=…` finds them, and `GET /batches` says how far they are and who sent "
-        f"them. At most {LONGEST_BATCH} characters.",
+        f"them. At most {MAX_BATCH_LENGTH} characters.",
         "default": "",
     },
     "background": {
@@ -109,7 +109,7 @@ REFUSALS: Final = (
 IDEMPOTENCY_KEY: Final = in_header(
     KEY,
     "A unique key for this upload among those of the same API key, such as a UUID, remembered for "
-    f"{KEY_LIFETIME // timedelta(hours=1)} hours: 1 to {LONGEST_KEY} printable ASCII "
+    f"{KEY_LIFETIME // timedelta(hours=1)} hours: 1 to {MAX_KEY_LENGTH} printable ASCII "
     "characters, optionally in quotes (draft-ietf-httpapi-idempotency-key-header).",
     "8e03978e-40d5-43e8-bc93-6894a57f9324",
 )

@@ -6,7 +6,7 @@ from aiohttp import web
 
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import UPLOAD
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import PHOTOS, STATUS_ADDRESS, in_header
 from photo_pipeline.api.endpoints.uploads.description import (
     IDEMPOTENCY_KEY,
@@ -55,7 +55,7 @@ from photo_pipeline.domain.presets.metadata import SENT
         *("file", "preset", "focal_point", "alt_text", *SENT, "folder", "batch"),
         *("metadata", "background"),
     ),
-    answers={202: Answer("Accepted.", Accepted, {**STATUS_ADDRESS, **REPLAYED_ANSWER})},
+    responses={202: Response("Accepted.", Accepted, {**STATUS_ADDRESS, **REPLAYED_ANSWER})},
     errors=f"{REFUSALS} request_in_progress preset_not_allowed",
 )
 async def upload_photo(request: web.Request) -> web.Response:

@@ -16,8 +16,8 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.keys import make_token
 from photo_pipeline.api.access.rules import PUBLIC, UPLOAD
-from photo_pipeline.api.access.upload_tokens import TOKEN, upload_address
-from photo_pipeline.api.contract.endpoint import Answer, Endpoint
+from photo_pipeline.api.access.upload_tokens import TOKEN, upload_url
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import (
     NO_STORE,
     PHOTO_ID,
@@ -43,12 +43,12 @@ from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
 from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.uploads.batch import LONGEST_BATCH, parse_batch
+from photo_pipeline.domain.uploads.batch import MAX_BATCH_LENGTH, parse_batch
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.settings.field_types import Bytes, Seconds
-from photo_pipeline.storage.interfaces import FOLLOWED, UploadAddress
+from photo_pipeline.storage.interfaces import FOLLOWED, UploadUrl
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -80,7 +80,7 @@ class UploadAddressBody(BaseModel):
         default_factory=dict, description="Your own data about the photo, as in `/upload/`."
     )
     batch: Annotated[str | None, AfterValidator(_parsed_batch)] = Field(
-        None, description=f"As in `/upload/`: at most {LONGEST_BATCH} characters."
+        None, description=f"As in `/upload/`: at most {MAX_BATCH_LENGTH} characters."
     )
     max_bytes: Annotated[Bytes, Field(ge=1)] | None = Field(
         None, description="The largest file; by default what the operator allows."
@@ -142,8 +142,8 @@ _QUERY: Final = f"?{TOKEN}=Vb3…"
             "lifetime_s": 900,
         },
     ),
-    answers={
-        201: Answer(
+    responses={
+        201: Response(
             "Created.",
             UploadAddressDocument,
             {"Location": header("The upload address.", f"/uploads/{PHOTO_ID}{_QUERY}"), **NO_STORE},
@@ -164,7 +164,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
     preset = sender.preset(services.plans, body.preset)
     await sender.check_daily_limit(services.upload_counts)
     token, digest = make_token()
-    address = UploadAddress(
+    address = UploadUrl(
         photo_id=new_photo_id(),
         token=digest,
         preset=preset.name,
@@ -175,7 +175,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
         sender=sender.name,
         max_per_day=sender.limits.max_per_day,
     )
-    await services.upload_addresses.add(address)
+    await services.upload_urls.add(address)
     answer = UploadAddressDocument(
         id=address.photo_id,
         url=public_url.http(f"/uploads/{address.photo_id}?{TOKEN}={token}"),
@@ -201,8 +201,8 @@ async def create_upload_address(request: web.Request) -> web.Response:
         IDEMPOTENCY_KEY,
     ),
     body=form_body("file", "focal_point", "alt_text", *SENT, "folder"),
-    answers={
-        202: Answer(
+    responses={
+        202: Response(
             "Accepted.",
             AcceptedFromPage,
             {
@@ -220,7 +220,7 @@ async def upload_to_address(request: web.Request) -> web.Response:
     Whether the address was used shows only when the photo is stored. This looks before, to refuse
     most uploads without reading them. With an idempotency key it may be the same upload again.
     """
-    address = await upload_address(request)
+    address = await upload_url(request)
     if await find_photo(request.app[SERVICES].photos, address.photo_id):
         if KEY not in request.headers:
             raise errors.UploadAddressUsedError
@@ -228,7 +228,9 @@ async def upload_to_address(request: web.Request) -> web.Response:
         raise errors.UploadAddressExpiredError(
             f"the upload address expired at {address.expires_at:%FT%TZ}"
         )
-    return await accept(request, partial(_accepted, request), Sender.of_address(address), address)
+    return await accept(
+        request, partial(_accepted, request), Sender.of_upload_url(address), address
+    )
 
 
 def _accepted(request: web.Request, photo: Photo, ignored: Ignored) -> web.Response:

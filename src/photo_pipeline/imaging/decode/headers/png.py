@@ -14,7 +14,7 @@ from photo_pipeline.imaging.decode.readers.png import open_png
 ABOUT_DISPLAY: Final = frozenset({b"IHDR", b"pHYs", b"eXIf"})
 TEXTS: Final = frozenset({b"tEXt", b"zTXt", b"iTXt"})
 KEYWORDS: Final = (f"{XMP_KEYWORD}\0".encode(), b"Raw profile type exif\0")
-LONGEST_KEYWORD: Final = 80  # with the byte that ends it
+MAX_KEYWORD_LENGTH: Final = 80  # with the byte that ends it
 
 
 def read_png(source: IO[bytes]) -> PngImageFile:
@@ -27,7 +27,7 @@ def read_png(source: IO[bytes]) -> PngImageFile:
     at, is_late = 8, False
     while len(head := data[at : at + 8]) == 8 and head[4:] != b"IEND":  # noqa: PLR2004  # length, type
         length, kind = int.from_bytes(head[:4], "big"), head[4:]
-        keyword = data[at + 8 : at + 8 + LONGEST_KEYWORD] if kind in TEXTS else b""
+        keyword = data[at + 8 : at + 8 + MAX_KEYWORD_LENGTH] if kind in TEXTS else b""
         if kind == b"IDAT":
             is_late = True
             chunks[kind, is_late] = _chunk(kind, b"", b"")

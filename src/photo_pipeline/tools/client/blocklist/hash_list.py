@@ -11,7 +11,7 @@ from photo_pipeline.domain.blocklist import MAX_KNOWN, Likeness
 from photo_pipeline.errors import SettingsError
 
 MAX_LINE: Final = 1_000_000  # characters; a longer line is no list, and would fill the memory
-MOST_NAMED: Final = 5  # of the wrong lines; more are counted
+MAX_NAMED: Final = 5  # of the wrong lines; more are counted
 
 _BETWEEN: Final = re.compile(r"[\s,;|=:*\"'`\\()\[\]{}<>]+")
 """What separates or surrounds values in tables, in JSON, and in the output of ``sha256sum``."""
@@ -51,9 +51,9 @@ def read_hash_list(path: Path) -> list[Hashes]:
         if len(found) > MAX_KNOWN:
             raise SettingsError(f"{path.name}: more than {MAX_KNOWN:,} pictures")
     if problems:
-        more = len(problems) - MOST_NAMED
+        more = len(problems) - MAX_NAMED
         also = [f"{path.name}: {more} more wrong lines"] if more > 0 else []
-        raise SettingsError("\n".join((*problems[:MOST_NAMED], *also, "nothing was added")))
+        raise SettingsError("\n".join((*problems[:MAX_NAMED], *also, "nothing was added")))
     return found
 
 

@@ -4,7 +4,7 @@ import { remember, remembered } from "../parts/stored.js";
 
 const STORED = "uploads";
 const MOST = 50;
-const MOST_NAMES = 1000;
+const MAX_NAMES = 1000;
 
 /** The latest uploads from here, newest first: {id, at, chosen, refused, sent, over}. */
 export const records = () => remembered(STORED, []);
@@ -13,7 +13,7 @@ export const recordOf = (id) => records().find((record) => record.id === id);
 
 /** Keep the present state of an upload. */
 export function keepRecord({ id, at, chosen, refused, sent, over }) {
-  const record = { id, at, chosen, refused: refused.slice(0, MOST_NAMES), sent, over };
+  const record = { id, at, chosen, refused: refused.slice(0, MAX_NAMES), sent, over };
   const others = records().filter((other) => other.id !== id);
   remember(STORED, [record, ...others].sort((a, b) => b.at - a.at).slice(0, MOST));
 }

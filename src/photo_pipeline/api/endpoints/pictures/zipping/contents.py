@@ -32,7 +32,7 @@ from photo_pipeline.errors import (
 )
 from photo_pipeline.running.backoff import backoff_s
 from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs
-from photo_pipeline.storage.local.os_errors import translated
+from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
@@ -223,7 +223,7 @@ class Zip:
 async def _next_chunk(content: BinaryIO) -> bytes:
     if isinstance(content, BytesIO):
         return content.read(CHUNK_BYTES)
-    with translated("a file for the ZIP"):
+    with os_errors("a file for the ZIP"):
         return await asyncio.to_thread(content.read, CHUNK_BYTES)
 
 

@@ -12,11 +12,11 @@ _DEVICE: Final = re.compile(
 )
 """Windows opens a device instead of a file with such a name, whatever its ending."""
 
-_LONGEST_NAME: Final = 150  # bytes; file systems allow 255, and a number may follow
-_LONGEST_FOLDER: Final = 100  # UTF-16 code units, as Windows counts
+_MAX_NAME_LENGTH: Final = 150  # bytes; file systems allow 255, and a number may follow
+_MAX_FOLDER_LENGTH: Final = 100  # UTF-16 code units, as Windows counts
 MAX_PATH: Final = 180
 """UTF-16 code units. Windows allows 259, which leaves 79 for the folder that it is unpacked in."""
-_LONGEST_NUMBER: Final = len(" (10000)")
+_MAX_NUMBER_LENGTH: Final = len(" (10000)")
 
 
 class FileNames:
@@ -30,15 +30,15 @@ class FileNames:
     def add(self, name: str, folder: str | None = None) -> str:
         """Return the path for a file that is called *name*, in *folder*."""
         parts = [_usable(part) for part in (folder or "").split("/") if part]
-        while _length("/".join(parts)) > _LONGEST_FOLDER:
+        while _length("/".join(parts)) > _MAX_FOLDER_LENGTH:
             parts.pop(0)
         place = ""
         for part in parts:
             if (key := _key(place + part)) not in self._folders:
                 self._folders[key] = f"{self._unique(place, part)}/"
             place = self._folders[key]
-        room, limit = MAX_PATH - _LONGEST_NUMBER - _length(place), _LONGEST_NAME
-        while limit > _LONGEST_NUMBER and _length(_usable(name, limit)) > room:
+        room, limit = MAX_PATH - _MAX_NUMBER_LENGTH - _length(place), _MAX_NAME_LENGTH
+        while limit > _MAX_NUMBER_LENGTH and _length(_usable(name, limit)) > room:
             limit -= 1
         return self._unique(place, _usable(name, limit))
 
@@ -62,7 +62,7 @@ def _length(text: str) -> int:
     return len(text.encode("utf-16-le")) // 2
 
 
-def _usable(name: str, limit: int = _LONGEST_NAME) -> str:
+def _usable(name: str, limit: int = _MAX_NAME_LENGTH) -> str:
     """Return *name* as Windows, macOS and Linux accept it, in about *limit* bytes."""
     name = _FORBIDDEN.sub("_", normalize("NFC", name)).strip(" ").rstrip(". ")
     if _DEVICE.match(name):

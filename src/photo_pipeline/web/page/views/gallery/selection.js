@@ -3,7 +3,7 @@
 import { readChosen } from "../../service/chosen.js";
 import { now } from "../../service/stream.js";
 
-const MOST_IDS = 10_000; // in a job
+const MAX_QUERY_IDS = 10_000; // in a job
 
 /** What a list shows, in whatever order. */
 const searchOf = (list) => JSON.stringify(list.terms);
@@ -101,8 +101,8 @@ class Selection {
   async chosen() {
     if (!this.everything) return [...this.photos];
     if (!this.#without.size) return this.everything.terms;
-    const found = await readChosen(this.everything.terms, { most: MOST_IDS + this.#without.size });
-    return found.filter((photo) => !this.#without.has(photo)).slice(0, MOST_IDS);
+    const found = await readChosen(this.everything.terms, { most: MAX_QUERY_IDS + this.#without.size });
+    return found.filter((photo) => !this.#without.has(photo)).slice(0, MAX_QUERY_IDS);
   }
 }
 
