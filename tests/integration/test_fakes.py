@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import AsyncExitStack
 from dataclasses import dataclass
-from typing import Any, cast
+from typing import Any
 
 import aio_pika
 import pytest
@@ -41,7 +41,7 @@ class Post:
 async def post(request: pytest.FixtureRequest, settings: Settings) -> AsyncIterator[Post]:
     if request.param == "fake":
         fake = FakePublisher()
-        yield Post(cast("Publisher", fake), lambda queue: _read_fake(fake, queue))
+        yield Post(fake, lambda queue: _read_fake(fake, queue))
         return
     names = Names(settings.broker.topology_prefix)
     topology = build_topology(

@@ -17,7 +17,6 @@ from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.api.streaming.throughput import StageThroughput
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.broker.topology import Names, Topology
 from photo_pipeline.domain.messages import DryRunResponse
@@ -95,7 +94,7 @@ def api_over(
             batches=FakeBatches(),
             stage_pauses=FakeStagePauses(),
             blocklist=world.blocklist,
-            publisher=cast("Publisher", world.publisher),
+            publisher=world.publisher,
             hint_router=HintRouter(),
             change_feed=ChangeFeed(world.photos),
             summaries=RecentSummaries(world.photos),

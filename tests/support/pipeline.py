@@ -2,12 +2,11 @@
 
 import copy
 from collections.abc import Mapping, Sequence
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
 from photo_pipeline.broker.deliveries import Delivery, Settlement
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.content_credentials.manifest import Certificate
 from photo_pipeline.domain.changes import photo_deleted, photo_done
 from photo_pipeline.domain.messages import OutcomeEvent, first_message, outcome_event
@@ -142,7 +141,7 @@ class World:
 
     def consumer(self, name: str) -> StageConsumer:
         """Return a consumer, as a new process would build it."""
-        publisher = cast("Publisher", self.publisher)
+        publisher = self.publisher
         recorder = Recorder(photos=self.photos, publisher=publisher)
         stages = self.stages if self.fused else {name: self.stages[name]}
         return StageConsumer(

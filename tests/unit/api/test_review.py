@@ -4,14 +4,13 @@ import asyncio
 import json
 from collections.abc import Mapping
 from functools import partial
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.one_photo import stream_photo
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.blocklist import listed_picture
 from photo_pipeline.domain.changes import photo_judged
 from photo_pipeline.domain.messages import outcome_event
@@ -96,7 +95,7 @@ def _reject(world: World, photo_id: str) -> None:
 
 async def _flush(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("photo_pipeline.reconcile.outbox.MIN_AGE_S", -1)
-    publisher = cast("Publisher", world.publisher)
+    publisher = world.publisher
     await flush_outbox(world.photos, world.blobs, publisher, world.metrics, asyncio.Event())
 
 
@@ -200,7 +199,7 @@ async def test_dispatch_keeps_a_later_rejection_in_the_outbox(
     photo = make_photo(tuple(STAGES))
     await world.photos.insert(photo)
     _reject(world, photo.id)
-    await dispatch(photo, world.photos, cast("Publisher", world.publisher))
+    await dispatch(photo, world.photos, world.publisher)
     await _flush(world, monkeypatch)
     assert [event.type for event in world.publisher.outcomes] == [EventType.PHOTO_REJECTED]
 
@@ -214,7 +213,7 @@ async def test_rejection_of_a_background_upload_is_published(
     _reject(world, photo.id)
     if started:
         photo = await world.photos.get(photo.id)
-        await start_background(photo, world.photos, cast("Publisher", world.publisher))
+        await start_background(photo, world.photos, world.publisher)
     await _flush(world, monkeypatch)
     assert [event.type for event in world.publisher.outcomes] == [EventType.PHOTO_REJECTED]
     assert len(world.publisher.queues["resize"]) == started

@@ -2,7 +2,6 @@
 
 import asyncio
 from datetime import timedelta
-from typing import cast
 from unittest.mock import Mock
 
 import pytest
@@ -14,7 +13,6 @@ from photo_pipeline.api.access.control import _CALLER
 from photo_pipeline.api.endpoints.uploads.photos import upload_photo
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.runs import Accepted
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
@@ -65,7 +63,7 @@ class Service:
         for document in self.world.photos._documents.values():
             if "owed_since" in document:
                 document["owed_since"] -= timedelta(seconds=MIN_AGE_S + 1)
-        publisher = cast("Publisher", self.world.publisher)
+        publisher = self.world.publisher
         stores = (self.world.photos, self.world.blobs, publisher)
         await flush_outbox(*stores, self.world.metrics, asyncio.Event())
         await self.world.run()

@@ -12,7 +12,7 @@ import pytest
 from aio_pika import Message
 
 from photo_pipeline.broker.connection import Link
-from photo_pipeline.broker.publisher import CONFIRM_TIMEOUT_S, Publisher
+from photo_pipeline.broker.publisher import CONFIRM_TIMEOUT_S, AmqpPublisher, Publisher
 from photo_pipeline.broker.topology import Names
 from photo_pipeline.domain.messages import first_message, latest_event
 from photo_pipeline.domain.photo import utc_now
@@ -109,7 +109,7 @@ class _Exchange:
 def test_every_method_is_audited() -> None:
     public = {
         name
-        for name, _ in inspect.getmembers(Publisher, inspect.isfunction)
+        for name, _ in inspect.getmembers(AmqpPublisher, inspect.isfunction)
         if not name.startswith("_")
     }
     assert public - ASKS - BESIDE_THE_WORK == {name.partition(",")[0] for name in PUBLISHES}
@@ -119,7 +119,7 @@ def test_every_method_is_audited() -> None:
 async def test_a_publish_is_persistent_confirmed_and_mandatory(name: str) -> None:
     send, exchange, key, mandatory = PUBLISHES[name]
     noted = Exchanges()
-    publisher = Publisher(cast("Link", noted), NAMES)
+    publisher = AmqpPublisher(cast("Link", noted), NAMES)
     await send(publisher)
     await publisher.flush()
     ((to, message, routing_key, options),) = noted.published
@@ -179,6 +179,6 @@ async def test_a_returned_first_message_stays_in_the_outbox() -> None:
 
     publisher.work = returned  # type: ignore[method-assign]
     with pytest.raises(UnroutableError):
-        await dispatch(photo, photos, cast("Publisher", publisher))
+        await dispatch(photo, photos, publisher)
     later = utc_now() + timedelta(seconds=1)
     assert [owed.id async for owed in photos.pending_outbox(before=later)] == [photo.id]

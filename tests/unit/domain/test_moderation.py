@@ -9,7 +9,6 @@ from PIL import Image
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.background import BackgroundTasks
 from photo_pipeline.api.services.runs import start_processing
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, awaiting, decided, judged
@@ -181,7 +180,7 @@ class Service:
         change = changes.photo_judged(photo, verdict, at=now)
         result = await self.photos.apply(photo.id, photo.run, change)
         assert result.applied
-        await send_verdicts(result.photo, self.photos, cast("Publisher", self.publisher))
+        await send_verdicts(result.photo, self.photos, self.publisher)
 
     async def recover(self) -> None:
         self.use(FaultInjector())
@@ -191,7 +190,7 @@ class Service:
         for entry in document["timeline"]:
             entry["at"] -= timedelta(seconds=2 * MIN_AGE_S)
         stop = cast("Any", type("Never", (), {"is_set": lambda _: False})())
-        publisher = cast("Publisher", self.publisher)
+        publisher = self.publisher
         await flush_outbox(self.photos, FakeBlobs(), publisher, Metrics(), stop)
 
     def published(self) -> list[tuple[str, EventType]]:
@@ -246,7 +245,7 @@ async def test_a_withdrawn_decision_leaves_the_verdict_of_detection(
     assert photo.moderation.verdict is verdict
     assert photo.moderation.model_copy(update={"at": before.at}) == before
     assert (photo.timeline[-1].by, photo.timeline[-1].reason) == (ADA, "a slip")
-    await send_verdicts(photo, made.photos, cast("Publisher", made.publisher))
+    await send_verdicts(photo, made.photos, made.publisher)
     assert made.published()[1:] == [(f"{photo.id}:3", EventType.PHOTO_UNDECIDED)]
     again = await made.photos.apply(photo.id, photo.run, change)
     assert not again.applied  # another request was faster

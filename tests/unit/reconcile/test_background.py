@@ -3,11 +3,9 @@
 import asyncio
 from collections.abc import Iterable
 from datetime import timedelta
-from typing import cast
 
 import pytest
 
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.domain.messages import WorkMessage
 from photo_pipeline.domain.photo import utc_now
@@ -26,7 +24,7 @@ async def _reconcile(world: World) -> int:
     for document in world.photos._documents.values():
         if "owed_since" in document:
             document["owed_since"] -= timedelta(seconds=MIN_AGE_S + 1)
-    publisher, stop = cast("Publisher", world.publisher), asyncio.Event()
+    publisher, stop = world.publisher, asyncio.Event()
     search = LostMessageSearch(
         queues={name: name for name in STAGES}, retry_s=0, stage_s=0, margin_s=-1, start_s=0
     )
@@ -55,7 +53,7 @@ async def test_an_interrupted_start_loses_nothing(effect: int, after: bool) -> N
     photo = make_photo(background=True)
     world.blobs.data[photo.original] = b"photo"
     await world.photos.insert(photo)
-    publisher = cast("Publisher", world.publisher)
+    publisher = world.publisher
     world.use(FaultInjector(effect, after=after))
     with pytest.raises(ProcessKilled):
         await start_background(photo, world.photos, publisher)
@@ -85,7 +83,7 @@ async def test_waiting_photos_start_while_the_queues_have_room(
         return {"first": QueueCount(others.pop(0) if others else 0, 1)}
 
     room = Throttle(["first"], count)
-    publisher = cast("Publisher", world.publisher)
+    publisher = world.publisher
     started = await background.start_waiting(room, world.photos, publisher, asyncio.Event())
     assert started == len(photos)
     found = [each for each in begun if each]

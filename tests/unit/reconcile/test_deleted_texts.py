@@ -3,14 +3,12 @@
 import asyncio
 from collections.abc import Collection
 from dataclasses import dataclass, field
-from typing import cast
 
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.broker.deliveries import Delivery
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.changes import photo_deleted, photo_done, photo_edited
 from photo_pipeline.domain.dead_letters.case_file import CaseFile
 from photo_pipeline.domain.messages import outcome_event
@@ -73,7 +71,7 @@ async def test_reconcile_erases_them_after_a_crash(
     store, (photo, case) = FakeDeadLetters(), await _failed_webhook(world)
     await store.file(case)
     world.entomb(photo.id)
-    publisher, stop = cast("Publisher", world.publisher), asyncio.Event()
+    publisher, stop = world.publisher, asyncio.Event()
     await outbox.flush_outbox(
         world.photos, world.blobs, publisher, world.metrics, stop, dead_letters=store
     )

@@ -9,7 +9,6 @@ from typing import Any, cast
 
 import pytest
 
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.preset import Preset
@@ -30,7 +29,7 @@ NEW = Preset(name="new", stages={name: {} for name in STAGES})
 
 
 def _runner(world: World, jobs: FakeJobs, process: str = "one") -> JobRunner:
-    publisher = cast("Publisher", world.publisher)
+    publisher = world.publisher
 
     async def count(queues: Any) -> dict[str, QueueCount]:
         return {name: QueueCount(len(world.publisher.queues[name]), 1) for name in queues}
@@ -138,7 +137,7 @@ async def _flush(world: World) -> None:
     for document in world.photos._documents.values():
         if "owed_since" in document:
             document["owed_since"] -= timedelta(hours=1)
-    publisher = cast("Publisher", world.publisher)
+    publisher = world.publisher
     await flush_outbox(world.photos, world.blobs, publisher, world.metrics, asyncio.Event())
     await world.run()
 

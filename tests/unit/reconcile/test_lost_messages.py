@@ -4,11 +4,10 @@ import asyncio
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.messages import outcome_of_run
@@ -58,7 +57,7 @@ class Broker:
         return await republish_lost(
             search,
             self.world.photos,
-            cast("Publisher", self.world.publisher),
+            self.world.publisher,
             self.count,
             self.world.metrics,
             asyncio.Event(),
@@ -200,7 +199,7 @@ async def test_a_message_from_the_outbox_waits_since_it_was_published() -> None:
     await flush_outbox(
         world.photos,
         FakeBlobs(),
-        cast("Publisher", world.publisher),
+        world.publisher,
         world.metrics,
         asyncio.Event(),
     )

@@ -2,11 +2,9 @@
 
 import asyncio
 from datetime import timedelta
-from typing import cast
 
 import pytest
 
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.messages import WorkMessage, first_message
 from photo_pipeline.domain.photo import utc_now
@@ -26,9 +24,7 @@ LONG_AGO = timedelta(seconds=MIN_AGE_S + 1)
 async def _flush(
     photos: FakePhotos, publisher: FakePublisher, blobs: FakeBlobs | None = None
 ) -> int:
-    return await flush_outbox(
-        photos, blobs or FakeBlobs(), cast("Publisher", publisher), Metrics(), asyncio.Event()
-    )
+    return await flush_outbox(photos, blobs or FakeBlobs(), publisher, Metrics(), asyncio.Event())
 
 
 async def test_an_old_outbox_is_flushed_once_and_a_young_one_is_left_to_the_upload() -> None:
@@ -89,7 +85,7 @@ async def test_an_interrupted_dispatch_loses_nothing(at: int, after: bool) -> No
     await photos.insert(photo)
     photos._injector = publisher.injector = FaultInjector(at, after=after)
     with pytest.raises(ProcessKilled):
-        await dispatch(photo, photos, cast("Publisher", publisher))
+        await dispatch(photo, photos, publisher)
     photos._injector = publisher.injector = FaultInjector()
     await _flush(photos, publisher)
     assert {WorkMessage.decode(b).photo_id for b in publisher.queues["first"]} == {photo.id}

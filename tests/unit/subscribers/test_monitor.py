@@ -1,9 +1,7 @@
 """What the subscriber ``monitor`` measures."""
 
 from datetime import timedelta
-from typing import cast
 
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.outbox import start_background
 from photo_pipeline.settings import read_settings
@@ -19,7 +17,7 @@ async def test_the_time_that_a_photo_may_wait_is_no_processing_time(world: World
     photo = photo.model_copy(update={"created_at": yesterday, "timeline": (accepted,)})
     world.blobs.data[photo.original] = b"photo"
     await world.photos.insert(photo)
-    await start_background(photo, world.photos, cast("Publisher", world.publisher))
+    await start_background(photo, world.photos, world.publisher)
     await world.run()
     tools = Tools(
         settings=read_settings({}),

@@ -4,11 +4,9 @@ import asyncio
 from collections.abc import Callable, Sequence
 from datetime import timedelta
 from functools import partial
-from typing import cast
 
 import pytest
 
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.messages import outcome_of_run
 from photo_pipeline.domain.photo import Photo, utc_now
@@ -176,8 +174,7 @@ async def _tombstone(photos: FakePhotos, blobs: FakeBlobs) -> Photo:
 
 
 async def _flush(photos: FakePhotos, blobs: FakeBlobs, publisher: FakePublisher) -> int:
-    sender = cast("Publisher", publisher)
-    return await flush_outbox(photos, blobs, sender, Metrics(), asyncio.Event())
+    return await flush_outbox(photos, blobs, publisher, Metrics(), asyncio.Event())
 
 
 async def test_reconcile_finishes_a_deletion() -> None:
@@ -219,7 +216,7 @@ async def test_an_interrupted_erasure_is_finished_and_published(after: bool) -> 
         injector = FaultInjector(n, after=after)
         photos._injector = blobs._injector = publisher.injector = injector
         with pytest.raises(ProcessKilled):
-            await erase(photo, photos, blobs, cast("Publisher", publisher))
+            await erase(photo, photos, blobs, publisher)
         assert len(injector.names) == n
         photos._injector = blobs._injector = publisher.injector = FaultInjector()
         await _flush(photos, blobs, publisher)

@@ -2,12 +2,11 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any, cast
+from typing import Any
 
 import pytest
 
 from photo_pipeline.broker.deliveries import Delivery, Settlement
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.errors import BrokerUnavailableError, UnroutableError
 from photo_pipeline.worker.event_distributor import EventDistributor
 from support.pipeline import TRACE
@@ -39,7 +38,7 @@ def _delivery(**headers: Any) -> Delivery:
 
 
 async def _distribute(sent: Sent, **headers: Any) -> Settlement:
-    distributor = EventDistributor(keys=KEYS, publisher=cast("Publisher", sent))
+    distributor = EventDistributor(keys=KEYS, publisher=sent)
     return await distributor(_delivery(**headers))
 
 

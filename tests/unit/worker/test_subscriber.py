@@ -5,14 +5,13 @@ import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
-from typing import Any, cast
+from typing import Any
 
 import pytest
 import structlog
 from prometheus_client import generate_latest
 
 from photo_pipeline.broker.deliveries import Delivery, Settlement
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.messages import OutcomeEvent, deletion_event
 from photo_pipeline.domain.photo import utc_now
@@ -83,7 +82,7 @@ def consumer(sent: Sent, recipient: Recipient) -> SubscriberConsumer:
         handle=recipient,
         failures=EventFailures(
             key=KEY,
-            publisher=cast("Publisher", sent),
+            publisher=sent,
             worker="worker-1",
             retry_delays_s=(1.0, 2.0),
             queue_delays_s=(1.0, 2.0, 30.0, 600.0),
