@@ -56,7 +56,8 @@ def function_lines(page: str, sources: Iterable[Path], earlier: Iterable[str]) -
     """
     table = page.partition("## Which names you may rely on")[2]
     rows = re.findall(r"^\| (`.*?`) \|", table, flags=re.MULTILINE)
-    for module in re.findall(r"`([\w.]+)`", " ".join(rows)):
+    sdk = ["sdk"] if f"`{PACKAGE}.sdk`" in table else []
+    for module in (*sdk, *re.findall(r"`([\w.]+)`", " ".join(rows))):
         for name in _public_names(import_module(f"{PACKAGE}.{module}")):
             yield from _describe_all(f"{module}.{name}")
     for source in sources:

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 from PIL import Image, ImageChops, ImageStat
 
-from photo_pipeline import errors
+from photo_pipeline import errors, sdk
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.uploading.file_names import MAX_NAME_LENGTH
@@ -41,7 +41,7 @@ DOCS = ROOT / "docs"
 PACKAGE = ROOT / "src" / "photo_pipeline"
 PAGES = {
     str(path.relative_to(ROOT)): path.read_text()
-    for path in (ROOT / "README.md", ROOT / "CHANGELOG.md", *DOCS.glob("*.md"))
+    for path in (*ROOT.glob("*.md"), *DOCS.glob("*.md"))
 } | {str(path.relative_to(ROOT)): path.read_text() for path in (ROOT / "deploy").glob("*.md")}
 ALL = "\n".join(PAGES.values())
 
@@ -235,10 +235,14 @@ def test_the_modules_to_rely_on_exist() -> None:
     modules = first_cells(section(page("extending"), "Which names you may rely on"), "module")
     for name in modules:
         import_module(f"photo_pipeline.{name}")
-    folders = ("stages", "transforms", "subscribers")
-    ours = (path for folder in folders for path in PACKAGE.glob(f"{folder}/[!_]*.py"))
-    imports = "\n".join(path.read_text() for path in ours)
-    assert set(re.findall(r"^from photo_pipeline\.([\w.]+)", imports, re.MULTILINE)) <= {*modules}
+
+
+def test_the_page_lists_the_sdk_and_its_examples_import_nothing_else() -> None:
+    text = page("extending")
+    table = section(text, "Which names you may rely on").partition("| for | names |")[2]
+    assert sorted(re.findall(r"`(\w+)`", table.partition("\n\n")[0])) == sorted(sdk.__all__)
+    assert all(hasattr(sdk, name) for name in sdk.__all__)
+    assert set(re.findall(r"^from (photo_pipeline\S*)", text, re.MULTILINE)) == {sdk.__name__}
 
 
 # -- examples --------------------------------------------------------------------------------

@@ -1,0 +1,20 @@
+"""The public API for stages and subscribers in packages of your own: see docs/extending.md."""
+
+from photo_pipeline.domain.document import StatusDocument
+from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.stage import ORIGINAL, Note, Output, Parameters, Picture, Stage, Subject
+from photo_pipeline.domain.status import EventType, PhotoStatus
+from photo_pipeline.errors import PermanentError, RetryableError
+from photo_pipeline.imaging.decode.opening import open_upright
+from photo_pipeline.imaging.encode import encode
+from photo_pipeline.imaging.scale import fit, shrink
+from photo_pipeline.subscribers import ALL_EVENTS, Handle, Subscriber, Tools
+
+__all__ = [  # noqa: RUF022  # grouped: stages, pictures, subscribers, errors
+    "ORIGINAL", "Note", "Output", "Parameters", "Picture", "Stage", "Subject",
+    "Encoding", "encode", "fit", "open_upright", "shrink",
+    "ALL_EVENTS", "EventType", "Handle", "OutcomeEvent", "PhotoStatus", "StatusDocument",
+    "Subscriber", "Tools",
+    "PermanentError", "RetryableError",
+]  # fmt: skip
