@@ -7,9 +7,11 @@ DATA   ?= data
 SAMPLES := $(filter-out %.json %.md,$(wildcard samples/*))
 LOCKS  := deploy/requirements
 TEST_PROCESSES ?= 3
+NEWEST_PYTHON := 3.14
 
 .DEFAULT_GOAL := help
-.PHONY: byte-code help demo run test test-long bench check compose-check lock clean servers browser
+.PHONY: bench byte-code check clean compose-check coverage demo format help lock run servers
+.PHONY: test test-long test-newest test-programs test-quick
 
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
@@ -26,9 +28,26 @@ run: $(VENV)/.embedded servers ## Serve on http://localhost:8000, at first with 
 		$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA) --keep-serving; \
 	fi
 
-test: ## Run linters, type checks and all tests
-	@$(MAKE) --no-print-directory --jobs=2 browser check byte-code
+test: ## Run linters, type checks and all tests except the long ones
+	@$(MAKE) --no-print-directory --jobs=2 test-programs check byte-code
 	$(BIN)/python -m pytest $(SIDE_BY_SIDE) -m "not long"
+
+test-quick: $(VENV)/.dev ## Run the tests that need no server, browser or model; T=path runs a part
+	PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest -q -m quick \
+		$(or $(T),--numprocesses=auto --dist=loadfile tests/unit)
+
+test-newest: $(VENV)/.dev ## Run the quick tests on the newest supported Python
+	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
+		$(MAKE) --no-print-directory test-quick PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
+
+coverage: $(VENV)/.dev test-programs byte-code ## Measure branch coverage, also in child processes; T=path
+	$(BIN)/coverage erase
+	$(BIN)/coverage run -m pytest $(SIDE_BY_SIDE) -m "not long" $(T); tests=$$?; \
+		$(BIN)/coverage combine -q && $(BIN)/coverage html -q && $(BIN)/coverage report && exit $$tests
+
+format: $(VENV)/.dev ## Format the code, and sort imports
+	$(BIN)/ruff check --select I --fix
+	$(BIN)/ruff format
 
 # Hundreds of processes start, and may keep no byte code (PYTHONDONTWRITEBYTECODE). Errors in tests
 # are for pytest itself to report.
@@ -36,7 +55,7 @@ byte-code: $(VENV)/.dev
 	@$(BIN)/python -m compileall -q src
 	@PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest --collect-only -qq >/dev/null || true
 
-test-long: $(VENV)/.dev browser ## Run the longest tests, which are left out of "make test"
+test-long: $(VENV)/.dev test-programs ## Run the longest tests, which are left out of "make test"
 	$(BIN)/python -m pytest $(SIDE_BY_SIDE) -m long
 
 # The tests of a file share servers, so each file runs in one process, in the order of testpaths.
@@ -70,7 +89,7 @@ lock: $(VENV)/.dev ## Update the lock files after a change of pyproject.toml
 	$(COMPILE) pyproject.toml --extra detect --extra embedded -o $(LOCKS)/embedded.lock
 	$(COMPILE) pyproject.toml $(INSTALLED) --extra embedded --extra dev -o $(LOCKS)/dev.lock
 	$(COMPILE) pyproject.toml $(INSTALLED) --extra embedded --extra bench -o $(LOCKS)/bench.lock
-	echo hatchling | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/build.lock
+	printf 'hatchling\neditables\n' | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/build.lock
 	echo uv | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/uv.lock
 
 INSTALLED := --extra detect --extra s3 --extra credentials
@@ -79,16 +98,16 @@ COMPILE := $(BIN)/uv pip compile -q --universal --generate-hashes --no-header \
 
 # -- set-up --------------------------------------------------------------------------------
 
-# The package itself needs its build backend, which comes hash-checked with the dev lock; a demo
-# runs from the source tree through a .pth file and needs none.
+# The package is built without isolation, so that its build backend comes from a lock file too.
 $(VENV)/.python:
 	$(PYTHON) -m venv $(VENV)
 	@touch $@
 
-$(VENV)/.embedded: $(VENV)/.python $(LOCKS)/embedded.lock pyproject.toml
+$(VENV)/.embedded: $(VENV)/.python $(LOCKS)/embedded.lock $(LOCKS)/build.lock pyproject.toml
 	@echo "installing Python packages: 120 MB, if they are not cached"
-	$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/embedded.lock
-	$(BIN)/python -m pip install --quiet --no-deps -e .
+	$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/embedded.lock \
+		-r $(LOCKS)/build.lock
+	$(BIN)/python -m pip install --quiet --no-deps --no-build-isolation -e .
 	@touch $@
 
 # uv needs a third of pip's time, but does not read pip's settings, such as a private index.
@@ -107,7 +126,7 @@ $(VENV)/.bench: $(VENV)/.embedded $(LOCKS)/bench.lock
 servers: ## Install RabbitMQ if it is missing (Debian)
 	@sh .ci/install-package rabbitmq-server /usr/lib/rabbitmq/bin/rabbitmq-server rabbitmq-server
 
-browser: servers ## Install Chromium, nginx and other programs for the tests (Debian)
+test-programs: servers ## Install Chromium, nginx and other programs for the tests (Debian)
 	@sh .ci/install-package curl /usr/bin/curl curl
 	@sh .ci/install-package chromium-headless-shell /usr/lib/chromium/chromium-headless-shell \
 		chromium-headless-shell
@@ -116,4 +135,5 @@ browser: servers ## Install Chromium, nginx and other programs for the tests (De
 	@sh .ci/install-package libimage-exiftool-perl /usr/bin/exiftool exiftool
 
 clean: ## Delete the virtual environment and the demo data
-	rm -rf $(VENV) $(DATA) .mypy_cache .ruff_cache .pytest_cache .import_linter_cache
+	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) $(DATA) htmlcov .coverage*
+	rm -rf .mypy_cache .ruff_cache .pytest_cache .import_linter_cache

@@ -2,6 +2,7 @@
 
 import socket
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 import structlog
@@ -11,7 +12,21 @@ from photo_pipeline.worker.model_download import download_models
 pytest_plugins = ["support.cost"]
 
 
-@pytest.fixture(scope="session", autouse=True)
+UNIT = Path(__file__).with_name("unit")
+
+
+@pytest.hookimpl(tryfirst=True)  # before ``-m`` selects
+def pytest_collection_modifyitems(items):
+    """Mark the quick tests, and let all others request the models."""
+    for item in items:
+        is_slow = item.get_closest_marker("slow") or item.get_closest_marker("long")
+        if item.path.is_relative_to(UNIT) and not is_slow:
+            item.add_marker("quick")
+        elif "models" not in item.fixturenames:
+            item.fixturenames.insert(0, "models")
+
+
+@pytest.fixture(scope="session")
 def models() -> None:
     """Download the detection models once, as the stage does when it starts."""
     download_models()
