@@ -74,3 +74,19 @@ async def test_a_message_in_the_wrong_queue() -> None:
     world = World()
     assert await world.deliver("second", first_message(make_photo()).encode())
     assert _fingerprint(world, "second") == "a467c5fffd3016d0"
+
+
+@pytest.mark.parametrize(
+    ("frame", "released"),
+    [
+        ("broker.connection.amqp_errors", "broker.connection.translated"),
+        ("content_credentials.jumbf.read", "credentials.jumbf.read"),
+        ("detectors.inference.bounding_boxes.clip", "inference.bounding_boxes.clip"),
+        ("detectors.inference.session.run", "inference.session.run"),
+        ("imaging.checks.padding.crop_padding", "imaging.checks.ground.without_ground"),
+        ("storage.local.os_errors.os_errors", "storage.local.os_errors.translated"),
+    ],
+)
+def test_renamed_frames_keep_their_fingerprint(frame: str, released: str) -> None:
+    new, old = (Origin("ValueError", (each,)) for each in (frame, released))
+    assert fingerprint("detect", "internal", new) == fingerprint("detect", "internal", old)

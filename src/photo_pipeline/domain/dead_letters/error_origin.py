@@ -24,7 +24,22 @@ _ABOUT_THE_PHOTO: Final = frozenset(
 )
 """Codes that name the cause. Which function notices it depends on the photo."""
 
+_FORMER_PACKAGES: Final = {
+    "content_credentials.": "credentials.",
+    "detectors.inference.": "inference.",
+    "urls.": "addresses.",
+}
 _FORMER_NAMES: Final = {
+    "broker.connection.amqp_errors": "broker.connection.translated",
+    "broker.publisher._with_retries": "broker.publisher._patiently",
+    "domain.blocklist": "domain.known",
+    "domain.pictures.content_credentials": "domain.credentials",
+    "imaging.checks.padding.crop_padding": "imaging.ground.without_ground",
+    "imaging.checks.padding": "imaging.ground",
+    "storage.local.os_errors.os_errors": "storage.os_errors.translated",
+    "storage.mongo.client.mongo_errors": "storage.client.translated",
+    "storage.s3.errors.s3_errors": "storage.errors.translated",
+    "worker.sandbox.responses": "worker.answers",
     "inference.bounding_boxes": "inference.boxes",
     "subscribers.archive._naming": "subscribers.archive._told_of",
     "subscribers.notify._raise_anew": "subscribers.notify._raise_worst",
@@ -76,6 +91,9 @@ def _former(frame: str) -> str:
 
     Modules have moved into folders; without their former names, all fingerprints would change.
     """
+    for package, former in _FORMER_PACKAGES.items():
+        if frame.startswith(package):
+            frame = former + frame.removeprefix(package)
     if frame in _FORMER_NAMES:
         return _FORMER_NAMES[frame]
     module, _, function = frame.rpartition(".")
