@@ -65,7 +65,7 @@ class Library:
 
     @property
     def services(self) -> Services:
-        return cast("Services", SimpleNamespace(photos=self.photos, plans=PLANS))
+        return cast("Services", SimpleNamespace(stores=self, plans=PLANS))
 
     async def add(self, name: str, **fields: Any) -> Photo:
         photo = make_photo(**{"filename": name, "preset": PLANS.presets.named("default"), **fields})

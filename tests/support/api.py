@@ -26,11 +26,13 @@ from photo_pipeline.errors import TrialUnansweredError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import read_settings
+from photo_pipeline.storage.stores import Stores
 from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.jobs import FakeJobs
 from support.fakes.stores import (
     FakeBatches,
+    FakeDeliveries,
     FakeDownloads,
     FakeIdempotencyKeys,
     FakeSessions,
@@ -81,19 +83,23 @@ def api_over(
     return make_app(
         Services(
             settings=SETTINGS,
-            photos=world.photos,
+            stores=Stores(
+                photos=world.photos,
+                deliveries=FakeDeliveries(),
+                idempotency=keys or FakeIdempotencyKeys(world.injector),
+                sessions=FakeSessions(),
+                upload_urls=FakeUploadUrls(),
+                upload_counts=FakeUploadCounts(),
+                downloads=FakeDownloads(),
+                batches=FakeBatches(),
+                dead_letters=FakeDeadLetters(),
+                jobs=FakeJobs(),
+                blocklist=world.blocklist,
+            ),
             blobs=world.blobs,
-            dead_letters=FakeDeadLetters(),
-            jobs=FakeJobs(),
             remove_dead_messages=_nothing_there,
             ask_worker=_no_answer,
-            idempotency=keys or FakeIdempotencyKeys(world.injector),
-            upload_urls=FakeUploadUrls(),
-            upload_counts=FakeUploadCounts(),
-            downloads=FakeDownloads(),
-            batches=FakeBatches(),
             stage_pauses=FakeStagePauses(),
-            blocklist=world.blocklist,
             publisher=world.publisher,
             hint_router=HintRouter(),
             change_feed=ChangeFeed(world.photos),
@@ -112,9 +118,10 @@ def api_over(
     )
 
 
-def partial_app(**services: object) -> web.Application:
-    """Return an application without routes that has only these *services*."""
+def partial_app(photos: object = None, **services: object) -> web.Application:
+    """Return an application without routes that has only *photos* and these *services*."""
     app = web.Application()
+    services["stores"] = SimpleNamespace(photos=photos)
     app[SERVICES] = cast("Services", SimpleNamespace(**{"recent": RecentResponses(), **services}))
     app[PUBLIC_URL] = PublicUrl()
     app[RULES] = rules(all_endpoints())

@@ -58,7 +58,7 @@ class Gallery:
 
     async def jobs(self) -> list[Job]:
         """Return the jobs, newest first."""
-        found: list[Job] = await self.services.jobs.page(None, 100)
+        found: list[Job] = await self.services.stores.jobs.page(None, 100)
         return found
 
     async def only_job(self, state: JobState | None = None) -> Job:
@@ -73,7 +73,7 @@ class Gallery:
 
     async def advance(self, job: Job, **changes: Any) -> None:
         """Store the progress of a job."""
-        await self.services.jobs.save(job.changed(**changes))
+        await self.services.stores.jobs.save(job.changed(**changes))
 
     async def change(self, photo_id: str, **changes: Any) -> None:
         """Change fields of a stored photo."""

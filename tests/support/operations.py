@@ -55,7 +55,7 @@ class Operations:
         photo_id = await self.add(filename=filename, **more | fields)
         photo = await self.world.photos.get(photo_id)
         headers = died(code, frames=None, type=None) | {"x-died-at": at.isoformat()}
-        await self.services.dead_letters.file(make_case(photo, headers=headers, at=at))
+        await self.services.stores.dead_letters.file(make_case(photo, headers=headers, at=at))
         return photo_id
 
     async def count_queues(self, queues: Iterable[str]) -> dict[str, QueueCount]:

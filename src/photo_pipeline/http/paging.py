@@ -1,8 +1,9 @@
 """Lists in pages: their query parameters and the link to the next page."""
 
 import re
+from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import Annotated, Final
+from typing import Annotated, Final, TypeVar
 from urllib.parse import urlencode
 
 from aiohttp import hdrs, web
@@ -18,6 +19,7 @@ COMPRESSED_FROM_BYTES: Final = 10_000  # a smaller page fits into a few packets
 CURSOR: Final = "The `next_cursor` of the previous page."
 EXPECTED_CURSOR: Final = "the next_cursor of an earlier page"
 _PHOTO_ID: Final = "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+_T = TypeVar("_T")
 
 
 class PageQuery(BaseModel):
@@ -63,6 +65,16 @@ TimeCursor = Annotated[
     BeforeValidator(_parse_time_cursor),
     WithJsonSchema({"type": "string"}),
 ]
+
+
+async def read_page(
+    read: Callable[[int], Awaitable[Sequence[_T]]],
+    limit: int,
+    cursor_of: Callable[[_T], str | None],
+) -> tuple[Sequence[_T], str | None]:
+    """Return at most *limit* entries from *read*, and the cursor of the next page, if any."""
+    found = await read(limit + 1)  # the extra entry shows whether there is a next page
+    return found[:limit], cursor_of(found[limit - 1]) if len(found) > limit else None
 
 
 def page_response(

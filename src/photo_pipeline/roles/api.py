@@ -36,29 +36,21 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
     name = f"api@{resources.worker}"
     throughput = StageThroughput()
     async with AsyncExitStack() as stack:
-        change_feed = await stack.enter_async_context(running_change_feed(resources.photos))
+        change_feed = await stack.enter_async_context(running_change_feed(resources.stores.photos))
         hint_router = HintRouter(change_feed.offer, throughput.note)
         link = await stack.enter_async_context(
             listening(url, names.status, hint_router.on_body, name=name, topology=topology)
         )
         services = Services(
             settings=settings,
-            photos=resources.photos,
+            stores=resources.stores,
             blobs=resources.blobs,
-            idempotency=resources.idempotency,
-            upload_urls=resources.upload_urls,
-            upload_counts=resources.upload_counts,
-            downloads=resources.downloads,
-            batches=resources.batches,
-            dead_letters=resources.dead_letters,
-            jobs=resources.jobs,
-            blocklist=resources.blocklist,
             remove_dead_messages=DeadLetterQueues(url, names).remove_dead_messages,
             ask_worker=partial(ask_worker, url, names),
             publisher=resources.publisher,
             hint_router=hint_router,
             change_feed=change_feed,
-            summaries=RecentSummaries(resources.photos, resources.public_url),
+            summaries=RecentSummaries(resources.stores.photos, resources.public_url),
             throughput=throughput,
             names=names,
             topology=topology,
@@ -77,7 +69,7 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
         access = await stack.enter_async_context(
             open_access(
                 settings.access,
-                resources.sessions,
+                resources.stores.sessions,
                 http.http_host,
                 keyless=keyless_access(settings, resources.defaults),
                 notice=partial(notice, settings, ("api",), resources.defaults),

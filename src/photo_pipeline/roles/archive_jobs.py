@@ -60,10 +60,10 @@ async def filling_archive(
     archive: Archive, usable: Usable, resources: Resources
 ) -> AsyncIterator[None]:
     """Work on these jobs while the block runs."""
-    action = archive_photos(archive, resources.photos, usable, resources.public_url)
+    action = archive_photos(archive, resources.stores.photos, usable, resources.public_url)
     runner = jobs.JobRunner(
-        jobs=resources.jobs,
-        photos=resources.photos,
+        jobs=resources.stores.jobs,
+        photos=resources.stores.photos,
         actions={JobAction.ARCHIVE: action},
         process=resources.worker,
         role="archive",

@@ -36,7 +36,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
     """Consume the queues of the stages *names*, which share their child processes."""
     publisher, worker, work = resources.publisher, resources.worker, resources.settings.work
     stages = {name: load(name) for name in names}
-    recorder = Recorder(photos=resources.photos, publisher=publisher)
+    recorder = Recorder(photos=resources.stores.photos, publisher=publisher)
     failures = Failures(
         recorder=recorder,
         publisher=publisher,
@@ -62,7 +62,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
                 name=name,
                 runner=runner,
                 recorder=recorder,
-                blocklist=resources.blocklist,
+                blocklist=resources.stores.blocklist,
                 failures=failures,
                 metrics=resources.metrics,
                 worker=worker,
@@ -80,7 +80,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
                 )
             )
         if RESIZE in stages:
-            sizes = Sizes(photos=resources.photos, blobs=resources.blobs, executor=executor)
+            sizes = Sizes(photos=resources.stores.photos, blobs=resources.blobs, executor=executor)
             await stack.enter_async_context(
                 consuming_queue(resources, SIZES, resources.names.sizes, sizes, prefetch=1)
             )

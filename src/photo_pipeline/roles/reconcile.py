@@ -37,7 +37,7 @@ LINK_TIMEOUT_S: Final = 5.0  # ample for connecting, and short enough not to del
 @asynccontextmanager
 async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
     """Run the reconcile chores, and record a case file for every dead letter."""
-    photos, dead_letters = resources.photos, resources.dead_letters
+    photos, dead_letters = resources.stores.photos, resources.stores.dead_letters
     queue = resources.names.dead_files
     url, name = resources.settings.broker.amqp_url, f"reconcile@{resources.worker}"
     dead_queues = DeadLetterQueues(url, resources.names)
@@ -47,12 +47,7 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
         remove_dead_messages=dead_queues.remove_dead_messages,
         metrics=resources.metrics,
     )
-    stores = (
-        *(photos, dead_letters, resources.deliveries, resources.idempotency),
-        *(resources.sessions, resources.upload_urls, resources.upload_counts, resources.jobs),
-        *(resources.batches, resources.blocklist, resources.downloads),
-    )
-    create_indexes = [store.ensure_indexes for store in stores]
+    create_indexes = [resources.stores.ensure_indexes]
     stop = asyncio.Event()
     # If the chores fail, the task group ends the block and with it the process. Otherwise it would
     # look alive but repair nothing.
@@ -72,12 +67,9 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
 def _chores(
     resources: Resources, link: Link, dead_queues: DeadLetterQueues
 ) -> tuple[PeriodicTask, ...]:
-    settings, photos, blobs = resources.settings, resources.photos, resources.blobs
-    publisher, metrics, dead_letters = (
-        resources.publisher,
-        resources.metrics,
-        resources.dead_letters,
-    )
+    settings, stores, blobs = resources.settings, resources.stores, resources.blobs
+    publisher, metrics = resources.publisher, resources.metrics
+    photos, dead_letters = stores.photos, stores.dead_letters
     search = lost_messages.LostMessageSearch(
         queues={name: resources.names.stage_queue(name) for name in resources.topology.stages},
         retry_s=max(settings.broker.retry_delays_s),
@@ -92,10 +84,10 @@ def _chores(
         )
 
     runner = jobs.JobRunner(
-        jobs=resources.jobs,
+        jobs=stores.jobs,
         photos=photos,
         actions={
-            JobAction.REPROCESS: Reprocess(resources.jobs, photos, resources.blocklist, publisher),
+            JobAction.REPROCESS: Reprocess(stores.jobs, photos, stores.blocklist, publisher),
             JobAction.DELETE: delete_photos(photos, blobs, publisher, dead_letters),
         },
         room=Throttle(search.queues.values(), count_queues),
@@ -103,7 +95,7 @@ def _chores(
     )
 
     async def drop_lists(_: asyncio.Event) -> int:
-        await resources.jobs.drop_lists()
+        await stores.jobs.drop_lists()
         return 0
 
     room = Throttle(search.queues.values(), count_queues)

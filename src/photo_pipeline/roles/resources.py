@@ -35,6 +35,7 @@ from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.sessions import MongoSessions
 from photo_pipeline.storage.mongo.upload_counts import MongoUploadCounts
 from photo_pipeline.storage.mongo.upload_urls import MongoUploadUrls
+from photo_pipeline.storage.stores import Stores
 from photo_pipeline.text.typed_text import parse_word
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -46,18 +47,8 @@ class Resources:
     settings: Settings
     database: Database
     defaults: Defaults
-    photos: MongoPhotos
+    stores: Stores
     blobs: ConfirmedBlobs
-    deliveries: MongoDeliveryLog
-    idempotency: MongoIdempotencyKeys
-    sessions: MongoSessions
-    upload_urls: MongoUploadUrls
-    upload_counts: MongoUploadCounts
-    downloads: MongoDownloads
-    batches: MongoBatches
-    dead_letters: MongoDeadLetters
-    jobs: MongoJobs
-    blocklist: MongoBlocklist
     publisher: Publisher
     public_url: PublicUrl
     names: Names
@@ -144,18 +135,20 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
             settings=settings,
             database=database,
             defaults=defaults,
-            photos=MongoPhotos(database),
+            stores=Stores(
+                photos=MongoPhotos(database),
+                deliveries=MongoDeliveryLog(database),
+                idempotency=MongoIdempotencyKeys(database),
+                sessions=MongoSessions(database),
+                upload_urls=MongoUploadUrls(database),
+                upload_counts=MongoUploadCounts(database),
+                downloads=MongoDownloads(database),
+                batches=MongoBatches(database),
+                dead_letters=MongoDeadLetters(database),
+                jobs=MongoJobs(database),
+                blocklist=MongoBlocklist(database),
+            ),
             blobs=blobs,
-            deliveries=MongoDeliveryLog(database),
-            idempotency=MongoIdempotencyKeys(database),
-            sessions=MongoSessions(database),
-            upload_urls=MongoUploadUrls(database),
-            upload_counts=MongoUploadCounts(database),
-            downloads=MongoDownloads(database),
-            batches=MongoBatches(database),
-            dead_letters=MongoDeadLetters(database),
-            jobs=MongoJobs(database),
-            blocklist=MongoBlocklist(database),
             publisher=publisher,
             public_url=public_url,
             names=names,

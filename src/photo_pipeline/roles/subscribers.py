@@ -52,9 +52,9 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
 
     tools = Tools(
         settings=settings,
-        photos=resources.photos,
+        photos=resources.stores.photos,
         blobs=resources.blobs,
-        deliveries=resources.deliveries,
+        deliveries=resources.stores.deliveries,
         metrics=resources.metrics,
         open_storage=open_another,
     )

@@ -34,7 +34,7 @@ async def test_a_caller_gets_the_numbers_of_what_it_may_list(
     app = api_over(world, access=AccessControl(sessions=FakeSessions(), keyring=keyring))
     for _ in range(2):
         await world.photos.insert(make_photo())
-    await app[SERVICES].dead_letters.file(make_case(make_photo()))
+    await app[SERVICES].stores.dead_letters.file(make_case(make_photo()))
     async with TestClient(TestServer(app)) as client:
         answer = await client.get("/counts", headers={"X-API-Key": key})
         body = await answer.json()

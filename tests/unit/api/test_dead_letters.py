@@ -17,7 +17,7 @@ async def test_who_has_sent_the_photos(world: World) -> None:
     photos += [make_photo(uploaded_by="shop"), make_photo()]
     for photo in photos:
         await world.photos.insert(photo)
-        await app[SERVICES].dead_letters.file(make_case(photo))
+        await app[SERVICES].stores.dead_letters.file(make_case(photo))
     gone = photos[0]
     await world.photos.apply(gone.id, 1, photo_deleted(gone, at=utc_now()))
     async with TestClient(TestServer(app)) as client:

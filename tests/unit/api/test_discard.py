@@ -14,7 +14,7 @@ from support.pipeline import World, make_photo
 async def test_a_group_is_discarded_and_others_stay(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(discard, "MAX_DISCARDED", 2)
     app = api_over(World())
-    store = app[SERVICES].dead_letters
+    store = app[SERVICES].stores.dead_letters
     group = [make_case(make_photo()) for _ in range(3)]
     other = make_case(make_photo(), headers=died("another_error"))
     for case in (*group, other):

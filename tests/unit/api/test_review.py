@@ -315,7 +315,7 @@ async def test_replayed_run_keeps_a_blocked_photo_held(client: Client, world: Wo
     world.failures["late"].append(UnreadableImageError("broken"))
     photo = await _upload(world, _preset(Gate.OFF))
     case = make_case(photo, stage="late")
-    await client.app[SERVICES].dead_letters.file(case)
+    await client.app[SERVICES].stores.dead_letters.file(case)
     assert (await client.post(f"/dead/{case.id}/replay")).status == 202
     assert await _get(client, photo) == 403
 
@@ -332,7 +332,7 @@ async def test_replayed_event_shows_a_rejected_photo_as_held(
     photo = await _upload(world, _preset())
     event = outcome_event(photo)
     case = make_case(photo, stage="processed_images.notify", body=event.encode())
-    await client.app[SERVICES].dead_letters.file(case)
+    await client.app[SERVICES].stores.dead_letters.file(case)
     await _decide(client, photo, "reject")
     assert (await client.post(f"/dead/{case.id}/replay")).status == 202
     ((event_id, shown),) = [(each["event_id"], each["photo"]) for each in sent]

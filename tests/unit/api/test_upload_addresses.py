@@ -103,7 +103,7 @@ async def test_its_token_shows_that_photo_only(client: Client) -> None:
 async def test_a_websocket_lasts_as_long_as_the_token(
     client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    store = client.server.app[SERVICES].upload_urls  # type: ignore[attr-defined]
+    store = client.server.app[SERVICES].stores.upload_urls  # type: ignore[attr-defined]
     address = await new_address(client)
     assert (await post(client, address["url"]))[0] == 202
     checks = asyncio.Semaphore(0)
@@ -139,7 +139,7 @@ async def test_a_refused_upload_leaves_nothing_and_can_be_corrected(
 
 async def test_an_address_expires(client: Client, world: World) -> None:
     app = client.server.app  # type: ignore[attr-defined]  # of a TestServer
-    store = app[SERVICES].upload_urls
+    store = app[SERVICES].stores.upload_urls
     used, unused = [await new_address(client, lifetime_s="15 min") for _ in range(2)]
     assert (await post(client, used["url"]))[0] == 202
     for photo_id, address in store.addresses.items():

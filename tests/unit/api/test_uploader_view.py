@@ -74,7 +74,7 @@ async def test_status_and_verdict_but_not_who_and_why(world: World) -> None:
     keys = parse_keys(key_line("reader", [Scope.READ], KEY))
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(keys))
     app = api_over(world, access=access)
-    await app[SERVICES].upload_urls.add(
+    await app[SERVICES].stores.upload_urls.add(
         UploadUrl(
             photo_id=photo.id,
             token=digest,

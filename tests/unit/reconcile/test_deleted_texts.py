@@ -51,7 +51,7 @@ async def test_deletion_erases_the_dead_letters_of_the_photo(world: World) -> No
     app = api_over(world)
     (photo, case), (_, other) = await _failed_webhook(world), await _failed_webhook(world)
     for each in (case, other):
-        await app[SERVICES].dead_letters.file(each)
+        await app[SERVICES].stores.dead_letters.file(each)
     async with TestClient(TestServer(app)) as client:
         await client.delete(f"/photos/{photo.id}")
         await app[SERVICES].background.drain(grace_s=10)

@@ -10,6 +10,7 @@ from pydantic import BaseModel
 
 from photo_pipeline.api.access.rules import Rule
 from photo_pipeline.api.contract.schemas import Json
+from photo_pipeline.errors import PhotoPipelineError
 
 SWITCHING_PROTOCOLS: Final = 101  # the status of WebSockets
 
@@ -33,7 +34,7 @@ class Endpoint:
 
     Use it as the decorator of its handler. The first line of the handler's docstring becomes the
     summary in the documentation, and its name the operation id. Endpoints without a *tag* are not
-    documented. *errors* are codes; those that follow from parameters, body and access are implied.
+    documented. *errors* omits those that parameters, body and access imply.
     """
 
     call: str
@@ -44,7 +45,7 @@ class Endpoint:
     query: type[BaseModel] | None = None
     body: Json | None = None
     responses: Mapping[int, Response] = field(default_factory=dict)
-    errors: str = ""
+    errors: tuple[type[PhotoPipelineError], ...] = ()
     allow_head: bool = True
     handler: Handler = _not_implemented
 

@@ -2,6 +2,7 @@
 
 import re
 from datetime import datetime
+from functools import partial
 from typing import Annotated, Any, Final
 
 import structlog
@@ -30,7 +31,7 @@ from photo_pipeline.domain.blocklist import (
     listed_picture,
 )
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.http.paging import PhotoPageQuery, page_response
+from photo_pipeline.http.paging import PhotoPageQuery, page_response, read_page
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body, read_query
 
@@ -157,10 +158,8 @@ _ID: Final = in_path("id", "The entry's id.", EXAMPLES["listKnown 200"]["items"]
 async def list_known(request: web.Request) -> web.Response:
     """List known pictures."""
     query = read_query(request, KnownQuery)
-    known = request.app[SERVICES].blocklist
-    found = await known.page(query.cursor, query.limit + 1, query.label)
-    shown = found[: query.limit]
-    cursor = shown[-1].sort_key if len(found) > query.limit else None
+    read = partial(request.app[SERVICES].stores.blocklist.page, query.cursor, label=query.label)
+    shown, cursor = await read_page(read, query.limit, lambda entry: entry.sort_key)
     page = KnownPage(items=[_document(each) for each in shown], next_cursor=cursor)
     return page_response(request, "/known", page, cursor)
 
@@ -181,12 +180,12 @@ async def list_known(request: web.Request) -> web.Response:
         what_looks_the_same={"label": "spam", "pictures": [{"hash": "9c3a5f1e07d2b648"}]},
     ),
     responses={200: Response("All are kept out.", KnownAdded)},
-    errors="known_pictures_full",
+    errors=(errors.KnownPicturesFullError,),
 )
 async def add_known(request: web.Request) -> web.Response:
     """Keep pictures out."""
     body = await read_body(request, KnownBody, limit=KNOWN_BODY_BYTES)
-    known, by, at = request.app[SERVICES].blocklist, caller_of(request).name, utc_now()
+    known, by, at = request.app[SERVICES].stores.blocklist, caller_of(request).name, utc_now()
     if await known.count() + len(body.pictures) > MAX_KNOWN:
         raise errors.KnownPicturesFullError(f"there can be {MAX_KNOWN:,} known pictures")
     pictures = {
@@ -207,12 +206,12 @@ async def add_known(request: web.Request) -> web.Response:
     "they are processed again.",
     parameters=(_ID,),
     responses={200: Response("The picture is no longer kept out.", KnownRemoved)},
-    errors="unknown_picture",
+    errors=(errors.UnknownPictureError,),
 )
 async def remove_known(request: web.Request) -> web.Response:
     """Let a picture in again."""
     picture_id = request.match_info["id"]
-    if not await request.app[SERVICES].blocklist.remove(picture_id.lower()):
+    if not await request.app[SERVICES].stores.blocklist.remove(picture_id.lower()):
         raise errors.UnknownPictureError(f"no known picture {picture_id}")
     log.info("known.removed", id=picture_id, by=caller_of(request).name)
     return json_response(KnownRemoved(removed=1))
@@ -230,7 +229,7 @@ async def remove_known(request: web.Request) -> web.Response:
 async def remove_known_with_label(request: web.Request) -> web.Response:
     """Let all pictures with a label in again."""
     query = read_query(request, RemovalQuery)
-    removed = await request.app[SERVICES].blocklist.remove_labelled(query.label, MAX_REMOVED)
+    removed = await request.app[SERVICES].stores.blocklist.remove_labelled(query.label, MAX_REMOVED)
     log.info("known.removed", label=query.label, pictures=removed, by=caller_of(request).name)
     return json_response(LabelRemoved(removed=removed, more=removed == MAX_REMOVED))
 

@@ -1,5 +1,6 @@
 """List the decisions of moderators."""
 
+from functools import partial
 from typing import Annotated, Final
 
 from aiohttp import web
@@ -11,8 +12,16 @@ from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.review_items import review_items
 from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
+from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.views.review_item import DecisionDocument, ReviewItem
-from photo_pipeline.http.paging import CURSOR, PageQuery, TimeCursor, page_response, time_cursor
+from photo_pipeline.http.paging import (
+    CURSOR,
+    PageQuery,
+    TimeCursor,
+    page_response,
+    read_page,
+    time_cursor,
+)
 from photo_pipeline.http.validation import OneOf, Several, read_query
 from photo_pipeline.storage.photos import DecisionSelection
 
@@ -62,13 +71,16 @@ async def list_decisions(request: web.Request) -> web.Response:
         by=query.by,
         before=query.cursor,
     )
-    found = await services.photos.decided(selection, query.limit + 1)
-    shown = found[: query.limit]
+    read = partial(services.stores.photos.decided, selection)
+    shown, cursor = await read_page(read, query.limit, _cursor)
     items = await review_items(request, shown)
-    last = items[-1] if len(found) > query.limit else None
-    cursor = time_cursor(last.moderation.at, last.id) if last and last.moderation.at else None
     page = DecisionPage(
         items=[Decision(**dict(item.moderation), photo=item) for item in items],
         next_cursor=cursor,
     )
     return page_response(request, "/review/decisions", page, cursor)
+
+
+def _cursor(photo: Photo) -> str | None:
+    at = photo.moderation.at if photo.moderation else None
+    return time_cursor(at, photo.id) if at else None

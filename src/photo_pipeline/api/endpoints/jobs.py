@@ -2,6 +2,7 @@
 
 import re
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Annotated, Any, Final
 
 import structlog
@@ -28,7 +29,7 @@ from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, Job, JobAction, JobState
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan, stage_named
-from photo_pipeline.http.paging import CURSOR, EXPECTED_CURSOR, PageQuery, page_response
+from photo_pipeline.http.paging import CURSOR, EXPECTED_CURSOR, PageQuery, page_response, read_page
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import (
     BODY_BYTES,
@@ -159,7 +160,7 @@ _ID: Final = in_path("id", "The job's id.", EXAMPLES["createJob 202"]["id"])
         complete_the_archive={"action": "archive", "photos": {}},
     ),
     responses={202: Response("Accepted.", JobDocument)},
-    errors="unknown_preset unknown_stage detection_unavailable",
+    errors=(errors.UnknownPresetError, errors.UnknownStageError, errors.DetectionUnavailableError),
 )
 async def create_job(request: web.Request) -> web.Response:
     """Begin a job."""
@@ -185,7 +186,7 @@ async def create_job(request: web.Request) -> web.Response:
         measured_at=now,
         by=caller_of(request).name,
     )
-    job = await services.jobs.add(job, photo_ids, plan)
+    job = await services.stores.jobs.add(job, photo_ids, plan)
     log.info("job.created", job=job.id, action=job.action, photos=job.total, by=job.by)
     return json_response(_document(job), status=202)
 
@@ -230,9 +231,8 @@ async def list_jobs(request: web.Request) -> web.Response:
     """List jobs."""
     query = read_query(request, JobQuery)
     before = int(query.cursor) if query.cursor else None
-    found = await request.app[SERVICES].jobs.page(before, query.limit + 1)
-    shown = found[: query.limit]
-    cursor = str(shown[-1].id) if len(found) > query.limit else None
+    read = partial(request.app[SERVICES].stores.jobs.page, before)
+    shown, cursor = await read_page(read, query.limit, lambda job: str(job.id))
     page = JobPage(items=[_document(job) for job in shown], next_cursor=cursor)
     return page_response(request, "/jobs", page, cursor)
 
@@ -244,11 +244,11 @@ async def list_jobs(request: web.Request) -> web.Response:
     "Return a job with its progress.",
     parameters=(_ID,),
     responses={200: Response("The job.", JobDocument, NO_CACHE)},
-    errors="unknown_job",
+    errors=(errors.UnknownJobError,),
 )
 async def get_job(request: web.Request) -> web.Response:
     """Show a job."""
-    job = await request.app[SERVICES].jobs.get(_job_id(request))
+    job = await request.app[SERVICES].stores.jobs.get(_job_id(request))
     return json_response(_document(job), headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 
@@ -268,12 +268,12 @@ async def get_job(request: web.Request) -> web.Response:
         stop={"state": "stopped"},
     ),
     responses={200: Response("The job in its new state.", JobDocument)},
-    errors="unknown_job job_ended",
+    errors=(errors.UnknownJobError, errors.JobEndedError),
 )
 async def change_job(request: web.Request) -> web.Response:
     """Pause, continue or stop a job."""
     body = await read_body(request, JobStateBody)
-    jobs, saved = request.app[SERVICES].jobs, None
+    jobs, saved = request.app[SERVICES].stores.jobs, None
     while saved is None:  # it has changed meanwhile: decide again
         job = await jobs.get(_job_id(request))
         saved = await jobs.save(job.change_state(JobState(body.state), utc_now()))

@@ -1,6 +1,7 @@
 """List the photos that wait for a moderator, and record the moderator's verdict."""
 
 import asyncio
+from functools import partial
 from typing import Annotated, Final
 
 import structlog
@@ -31,7 +32,7 @@ from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verd
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.views.review_item import ReviewItem
-from photo_pipeline.http.paging import PhotoPageQuery, page_response
+from photo_pipeline.http.paging import PhotoPageQuery, page_response, read_page
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body, read_query
@@ -90,9 +91,8 @@ async def list_review(request: web.Request) -> web.Response:
     """List photos under review."""
     query = read_query(request, PhotoPageQuery)
     services = request.app[SERVICES]
-    found = await services.photos.waiting_for_review(query.cursor, query.limit + 1)
-    shown = found[: query.limit]
-    cursor = shown[-1].id if len(found) > query.limit else None
+    read = partial(services.stores.photos.waiting_for_review, query.cursor)
+    shown, cursor = await read_page(read, query.limit, lambda photo: photo.id)
     page = ReviewPage(
         items=await review_items(request, shown),
         next_cursor=cursor,
@@ -130,7 +130,7 @@ async def list_review(request: web.Request) -> web.Response:
     responses={
         200: Response("The status document with the new verdict.", StatusDocument, NO_CACHE)
     },
-    errors="photo_deleted not_moderated precondition_failed",
+    errors=(errors.PhotoDeletedError, errors.NotModeratedError, errors.PreconditionFailedError),
 )
 async def review_photo(request: web.Request) -> web.Response:
     """Approve or reject a photo."""
@@ -139,16 +139,16 @@ async def review_photo(request: web.Request) -> web.Response:
         raise errors.InvalidRequestError("invalid request body: known: only for reject")
     by = _reviewer(caller_of(request), body.by)
     services, photo_id = request.app[SERVICES], request.match_info["id"]
-    photo = await services.photos.get(photo_id)
+    photo = await services.stores.photos.get(photo_id)
     applied = False
     while not applied:  # a concurrent request or a worker has changed the photo: decide again
         if photo.status is PhotoStatus.DELETED:
             raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
         require_match(request, photo)
-        change = await _change(photo, body, by, services.blocklist)
+        change = await _change(photo, body, by, services.stores.blocklist)
         if change is None:
             break
-        result = await services.photos.apply(photo_id, photo.run, change)
+        result = await services.stores.photos.apply(photo_id, photo.run, change)
         photo, applied = result.photo, result.applied
     if applied and photo.moderation:
         log.info("photo.judged", photo_id=photo_id, verdict=photo.moderation.verdict, by=by)
@@ -156,11 +156,11 @@ async def review_photo(request: web.Request) -> web.Response:
     # After the verdict, so that a refused request leaves the blocklist alone. Also if the photo had
     # the verdict already: an earlier request may have failed in between.
     if body.known:
-        await services.blocklist.put(
+        await services.stores.blocklist.put(
             [blocklist_entry(photo, label=body.known, by=by, at=utc_now())]
         )
     elif body.verdict != "reject":
-        await services.blocklist.remove(photo.id)
+        await services.stores.blocklist.remove(photo.id)
     document = status_document(photo, request.app[PUBLIC_URL])
     response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
     response.etag = ETag(str(photo.revision))
@@ -205,5 +205,5 @@ async def _publish(services: Services, photo: Photo) -> None:
     publisher = services.publisher
     await asyncio.gather(
         publisher.status(latest_event(photo), trace=photo.trace),
-        send_verdicts(photo, services.photos, publisher),
+        send_verdicts(photo, services.stores.photos, publisher),
     )

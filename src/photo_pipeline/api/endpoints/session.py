@@ -50,7 +50,7 @@ def _cookie(description: str, value: str, *, required: bool) -> Json:
     SESSION,
     "Return the name and the scopes of the caller. Without keys everybody has all scopes.",
     responses={200: Response("The caller.", CallerDocument, NO_STORE)},
-    errors="not_authenticated store_unavailable",
+    errors=(errors.NotAuthenticatedError, errors.StoreUnavailableError),
 )
 async def get_session(request: web.Request) -> web.Response:
     """Show the caller."""
@@ -74,7 +74,7 @@ async def get_session(request: web.Request) -> web.Response:
             {**NO_STORE, **_cookie("Missing without keys.", "…", required=False)},
         )
     },
-    errors="not_authenticated store_unavailable",
+    errors=(errors.NotAuthenticatedError, errors.StoreUnavailableError),
 )
 async def begin_session(request: web.Request) -> web.Response:
     """Begin a session."""
@@ -99,7 +99,7 @@ async def begin_session(request: web.Request) -> web.Response:
     SESSION,
     "End the session and remove its cookie. Without a session nothing happens.",
     responses={204: Response("Ended.", headers=_cookie("Removes it.", '""', required=True))},
-    errors="store_unavailable",
+    errors=(errors.StoreUnavailableError,),
 )
 async def end_session(request: web.Request) -> web.Response:
     """End the session."""

@@ -23,19 +23,8 @@ from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.blocklist import Blocklist
-from photo_pipeline.storage.dead_letters import DeadLetters
-from photo_pipeline.storage.interfaces import (
-    Batches,
-    Downloads,
-    IdempotencyKeys,
-    Jobs,
-    PictureLinks,
-    StagePauses,
-    UploadCounts,
-    UploadUrls,
-)
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.interfaces import PictureLinks, StagePauses
+from photo_pipeline.storage.stores import Stores
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,17 +35,9 @@ class Services:
     """
 
     settings: Settings
-    photos: Photos
+    stores: Stores
     blobs: Blobs
-    idempotency: IdempotencyKeys
-    upload_urls: UploadUrls
-    upload_counts: UploadCounts
-    downloads: Downloads
-    batches: Batches
     stage_pauses: StagePauses
-    blocklist: Blocklist
-    dead_letters: DeadLetters
-    jobs: Jobs
     remove_dead_messages: Callable[[str, Collection[str]], Awaitable[int]]
     ask_worker: Callable[[DryRunMessage, Trace], Awaitable[DryRunResponse]]
     publisher: Publisher

@@ -27,9 +27,11 @@ def choose_photos(
 ) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
     """Return the choice of photos to show, and the ids of those that exist."""
     if _IDS not in photos:
-        return photos, _found(_selection(photos, services), services.photos, deleting=deleting)
+        return photos, _found(
+            _selection(photos, services), services.stores.photos, deleting=deleting
+        )
     unique = _chosen_ids(photos)
-    return {_IDS: unique[:SHOWN_IDS]}, _existing(unique, services.photos)
+    return {_IDS: unique[:SHOWN_IDS]}, _existing(unique, services.stores.photos)
 
 
 async def choose_some(photos: Terms, services: Services) -> list[str]:
@@ -40,7 +42,7 @@ async def choose_some(photos: Terms, services: Services) -> list[str]:
     if _IDS in photos:
         return _chosen_ids(photos)
     found = list[str]()
-    async for some in _found(_selection(photos, services), services.photos):
+    async for some in _found(_selection(photos, services), services.stores.photos):
         found += some
         if len(found) > MAX_IDS:
             raise _invalid(f"more than {MAX_IDS} photos match; add a term, such as from or folder")

@@ -44,7 +44,7 @@ class Accepted(BaseModel):
 def start_processing(services: Services, photo: Photo) -> None:
     """Publish the first message of a photo's new run, in the background."""
     services.background.spawn(
-        f"dispatch {photo.id}", begin_run(photo, services.photos, services.publisher)
+        f"dispatch {photo.id}", begin_run(photo, services.stores.photos, services.publisher)
     )
 
 

@@ -50,7 +50,7 @@ def make_app(
     )
     app[PUBLIC_URL] = public_url
     app[ACCESS] = access
-    app[UPLOAD_ADDRESSES] = services.upload_urls
+    app[UPLOAD_ADDRESSES] = services.stores.upload_urls
     app[SERVICES] = services
     app[UPLOAD_LIMITER] = UploadLimiter(services.settings.http, services.blobs)
     app[HEALTH] = services.health

@@ -15,8 +15,8 @@ times at once, each repeat writes the same bytes to the same name, and only one 
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
@@ -31,6 +31,7 @@ from photo_pipeline.api.uploading.idempotency import REPLAYED, fingerprint_of, i
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.blocklist import Likeness
 from photo_pipeline.domain.photo import Photo, new_photo_id
+from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
@@ -41,9 +42,9 @@ from photo_pipeline.errors import (
     UploadAddressUsedError,
 )
 from photo_pipeline.http.middleware import METRICS
-from photo_pipeline.imaging.decode.probe import probe
+from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.outbox import erase_bytes
-from photo_pipeline.storage.blobs import original_key
+from photo_pipeline.storage.blobs import Upload, Written, original_key
 from photo_pipeline.storage.interfaces import UploadUrl
 from photo_pipeline.storage.photos import find_photo
 
@@ -94,14 +95,14 @@ async def receive(
     Raises UploadAddressUsedError if another upload was accepted at *address*.
     """
     services = request.app[SERVICES]
-    settings, plans = services.settings, services.plans
+    settings, stores = services.settings, services.stores
     largest = settings.http.max_upload_bytes
     key = idempotency_key(request.headers)
     if address is not None:
         largest = min(largest, address.max_bytes)
         key = key and f"{address.photo_id}/{key}"  # pages do not share keys with other clients
     if not key:  # otherwise it may be the repetition of an upload that was accepted
-        await sender.check_daily_limit(services.upload_counts)
+        await sender.check_daily_limit(stores.upload_counts)
     async with (
         request.app[UPLOAD_LIMITER].admit(
             request.content,
@@ -120,48 +121,19 @@ async def receive(
         accepted = await _find_accepted(services, key, fingerprint, sender) if key else None
         if accepted and accepted.sha256 == written.sha256:
             return AlreadyAccepted(accepted)
-        preset = sender.preset(plans, form.preset)
+        preset = sender.preset(services.plans, form.preset)
         probed = await upload.examine(partial(probe, max_pixels=settings.work.max_pixels))
         photo_id = new_photo_id() if address is None else address.photo_id
         if key:  # after validation, so that a refused upload leaves its key free
-            photo_id = await services.idempotency.claim(key, fingerprint, photo_id, sender.name)
-        photo = new_photo(
-            id=photo_id,
-            filename=form.filename,
-            format=probed.format,
-            content_type=probed.content_type,
-            bytes=written.size,
-            sha256=written.sha256,
-            width=probed.width,
-            height=probed.height,
-            focal_point=form.focal_point,
-            metadata=form.metadata,
-            alt_text=form.alt_text,
-            texts=form.texts,
-            folder=form.folder or form.folder_of_file,
-            batch=form.batch,
-            background=form.background,
-            uploaded_by=sender.shown_name,
-            original=original_key(photo_id, form.filename, probed.format),
-            preset=preset,
-            blocklist_label=await services.blocklist.label_of(Likeness(written.sha256)),
-            pipeline=plans.stages_of(preset),
-            trace=trace_of(
-                {name: ",".join(request.headers.getall(name, ())) for name in TRACE_HEADERS}
-            ),
-        )
+            photo_id = await stores.idempotency.claim(key, fingerprint, photo_id, sender.name)
+        photo = await _new_photo(request, photo_id, form, written, probed, preset, sender)
         if address is not None:  # concurrent uploads may bring different files
             name = f"{photo.sha256}-{photo.filename}"
             original = original_key(photo_id, name, photo.format)
             late = {"original": original, "listed_as": new_photo_id()}
             photo = photo.model_copy(update=late)
-        async with _counted(services, sender) as counted:
-            if photo.batch:  # before the photo, so that no batch with photos is unknown
-                await services.batches.add(photo.batch, sender.shown_name)
-            await upload.commit(photo.original)
-            if await _insert(services, photo, repeatable=bool(key or address)):
-                counted.set()
-                return photo
+        if await _store(services, photo, upload, sender, repeatable=bool(key or address)):
+            return photo
     return await _created_before(services, photo, repeatable=bool(key))
 
 
@@ -175,32 +147,73 @@ def _complete(form: Form, address: UploadUrl) -> None:
     form.batch = address.batch
 
 
-@asynccontextmanager
-async def _counted(services: Services, sender: Sender) -> AsyncIterator[asyncio.Event]:
-    """Count a photo for the daily limit of *sender*, and take it back unless the event is set."""
-    await sender.count(services.upload_counts)
-    accepted = asyncio.Event()
+async def _new_photo(
+    request: web.Request,
+    photo_id: str,
+    form: Form,
+    written: Written,
+    probed: Probe,
+    preset: Preset,
+    sender: Sender,
+) -> Photo:
+    services = request.app[SERVICES]
+    return new_photo(
+        id=photo_id,
+        filename=form.filename,
+        format=probed.format,
+        content_type=probed.content_type,
+        bytes=written.size,
+        sha256=written.sha256,
+        width=probed.width,
+        height=probed.height,
+        focal_point=form.focal_point,
+        metadata=form.metadata,
+        alt_text=form.alt_text,
+        texts=form.texts,
+        folder=form.folder or form.folder_of_file,
+        batch=form.batch,
+        background=form.background,
+        uploaded_by=sender.shown_name,
+        original=original_key(photo_id, form.filename, probed.format),
+        preset=preset,
+        blocklist_label=await services.stores.blocklist.label_of(Likeness(written.sha256)),
+        pipeline=services.plans.stages_of(preset),
+        trace=trace_of(
+            {name: ",".join(request.headers.getall(name, ())) for name in TRACE_HEADERS}
+        ),
+    )
+
+
+async def _store(
+    services: Services, photo: Photo, upload: Upload, sender: Sender, *, repeatable: bool
+) -> bool:
+    """Commit the file and insert *photo*; only a successful insert counts for the daily limit."""
+    await sender.count(services.stores.upload_counts)
+    inserted = False
     try:
-        yield accepted
+        if photo.batch:  # before the photo, so that no batch with photos is unknown
+            await services.stores.batches.add(photo.batch, sender.shown_name)
+        await upload.commit(photo.original)
+        inserted = await _insert(services, photo, repeatable=repeatable)
+        return inserted
     finally:
-        if sender.limits.max_per_day is not None and not accepted.is_set():
-            services.background.spawn(
-                "uncount upload", services.upload_counts.take_back(sender.name)
-            )
+        if sender.limits.max_per_day is not None and not inserted:
+            undo = services.stores.upload_counts.take_back(sender.name)
+            services.background.spawn("uncount upload", undo)
 
 
 async def _find_accepted(
     services: Services, key: str, fingerprint: str, sender: Sender
 ) -> Photo | None:
     """Return the photo that this upload has created under *key* before, if it did."""
-    photo_id = await services.idempotency.find(key, fingerprint, sender.name)
+    photo_id = await services.stores.idempotency.find(key, fingerprint, sender.name)
     # Without a photo the upload is still in progress, or its process died.
-    return await find_photo(services.photos, photo_id)
+    return await find_photo(services.stores.photos, photo_id)
 
 
 async def _insert(services: Services, photo: Photo, *, repeatable: bool) -> bool:
     try:
-        return await services.photos.insert(photo)
+        return await services.stores.photos.insert(photo)
     except BaseException as error:
         # If the upload can be repeated, leave the file: the repetition may need it now or later.
         if not repeatable:
@@ -223,7 +236,7 @@ async def _undo(services: Services, photo: Photo, *, in_doubt: bool) -> None:
     nothing. The photo is then processed, which is better than a document without its file.
     """
     with suppress(StoreUnavailableError):
-        if not in_doubt or await services.photos.remove(photo.id):
+        if not in_doubt or await services.stores.photos.remove(photo.id):
             await services.blobs.delete(photo.original)
             return
     log.warning("upload.result_unknown", photo_id=photo.id, key=photo.original)
@@ -234,7 +247,7 @@ async def _created_before(services: Services, photo: Photo, *, repeatable: bool)
 
     Raises UploadAddressUsedError if another upload has created it, or if this one has no key.
     """
-    created = await services.photos.get(photo.id)
+    created = await services.stores.photos.get(photo.id)
     if created.status is PhotoStatus.DELETED:
         await erase_bytes(photo.id, services.blobs)  # this upload has just written the file again
     elif created.original != photo.original:

@@ -60,7 +60,7 @@ async def url(world: World, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[st
         await world.photos.become(make_photo(status=PhotoStatus.DONE))
     app = api_over(world)
     async with TestServer(app) as server:
-        working = asyncio.create_task(_work(app[SERVICES].jobs))
+        working = asyncio.create_task(_work(app[SERVICES].stores.jobs))
         yield str(server.make_url("/"))
         working.cancel()
 

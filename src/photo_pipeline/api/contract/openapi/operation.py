@@ -9,20 +9,13 @@ from pydantic import BaseModel
 from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue
 from pydantic_core import core_schema
 
+from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import KEY_HEADER
 from photo_pipeline.api.access.upload_tokens import TOKEN
 from photo_pipeline.api.contract.endpoint import SWITCHING_PROTOCOLS, Endpoint, Response
 from photo_pipeline.api.contract.parts import EXAMPLES, ID, JSON, header, in_query
 from photo_pipeline.api.contract.schemas import Json
-from photo_pipeline.errors import (
-    MissingScopeError,
-    NotAuthenticatedError,
-    RequestInProgressError,
-    RetryableError,
-    UploadInProgressError,
-    error_class,
-)
 from photo_pipeline.http.middleware import REQUEST_ID
 from photo_pipeline.http.problems import PROBLEM_JSON, Problem
 
@@ -30,9 +23,9 @@ _REQUEST_ID: Final = {REQUEST_ID: header("The id of the request in the log.", "5
 _RETRY_AFTER: Final = "Seconds after which to try again."
 _CHALLENGE: Final = "Which credentials are needed (RFC 6750)."
 _HEADERS_BY_STATUS: Final = {
-    401: {"WWW-Authenticate": header(_CHALLENGE, NotAuthenticatedError.challenge)},
+    401: {"WWW-Authenticate": header(_CHALLENGE, errors.NotAuthenticatedError.challenge)},
     429: {"Retry-After": header(_RETRY_AFTER, 3600)},
-    503: {"Retry-After": header(_RETRY_AFTER, RetryableError.retry_after_s)},
+    503: {"Retry-After": header(_RETRY_AFTER, errors.RetryableError.retry_after_s)},
     416: {"Content-Range": header("The size of the file in bytes.", "bytes */214310")},
 }
 _HEADERS_BY_CODE: Final = {
@@ -44,12 +37,12 @@ _HEADERS_BY_CODE: Final = {
                 required=False,
             )
         }
-        for error in (RequestInProgressError, UploadInProgressError)
+        for error in (errors.RequestInProgressError, errors.UploadInProgressError)
     },
-    MissingScopeError.code: {
+    errors.MissingScopeError.code: {
         "WWW-Authenticate": header(
-            f"With `{MissingScopeError.code}`: {_CHALLENGE[0].lower()}{_CHALLENGE[1:]}",
-            MissingScopeError.challenge,
+            f"With `{errors.MissingScopeError.code}`: {_CHALLENGE[0].lower()}{_CHALLENGE[1:]}",
+            errors.MissingScopeError.challenge,
             required=False,
         )
     },
@@ -138,30 +131,27 @@ def _answer(answer: Response, example: Json | None = None) -> Json:
 def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
     """Describe the responses to errors: those that *endpoint* names, and those that follow."""
     needs_scope, upgrades = bool(endpoint.access.scopes), SWITCHING_PROTOCOLS in endpoint.responses
-    named = endpoint.errors.split()
+    checks_key = needs_scope or errors.NotAuthenticatedError in endpoint.errors
     implied = {
-        "invalid_request": endpoint.query or endpoint.body,
-        "body_too_large": endpoint.body,
-        "unknown_photo": ID in endpoint.parameters,
-        "store_unavailable": needs_scope,  # MongoDB has the sessions of browsers
-        "not_authenticated": needs_scope and with_keys,
-        "missing_scope": needs_scope and with_keys,
-        "foreign_host": (needs_scope or "not_authenticated" in named) and not with_keys,
+        errors.InvalidRequestError: endpoint.query or endpoint.body,
+        errors.BodyTooLargeError: endpoint.body,
+        errors.UnknownPhotoError: ID in endpoint.parameters,
+        errors.StoreUnavailableError: needs_scope,  # MongoDB has the sessions of browsers
+        errors.NotAuthenticatedError: needs_scope and with_keys,
+        errors.MissingScopeError: needs_scope and with_keys,
+        errors.ForeignHostError: checks_key and not with_keys,
         # Pages of other origins may not change anything, nor open a WebSocket.
-        "foreign_origin": endpoint.method != "GET" or upgrades,
+        errors.ForeignOriginError: endpoint.method != "GET" or upgrades,
     }
-    codes = dict.fromkeys([*(code for code, applies in implied.items() if applies), *named])
+    raised = dict.fromkeys([*filter(implied.get, implied), *endpoint.errors])
     by_status: defaultdict[int, list[Problem]] = defaultdict(list)
-    for each in (*map(_example, codes), *([_NO_HANDSHAKE] if upgrades else []), INTERNAL):
+    for each in (*map(_example, raised), *([_NO_HANDSHAKE] if upgrades else []), INTERNAL):
         by_status[each.status].append(each)
     return {str(status): _problem_response(status, each) for status, each in by_status.items()}
 
 
-def _example(code: str) -> Problem:
-    error = error_class(code)
-    if error is None:
-        raise LookupError(f"no error has the code {code}")
-    return _problem(error.http_status, code, error.meaning())
+def _example(error: type[errors.PhotoPipelineError]) -> Problem:
+    return _problem(error.http_status, error.code, error.meaning())
 
 
 def _problem_response(status: int, problems: list[Problem]) -> Json:

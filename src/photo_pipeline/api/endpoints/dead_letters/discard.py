@@ -6,6 +6,7 @@ import structlog
 from aiohttp import web
 from pydantic import BaseModel, ConfigDict, Field
 
+from photo_pipeline import errors
 from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import OPERATION, json_body
@@ -51,13 +52,13 @@ class Discarded(BaseModel):
     "is closed already, only remove the message, in case it is still there.",
     parameters=(ID,),
     responses={200: Response("Discarded.", DeadLetterFile)},
-    errors="unknown_dead_letter",
+    errors=(errors.UnknownDeadLetterError,),
 )
 async def discard_dead_letter(request: web.Request) -> web.Response:
     """Discard one dead letter."""
     services = request.app[SERVICES]
     entry = CaseEntry(at=utc_now(), action=CaseState.DISCARDED)
-    case = await services.dead_letters.close(request.match_info["id"], entry)
+    case = await services.stores.dead_letters.close(request.match_info["id"], entry)
     log.info("dead_letter.discarded", id=case.id, photo_id=case.photo_id, stage=case.stage)
     await remove_messages(services, [case])
     return json_response(file_document(case))
@@ -78,9 +79,9 @@ async def discard_dead_letters(request: web.Request) -> web.Response:
     body = await read_body(request, DiscardBody)
     services = request.app[SERVICES]
     selection = CaseSelection(state=CaseState.OPEN, fingerprint=body.fingerprint)
-    found = await services.dead_letters.page(selection, MAX_DISCARDED + 1)
+    found = await services.stores.dead_letters.page(selection, MAX_DISCARDED + 1)
     entry = CaseEntry(at=utc_now(), action=CaseState.DISCARDED)
-    closed = await services.dead_letters.close_all(
+    closed = await services.stores.dead_letters.close_all(
         [case.id for case in found[:MAX_DISCARDED]], entry
     )
     log.info("dead_letters.discarded", fingerprint=body.fingerprint, count=len(closed))

@@ -52,9 +52,11 @@ async def _first_replayable(services: Services, selection: CaseSelection) -> tup
     """Return the first case that a replay would send to a stage, with its photo."""
     reason: errors.PermanentError = errors.UnknownDeadLetterError("no open dead letter matches")
     checked = 0
-    async for case in services.dead_letters.oldest(selection):
+    async for case in services.stores.dead_letters.oldest(selection):
         try:
-            match decide(case, await find_photo(services.photos, case.photo_id), at=utc_now()):
+            match decide(
+                case, await find_photo(services.stores.photos, case.photo_id), at=utc_now()
+            ):
                 case RunAgain(photo) | SendAgain(photo):
                     return case, photo
                 case NotifyAgain():

@@ -1,10 +1,12 @@
 """List dead letters and their groups, from case files: RabbitMQ keeps its messages."""
 
+from functools import partial
 from typing import Annotated, Final
 
 from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
 
+from photo_pipeline import errors
 from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_CACHE, OPERATION, documented_page
@@ -19,7 +21,14 @@ from photo_pipeline.api.endpoints.dead_letters.documents import (
 )
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.dead_letters.case_file import CaseState
-from photo_pipeline.http.paging import CURSOR, PageQuery, TimeCursor, page_response, time_cursor
+from photo_pipeline.http.paging import (
+    CURSOR,
+    PageQuery,
+    TimeCursor,
+    page_response,
+    read_page,
+    time_cursor,
+)
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import OneOf, Several, matching, read_query
 from photo_pipeline.storage.dead_letters import CaseSelection
@@ -77,15 +86,14 @@ async def list_dead_letters(request: web.Request) -> web.Response:
         before=query.cursor,
     )
     services = request.app[SERVICES]
-    store = services.dead_letters
-    found = await store.page(selection, query.limit + 1)  # one more: is there a next page?
+    store = services.stores.dead_letters
+    shown, cursor = await read_page(
+        partial(store.page, selection), query.limit, lambda c: time_cursor(c.filed_at, c.id)
+    )
     # After the page, so that they count all that it has.
     groups = await store.groups(selection) if selection.before is None else []
-    shown = found[: query.limit]
-    more = len(found) > query.limit
-    cursor = time_cursor(shown[-1].filed_at, shown[-1].id) if more else None
     photo_ids = {case.photo_id for case in shown if case.photo_id}
-    photos = {photo.id: photo for photo in await services.photos.get_all(list(photo_ids))}
+    photos = {photo.id: photo for photo in await services.stores.photos.get_all(list(photo_ids))}
     page = DeadLetterPage(
         groups=[group_document(group) for group in groups],
         items=[letter_document(case, photos.get(case.photo_id or "")) for case in shown],
@@ -102,9 +110,9 @@ async def list_dead_letters(request: web.Request) -> web.Response:
     "worker, the number of attempts, the photo's state at that time, and what was done about it.",
     parameters=(ID,),
     responses={200: Response("The case file.", DeadLetterFile, NO_CACHE)},
-    errors="unknown_dead_letter",
+    errors=(errors.UnknownDeadLetterError,),
 )
 async def get_dead_letter(request: web.Request) -> web.Response:
     """Read one dead letter."""
-    case = await request.app[SERVICES].dead_letters.get(request.match_info["id"])
+    case = await request.app[SERVICES].stores.dead_letters.get(request.match_info["id"])
     return json_response(file_document(case), headers={hdrs.CACHE_CONTROL: "no-cache"})

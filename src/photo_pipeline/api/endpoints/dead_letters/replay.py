@@ -85,13 +85,18 @@ class Replayed(BaseModel):
     "the event has the current status document.",
     parameters=(ID,),
     responses={202: Response("Replayed.", DeadLetterFile)},
-    errors="unknown_dead_letter dead_letter_closed dead_letter_obsolete not_replayable "
-    "broker_unavailable",
+    errors=(
+        errors.UnknownDeadLetterError,
+        errors.DeadLetterClosedError,
+        errors.DeadLetterObsoleteError,
+        errors.NotReplayableError,
+        errors.BrokerUnavailableError,
+    ),
 )
 async def replay_dead_letter(request: web.Request) -> web.Response:
     """Replay one dead letter."""
     services = request.app[SERVICES]
-    case = await services.dead_letters.get(request.match_info["id"])
+    case = await services.stores.dead_letters.get(request.match_info["id"])
     replayed = await _replay(services, case)
     await remove_messages(services, [replayed])
     return json_response(file_document(replayed), status=202)
@@ -120,8 +125,13 @@ async def replay_dead_letter(request: web.Request) -> web.Response:
         200: Response("The result of the dry run.", Replayed),
         202: Response("Replayed.", Replayed),
     },
-    errors="unknown_dead_letter dead_letter_obsolete not_replayable trial_unanswered "
-    "broker_unavailable",
+    errors=(
+        errors.UnknownDeadLetterError,
+        errors.DeadLetterObsoleteError,
+        errors.NotReplayableError,
+        errors.TrialUnansweredError,
+        errors.BrokerUnavailableError,
+    ),
 )
 async def replay_dead_letters(request: web.Request) -> web.Response:
     """Replay a group of dead letters."""
@@ -139,7 +149,7 @@ async def _replay_all(services: Services, selection: CaseSelection) -> Replayed:
     refused: list[RefusedReplay] = []
     more = False
     try:
-        async for case in services.dead_letters.oldest(selection):
+        async for case in services.stores.dead_letters.oldest(selection):
             if more := len(replayed) == MAX_REPLAYS:
                 break
             try:
@@ -158,17 +168,17 @@ async def _replay(services: Services, case: CaseFile) -> CaseFile:
     run = await _restart(services, case)
     entry = CaseEntry(at=utc_now(), action=CaseState.REPLAYED, run=run)
     log.info("dead_letter.replayed", id=case.id, photo_id=case.photo_id, stage=case.stage)
-    return await services.dead_letters.close(case.id, entry)
+    return await services.stores.dead_letters.close(case.id, entry)
 
 
 async def _restart(services: Services, case: CaseFile) -> int | None:
     """Start a run or publish the message again; return the photo's run, None for an event."""
     while True:
-        stored = await find_photo(services.photos, case.photo_id)
-        blocklist_label = await label_to_hold(stored, services.blocklist) if stored else None
+        stored = await find_photo(services.stores.photos, case.photo_id)
+        blocklist_label = await label_to_hold(stored, services.stores.blocklist) if stored else None
         match decide(case, stored, blocklist_label=blocklist_label, at=utc_now()):
             case RunAgain(photo, change):
-                result = await services.photos.apply(photo.id, photo.run, change)
+                result = await services.stores.photos.apply(photo.id, photo.run, change)
                 if not result.applied:  # a concurrent request has changed the photo: decide again
                     continue
                 start_processing(services, result.photo)

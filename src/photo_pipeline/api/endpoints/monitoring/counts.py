@@ -55,9 +55,9 @@ async def get_counts(request: web.Request) -> web.Response:
 
 async def _count(services: Services) -> Counts:
     photos, review, dead_letters = await asyncio.gather(
-        services.photos.counts.by_status(),
-        services.photos.counts.under_review(),
-        services.dead_letters.count_open(),
+        services.stores.photos.counts.by_status(),
+        services.stores.photos.counts.under_review(),
+        services.stores.dead_letters.count_open(),
     )
     return Counts(
         photos=PhotoCounts.model_validate(photos), review=review, dead_letters=dead_letters

@@ -7,13 +7,13 @@ import structlog
 from aiohttp import hdrs, web
 from pydantic import BaseModel, ConfigDict, Field
 
+from photo_pipeline import errors
 from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OPERATION, in_path, json_body
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import StageStatus
-from photo_pipeline.errors import UnknownStageError
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.text.typed_text import parse_word
@@ -64,12 +64,12 @@ class Queues(BaseModel):
     "from the status documents; `rate` from the status hints that this replica received in the "
     "last minute.",
     responses={200: Response("The queues.", Queues, NO_STORE)},
-    errors="broker_unavailable",
+    errors=(errors.BrokerUnavailableError,),
 )
 async def get_queues(request: web.Request) -> web.Response:
     """Show the queues."""
     services = request.app[SERVICES]
-    names, photos = services.names, services.photos
+    names, photos = services.names, services.stores.photos
     pipeline, subscribers = services.plans.pipeline, services.topology.subscribers
     work = {name: names.stage_queue(name) for name in pipeline}
     outcomes = {name: names.subscriber_queue(name) for name in subscribers}
@@ -135,7 +135,7 @@ class StagePause(BaseModel):
         Pause, BODY_BYTES, required=True, pause={"paused": True}, go_on={"paused": False}
     ),
     responses={200: Response("What holds now.", StagePause)},
-    errors="unknown_stage",
+    errors=(errors.UnknownStageError,),
 )
 async def pause_stage(request: web.Request) -> web.Response:
     """Pause a stage, or let it go on."""
@@ -144,7 +144,7 @@ async def pause_stage(request: web.Request) -> web.Response:
     try:
         stage = parse_word(named, services.plans.pipeline)
     except ValueError as error:
-        raise UnknownStageError(f"unknown stage {named!r}: {error}") from None
+        raise errors.UnknownStageError(f"unknown stage {named!r}: {error}") from None
     pauses = services.stage_pauses
     await (pauses.pause(stage) if body.paused else pauses.resume(stage))
     log.info("stage.switched", stage=stage, paused=body.paused)

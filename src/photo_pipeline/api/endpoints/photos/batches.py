@@ -14,7 +14,7 @@ from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.photo_query import parse_batch_term
 from photo_pipeline.domain.photo import created_at
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.http.paging import PhotoPageQuery, page_response
+from photo_pipeline.http.paging import PhotoPageQuery, page_response, read_page
 from photo_pipeline.http.validation import read_query
 
 
@@ -66,15 +66,16 @@ async def list_batches(request: web.Request) -> web.Response:
 
 
 async def _page(services: Services, query: BatchQuery) -> BatchPage:
-    found = await services.batches.page(query.cursor, query.limit + 1, query.id)
-    shown = found[: query.limit]
-    counts = await services.photos.counts.of_batches([batch.id for batch in shown])
+    shown, cursor = await read_page(
+        lambda n: services.stores.batches.page(query.cursor, n, query.id),
+        query.limit,
+        lambda b: b.sort_key,
+    )
+    counts = await services.stores.photos.counts.of_batches([batch.id for batch in shown])
     items = [
         BatchDocument(
             id=batch.id, created_at=created_at(batch.sort_key), by=batch.by, photos=counts[batch.id]
         )
         for batch in shown
     ]
-    return BatchPage(
-        items=items, next_cursor=shown[-1].sort_key if len(found) > len(shown) else None
-    )
+    return BatchPage(items=items, next_cursor=cursor)

@@ -81,7 +81,7 @@ async def list_days(request: web.Request) -> web.Response:
     selection = selection_of(query, services) if query.has_terms else None
     find = _count_some if query.day else _count_days
     page = await services.recent.get(
-        ("days", request.query_string), lambda: find(services.photos, query, selection)
+        ("days", request.query_string), lambda: find(services.stores.photos, query, selection)
     )
     return page_response(request, "/days", page, page.next_cursor)
 

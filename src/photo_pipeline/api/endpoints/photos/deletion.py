@@ -37,12 +37,16 @@ class Deleted(BaseModel):
 async def delete_photo(request: web.Request) -> web.Response:
     """Delete a photo."""
     services = request.app[SERVICES]
-    result = await mark_deleted(services.photos, request.match_info["id"])
+    result = await mark_deleted(services.stores.photos, request.match_info["id"])
     photo = result.photo
     if result.applied:
         log.info("photo.deleted", photo_id=photo.id)
         erasing = erase_deleted(
-            photo, services.photos, services.blobs, services.publisher, services.dead_letters
+            photo,
+            services.stores.photos,
+            services.blobs,
+            services.publisher,
+            services.stores.dead_letters,
         )
         services.background.spawn(f"erase {photo.id}", erasing)
     return json_response(Deleted(id=photo.id, status=photo.status), status=202)

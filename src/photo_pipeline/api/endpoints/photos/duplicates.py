@@ -60,11 +60,11 @@ class Duplicates(BaseModel):
     "these all look alike.",
     parameters=(ID,),
     responses={200: Response("The duplicates.", Duplicates, NO_CACHE)},
-    errors="photo_deleted",
+    errors=(errors.PhotoDeletedError,),
 )
 async def list_duplicates(request: web.Request) -> web.Response:
     """List duplicates of a photo."""
-    photos, public_url = request.app[SERVICES].photos, request.app[PUBLIC_URL]
+    photos, public_url = request.app[SERVICES].stores.photos, request.app[PUBLIC_URL]
     photo = await photos.get(request.match_info["id"])
     if photo.status is PhotoStatus.DELETED:
         raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")

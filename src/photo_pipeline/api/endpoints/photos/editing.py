@@ -8,6 +8,7 @@ import structlog
 from aiohttp import ETag, hdrs, web
 from pydantic import BaseModel, ConfigDict, Field
 
+from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
@@ -26,7 +27,6 @@ from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.errors import FieldTooLargeError, PhotoDeletedError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
@@ -68,16 +68,16 @@ class Edits(BaseModel):
     def values(self) -> dict[str, Any]:
         """Return the given fields as status documents store them.
 
-        Raises FieldTooLargeError or InvalidRequestError.
+        Raises errors.FieldTooLargeError or InvalidRequestError.
         """
         typed = ";".join(self.keywords or ()).split(";")  # as renditions separate them
         words = list(dict.fromkeys(filter(None, map(one_line, typed))))
         if len("; ".join(words)) > MAX_FIELD:
-            raise FieldTooLargeError(f"keywords are longer than {MAX_FIELD} characters")
+            raise errors.FieldTooLargeError(f"keywords are longer than {MAX_FIELD} characters")
         metadata = self.metadata or {}
         check_metadata(metadata)
         if len(json.dumps(metadata, ensure_ascii=False).encode()) > FIELD_BYTES:
-            raise FieldTooLargeError(f"metadata is longer than {FIELD_BYTES} bytes")
+            raise errors.FieldTooLargeError(f"metadata is longer than {FIELD_BYTES} bytes")
         values = {
             "alt_text": parse_alt_text(self.alt_text or ""),
             "headline": one_line(self.headline or "") or None,
@@ -128,7 +128,7 @@ _MERGING: Final = json_body(
     parameters=(ID, IF_MATCH),
     body=_REPLACING | {"content": _REPLACING["content"] | {MERGE_PATCH: _MERGING["content"][JSON]}},
     responses={200: Response("The status document with the new values.", StatusDocument, NO_CACHE)},
-    errors="photo_deleted field_too_large precondition_failed",
+    errors=(errors.PhotoDeletedError, errors.FieldTooLargeError, errors.PreconditionFailedError),
 )
 async def edit_photo(request: web.Request) -> web.Response:
     """Change texts and metadata."""
@@ -136,18 +136,18 @@ async def edit_photo(request: web.Request) -> web.Response:
     merging = request.content_type == MERGE_PATCH
     edits = {} if merging else body.values()
     services, by = request.app[SERVICES], caller_of(request).name
-    photo = await services.photos.get(request.match_info["id"])
+    photo = await services.stores.photos.get(request.match_info["id"])
     applied = False
     while not applied:  # the photo has changed meanwhile: decide again
         if photo.status is PhotoStatus.DELETED:
-            raise PhotoDeletedError(f"photo {photo.id} was deleted")
+            raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
         require_match(request, photo)
         if merging:
             edits = body.merged_into(photo).values()
         if not edits:
             break
         change = photo_edited(photo, edits, by=by, at=utc_now())
-        result = await services.photos.apply(photo.id, photo.run, change)
+        result = await services.stores.photos.apply(photo.id, photo.run, change)
         photo, applied = result.photo, result.applied
     if applied:
         log.info("photo.edited", photo_id=photo.id, fields=sorted(edits))

@@ -91,7 +91,7 @@ async def _find(
     """Count the photos of each label that *prefix* begins in *language*."""
     names = label_names()
     named = names.labels_like(language, prefix)[:MAX_NAMED]
-    counts = await services.photos.counts.by_tag(prefix, named)
+    counts = await services.stores.photos.counts.by_tag(prefix, named)
     # Who types "ca" in Spanish means "caballo", and not the English name of "gato".
     found = {
         name: photos
@@ -107,7 +107,7 @@ async def _combine(
     names: Sequence[str] = sorted(found, key=lambda name: -found[name])[:MAX_COMBINED]
     counts = await asyncio.gather(
         *(
-            services.photos.counts.selected(replace(selection, tags=(*selection.tags, name)))
+            services.stores.photos.counts.selected(replace(selection, tags=(*selection.tags, name)))
             for name in names
         )
     )

@@ -1,6 +1,7 @@
 """List photos, and search them."""
 
 from dataclasses import replace
+from functools import partial
 from typing import Annotated, Any, Final
 
 from aiohttp import web
@@ -12,7 +13,7 @@ from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.views.summary import PhotoSummary, summary
-from photo_pipeline.http.paging import PhotoPageQuery, page_response
+from photo_pipeline.http.paging import PhotoPageQuery, page_response, read_page
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf, read_query
 
@@ -62,14 +63,14 @@ async def list_photos(request: web.Request) -> web.Response:
     """List photos."""
     query = read_query(request, ListQuery)
     services = request.app[SERVICES]
-    # One more than requested, to know whether there is a next page.
     selection = replace(
         selection_of(query, services), before=query.cursor, oldest_first=query.order == OLDEST
     )
-    found = await services.photos.page(selection, query.limit + 1)
-    shown = found[: query.limit]
-    cursor = shown[-1].sort_key if len(found) > query.limit else None
+    read = partial(services.stores.photos.page, selection)
+    shown, cursor = await read_page(read, query.limit, lambda photo: photo.sort_key)
     items = [summary(photo, request.app[PUBLIC_URL]) for photo in shown]
-    total = {"total": await services.photos.counts.selected(selection)} if query.count else {}
+    total = (
+        {"total": await services.stores.photos.counts.selected(selection)} if query.count else {}
+    )
     page = PhotoPage(items=items, next_cursor=cursor, **total)
     return page_response(request, "/photos", page, cursor)

@@ -59,14 +59,20 @@ class ReprocessBody(BaseModel):
         new_alt_text={"alt_text": "Two spaniels look out of a window"},
     ),
     responses={202: Response("Accepted.", Accepted, STATUS_ADDRESS)},
-    errors="photo_deleted not_finished stage_not_reusable unknown_preset unknown_stage "
-    "detection_unavailable",
+    errors=(
+        errors.PhotoDeletedError,
+        errors.NotFinishedError,
+        errors.StageNotReusableError,
+        errors.UnknownPresetError,
+        errors.UnknownStageError,
+        errors.DetectionUnavailableError,
+    ),
 )
 async def reprocess_photo(request: web.Request) -> web.Response:
     """Process a photo again."""
     body = await read_body(request, ReprocessBody, limit=REPROCESS_BODY_BYTES)
     services = request.app[SERVICES]
-    photo = await services.photos.get(request.match_info["id"])
+    photo = await services.stores.photos.get(request.match_info["id"])
     applied = False
     while not applied:  # a concurrent request has changed the photo: decide again
         preset = services.plans.usable(_preset(services.plans.presets, photo, body.preset))
@@ -76,10 +82,10 @@ async def reprocess_photo(request: web.Request) -> web.Response:
             pipeline=services.plans.stages_of(preset),
             from_stage=body.from_stage,
             alt_text=parse_alt_text(body.alt_text or ""),
-            blocklist_label=await label_to_hold(photo, services.blocklist),
+            blocklist_label=await label_to_hold(photo, services.stores.blocklist),
             at=utc_now(),
         )
-        result = await services.photos.apply(photo.id, photo.run, change)
+        result = await services.stores.photos.apply(photo.id, photo.run, change)
         photo, applied = result.photo, result.applied
     log.info("photo.requeued", photo_id=photo.id, run=photo.run, preset=photo.preset.name)
     start_processing(services, photo)

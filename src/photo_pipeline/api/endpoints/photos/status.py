@@ -110,7 +110,7 @@ async def _wait_for_outcome(request: web.Request, photo_id: str, wait_s: float) 
     # Subscribe before reading, so that no change is missed between the two.
     with services.hint_router.subscribe(photo_id) as inbox:
         while True:
-            photo = await services.photos.get(photo_id)
+            photo = await services.stores.photos.get(photo_id)
             left = deadline - loop.time()
             disconnected = services.stopping.is_set() or request.transport is None
             if photo.status in TERMINAL or left <= 0 or disconnected:

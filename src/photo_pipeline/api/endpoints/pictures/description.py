@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from photo_pipeline import errors
 from photo_pipeline.api.contract.endpoint import Response
 from photo_pipeline.api.contract.parts import EXAMPLES, header, in_header
 from photo_pipeline.api.contract.schemas import Json
@@ -84,6 +85,10 @@ CONDITIONS: Final = (
     in_header("If-Match", "The `ETag` that the file must have.", _ETAG),
 )
 FILE_ERRORS: Final = (
-    "missing_blob photo_deleted precondition_failed range_not_satisfiable store_unavailable "
-    "storage_unavailable"
+    errors.MissingBlobError,
+    errors.PhotoDeletedError,
+    errors.PreconditionFailedError,
+    errors.RangeNotSatisfiableError,
+    errors.StoreUnavailableError,
+    errors.BlobUnavailableError,
 )

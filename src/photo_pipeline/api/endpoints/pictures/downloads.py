@@ -94,8 +94,16 @@ _ANSWER: Final = Response(
     },
 )
 _ERRORS: Final = (
-    "unknown_photo photo_deleted unknown_rendition not_ready withheld held awaiting_detection "
-    "invalid_signature store_unavailable storage_unavailable"
+    errors.UnknownPhotoError,
+    errors.PhotoDeletedError,
+    errors.UnknownRenditionError,
+    errors.NotReadyError,
+    errors.WithheldError,
+    errors.HeldError,
+    errors.AwaitingDetectionError,
+    errors.InvalidSignatureError,
+    errors.StoreUnavailableError,
+    errors.BlobUnavailableError,
 )
 
 
@@ -145,7 +153,7 @@ async def prepare_download(request: web.Request) -> web.Response:
         picture=body.picture,
         expires_at=utc_now() + LIFETIME,
     )
-    await request.app[SERVICES].downloads.add(download)
+    await request.app[SERVICES].stores.downloads.add(download)
     answer = DownloadDocument(
         url=request.app[PUBLIC_URL].http(f"/downloads/{token}"),
         photos=len(download.photos),
@@ -162,12 +170,12 @@ async def prepare_download(request: web.Request) -> web.Response:
     "Return the ZIP file of a prepared download, as `POST /photos/download` does.",
     parameters=(in_path("id", "The last part of the address.", _EXAMPLE),),
     responses={200: _ANSWER},
-    errors="unknown_download store_unavailable",
+    errors=(errors.UnknownDownloadError, errors.StoreUnavailableError),
     allow_head=False,
 )
 async def fetch_download(request: web.Request) -> web.StreamResponse:
     """Fetch a prepared download."""
-    download = await request.app[SERVICES].downloads.find(request.match_info["id"])
+    download = await request.app[SERVICES].stores.downloads.find(request.match_info["id"])
     if download is None:
         raise errors.UnknownDownloadError("there is no such download (any more): begin it again")
     return await _send(request, _zip(request, download.photos, download.picture))
@@ -186,7 +194,7 @@ async def _checked(request: web.Request, body: DownloadBody) -> Zip:
 def _zip(request: web.Request, photo_ids: Sequence[str], picture: str) -> Zip:
     services = request.app[SERVICES]
     return Zip(
-        photos=services.photos,
+        photos=services.stores.photos,
         blobs=services.blobs,
         photo_ids=photo_ids,
         find=partial(_find, request, picture),

@@ -53,7 +53,7 @@ from photo_pipeline.urls.signed_urls import EXPIRY, SIGNATURE
 
 log = structlog.get_logger()
 
-_HELD: Final = "withheld held awaiting_detection"
+_HELD: Final = (errors.WithheldError, errors.HeldError, errors.AwaitingDetectionError)
 _DATES: Final = "Conditions on dates are ignored; use `ETag`."
 _SIGNED: Final = (
     in_query(EXPIRY, "When a signed address expires, in Unix seconds.", TEXT),
@@ -74,7 +74,7 @@ _SIGNED: Final = (
             CONFIRMED_CACHE,
         )
     ),
-    errors=f"{FILE_ERRORS} {_HELD} invalid_signature signature_expired",
+    errors=(*FILE_ERRORS, *_HELD, errors.InvalidSignatureError, errors.SignatureExpiredError),
 )
 async def get_original(request: web.Request) -> web.StreamResponse:
     """Fetch the original."""
@@ -125,7 +125,14 @@ async def get_original(request: web.Request) -> web.StreamResponse:
             headers={"Location": header("Its address.", f"/photos/{PHOTO_ID}/w960")},
         )
     },
-    errors=f"{FILE_ERRORS} {_HELD} unknown_rendition not_ready invalid_signature signature_expired",
+    errors=(
+        *FILE_ERRORS,
+        *_HELD,
+        errors.UnknownRenditionError,
+        errors.NotReadyError,
+        errors.InvalidSignatureError,
+        errors.SignatureExpiredError,
+    ),
 )
 async def get_rendition(request: web.Request) -> web.StreamResponse:
     """Fetch a rendition."""
@@ -145,7 +152,7 @@ async def get_rendition(request: web.Request) -> web.StreamResponse:
         *CONDITIONS,
     ),
     responses=file_responses(header("Caches must not store it.", REVIEW_CACHE)),
-    errors=f"{FILE_ERRORS} unknown_rendition not_moderated",
+    errors=(*FILE_ERRORS, errors.UnknownRenditionError, errors.NotModeratedError),
 )
 async def get_reviewed_picture(request: web.Request) -> web.StreamResponse:
     """Fetch a picture under review."""
@@ -168,7 +175,7 @@ async def _respond(
 
 
 async def _photo(request: web.Request) -> Photo:
-    photo = await request.app[SERVICES].photos.get(request.match_info["id"])
+    photo = await request.app[SERVICES].stores.photos.get(request.match_info["id"])
     check_exists(photo)
     return photo
 

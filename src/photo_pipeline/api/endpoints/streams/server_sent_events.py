@@ -75,7 +75,7 @@ class _EventStream(EventSourceResponse):
         ),
         204: Response("You have received all events."),
     },
-    errors="invalid_request overloaded",
+    errors=(errors.InvalidRequestError, errors.OverloadedError),
     allow_head=False,
 )
 @refuse_near_fd_limit
@@ -93,7 +93,7 @@ async def stream_events(request: web.Request) -> web.StreamResponse:
     if since is None:
         since = read_revision(request.query.get("since"), "since")
     try:
-        photo = await request.app[SERVICES].photos.get(photo_id)
+        photo = await request.app[SERVICES].stores.photos.get(photo_id)
     except errors.RetryableError:
         if last is None:
             raise
@@ -126,7 +126,7 @@ async def _send(
     try:
         with services.hint_router.subscribe(photo_id) as inbox:
             async for frame in stream_photo(
-                services.photos,
+                services.stores.photos,
                 inbox,
                 photo_id,
                 since,

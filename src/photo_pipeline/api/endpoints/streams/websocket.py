@@ -49,7 +49,7 @@ _OPEN: Final = {101: Response("The WebSocket is open.")}
     ONE_PHOTO,
     parameters=(ID, SINCE),
     responses=_OPEN,
-    errors="invalid_request overloaded",
+    errors=(errors.InvalidRequestError, errors.OverloadedError),
     allow_head=False,
 )
 @refuse_near_fd_limit
@@ -61,10 +61,10 @@ async def stream_status(request: web.Request) -> web.WebSocketResponse:
     services, photo_id = request.app[SERVICES], request.match_info["id"]
     since = read_revision(request.query.get("since"), "since")
     # Before the upgrade, so that an unknown photo gives a plain 404.
-    check_since(await services.photos.get(photo_id), since)
+    check_since(await services.stores.photos.get(photo_id), since)
     with services.hint_router.subscribe(photo_id) as inbox:
         frames = stream_photo(
-            services.photos,
+            services.stores.photos,
             inbox,
             photo_id,
             since,
@@ -91,7 +91,7 @@ async def stream_status(request: web.Request) -> web.WebSocketResponse:
         ),
     ),
     responses=_OPEN,
-    errors="invalid_request overloaded",
+    errors=(errors.InvalidRequestError, errors.OverloadedError),
     allow_head=False,
 )
 @refuse_near_fd_limit
@@ -106,9 +106,11 @@ async def stream_all(request: web.Request) -> web.WebSocketResponse:
     summaries = services.summaries if with_photos else None
     with services.change_feed.subscribe() as inbox:
         # A hundred pages that connect again after a restart need one snapshot, not a hundred.
-        read = partial(read_snapshot, services.photos, public_url)
+        read = partial(read_snapshot, services.stores.photos, public_url)
         snapshot = partial(services.recent.share, "newest photos", read)
-        frames = stream_all_photos(services.photos, inbox, since, public_url, summaries, snapshot)
+        frames = stream_all_photos(
+            services.stores.photos, inbox, since, public_url, summaries, snapshot
+        )
         return await _serve(request, frames)
 
 

@@ -3,6 +3,7 @@
 from datetime import timedelta
 from typing import Final
 
+from photo_pipeline import errors
 from photo_pipeline.api.contract.parts import JSON, header, in_header
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.uploading.fields import DEEPEST_METADATA, FIELD_BYTES, MAX_ALT_TEXT_LENGTH
@@ -102,9 +103,20 @@ REPLAYED_ANSWER: Final[Json] = {
     REPLAYED: header(f"An earlier request with this `{KEY}` was accepted.", "true", required=False)
 }
 REFUSALS: Final = (
-    "field_too_large stalled_upload unsupported_format empty_file unreadable_image "
-    "too_many_pixels unknown_preset idempotency_key_reused store_unavailable "
-    "storage_unavailable detection_unavailable overloaded storage_full daily_limit"
+    errors.FieldTooLargeError,
+    errors.StalledUploadError,
+    errors.UnsupportedFormatError,
+    errors.EmptyFileError,
+    errors.UnreadableImageError,
+    errors.TooManyPixelsError,
+    errors.UnknownPresetError,
+    errors.KeyReusedError,
+    errors.StoreUnavailableError,
+    errors.BlobUnavailableError,
+    errors.DetectionUnavailableError,
+    errors.OverloadedError,
+    errors.StorageFullError,
+    errors.DailyLimitError,
 )
 IDEMPOTENCY_KEY: Final = in_header(
     KEY,

@@ -4,6 +4,7 @@ from functools import partial
 
 from aiohttp import web
 
+from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import UPLOAD
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
@@ -56,7 +57,7 @@ from photo_pipeline.domain.presets.metadata import SENT
         *("metadata", "background"),
     ),
     responses={202: Response("Accepted.", Accepted, {**STATUS_ADDRESS, **REPLAYED_ANSWER})},
-    errors=f"{REFUSALS} request_in_progress preset_not_allowed",
+    errors=(*REFUSALS, errors.RequestInProgressError, errors.PresetNotAllowedError),
 )
 async def upload_photo(request: web.Request) -> web.Response:
     """Upload a photo."""

@@ -149,7 +149,12 @@ _QUERY: Final = f"?{TOKEN}=Vb3…"
             {"Location": header("The upload address.", f"/uploads/{PHOTO_ID}{_QUERY}"), **NO_STORE},
         )
     },
-    errors="unknown_preset preset_not_allowed daily_limit detection_unavailable",
+    errors=(
+        errors.UnknownPresetError,
+        errors.PresetNotAllowedError,
+        errors.DailyLimitError,
+        errors.DetectionUnavailableError,
+    ),
 )
 async def create_upload_address(request: web.Request) -> web.Response:
     """Create an upload address."""
@@ -162,7 +167,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
         )
     sender = Sender.of_caller(caller_of(request))
     preset = sender.preset(services.plans, body.preset)
-    await sender.check_daily_limit(services.upload_counts)
+    await sender.check_daily_limit(services.stores.upload_counts)
     token, digest = make_token()
     address = UploadUrl(
         photo_id=new_photo_id(),
@@ -175,7 +180,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
         sender=sender.name,
         max_per_day=sender.limits.max_per_day,
     )
-    await services.upload_urls.add(address)
+    await services.stores.upload_urls.add(address)
     answer = UploadAddressDocument(
         id=address.photo_id,
         url=public_url.http(f"/uploads/{address.photo_id}?{TOKEN}={token}"),
@@ -211,8 +216,13 @@ async def create_upload_address(request: web.Request) -> web.Response:
             },
         )
     },
-    errors="unknown_upload_address upload_address_used upload_address_expired "
-    f"upload_in_progress {REFUSALS}",
+    errors=(
+        errors.UnknownUploadAddressError,
+        errors.UploadAddressUsedError,
+        errors.UploadAddressExpiredError,
+        errors.UploadInProgressError,
+        *REFUSALS,
+    ),
 )
 async def upload_to_address(request: web.Request) -> web.Response:
     """Upload a photo at an upload address.
@@ -221,7 +231,7 @@ async def upload_to_address(request: web.Request) -> web.Response:
     most uploads without reading them. With an idempotency key it may be the same upload again.
     """
     address = await upload_url(request)
-    if await find_photo(request.app[SERVICES].photos, address.photo_id):
+    if await find_photo(request.app[SERVICES].stores.photos, address.photo_id):
         if KEY not in request.headers:
             raise errors.UploadAddressUsedError
     elif address.expires_at <= utc_now():

@@ -1,0 +1,34 @@
+"""The stores that keep their data in the database."""
+
+import asyncio
+from dataclasses import dataclass, fields
+
+from photo_pipeline.storage import interfaces
+from photo_pipeline.storage.blocklist import Blocklist
+from photo_pipeline.storage.dead_letters import DeadLetters
+from photo_pipeline.storage.delivery_log import DeliveryLog
+from photo_pipeline.storage.photos import Photos
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Stores:
+    """One store for each collection. Each must have a method ``ensure_indexes``."""
+
+    photos: Photos
+    deliveries: DeliveryLog
+    idempotency: interfaces.IdempotencyKeys
+    sessions: interfaces.Sessions
+    upload_urls: interfaces.UploadUrls
+    upload_counts: interfaces.UploadCounts
+    downloads: interfaces.Downloads
+    batches: interfaces.Batches
+    dead_letters: DeadLetters
+    jobs: interfaces.Jobs
+    blocklist: Blocklist
+
+    async def ensure_indexes(self) -> None:
+        """Create the missing indexes of all stores; a failure of one does not stop the others."""
+        calls = [getattr(self, field.name).ensure_indexes() for field in fields(self)]
+        for result in await asyncio.gather(*calls, return_exceptions=True):
+            if isinstance(result, BaseException):
+                raise result
