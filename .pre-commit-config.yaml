@@ -12,3 +12,8 @@ repos:
         entry: .venv/bin/ruff format --force-exclude
         language: system
         types: [python]
+      - id: biome
+        name: biome check
+        entry: .venv/bin/node node_modules/.bin/biome check --write --no-errors-on-unmatched
+        language: system
+        types_or: [javascript, ts, css]

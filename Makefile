@@ -8,6 +8,9 @@ SAMPLES := $(filter-out %.json %.md,$(wildcard samples/*))
 LOCKS  := deploy/requirements
 TEST_PROCESSES ?= 3
 NEWEST_PYTHON := 3.14
+# Node comes from the virtual environment, its tools from package-lock.json.
+NODE_TOOLS := node_modules/.installed
+WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 
 .DEFAULT_GOAL := help
 .PHONY: bench byte-code check clean compose-check coverage demo format help lock run servers
@@ -32,7 +35,7 @@ test: ## Run linters, type checks and all tests except the long ones
 	@$(MAKE) --no-print-directory --jobs=2 test-programs check byte-code
 	$(BIN)/python -m pytest $(SIDE_BY_SIDE) -m "not long"
 
-test-quick: $(VENV)/.dev ## Run the tests that need no server, browser or model; T=path runs a part
+test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the tests that need no server, browser or model; T=path runs a part
 	PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest -q -m quick \
 		$(or $(T),--numprocesses=auto --dist=loadfile tests/unit)
 
@@ -40,14 +43,15 @@ test-newest: $(VENV)/.dev ## Run the quick tests on the newest supported Python
 	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
 		$(MAKE) --no-print-directory test-quick PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
 
-coverage: $(VENV)/.dev test-programs byte-code ## Measure branch coverage, also in child processes; T=path
+coverage: $(VENV)/.dev $(NODE_TOOLS) test-programs byte-code ## Measure branch coverage, also in child processes; T=path
 	$(BIN)/coverage erase
 	$(BIN)/coverage run -m pytest $(SIDE_BY_SIDE) -m "not long" $(T); tests=$$?; \
 		$(BIN)/coverage combine -q && $(BIN)/coverage html -q && $(BIN)/coverage report && exit $$tests
 
-format: $(VENV)/.dev ## Format the code, and sort imports
+format: $(VENV)/.dev $(NODE_TOOLS) ## Format the code, and sort imports
 	$(BIN)/ruff check --select I --fix
 	$(BIN)/ruff format
+	$(WITH_NODE) biome check --write --linter-enabled=false
 
 # Hundreds of processes start, and may keep no byte code (PYTHONDONTWRITEBYTECODE). Errors in tests
 # are for pytest itself to report.
@@ -119,6 +123,10 @@ $(VENV)/.dev: $(VENV)/.python $(LOCKS)/dev.lock $(LOCKS)/uv.lock pyproject.toml
 	$(BIN)/python -m pip install --quiet --no-deps --no-build-isolation -e .
 	@touch $@ $(VENV)/.embedded
 
+$(NODE_TOOLS): package.json package-lock.json | $(VENV)/.dev
+	$(WITH_NODE) npm ci --loglevel=error
+	@touch $@
+
 $(VENV)/.bench: $(VENV)/.embedded $(LOCKS)/bench.lock
 	$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/bench.lock
 	@touch $@
@@ -136,4 +144,4 @@ test-programs: servers ## Install Chromium, nginx and other programs for the tes
 
 clean: ## Delete the virtual environment and the demo data
 	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) $(DATA) htmlcov .coverage*
-	rm -rf .mypy_cache .ruff_cache .pytest_cache .import_linter_cache
+	rm -rf node_modules build .mypy_cache .ruff_cache .pytest_cache .import_linter_cache
