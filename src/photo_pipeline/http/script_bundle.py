@@ -1,8 +1,10 @@
-"""Join JavaScript modules into one script, so that a browser needs one request for all of them.
+"""Minify scripts and style sheets, and bundle JavaScript modules into one script.
 
-The modules use a part of the language only: ``import { a, b as c } from "./path.js";``, and exports
-that begin a line (``export const``, ``function``, ``async function`` and ``class``). They neither
-import one another in a circle nor await anything at the top level.
+This is written by hand so that users need neither Node nor a build step, and rjsmin changes
+template literals. Tests compare the result with that of esbuild.
+
+Modules may use ``import { a, b as c } from "./path.js";``, and exports of one name that begin a
+line (``export const``, ``function``, ``async function``, ``class``), but no top-level ``await``.
 """
 
 import posixpath
@@ -10,6 +12,17 @@ import re
 from collections.abc import Mapping
 from typing import Final
 
+_STRING: Final = r""""(?:\\[\s\S]|[^"\\\n])*"|'(?:\\[\s\S]|[^'\\\n])*'"""
+_COMMENT: Final = r"/\*(?>[\s\S]*?\*/)"
+_REGEX: Final = r"(?:[(,=:\[!&|?>;]|\breturn)\s*/(?![/*])(?:\\.|\[(?:\\.|[^]\\])*]|[^/\\\n[])+/"
+"""A regex literal with the token before it, which distinguishes it from a division."""
+_SCRIPT_TOKEN: Final = re.compile(
+    rf"(?P<spare>^ *(?://.*|{_COMMENT})?\n|^ +| *//.*)|(?P<comment>{_COMMENT})"
+    rf"|{_STRING}|{_REGEX}|[`{{}}]",
+    re.MULTILINE,
+)
+_TEMPLATE_TEXT: Final = re.compile(r"(?:\\.|[^\\])*?(?:`|\$\{)", re.DOTALL)
+_STYLE_TOKEN: Final = re.compile(rf"({_STRING})|\s*([{{}};,])\s*|(\s)\s*|{_COMMENT}\s*")
 _IMPORT: Final = re.compile(r'^import\s*\{([^}]*)\}\s*from\s*"(\.[^"]+)";\n?', re.MULTILINE)
 _EXPORT: Final = re.compile(
     r"^export (?=(?:const|(?:async )?function\*?|class) ?(\w+))", re.MULTILINE
@@ -17,41 +30,61 @@ _EXPORT: Final = re.compile(
 _UNKNOWN: Final = re.compile(r"^(?:import|export)\b.*", re.MULTILINE)
 
 
-def join_modules(entry: str, modules: Mapping[str, str]) -> str:
-    """Return a script that does what the module *entry* does; *modules* have their texts by path.
+def minify_style(text: str) -> str:
+    """Remove comments and redundant white space from CSS."""
+    return _STYLE_TOKEN.sub(r"\1\2\3", text)
 
-    Raises ValueError if a module is missing, imports itself through others, or uses anything else.
+
+def minify_script(text: str) -> str:
+    """Remove comments and indentation from JavaScript; literals stay as they are."""
+    kept, at = [], 0
+    in_template: list[bool] = []  # for each open brace, whether it is that of a "${"
+    while token := _SCRIPT_TOKEN.search(text, at):
+        start, at = at, token.end()
+        if token[0] == "{":
+            in_template.append(False)
+        elif token[0] == "`" or (token[0] == "}" and in_template.pop()):
+            if not (template := _TEMPLATE_TEXT.match(text, at)):
+                raise ValueError(f"unterminated template literal: {text[at : at + 40]!r}")
+            at = template.end()
+            in_template += [True] if template[0].endswith("{") else []
+        kept.append(text[start : token.start() if token.lastgroup else at])
+        if token["comment"]:  # it separates tokens, and a line break in it ends a statement
+            kept.append("\n" if "\n" in token[0] else " ")
+    return "".join(kept) + text[at:]
+
+
+def join_modules(entry: str, modules: Mapping[str, str]) -> str:
+    """Bundle the module *entry* with its imports; *modules* maps paths to source code.
+
+    Raises ValueError for a missing module or export, an import cycle, or unsupported syntax.
     """
-    names: dict[str, str] = {}  # of the constants that hold the exports of a module
+    names: dict[str, str] = {}  # of the constants that hold the exports of each module
+    exports: dict[str, list[str]] = {}
     parts: list[str] = []
 
     def add(path: str, importers: tuple[str, ...]) -> None:
         if path in importers:
-            raise ValueError(f"modules import one another: {' > '.join((*importers, path))}")
+            raise ValueError(f"import cycle: {' > '.join((*importers, path))}")
         if path in names:
             return
         if path not in modules:
-            raise ValueError(f"{importers[-1] if importers else 'nothing'} imports {path}")
-        text = modules[path]
-        imports = [
-            (wanted, posixpath.normpath(posixpath.join(posixpath.dirname(path), source)))
-            for wanted, source in _IMPORT.findall(text)
-        ]
-        for _, source in imports:
+            raise ValueError(f"missing module: {' > '.join((*importers, path))}")
+        imports = ""
+        for wanted, relative in _IMPORT.findall(modules[path]):
+            source = posixpath.normpath(posixpath.join(posixpath.dirname(path), relative))
             add(source, (*importers, path))
-        names[path] = f"$module{len(names)}"
-        taken = "".join(
-            f"const {{{wanted.replace(' as ', ': ')}}} = {names[source]};\n"
-            for wanted, source in imports
-        )
-        body = _IMPORT.sub("", text)
-        exported = _EXPORT.findall(body)
+            if missing := set(re.findall(r"(\w+)(?: as \w+)?", wanted)) - set(exports[source]):
+                raise ValueError(f"{path}: {source} does not export {', '.join(sorted(missing))}")
+            imports += f"const {{{wanted.replace(' as ', ': ')}}} = {names[source]};\n"
+        body = _IMPORT.sub("", modules[path])
+        names[path], exports[path] = f"$module{len(names)}", _EXPORT.findall(body)
         body = _EXPORT.sub("", body)
         if unknown := _UNKNOWN.search(body):
-            raise ValueError(f"{path}: cannot join {unknown[0]!r}")
+            raise ValueError(f"{path}: unsupported syntax: {unknown[0]!r}")
         parts.append(
-            f"// {path}\nconst {names[path]} = (() => {{\n{taken}{body}"
-            f"return {{ {', '.join(exported)} }};\n}})();\n"
+            f"// {path}\nconst {names[path]} = (() => {{\n{imports}{body}"
+            f"return {{ {', '.join(exports[path])} }};\n}})();\n"
         )
 
     add(entry, ())

@@ -1,16 +1,12 @@
-"""Serve the page for people: ``/`` and the files below ``/page``.
+"""Serve the web UI: ``/`` and the files below ``/page``.
 
-Every address in the page is relative, so that a proxy may serve it below a path prefix. The
-address of each file contains a digest of all of them. A new version thus has new addresses, and
-caches may keep every file forever.
-
-All scripts are one file, and so are all style sheets: on a slow network, each further request costs
-more than its bytes.
+All its URLs are relative, so that a proxy may serve it below a path prefix. Each file's URL has a
+digest of all files, so that caches may keep them forever. Scripts and style sheets are bundled,
+because on a slow network a request costs more than its bytes.
 """
 
 import asyncio
 import json
-import re
 from collections.abc import Mapping
 from functools import cache
 from importlib.resources import files
@@ -25,7 +21,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.languages import LABELS, label_names, languages
 from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.script_bundle import join_modules
+from photo_pipeline.http.script_bundle import join_modules, minify_script, minify_style
 from photo_pipeline.http.static_files import (
     IMMUTABLE,
     REVALIDATE,
@@ -35,27 +31,24 @@ from photo_pipeline.http.static_files import (
     read_file,
 )
 
-_PICTURES: Final = "'self' blob: data:"  # uploads before they have arrived; placeholders
+_PICTURES: Final = "'self' blob: data:"  # previews of uploads; placeholders
 
 _FOLDER: Final = "page"
 _INDEX: Final = "index.html"
 _SCRIPT: Final = "app.js"
 _STYLE: Final = "app.css"
 _FIRST_SHEET: Final = "style/base.css"  # the others refine it
-_LANGUAGES: Final = "words/languages.js"
-_SPARE: Final = re.compile(r"^ *(?://.*|/\*.*\*/$)?| // .*", re.MULTILINE)
-"""Indentation and comments, which browsers need not load. No code of the page contains " // "."""
-
+_LANGUAGES: Final = "parts/languages.js"
 _TYPES: Final = {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
 
-@Endpoint("GET /", PUBLIC)  # the page asks for a key itself
+@Endpoint("GET /", PUBLIC)  # the web UI has its own sign-in
 async def get_page(request: web.Request) -> web.Response:
-    """Return the page to browsers, and lead programs to the documentation."""
+    """Return the web UI to browsers, and redirect other clients to the documentation."""
     prefix = request.app[PUBLIC_URL].path
     if "text/html" not in request.headers.get(hdrs.ACCEPT, ""):
         response = web.Response(status=302, headers={hdrs.LOCATION: f"{prefix}/docs"})
-    elif not request.path.endswith("/"):  # addresses relative to it would lack the prefix
+    elif not request.path.endswith("/"):  # relative URLs would lack the prefix
         response = web.Response(status=302, headers={hdrs.LOCATION: f"{prefix}/"})
     else:
         response = file_response(request, await asyncio.to_thread(_index), "text/html", REVALIDATE)
@@ -65,7 +58,7 @@ async def get_page(request: web.Request) -> web.Response:
 
 
 def content_policy(services: Services) -> str:
-    """Return the Content-Security-Policy of the page, which may load redirected pictures."""
+    """Return the Content-Security-Policy of the web UI, which allows redirected pictures."""
     links = services.picture_links
     return page_policy(
         styles="'self'", pictures=f"{_PICTURES} {links.origin}" if links else _PICTURES
@@ -74,7 +67,7 @@ def content_policy(services: Services) -> str:
 
 @Endpoint("GET /page/{version}/{file:.+}", PUBLIC)
 async def get_page_file(request: web.Request) -> web.Response:
-    """Return a file of the page."""
+    """Return a file of the web UI."""
     found = await asyncio.to_thread(_files)
     body = found.get(request.match_info["file"])
     if body is None:
@@ -87,23 +80,19 @@ async def get_page_file(request: web.Request) -> web.Response:
 
 @cache
 def _files() -> Mapping[str, bytes]:
-    """Return what browsers load, by its path: the script, the style sheet, and other files."""
+    """Return the served files by path: the script, the style sheet and the icon."""
     sources = dict(_walk(files("photo_pipeline").joinpath("web", _FOLDER), ""))
-    scripts = {path: _SPARE.sub("", text) for path, text in sources.items() if _is(path, ".js")}
+    scripts = {path: minify_script(text) for path, text in sources.items() if path.endswith(".js")}
     scripts[_LANGUAGES] = f"export const LANGUAGES = {_languages()};\n"
-    sheets = [path for path in sources if _is(path, ".css") and path != _FIRST_SHEET]
-    found = {path: text for path, text in sources.items() if _is(path, ".svg")}
+    sheets = [path for path in sources if path.endswith(".css") and path != _FIRST_SHEET]
+    found = {path: text for path, text in sources.items() if path.endswith(".svg")}
     found[_SCRIPT] = join_modules(_SCRIPT, scripts)
-    found[_STYLE] = "".join(_SPARE.sub("", sources[path]) for path in (_FIRST_SHEET, *sheets))
+    found[_STYLE] = "".join(minify_style(sources[path]) for path in (_FIRST_SHEET, *sheets))
     return {path: text.encode() for path, text in found.items()}
 
 
-def _is(path: str, suffix: str) -> bool:
-    return PurePosixPath(path).suffix == suffix
-
-
 def _languages() -> str:
-    """Return the texts of all languages as JSON; of a label, the page needs only its name."""
+    """Return all locales as JSON, with one name for each label."""
     texts = {code: dict(each) for code, each in languages().items()}
     for code, each in texts.items():
         each[LABELS] = {label: label_names().name(code, label) for label in each.get(LABELS, ())}
@@ -122,12 +111,12 @@ def _walk(folder: Traversable, prefix: str) -> list[tuple[str, str]]:
 
 @cache
 def _version() -> str:
-    """Return the digest that stands in the addresses of the page's files."""
+    """Return the digest that versions the URLs of the files."""
     return digest(b"\0".join(_files().values()))
 
 
 @cache
 def _index() -> bytes:
-    """Return the page, with the current version in the addresses of its files."""
+    """Return index.html, with the current version in the URLs of its files."""
     page = read_file(f"{_FOLDER}/{_INDEX}").decode()
     return page.replace(f'"{_FOLDER}/', f'"{_FOLDER}/{_version()}/').encode()

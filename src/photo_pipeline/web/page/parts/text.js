@@ -1,6 +1,6 @@
 // Texts in the language of the reader. Each language is a file in words/; English has every text.
 
-import { LANGUAGES } from "../words/languages.js";
+import { LANGUAGES } from "./languages.js";
 import { remember, rememberedWord } from "./stored.js";
 
 const DEFAULT = "en";
