@@ -18,7 +18,8 @@ from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
-from photo_pipeline.imaging.watermark.arrangement import MAX_LOGO_BYTES, arrange
+from photo_pipeline.imaging.watermark.arrangement import arrange
+from photo_pipeline.imaging.watermark.logo import MAX_LOGO_BYTES
 from photo_pipeline.imaging.watermark.mark import logo_shape, text_shape
 from photo_pipeline.imaging.watermark.placement import Position
 from photo_pipeline.imaging.watermark.style import LEGIBLE, Tile, WatermarkStyle
@@ -429,7 +430,7 @@ def test_unmarked_pictures_can_be_withheld() -> None:
         {"text": "   "},
         {"text": "two\nlines"},
         {"text": "x" * 201},
-        {"text": "\u0e44\u0e17\u0e22"},  # Thai is in no typeface: would be empty boxes
+        {"text": "\u0e44\u0e17\u0e22"},  # Thai is in no font: would be empty boxes
         {"text": "\u200c\u200f"},
         {"text": "\u2800"},  # Braille without a dot
         {"opacity": 0},
@@ -472,7 +473,7 @@ def test_every_kind_of_space_separates_words(space: str) -> None:
 def test_errors_name_the_missing_characters() -> None:
     with pytest.raises(ValidationError, match=r"control characters: U\+000A, U\+200B"):
         WatermarkParameters(text="a\nb\u200b")
-    with pytest.raises(ValidationError, match="no typeface can draw: \u0e17"):
+    with pytest.raises(ValidationError, match="no font can draw: \u0e17"):
         WatermarkParameters(text="a\u0e17b")
 
 
@@ -481,7 +482,7 @@ def test_errors_name_the_rendition_and_field() -> None:
         WatermarkParameters.model_validate({"renditions": ["a", {"name": "b", "text": "\u0e17"}]})
     (fault,) = caught.value.errors()
     assert fault["loc"] == ("renditions", 1, "look", "text")
-    assert "no typeface can draw: \u0e17" in fault["msg"]
+    assert "no font can draw: \u0e17" in fault["msg"]
     with pytest.raises(ValidationError) as caught:
         WatermarkParameters.model_validate({"tile": {"gap": 9}})
     assert [fault["loc"] for fault in caught.value.errors()] == [("tile", "tile", "gap")]

@@ -36,7 +36,7 @@ def _drawable(text: str) -> str:
     if hidden:
         raise ValueError(f"text must not contain control characters: {', '.join(hidden)}")
     if missing := missing_glyphs(text):
-        raise ValueError(f"no typeface can draw: {missing}")
+        raise ValueError(f"no font can draw: {missing}")
     if needs_shaping(text) and not can_shape():
         raise ValueError("text with joined or right-to-left letters needs the library FriBiDi")
     if letters(text, REFERENCE_PX).getbbox() is None:
@@ -45,18 +45,18 @@ def _drawable(text: str) -> str:
 
 
 def _valid_logo(image: str) -> str:
-    # Only here, because decoding needs NumPy, and processes without a logo do without.
-    from photo_pipeline.imaging.watermark.arrangement import read_logo  # noqa: PLC0415
+    # Imported late, because decoding needs NumPy, which processes without a logo do not load.
+    from photo_pipeline.imaging.watermark.logo import read_logo  # noqa: PLC0415
 
     read_logo(image)
     return image
 
 
 class Tile(Parameters):
-    """A pattern of marks over the whole picture.
+    """A pattern of watermarks over the whole picture.
 
-    ``angle`` is in degrees, counterclockwise. ``gap`` is the distance between marks and between
-    lines, as a share of the mark's width.
+    ``angle`` is in degrees, counterclockwise. ``gap`` is the distance between watermarks and
+    between lines, as a share of the watermark's width.
     """
 
     angle: Annotated[float, Field(ge=-90, le=90)] = 30
@@ -68,7 +68,7 @@ def _as_table(tile: Any) -> Any:
 
 
 def _tiled(tile: Any) -> str:
-    """Choose how to read *tile*, so that errors are about that reading only."""
+    """Pick the union member for *tile*, so that errors describe only that member."""
     return "off" if tile is False else "tile"
 
 
@@ -92,7 +92,7 @@ def marked_name(rendition: str) -> str:
 
 
 class WatermarkStyle(Parameters):
-    """How to mark one rendition; ``stages/watermark.py`` describes each field."""
+    """The watermark of one rendition; ``stages/watermark.py`` describes each field."""
 
     text: Text = "© Photo Pipeline"
     image: Image64 | None = None
