@@ -1,4 +1,8 @@
-"""Encode and decode CBOR (RFC 8949), as far as C2PA manifests use it."""
+"""Encode and decode CBOR (RFC 8949), as far as C2PA manifests use it.
+
+Hand-written because uploads are untrusted: cbor2 resolves shared references, so a few bytes can
+decode to a cyclic list. This decoder ignores tags and limits the depth.
+"""
 
 import struct
 from typing import Any, Final
@@ -10,7 +14,7 @@ BYTES, TEXT, ARRAY, MAP, _TAG, SIMPLE = range(2, 8)
 FLOATS: Final = {25: ">e", 26: ">f", 27: ">d"}
 FALSE: Final = 20
 CONSTANTS: Final = (False, True, None)
-"""The values from FALSE on."""
+"""The simple values, starting at FALSE."""
 ONE_BYTE, EIGHT_BYTES = 24, 27
 """Smaller numbers are part of the head; the others follow it in 1, 2, 4 or 8 bytes."""
 
@@ -45,7 +49,7 @@ def _head(major: int, number: int) -> bytes:
 
 
 def smallest_alike(number: int) -> int:
-    """Return the smallest number that has as many bytes as *number*, which is not negative."""
+    """Return the smallest number whose encoding is as long as that of *number* (>= 0)."""
     return next(limit for limit in (1 << 32, 1 << 16, 1 << 8, ONE_BYTE, 0) if number >= limit)
 
 
@@ -63,7 +67,7 @@ def decode(data: bytes) -> Any:
 def _decode(data: bytes, at: int, depth: int) -> tuple[Any, int]:
     """Return the value at offset *at*, and the offset of the next one."""
     if not depth:
-        raise ValueError("invalid CBOR: too many levels")
+        raise ValueError("invalid CBOR: nested too deeply")
     major, small = data[at] >> 5, data[at] & 31
     if major == SIMPLE and small in FLOATS:
         (value,) = struct.unpack_from(FLOATS[small], data, at + 1)
@@ -74,7 +78,7 @@ def _decode(data: bytes, at: int, depth: int) -> tuple[Any, int]:
             return (-1 - number if major else number), at
         case 2 | 3:
             if at + number > len(data):
-                raise ValueError("invalid CBOR: cut short")
+                raise ValueError("invalid CBOR: truncated")
             text = data[at : at + number]
             return (text.decode() if major == TEXT else text), at + number
         case 4 | 5:
@@ -85,7 +89,7 @@ def _decode(data: bytes, at: int, depth: int) -> tuple[Any, int]:
             return (
                 items if major == ARRAY else dict(zip(items[::2], items[1::2], strict=True))
             ), at
-        case 6:  # a tag, such as of a date
+        case 6:  # a tag, such as that of a date
             return _decode(data, at, depth - 1)
         case _:
             return CONSTANTS[number - FALSE], at

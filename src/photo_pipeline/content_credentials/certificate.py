@@ -1,4 +1,4 @@
-"""Read the operator's certificate, and sign with its key: the same bytes every time."""
+"""Load the operator's certificate, and sign deterministically with its key."""
 
 from collections.abc import Sequence
 from datetime import UTC, datetime
@@ -26,17 +26,17 @@ CURVES: Final[dict[str, tuple[int, hashes.HashAlgorithm, int]]] = {
     "secp384r1": (-35, hashes.SHA384(), 48),
     "secp521r1": (-36, hashes.SHA512(), 66),
 }
-"""Algorithm in COSE, hash, and size of both numbers of a signature, by curve."""
+"""The COSE algorithm, the hash, and the byte length of r and s, by curve."""
 
 PrivateKey = ed25519.Ed25519PrivateKey | ec.EllipticCurvePrivateKey
 
 
 def sign_with(key: PrivateKey, message: bytes) -> bytes:
-    """Return the signature of *message* in the form of COSE."""
+    """Return the signature of *message* in COSE format."""
     if isinstance(key, ed25519.Ed25519PrivateKey):
         return key.sign(message)
     _, algorithm, size = CURVES[key.curve.name]
-    # Without a random number (RFC 6979), so that equal messages have equal signatures.
+    # Deterministic ECDSA (RFC 6979), so that equal messages have equal signatures.
     der = key.sign(message, ec.ECDSA(algorithm, deterministic_signing=True))
     return b"".join(number.to_bytes(size, "big") for number in decode_dss_signature(der))
 
@@ -52,19 +52,19 @@ def read_certificate(chain_file: Path, key_file: Path) -> Certificate:
         found = x509.load_pem_x509_certificates(pem)
     except ValueError as error:
         raise SettingsError("PHOTO_C2PA_CHAIN_FILE contains no certificate in PEM") from error
-    own = next((each for each in found if each.public_key() == key.public_key()), None)
-    if own is None:
+    leaf = next((each for each in found if each.public_key() == key.public_key()), None)
+    if leaf is None:
         raise SettingsError("PHOTO_C2PA_CHAIN_FILE has no certificate for PHOTO_C2PA_KEY_FILE")
-    chain = _chain(own, found)
+    chain = _chain(leaf, found)
     expires = min(each.not_valid_after_utc for each in chain)
     now = datetime.now(UTC)
-    if problem := _problem(own):
+    if problem := _problem(leaf):
         raise SettingsError(f"PHOTO_C2PA_CHAIN_FILE: the certificate {problem}")
     if expires <= now:
         raise SettingsError(f"PHOTO_C2PA_CHAIN_FILE: the certificate expired on {expires:%Y-%m-%d}")
-    if (begins := max(each.not_valid_before_utc for each in chain)) > now:
+    if (valid_from := max(each.not_valid_before_utc for each in chain)) > now:
         raise SettingsError(
-            f"PHOTO_C2PA_CHAIN_FILE: the certificate is not valid before {begins:%Y-%m-%d}"
+            f"PHOTO_C2PA_CHAIN_FILE: the certificate is not valid before {valid_from:%Y-%m-%d}"
         )
     encoded = [each.public_bytes(Encoding.DER) for each in chain]
     algorithm = ED25519 if isinstance(key, ed25519.Ed25519PrivateKey) else CURVES[key.curve.name][0]
@@ -99,9 +99,9 @@ def _read_key(path: Path) -> PrivateKey:
     )
 
 
-def _chain(own: x509.Certificate, found: Sequence[x509.Certificate]) -> list[x509.Certificate]:
-    """Return *own* and those of *found* that connect it with its root, without the root."""
-    chain = [own]
+def _chain(leaf: x509.Certificate, found: Sequence[x509.Certificate]) -> list[x509.Certificate]:
+    """Return *leaf* and its intermediate certificates from *found*, without the root."""
+    chain = [leaf]
     while issuer := next((each for each in found if each.subject == chain[-1].issuer), None):
         if issuer.subject == issuer.issuer or issuer in chain:
             break

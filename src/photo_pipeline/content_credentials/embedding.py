@@ -1,7 +1,7 @@
 """Insert and remove the manifest store of a JPEG, PNG or WebP (C2PA 2.2, annex A).
 
-``removed`` undoes ``inserted`` to the byte. So a stage that reads a signed rendition gets the same
-bytes as one that gets it before it is signed.
+``removed`` undoes ``inserted`` byte for byte, so a stage gets the same input whether or not the
+rendition was signed.
 """
 
 import struct
@@ -12,7 +12,7 @@ from typing import Final
 
 JPEG, PNG, WEBP = b"\xff\xd8\xff", b"\x89PNG\r\n\x1a\n", b"RIFF"
 MAGIC: Final = (JPEG, PNG, WEBP)
-"""How files begin into which a manifest store can be inserted."""
+"""The signatures of the formats that can embed a manifest store."""
 APP0, APP2, APP11, SOS = 0xE0, 0xE2, 0xEB, 0xDA
 TWO_PICTURES: Final = bytes.fromhex(
     "4d5046004d4d002a000000080003"  # MPF, big endian, three tags at 8
@@ -21,9 +21,9 @@ TWO_PICTURES: Final = bytes.fromhex(
     "b00200070000002000000032"  # their entries at 50
     "00000000"  # the end of the tags
 )  # fmt: skip
-"""How the index of a JPEG with a second picture begins (CIPA DC-007, 5.2)."""
+"""The start of the MPF index of a JPEG with a second picture (CIPA DC-007, 5.2)."""
 ENTRY: Final = struct.Struct(">IIIHH")
-"""For each picture: its kind, size and offset, and two pictures that it depends on."""
+"""An MPF entry: a picture's type, size and offset, and two dependent pictures."""
 PNG_CHUNK: Final = b"caBX"
 PNG_FIRST_CHUNK: Final = 33  # after the signature and IHDR
 WEBP_CHUNK: Final = b"C2PA"
@@ -86,14 +86,14 @@ def removed(data: bytes) -> bytes:
 def with_size(data: bytes, size: int) -> bytes:
     """Return *data* with *size* as the file's size.
 
-    Only a WebP contains it, and a JPEG with a second picture: that of the first is the difference.
+    Only a WebP stores it, and a JPEG with a second picture stores the size of the first.
     """
     if data.startswith(WEBP):
         return b"".join((data[:4], struct.pack("<I", size - 8), data[8:]))
     if data.startswith(JPEG) and (at := _entries(data)):
-        kind, _, *places = ENTRY.unpack_from(data, at)
+        kind, _, *rest_of_entry = ENTRY.unpack_from(data, at)
         _, second, *_ = ENTRY.unpack_from(data, at + ENTRY.size)
-        entry = ENTRY.pack(kind, size - second, *places)
+        entry = ENTRY.pack(kind, size - second, *rest_of_entry)
         return b"".join((data[:at], entry, data[at + ENTRY.size :]))
     return data
 
@@ -149,7 +149,7 @@ def _webp_parts(data: bytes) -> Iterator[tuple[int, int]]:
     at = 12
     while at < len(data):
         kind, length = struct.unpack_from("<4sI", data, at)
-        end = at + 8 + length + length % 2  # RIFF fills chunks up to an even size
+        end = at + 8 + length + length % 2  # RIFF pads chunks to an even size
         if kind == WEBP_CHUNK:
             yield at, end
         at = end

@@ -1,4 +1,8 @@
-"""Write and read JUMBF boxes (ISO/IEC 19566-5), of which a manifest store consists."""
+"""Write and read JUMBF boxes (ISO/IEC 19566-5), the container of a manifest store.
+
+Hand-written because c2pa-python is optional and exposes no boxes, and because uploads must pass
+these limits before its native code parses them.
+"""
 
 import json
 import struct
@@ -11,7 +15,7 @@ from photo_pipeline.content_credentials import cbor
 SUPERBOX: Final = b"jumb"
 DESCRIPTION: Final = b"jumd"
 TYPE_SUFFIX: Final = bytes.fromhex("00110010800000aa00389b71")
-"""The end of the UUID of every box type; it begins with four letters."""
+"""The common suffix of the box type UUIDs, which begin with four letters."""
 LABELLED: Final = 0b0010
 REQUESTABLE: Final = 0b0001
 PRIVATE: Final = 0b10000  # a salt follows
@@ -20,10 +24,10 @@ MAX_DEPTH: Final = 16
 MAX_BOXES: Final = 10_000
 """Some cameras and editors write a hundred."""
 MAX_STORE_BYTES: Final = 16 << 20
-"""Several generations of edits with their thumbnails have some 2 MB."""
+"""Several generations of edits with their thumbnails take about 2 MB."""
 VALUES: Final = frozenset({b"cbor", b"json"})
 MAX_VALUE_BYTES: Final = 1 << 20
-"""Decoding them takes half a second at worst."""
+"""Decoding this much takes half a second at worst."""
 
 
 class Content(NamedTuple):
@@ -90,7 +94,7 @@ def _read(
             yield Content(labels, kind, payload)
             continue
         if not depth:
-            raise ValueError("invalid JUMBF: too many levels")
+            raise ValueError("invalid JUMBF: nested too deeply")
         description_kind, description, content = _next(payload, 0)
         if description_kind != DESCRIPTION or len(description) <= TOGGLES_AT:
             raise ValueError("invalid JUMBF: a box without description")
@@ -106,9 +110,9 @@ def _read(
 def _next(data: bytes, at: int) -> tuple[bytes, bytes, int]:
     """Return type and payload of the box at offset *at*, and the offset of the next one."""
     if len(data) - at < 8:  # noqa: PLR2004  # length and type
-        raise ValueError("invalid JUMBF: a box is cut short")
+        raise ValueError("invalid JUMBF: a box is truncated")
     length, kind = struct.unpack_from(">I4s", data, at)
     end = at + length if length else len(data)
     if not at + 8 <= end <= len(data):
-        raise ValueError("invalid JUMBF: a box is cut short")
+        raise ValueError("invalid JUMBF: a box is truncated")
     return kind, data[at + 8 : end], end

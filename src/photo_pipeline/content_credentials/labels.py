@@ -1,7 +1,7 @@
-"""Find out from manifests how a picture came about, and whether it may be used for data mining.
+"""Read a picture's digital source type and data mining reservation from its manifests.
 
-Many programs say so there only, not in XMP too. No library is needed: so whatever else is wrong
-with a manifest, or not installed, the label of an AI picture and a reservation are not lost.
+Many programs record these only there, not in XMP. No library is used, so an AI label or a
+reservation survives an invalid manifest or a missing extra.
 """
 
 from collections.abc import Iterator
@@ -13,15 +13,15 @@ from photo_pipeline.domain.provenance import AI_SOURCE_TYPES, read_source_type, 
 
 ACTIONS: Final = "c2pa.actions"
 INGREDIENT: Final = "c2pa.ingredient"
-BEGINNINGS: Final = ("c2pa.created", "c2pa.opened")
+FIRST_ACTIONS: Final = ("c2pa.created", "c2pa.opened")
 DATA_MINING: Final = ("cawg.training-mining", "c2pa.training-mining")
 """Training and Data Mining Assertion 1.1 of the CAWG, and the same in C2PA 1."""
 
 
 class Labels(NamedTuple):
-    """The IPTC code of how a picture came about, and a word for data mining, if known.
+    """The IPTC digital source type and the data mining policy, if known.
 
-    They have the forms of ``domain/provenance.py``.
+    Their values are defined in ``domain/provenance.py``.
     """
 
     source_type: str | None = None
@@ -29,11 +29,11 @@ class Labels(NamedTuple):
 
 
 def read_labels(store: bytes) -> Labels:
-    """Return what the manifests in *store* say, up to the first damage.
+    """Return the labels of the manifests in *store*, up to the first corrupt box.
 
-    The source type is that of an AI if any step has one, otherwise that of the beginning. About
-    data mining the newest manifest decides that says something. Manifests that are not valid count
-    too, because hardly anybody forges these labels.
+    An AI source type in any action wins, otherwise that of the first action. The newest manifest
+    with a data mining assertion decides the policy. Invalid manifests count too, because these
+    labels are rarely forged.
     """
     codes: list[str] = []
     data_mining = None
@@ -54,8 +54,8 @@ def _source_types(assertion: Any) -> Iterator[str]:
     actions = assertion.get("actions") if isinstance(assertion, dict) else None
     for action in actions if isinstance(actions, list) else ():
         for code in _source_type(action):
-            # That of a later step, such as a crop, is not that of the picture.
-            if code in AI_SOURCE_TYPES or action.get("action") in BEGINNINGS:
+            # The source type of a later action, such as a crop, does not describe the picture.
+            if code in AI_SOURCE_TYPES or action.get("action") in FIRST_ACTIONS:
                 yield code
 
 

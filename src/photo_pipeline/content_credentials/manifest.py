@@ -1,7 +1,9 @@
 """Sign a rendition: write a C2PA manifest that names our edits, and nothing else.
 
-It contains no time, no place, no person and nothing of the upload, not even its manifest. All ids
-are hashes of the content, so that the same rendition always gives the same bytes.
+It contains no time, location, person or data of the upload, not even its manifest. All ids are
+content hashes, so the same rendition always gives the same bytes.
+
+Hand-written because the manifests that c2pa-python writes are 7 times as large.
 
 Sources: C2PA 2.4, and version 0.2 of its "Additional Conformance Requirements".
 """
@@ -29,7 +31,7 @@ from photo_pipeline.domain.provenance import SOURCE_TYPES
 
 GENERATOR: Final = {"name": "Photo Pipeline", "specVersion": "2.4"}
 ALTERED: Final = "algorithmicallyEnhanced"
-"""Source type of an edit that changes what the picture shows, but not by a generative AI."""
+"""The source type of an edit that changes the content without generative AI."""
 NOT_EDITORIAL: Final = frozenset({"c2pa.converted", "c2pa.resized.proportional"})
 """Edits that need no source type."""
 INGREDIENT: Final = "c2pa.ingredient.v3"
@@ -39,9 +41,9 @@ CLAIM: Final = "c2pa.claim.v2"
 SIGNATURE: Final = "c2pa.signature"
 ASSERTIONS: Final = "c2pa.assertions"
 STORE: Final = "c2pa"
-USUAL_BYTES: Final = 2000  # of a manifest store
+USUAL_BYTES: Final = 2000  # a typical manifest store
 FORMAT: Final = b"2"
-"""Change it whenever the same rendition and certificate give other bytes."""
+"""Change this whenever the output for the same rendition and certificate changes."""
 _ID_CHARACTERS: Final = 32
 
 
@@ -49,9 +51,9 @@ _ID_CHARACTERS: Final = 32
 class Certificate:
     """Signs claims until it expires. Equal claims get equal signatures.
 
-    ``header`` is the protected header of each signature, with the certificate and those between it
-    and its root. ``expires`` is when the first of them does, which ends the signatures made before
-    too. ``signature`` returns that of a message, which has ``signature_bytes`` bytes.
+    ``header`` is the protected header of each signature, with the leaf and intermediate
+    certificates. ``expires`` is their earliest expiry, which also invalidates earlier signatures.
+    ``signature`` signs a message, and returns ``signature_bytes`` bytes.
     """
 
     header: bytes
@@ -61,7 +63,7 @@ class Certificate:
 
     @property
     def id(self) -> str:
-        """Identify the certificates and the form of manifests, for recipe hashes."""
+        """Identify the certificates and the manifest format, for recipe hashes."""
         return sha256(FORMAT + self.header).hexdigest()[:_ID_CHARACTERS]
 
     def sign(self, claim: bytes) -> bytes:
@@ -69,7 +71,7 @@ class Certificate:
         return self._cose(self.signature(cbor.encode(["Signature1", self.header, b"", claim])))
 
     def unsigned(self) -> bytes:
-        """Return a structure as long as that of ``sign``."""
+        """Return a placeholder as long as the result of ``sign``."""
         return self._cose(bytes(self.signature_bytes))
 
     def _cose(self, signature: bytes) -> bytes:
@@ -78,9 +80,9 @@ class Certificate:
 
 
 class Signed(NamedTuple):
-    """A signed file and its manifest store, which is in the file if that was wanted.
+    """A signed file and its manifest store, which may be embedded in it.
 
-    ``unsigned_sha256`` is that of the file before, in hex.
+    ``unsigned_sha256`` is the hex digest of the file before signing.
     """
 
     data: bytes
@@ -98,23 +100,23 @@ def sign(
 ) -> Signed:
     """Sign the rendition *data*, and put the manifest into it if *embed* is true.
 
-    *actions* are what was done to the photo, such as ``c2pa.cropped``. *source_type* is the IPTC
-    code of how it came about, such as ``trainedAlgorithmicMedia``.
+    *actions* are the edits, such as ``c2pa.cropped``. *source_type* is the IPTC digital source
+    type, such as ``trainedAlgorithmicMedia``.
     """
     data = removed(data)  # two manifests in a file would make both invalid
     unsigned, history = sha256(data), _history(tuple(actions), source_type)
     content = json.dumps([unsigned.hexdigest(), signer.id, actions, source_type, embed])
-    # In the form of a random UUID, which C2PA demands.
-    number = UUID(bytes=sha256(content.encode()).digest()[:16], version=4)
+    # C2PA requires a version 4 UUID.
+    manifest_id = UUID(bytes=sha256(content.encode()).digest()[:16], version=4)
     if not embed:
-        store = _store(number, history, unsigned.digest(), signer.sign)
+        store = _store(manifest_id, history, unsigned.digest(), signer.sign)
         return Signed(data, store, unsigned.hexdigest())
     at, magic = insertion_offset(data), next(filter(data.startswith, MAGIC))
     space = _space(magic, cbor.smallest_alike(at), history, signer.unsigned())._replace(at=at)
     # The hash covers the finished file without the manifest.
     others = with_size(data, len(data) + space.length)
     digest = unsigned if others is data else sha256(others)
-    store = _store(number, history, digest.digest(), signer.sign, space)
+    store = _store(manifest_id, history, digest.digest(), signer.sign, space)
     return Signed(inserted(data, wrapped(data, store)), store, unsigned.hexdigest())
 
 
@@ -136,7 +138,7 @@ def is_unchanged(data: bytes, store: bytes) -> bool:
 
 
 class _Assertion(NamedTuple):
-    """A statement about the file: its box, and the URL and hash by which others refer to it."""
+    """An assertion's box, and the URL and hash that reference it."""
 
     content: bytes
     url: str
@@ -148,7 +150,7 @@ class _Assertion(NamedTuple):
 
 
 class _Space(NamedTuple):
-    """Where a manifest is in its file, and its length there, which ``pad`` makes even."""
+    """The offset and length of a manifest in its file; ``pad`` makes the length even."""
 
     at: int
     length: int
@@ -164,7 +166,7 @@ def _history(actions: tuple[str, ...], source_type: str) -> tuple[_Assertion, ..
         {"action": action, **_source_type("" if action in NOT_EDITORIAL else ALTERED)}
         for action in actions
     ]
-    # A stage may have done more than it says, but not if the picture is only saved anew.
+    # A stage may make edits that it does not declare, unless it only re-encodes the picture.
     done = {"actions": [opened, *edits], "allActionsIncluded": not actions}
     return ingredient, _assertion(ACTIONS, done)
 
@@ -177,7 +179,7 @@ def _source_type(code: str) -> dict[str, str]:
 def _space(magic: bytes, at: int, history: tuple[_Assertion, ...], signature: bytes) -> _Space:
     """Return the space for a manifest at the offset *at* of a file that begins with *magic*.
 
-    Cached, because it takes longer than a signature, and most photos need the same.
+    Cached, because it is slower than signing, and most photos need the same.
     """
     space = _Space(at, USUAL_BYTES, b"")
     while True:
@@ -194,7 +196,7 @@ def _space(magic: bytes, at: int, history: tuple[_Assertion, ...], signature: by
 
 
 def _store(
-    number: UUID,
+    manifest_id: UUID,
     history: tuple[_Assertion, ...],
     digest: bytes,
     sign: Callable[[bytes], bytes],
@@ -211,10 +213,10 @@ def _store(
         "pad": space.pad if space else b"",
     }
     assertions = *history, _assertion(HASH, binding)
-    label = f"urn:c2pa:{number}"
+    label = f"urn:c2pa:{manifest_id}"
     claim = cbor.encode(
         {
-            "instanceID": f"xmp:iid:{number}",
+            "instanceID": f"xmp:iid:{manifest_id}",
             "claim_generator_info": GENERATOR,
             "signature": f"self#jumbf={SIGNATURE}",
             "created_assertions": [assertion.reference for assertion in assertions],

@@ -1,4 +1,4 @@
-"""Open the operator's certificate, if there is one."""
+"""Load the operator's certificate, if one is configured."""
 
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -11,8 +11,8 @@ from photo_pipeline.errors import SettingsError
 
 log = structlog.get_logger()
 
-WARNING: Final = timedelta(days=30)
-"""Enough time for an authority to issue another certificate."""
+EXPIRY_WARNING: Final = timedelta(days=30)
+"""Enough time for a certificate authority to issue a new certificate."""
 
 
 def open_signer(chain_file: Path | None, key_file: Path | None) -> Certificate | None:
@@ -30,6 +30,6 @@ def open_signer(chain_file: Path | None, key_file: Path | None) -> Certificate |
             "pip install 'photo-pipeline[credentials]'"
         ) from error
     signer = read_certificate(chain_file, key_file)
-    if signer.expires - datetime.now(UTC) < WARNING:
+    if signer.expires - datetime.now(UTC) < EXPIRY_WARNING:
         log.warning("credentials.expiring", expires=signer.expires.isoformat())
     return signer

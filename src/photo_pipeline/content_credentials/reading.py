@@ -1,4 +1,4 @@
-"""Read and validate the manifest of an upload, without any connection.
+"""Read and validate the manifest of an upload, offline.
 
 Needs the library c2pa-python. An upload may contain anything, so nothing here fails: what cannot be
 read is reported as ``unreadable``.
@@ -29,14 +29,14 @@ PURPOSES: Final = (
     "1.3.6.1.5.5.7.3.36",  # document signing (RFC 9336)
     "1.3.6.1.5.5.7.3.4",  # e-mail protection, of certificates before 2025
 )
-"""What a signer's certificate may be for. By default the library accepts only the last."""
+"""The accepted extended key usages. By default the library accepts only the last."""
 
 State = Literal["none", "trusted", "valid", "invalid", "unreadable", "remote"]
 
 
 @dataclass(slots=True)
 class TrustList:
-    """Certificates in PEM, to one of which that of a trusted signer leads."""
+    """The trust anchors, as PEM certificates."""
 
     certificates: str = ""
 
@@ -57,10 +57,10 @@ def use_trust_list(path: Path | None) -> None:
 
 
 def read_credentials(data: bytes, store: bytes) -> dict[str, Any]:
-    """Return what the manifests *store* in the file *data* say, and whether they are valid.
+    """Validate the manifest *store* of the file *data*, and summarise it.
 
-    - ``state``: ``trusted`` if the signer's certificate leads to one of the trust list, else
-      ``valid`` if the file is as it was signed, else ``invalid``; ``unreadable``.
+    - ``state``: ``trusted`` if the signer's certificate chains to the trust list, else ``valid`` if
+      the file is as it was signed, else ``invalid``; ``unreadable``.
     - ``signer``: the organisation in the certificate; ``generator``: the program or camera.
     - ``failures``: the codes of C2PA, or the reason why it is unreadable.
     """
@@ -71,12 +71,12 @@ def read_credentials(data: bytes, store: bytes) -> dict[str, Any]:
             pass  # within our limits, such as that of nesting, nothing can crash the library
     except ValueError:
         return unreadable("damaged")
-    return _in_time(data, store)
+    return _read_with_timeout(data, store)
 
 
-def credentials(state: State, **known: Any) -> dict[str, Any]:
-    """Return a result with *known* fields; see ``read_credentials``."""
-    return {"state": state, "signer": None, "generator": None, "failures": [], **known}
+def credentials(state: State, **fields: Any) -> dict[str, Any]:
+    """Return a result with *fields*; see ``read_credentials``."""
+    return {"state": state, "signer": None, "generator": None, "failures": [], **fields}
 
 
 def unreadable(reason: str) -> dict[str, Any]:
@@ -84,8 +84,8 @@ def unreadable(reason: str) -> dict[str, Any]:
     return credentials("unreadable", failures=[reason])
 
 
-def _in_time(data: bytes, store: bytes) -> dict[str, Any]:
-    """Read *data* in a thread: the library cannot be interrupted, but be left alone."""
+def _read_with_timeout(data: bytes, store: bytes) -> dict[str, Any]:
+    """Read *data* in a thread: the library cannot be interrupted, only abandoned."""
     found: list[dict[str, Any]] = []
     thread = Thread(target=lambda: found.append(_read(data, store)), daemon=True)
     try:
@@ -103,17 +103,17 @@ def _read(data: bytes, store: bytes) -> dict[str, Any]:
         return unreadable(NO_LIBRARY)
     try:
         context = _context(GIVEN.certificates)
-        # Given the manifests, the library reads the file once less to find them.
+        # Passing the store saves the library one pass over the file.
         type_ = FORMATS[recognise(data) or ""].content_type
         with c2pa.Reader(type_, io.BytesIO(data), store, context) as reader:
-            return _described(json.loads(reader.json()), reader.get_validation_state())
-    except Exception as error:  # noqa: BLE001  # whatever the library makes of a foreign file
+            return _summary(json.loads(reader.json()), reader.get_validation_state())
+    except Exception as error:  # noqa: BLE001  # it may raise anything on an untrusted file
         return unreadable(type(error).__name__.removeprefix("_C2pa").lower())
 
 
 @lru_cache(maxsize=1)
 def _context(trust_list: str) -> Any:
-    """Return the library's settings; by default it fetches what an upload names."""
+    """Return the library's settings; by default it fetches the URLs in an upload."""
     import c2pa  # noqa: PLC0415
 
     trust = {"trust_config": "\n".join(PURPOSES)}
@@ -123,7 +123,7 @@ def _context(trust_list: str) -> Any:
     return c2pa.Context.from_dict({"verify": offline, "trust": trust})
 
 
-def _described(report: Mapping[str, Any], state: str) -> dict[str, Any]:
+def _summary(report: Mapping[str, Any], state: str) -> dict[str, Any]:
     newest = report["manifests"][report["active_manifest"]]
     failures = report.get("validation_results", {}).get("activeManifest", {}).get("failure", ())
     generators = newest.get("claim_generator_info") or ({"name": newest.get("claim_generator")},)
@@ -137,7 +137,7 @@ def _described(report: Mapping[str, Any], state: str) -> dict[str, Any]:
 
 
 def _text(value: Any) -> str | None:
-    """Return *value* as one short printable line, or None if it is no text."""
+    """Return *value* as one short printable line, or None if it is not a string."""
     if not isinstance(value, str):
         return None
     printable = "".join(char if char.isprintable() else " " for char in value[:MAX_TEXT])

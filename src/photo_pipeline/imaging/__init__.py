@@ -1,1 +1,1 @@
-"""All that touches Pillow: sniff, probe, open, scale, colour, mark and encode pictures."""
+"""Image processing with Pillow: sniff, probe, decode, scale, watermark and encode."""

@@ -24,12 +24,12 @@ Shokri and Shmatikov, "Defeating image obfuscation with deep learning" (2016); H
 Shacham, "On the (in)effectiveness of mosaicing and blurring as tools for document redaction"
 (2016)."""
 GRID: Final = 32
-"""Cells across the region from which its surroundings continue into the ellipse."""
+"""Cells across the region, in the grid that extends the surroundings into the ellipse."""
 FADE: Final = 1.0
 """Softness of the edge, in cells of that grid. Detectors take some blurred heads for faces if it is
 softer, or if there are more CELLS."""
 KNOWN: Final = 64
-"""Lowest alpha of a mean colour: with few pixels in its cell, it is rounded too much."""
+"""Minimum alpha of a mean colour: below it, the rounding error is too large."""
 
 
 def hide(image: Image.Image, faces: Iterable[Box]) -> None:
@@ -54,8 +54,8 @@ def _hide(image: Image.Image, ellipse: tuple[float, float, float, float]) -> Non
         return
     region = image.crop((left, top, right, bottom))
     covered = Image.new("L", region.size)
-    place = ellipse[0] - left, ellipse[1] - top, ellipse[2] - left, ellipse[3] - top
-    ImageDraw.Draw(covered).ellipse(place, fill=255)
+    bounds = ellipse[0] - left, ellipse[1] - top, ellipse[2] - left, ellipse[3] - top
+    ImageDraw.Draw(covered).ellipse(bounds, fill=255)
     cells = max(1, round(region.width / cell)), max(1, round(region.height / cell))
     face = region.resize(cells, BOX).convert("RGB").resize((GRID, GRID), BILINEAR)
     inner = covered.resize((GRID, GRID), BOX).filter(ImageFilter.GaussianBlur(FADE))
@@ -68,7 +68,7 @@ def _hide(image: Image.Image, ellipse: tuple[float, float, float, float]) -> Non
 
 
 def _surroundings(region: Image.Image, covered: Image.Image, face: Image.Image) -> Image.Image:
-    """Continue the colours around the ellipse into it; *face* is used where there are none."""
+    """Extend the colours around the ellipse into it; *face* is used where there are none."""
     outside = region.convert("RGBA")
     outside.putalpha(ImageChops.multiply(outside.getchannel("A"), ImageChops.invert(covered)))
     outside = outside.resize(face.size, BOX)

@@ -31,9 +31,9 @@ __getattr__ = find_moved_names(__name__)
 
 QUALITY: Final = {"jpeg": 82, "webp": 82, "avif": 60}
 MIN_QUALITY: Final = 60
-"""Of a JPEG: below it, blocks become visible in a photograph that had none."""
+"""The minimum JPEG quality: below it, blocks become visible in a photograph that had none."""
 JPEG_EXCESS: Final = {"jpeg": 1.0, "webp": 1.2, "avif": 1.7}
-"""How many times the bytes of each format a JPEG has, if the photograph was compressed before."""
+"""The size of a JPEG relative to each format, for a photograph that was compressed before."""
 
 OPTIMIZED_JPEG: Final = 5
 """Effort from which Huffman tables are optimized: 4 % fewer bytes in twice the time."""
@@ -48,7 +48,7 @@ MAX_AVIF_SPEED: Final = 10
 LOSSLESS_EFFORT: Final = 20
 """Compared with the default 75: a third of the time, 2 % more bytes."""
 JPEG_BYTES: Final = 6
-"""Bytes of a pixel in the worst JPEG, of noise at the highest quality, with a reserve."""
+"""Bytes per pixel of the largest JPEG (noise at the highest quality), with a margin."""
 
 
 E = TypeVar("E", bound=Encoding)
@@ -89,13 +89,13 @@ def like(source: bytes, encoding: Encoding) -> Encoding:
     settings: dict[str, Any] = {}
     if encoding == Encoding():
         if format_ == "jpeg":
-            settings = _written_as(source)
+            settings = _jpeg_settings(source)
         elif is_lossless_webp(source) or has_palette(source):
             return ExactEncoding.model_validate({"format": format_})
     return encoding.model_copy(update={"format": format_, **settings})
 
 
-def _written_as(source: bytes) -> dict[str, Any]:
+def _jpeg_settings(source: bytes) -> dict[str, Any]:
     """Return the fields of an Encoding that write a JPEG like *source*."""
     with only_our_errors():
         image = JpegImageFile(io.BytesIO(source))
@@ -140,8 +140,8 @@ def _quality_by_size(size: int, image: Image.Image, format_: str) -> int:
     """
     jpeg = encode("", image, Encoding(format="jpeg"))
     excess = len(jpeg.data) / size / JPEG_EXCESS[format_]
-    # The steps of a JPEG's colours are proportional to 100 - quality, and its bytes to about the
-    # root of their inverse.
+    # A JPEG's quantization steps are proportional to 100 - quality, and its bytes to about the
+    # square root of their inverse.
     quality = max(MIN_QUALITY, 100 - (100 - QUALITY["jpeg"]) * excess**2)
     return round(quality * QUALITY[format_] / QUALITY["jpeg"])
 
@@ -209,7 +209,7 @@ def flat(image: Image.Image, background: str) -> Image.Image:
 
 def _saved(name: str, image: Image.Image, format_: str, options: dict[str, Any]) -> Picture:
     out = io.BytesIO()
-    with _room_for(image, options):
+    with _larger_buffer(image, options):
         image.save(out, FORMATS[format_].pillow, **options)
     return Picture(
         name=name, data=out.getvalue(), width=image.width, height=image.height, format=format_
@@ -217,7 +217,7 @@ def _saved(name: str, image: Image.Image, format_: str, options: dict[str, Any])
 
 
 @contextmanager
-def _room_for(image: Image.Image, options: Mapping[str, Any]) -> Iterator[None]:
+def _larger_buffer(image: Image.Image, options: Mapping[str, Any]) -> Iterator[None]:
     """Let Pillow reserve enough memory for a progressive or optimized JPEG of *image*.
 
     It writes such a file in one piece, and expects a byte for each pixel, which noise and fine
@@ -232,7 +232,7 @@ def _room_for(image: Image.Image, options: Mapping[str, Any]) -> Iterator[None]:
         ImageFile.MAXBLOCK = usual
 
 
-# Options with None: without them, Pillow would write what ``image.info`` has from the original.
+# Options are set to None so that Pillow does not copy the original's from ``image.info``.
 
 
 def _jpeg(encoding: Encoding) -> dict[str, Any]:
@@ -259,7 +259,7 @@ def _webp(encoding: Encoding) -> dict[str, Any]:
         method = round(encoding.effort * MAX_WEBP_METHOD / MAX_EFFORT)
     lossless = _is_exact(encoding)
     quality = encoding.quality or QUALITY["webp"]
-    if lossless:  # then it is the effort, for libwebp
+    if lossless:  # libwebp then reads the quality as effort
         quality = LOSSLESS_EFFORT
         if encoding.effort is not None:
             quality = round(encoding.effort * 100 / MAX_EFFORT)

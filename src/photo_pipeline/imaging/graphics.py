@@ -1,4 +1,4 @@
-"""Tell graphics from photographs, and write them with exact colours.
+"""Distinguish graphics from photographs, and encode them with exact colours.
 
 Lossy formats store colour at half the resolution, which photographs hide. Coloured text and thin
 lines become dark and smudged.
@@ -30,7 +30,7 @@ SHARP: Final = 0.45
 are flat up to their edges. Photographs have 0 to 0.35, or hardly any equal neighbours."""
 EVEN, MIXED = 0.8, 0.25
 """A JPEG surrounds its edges with noise. A share of edges from MIXED on is enough if at least EVEN
-of the neighbours differ by one level at most, as on the ground of a poster."""
+of the neighbours differ by one level at most, as on the background of a poster."""
 MAX_SHADING: Final = 10
 """Small differences (2 to NEAR levels) for each edge. Graphics have up to 9, as a JPEG's noise. A
 blurred photograph has far more, even if its only edges are those of a frame or a cut-out."""
@@ -48,7 +48,7 @@ many times those of a lossy WebP. Such a picture is mostly a photograph."""
 def is_graphic(image: Image.Image) -> bool:
     """Return whether *image* consists of lines, text and flat colours.
 
-    *image* (RGB or RGBA) must have its own size: a reduced graphic looks like a photograph.
+    *image* (RGB or RGBA) must be at full size: a reduced graphic looks like a photograph.
     """
     sample = _sample(image)
     if sample.getcolors(FEW):
@@ -60,8 +60,8 @@ def is_graphic(image: Image.Image) -> bool:
     even = np.count_nonzero(steps <= 1)
     if steps.size - even - different > MAX_SHADING * edges:
         return False
-    least = MIXED if even >= EVEN * steps.size else SHARP
-    return bool(different <= (1 - FLAT) * steps.size and edges > least * different)
+    min_share = MIXED if even >= EVEN * steps.size else SHARP
+    return bool(different <= (1 - FLAT) * steps.size and edges > min_share * different)
 
 
 def _sample(image: Image.Image) -> Image.Image:
@@ -83,14 +83,14 @@ def encode_graphic(
     A WebP is lossless unless its quality is given, and a PNG gets a palette. Without a format, a
     lossless WebP replaces the JPEG or PNG, or the JPEG is 4:4:4.
     """
-    is_open = encoding.format == AUTO
-    if is_open:
+    is_auto = encoding.format == AUTO
+    if is_auto:
         encoding = encoding.model_copy(update={"chroma": "4:4:4"})
     exact = ExactEncoding(**encoding.model_dump(include=set(Encoding.model_fields)))
     if encoding.format == "png":
         return encode(name, image, exact, fields)
     picture = encode(name, image, encoding, fields)
-    if not (is_open or (encoding.format, encoding.quality) == ("webp", None)) or (
+    if not (is_auto or (encoding.format, encoding.quality) == ("webp", None)) or (
         max(image.size) > FORMATS["webp"].max_side
         or (picture.format == "png" and len(picture.data) <= SMALL_BYTES)
     ):

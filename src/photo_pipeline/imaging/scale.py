@@ -28,9 +28,8 @@ FILTERS: Final = {
 }
 
 VECTORISED: Final = frozenset({"L", "RGB", "RGBA", "CMYK"})
-"""Modes that the resampler with vector instructions supports. It takes a quarter of Pillow's time,
-and differs from it by 0.15 levels on average. It computes with integers: the result is the same on
-every processor."""
+"""Modes that the SIMD resampler supports. It takes a quarter of Pillow's time, and differs from it
+by 0.15 levels on average. It computes with integers: the result is the same on every processor."""
 
 
 def fit(size: tuple[int, int], longest: int) -> tuple[int, int]:
@@ -65,7 +64,7 @@ def shrink(
     options = ResizeOptions(
         ResizeAlg.convolution(FILTERS[by]), crop_box=CropBox(left, top, right - left, bottom - top)
     )
-    _blame_memory_if_scarce(image, size)
+    _check_memory(image, size)
     resized = Image.new(image.mode, size)
     _resizer().resize_pil(image, resized, options)
     return resized
@@ -79,8 +78,8 @@ def larger(image: Image.Image, longest: int) -> Image.Image:
     return image.resize(scaled(image.size, longest, side), Image.Resampling.BICUBIC)
 
 
-def _blame_memory_if_scarce(image: Image.Image, size: tuple[int, int]) -> None:
-    """Raise MemoryError if memory is short: the resampler would end the process."""
+def _check_memory(image: Image.Image, size: tuple[int, int]) -> None:
+    """Raise MemoryError if memory is short: the resampler would abort the process."""
     premultiplied = image.width * image.height if image.mode == "RGBA" else 0
     needed = 4 * (size[0] * image.height + premultiplied)
     if needed >= PROBED_BYTES:

@@ -31,8 +31,8 @@ SIDE: Final = 512
 FRAME_SIDE: Final = 200
 """The same for frames: at this size, the longest animation fits into memory."""
 MOMENTS: Final = (1 / 8, 3 / 8, 5 / 8, 7 / 8)
-"""Shares of an animation's duration at which to take a frame. The last one is taken too, because it
-stays when the animation ends."""
+"""Fractions of an animation's duration at which to take a frame. The last one is taken too, because
+it stays when the animation ends."""
 
 BACKGROUNDS: Final = ("black", "white")
 
@@ -41,7 +41,7 @@ View = tuple[str, Image.Image]
 
 @dataclass(slots=True)
 class Views:
-    """RGB pictures by name, and the parts of the file that a viewer may show but they do not."""
+    """RGB pictures by name, and the parts of the file that could not be rendered."""
 
     pictures: dict[str, Image.Image] = field(default_factory=dict)
     missing: list[str] = field(default_factory=list)
@@ -50,7 +50,7 @@ class Views:
 def other_views(original: bytes, rendition: bytes, image: Image.Image) -> Views:
     """Return the views of *original* other than *image*, the decoded *rendition* of it.
 
-    Of a file with one view, only the header is read. Raises MemoryError.
+    If the file has one view, only its header is read. Raises MemoryError.
     """
     views = Views()
     for part, found in (
@@ -82,7 +82,7 @@ def _gain_map(data: bytes) -> GainMap | None:
 
 
 def _transparency(original: bytes, rendition: bytes, image: Image.Image) -> Iterator[View]:
-    """Yield the picture on each background, and as programs show it that ignore its alpha."""
+    """Yield the picture on each background, and with its alpha ignored."""
     is_opaque = image.mode == "RGB" and reopened(rendition).format != "JPEG"
     if is_opaque or not reopened(original).has_transparency_data:
         return
@@ -104,7 +104,7 @@ def _frames(original: bytes, image: Image.Image) -> Iterator[View]:
 
 
 def _has_more_pages(original: bytes) -> bool:
-    """Return whether a TIFF or HEIC has further pictures that are no previews or depth maps."""
+    """Return whether a TIFF or HEIC has further pictures that are not previews or depth maps."""
     source = reopened(original)
     if not isinstance(source, TiffImageFile):
         return source.format == "HEIF" and getattr(source, "n_frames", 1) > 1

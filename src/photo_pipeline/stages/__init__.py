@@ -17,14 +17,14 @@ from photo_pipeline.errors import SetupError
 def load(name: str) -> Stage[Any]:
     """Import the module of the stage *name*, and return its ``STAGE``.
 
-    Raises SetupError if the module of a package fails; for others ModuleNotFoundError if there is
-    none, TypeError if it has no Stage.
+    Raises SetupError if an extension's module fails to load. For a built-in stage, raises
+    ModuleNotFoundError if there is no module, and TypeError if it has no Stage.
     """
     return extensions.load(extensions.STAGES, name, _stage_of)
 
 
 def load_all() -> dict[str, Stage[Any]]:
-    """Return all stages in the order of the pipeline, those of packages where ``after`` says."""
+    """Return all stages in pipeline order; extensions follow the stage that ``after`` names."""
     stages = {name: load(name) for name in extensions.stage_names()}
     order, others = list(PIPELINE), sorted(stages.keys() - {*PIPELINE}, reverse=True)
     while placed := [name for name in others if stages[name].after in order]:
@@ -33,7 +33,9 @@ def load_all() -> dict[str, Stage[Any]]:
         others = [name for name in others if name not in placed]
     if others:
         wrong = ", ".join(f"{name} after {stages[name].after!r}" for name in sorted(others))
-        raise SetupError(f"stages of packages have no place: {wrong}; stages: {', '.join(order)}")
+        raise SetupError(
+            f"cannot order the stages of extensions: {wrong}; stages: {', '.join(order)}"
+        )
     return {name: stages[name] for name in order}
 
 

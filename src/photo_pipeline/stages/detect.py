@@ -1,4 +1,4 @@
-"""Find out what a photo shows, measure it, and blur faces."""
+"""Detect what a photo shows, measure it, and blur faces."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -10,7 +10,7 @@ from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Output, Stage
 
 BLUR: Final = "5"
-"""Raise it, instead of the stage's version, if only blurred copies change."""
+"""Bump this, instead of the stage's version, if only blurred copies change."""
 
 
 def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
@@ -65,7 +65,7 @@ def _writes(parameters: DetectParameters) -> tuple[str, ...]:
 def _withholds(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[str, ...]:
     if not parameters.blur_faces:
         return ()
-    # It shows a face that fills the photo in more cells than a blurred copy.
+    # The placeholder shows a large face in more detail than a blurred copy does.
     hidden = (PLACEHOLDER,)
     return hidden if parameters.unblurred == "signed" else (*earlier, *hidden)
 

@@ -10,7 +10,7 @@ from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import CREDENTIALS, ORIGINAL, Output, Stage, Subject
 
 CROPS: Final = "5"
-"""Raise it, instead of the stage's version, if only crops change: other results stay valid."""
+"""Bump this, instead of the stage's version, if only crops change: other results stay valid."""
 ANIMATIONS: Final = "1"
 """The same for renditions that keep all frames."""
 
@@ -44,7 +44,7 @@ def _complete(facts: Mapping[str, Any]) -> bool:
 def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParameters:
     """Add the photo's texts if renditions keep them, and its subject if one is cropped.
 
-    Otherwise the recipe hash would change with what no picture depends on.
+    Otherwise the recipe hash would depend on values that affect no picture.
     """
     if subject.alt_text and Group.ALT_TEXT in parameters.metadata.keep:
         metadata = parameters.metadata.model_copy(update={"alt_text": subject.alt_text})

@@ -27,7 +27,7 @@ RENDITIONS: Final = ("2048", "1280")
 
 
 class OwnLook(Parameters):
-    """A rendition whose watermark differs from the others; missing fields are as for all.
+    """A rendition whose watermark differs from the others; missing fields are inherited.
 
     Its ``text`` replaces a logo, its ``image`` a text.
     """
@@ -46,7 +46,7 @@ class OwnLook(Parameters):
 
 
 def _kind(rendition: Any) -> str:
-    """Choose how to read an entry, so that errors are about that reading only."""
+    """Pick the union member for an entry, so that errors describe only that member."""
     return "name" if isinstance(rendition, str) else "look"
 
 
@@ -61,7 +61,7 @@ class WatermarkParameters(WatermarkStyle):
     - ``renditions``: names, or tables with a ``name`` and the fields that differ for it. If a
       preset has other sizes than the default ones, the default is its first two renditions.
     - ``text``, or ``image``: one line of text, or a PNG logo in base64, which replaces the text.
-    - ``tone``: ``light``, ``dark``, or ``auto``, which is light on a dark ground and dark on a
+    - ``tone``: ``light``, ``dark``, or ``auto``, which is light on a dark background and dark on a
       light one. Logos with colours keep them.
     - ``opacity``: 0.1 to 1. It is raised, and a halo drawn, where contrast would be too low.
     - ``contrast``: the ratio to reach, 1 to 21, as in WCAG 2.2 (measured by
@@ -72,7 +72,7 @@ class WatermarkParameters(WatermarkStyle):
     - ``encoding``: how to write the copies. Without it they have the format of their rendition,
       and JPEGs its quality too. With it, but no ``format`` in it, only the format stays.
     - ``unmarked``: who gets the original and the renditions without a watermark: everybody
-      (``served``), clients with a signed address (``signed``), or nobody (``withheld``).
+      (``served``), clients with a signed URL (``signed``), or nobody (``withheld``).
 
     The lower limits keep the watermark visible: an invisible one is always a mistake.
     """
@@ -114,7 +114,7 @@ def watermark(inputs: Mapping[str, bytes], parameters: WatermarkParameters) -> O
 def check(
     inputs: Mapping[str, bytes], outputs: Mapping[str, bytes], parameters: WatermarkParameters
 ) -> dict[str, Receipt]:
-    """Mark the inputs again, compare the stored copies with them, and return the receipts."""
+    """Watermark the inputs again, compare the stored copies with them, and return receipts."""
     from photo_pipeline.transforms import watermark as work
 
     return work.check(inputs, outputs, looks(parameters))
@@ -169,7 +169,7 @@ STAGE: Final = Stage(
     reserves=lambda parameters, earlier: earlier if parameters.unmarked == "signed" else (),
     check=check,
     warm=_warm,
-    # Raise it if only copies of originals change. Changed renditions are other inputs anyway.
+    # Bump this if only copies of originals change. Changed renditions are other inputs anyway.
     ingredients=lambda parameters: {"original": "2"} if ORIGINAL in _reads(parameters) else {},
     confined=True,
 )

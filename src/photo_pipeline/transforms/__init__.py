@@ -1,1 +1,1 @@
-"""What the built-in stages do with pictures: only the processes that do it load these modules."""
+"""The image processing of the built-in stages. Only the sandbox loads these modules."""

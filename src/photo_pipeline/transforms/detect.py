@@ -1,4 +1,4 @@
-"""Find out what a photo shows, measure it, and blur faces."""
+"""Detect what a photo shows, measure it, and blur faces."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
@@ -40,7 +40,7 @@ from photo_pipeline.imaging.modes import GREY, as_mode, on_background, on_grey, 
 from photo_pipeline.imaging.scale import fit, shrink
 from photo_pipeline.imaging.views import BACKGROUNDS, other_views
 
-LOOK_SIDE: Final = 1280
+DETECTOR_SIDE: Final = 1280
 """Longest side in pixels of the picture for the detectors. They use 1024 at most, but a preset may
 name a rendition of any size."""
 WORK_SIDE: Final = 640
@@ -61,7 +61,7 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
 
     Facts of the pixels: ``colours`` (hex, share, name), ``sharpness``, ``exposure``,
     ``perceptual_hash`` and ``dct_hash`` (algorithm, value). Transparent pixels (alpha below one
-    half) are left out of colours and exposure; for all else, the photo lies on middle grey.
+    half) are left out of colours and exposure; otherwise the photo is composited on middle grey.
 
     Facts of other views, such as on an HDR screen or on black: ``views`` (name, dct_hash, unsafe),
     and ``unchecked``, the parts of the file that could not be rendered. ``unsafe`` is that of the
@@ -71,19 +71,19 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     and have a receipt; ``blurred`` has the number of faces in each. A copy of an animation has its
     first frame only, because a face missed in one of hundreds of frames would be seen.
 
-    If a detector fails, the photo does not: the other facts are useful, and the detector would
-    fail again on a retry. But if faces must be blurred and cannot be searched, BlurUnavailableError
-    is raised, so that nothing is published. Raises also UnreadableImageError, TooManyPixelsError,
+    If a detector fails, the photo does not: the other facts are useful, and the detector would fail
+    again on a retry. But if faces must be blurred and cannot be searched, BlurUnavailableError is
+    raised, so that nothing is published. Also raises UnreadableImageError, TooManyPixelsError,
     MemoryError and the errors of ``certified``.
     """
     data = inputs[parameters.rendition]
     image = open_upright(data, WORK_SIDE, ROUNDING)
-    large = open_upright(data, LOOK_SIDE) if parameters.wanted else image
+    large = open_upright(data, DETECTOR_SIDE) if parameters.wanted else image
     found = run_detectors(on_grey(large), parameters.wanted)
     judge_views(other_views(inputs.get(ORIGINAL, data), data, image), found)
-    known = _known(large, found.facts)
-    hidden = _hidden({name: inputs[name] for name in parameters.blur_faces}, known, parameters)
-    pictures, hidden = _published(inputs, hidden, parameters)
+    known = _known_faces(large, found.facts)
+    copies = _blur_all({name: inputs[name] for name in parameters.blur_faces}, known, parameters)
+    pictures, copies = _encode_copies(inputs, copies, parameters)
     visible = visible_mask(image)
     flat = on_grey(image)
     luma = flat.convert("L")
@@ -99,12 +99,12 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
         "dct_hash": {"algorithm": "phash64", "value": phash(luma)},
         "detectors": found.reports,
     }
-    if hidden:
-        facts["blurred"] = {name: len(copy.faces) for name, copy in hidden.items()}
+    if copies:
+        facts["blurred"] = {name: len(copy.faces) for name, copy in copies.items()}
     return Output(
         pictures=pictures,
         facts=facts,
-        timings_ms={**found.timings_ms, **{blurred_name(n): copy.ms for n, copy in hidden.items()}},
+        timings_ms={**found.timings_ms, **{blurred_name(n): copy.ms for n, copy in copies.items()}},
     )
 
 
@@ -114,18 +114,18 @@ def check(
     """Blur the inputs again, compare the stored copies with them, and return the receipts."""
     known, expected = KnownFaces((0, 0), ()), {}
     if parameters.blur_faces and (data := inputs.get(parameters.rendition)) is not None:
-        picture = open_upright(data, LOOK_SIDE)
+        picture = open_upright(data, DETECTOR_SIDE)
         wanted = {FACES.name: parameters.wanted[FACES.name]}
-        known = _known(picture, run_detectors(on_grey(picture), wanted).facts)
+        known = _known_faces(picture, run_detectors(on_grey(picture), wanted).facts)
     sources = {name: inputs[name] for name in parameters.blur_faces if name in inputs}
-    for name, blurred in _hidden(sources, known, parameters).items():
+    for name, blurred in _blur_all(sources, known, parameters).items():
         if (copy := outputs.get(blurred_name(name))) is not None:
             metadata = _metadata(sources[name])
             expected[blurred_name(name)] = _expected(copy, metadata, blurred.image, parameters)
     return receipts(expected)
 
 
-class Hidden(NamedTuple):
+class Blurred(NamedTuple):
     """A picture with blurred *faces*, and the CPU milliseconds that it took."""
 
     image: Image.Image
@@ -133,24 +133,24 @@ class Hidden(NamedTuple):
     ms: float
 
 
-def _known(picture: Image.Image, facts: Facts) -> KnownFaces:
+def _known_faces(picture: Image.Image, facts: Facts) -> KnownFaces:
     return KnownFaces(picture.size, tuple(tuple(face["box"]) for face in facts.get(FACES.name, ())))
 
 
-def _hidden(
+def _blur_all(
     renditions: Mapping[str, bytes], known: KnownFaces, parameters: DetectParameters
-) -> dict[str, Hidden]:
+) -> dict[str, Blurred]:
     """Find and blur the faces of *renditions*, also those that only a larger one shows well."""
     sizes = {name: max(displayed_size(data)) for name, data in renditions.items()}
-    found: dict[str, Hidden] = {}
+    found: dict[str, Blurred] = {}
     everywhere = [known]
     for name in sorted(sizes, key=sizes.__getitem__, reverse=True):
-        found[name] = _hidden_in(renditions[name], everywhere, parameters)
+        found[name] = _blur(renditions[name], everywhere, parameters)
         everywhere.append(KnownFaces(found[name].image.size, found[name].faces))
     return {name: found[name] for name in renditions}
 
 
-def _hidden_in(data: bytes, known: Iterable[KnownFaces], parameters: DetectParameters) -> Hidden:
+def _blur(data: bytes, known: Iterable[KnownFaces], parameters: DetectParameters) -> Blurred:
     """Find and blur the faces of one rendition, and those *known* from others.
 
     If it has transparency, search the colours alone, and then the picture on each background,
@@ -163,7 +163,7 @@ def _hidden_in(data: bytes, known: Iterable[KnownFaces], parameters: DetectParam
         faces += others.missed(image.size, faces)
     hide(image, faces)
     if image.mode != "RGBA":
-        return Hidden(image, faces, found.cost_ms)
+        return Blurred(image, faces, found.cost_ms)
     cost_ms = found.cost_ms
     for background in (GREY, *BACKGROUNDS):
         more = faces_to_hide(on_background(image, background), parameters.blur_score)
@@ -172,10 +172,10 @@ def _hidden_in(data: bytes, known: Iterable[KnownFaces], parameters: DetectParam
         hide(alpha, more.faces)
         image.putalpha(alpha)
         faces, cost_ms = faces + more.faces, cost_ms + more.cost_ms
-    return Hidden(image, faces, cost_ms)
+    return Blurred(image, faces, cost_ms)
 
 
-def _hide_in_map(gain_map: GainMap, blurred: Hidden, score: float) -> Hidden:
+def _blur_gain_map(gain_map: GainMap, blurred: Blurred, score: float) -> Blurred:
     """Blur the faces of *blurred* in its *gain_map*, and those that only HDR screens show.
 
     Returns *blurred* with these further faces.
@@ -188,20 +188,20 @@ def _hide_in_map(gain_map: GainMap, blurred: Hidden, score: float) -> Hidden:
         hide(gain_map.image, found.faces)
         faces += KnownFaces(view.size, found.faces).missed(view.size, faces)
         cost_ms += found.cost_ms
-    return Hidden(blurred.image, faces, cost_ms)
+    return Blurred(blurred.image, faces, cost_ms)
 
 
-def _published(
-    inputs: Mapping[str, bytes], hidden: Mapping[str, Hidden], parameters: DetectParameters
-) -> tuple[tuple[Picture, ...], dict[str, Hidden]]:
-    """Encode the blurred copies with receipts; also return *hidden* with the faces in gain maps."""
-    pictures, expected, complete = [], {}, dict(hidden)
-    for name, blurred in hidden.items():
+def _encode_copies(
+    inputs: Mapping[str, bytes], copies: Mapping[str, Blurred], parameters: DetectParameters
+) -> tuple[tuple[Picture, ...], dict[str, Blurred]]:
+    """Encode the blurred copies with receipts; also return *copies* with the faces in gain maps."""
+    pictures, expected, complete = [], {}, dict(copies)
+    for name, blurred in copies.items():
         encoding = like(inputs[name], parameters.blur_encoding)
         metadata = _metadata(inputs[name])
         picture = encode(blurred_name(name), blurred.image, encoding, metadata.fields)
         if gain_map := gain_map_for(picture, inputs[name]):
-            complete[name] = _hide_in_map(gain_map, blurred, parameters.blur_score)
+            complete[name] = _blur_gain_map(gain_map, blurred, parameters.blur_score)
             picture = gain_map.joined_to(picture)
         if complete[name].faces:
             picture = replace(picture, edits=("c2pa.filtered",))

@@ -43,7 +43,7 @@ from photo_pipeline.imaging.resize.ground import on_ground
 from photo_pipeline.imaging.scale import fit, shrink
 
 PLACEHOLDER_SIDE: Final = 16
-"""Longest side in pixels: the WebP has some 200 bytes then."""
+"""Longest side in pixels: the WebP then has about 200 bytes."""
 PLACEHOLDER: Final = Encoding(format="webp", quality=88, effort=9)
 """With a quality of 80, which saves 30 bytes, small coloured areas become grey."""
 
@@ -59,7 +59,7 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
     pixels are not opaque; ``hdr``, how many stops brighter than white renditions with a gain map
     are; ``notes``, code and message of each deviation from what was asked; ``origin``,
     ``data_mining``, ``alt_text``, ``headline``, ``caption`` and ``keywords`` if the file has them;
-    ``credentials``, what its Content Credentials say, and whether they are valid.
+    ``credentials``, a summary of its Content Credentials and their validity.
 
     Raises UnreadableImageError, TooManyPixelsError, and the errors of ``certified``.
     """
@@ -75,8 +75,8 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
     for plan in sorted(source.plans, key=lambda plan: plan.longest_side, reverse=True):
         name = plan.rendition.name
         if max(plan.size) < max(plan.rendition.size(source.displayed)):
-            most = f"{plan.size[0]} x {plan.size[1]} pixels, the most that its format can hold"
-            notes.append(Note("size_limited", f"{name} has {most}"))
+            limit = f"{plan.size[0]} x {plan.size[1]} pixels, the most that its format can hold"
+            notes.append(Note("size_limited", f"{name} has {limit}"))
         first_frame = None
         if _is_animation(source.data, plan, notes):
             frames = open_frames(source.data, plan.photo.size, plan.photo.region)
@@ -119,8 +119,8 @@ def check(
 class _Source:
     """The original, decoded, and the plans for its renditions.
 
-    ``displayed`` has its width and height in pixels, ``image`` may be smaller. ``light`` is that of
-    an HDR picture (``Opened``). ``kept`` are the metadata fields for renditions.
+    ``displayed`` has its width and height in pixels, ``image`` may be smaller. ``light`` is the
+    luminance of an HDR picture (``Opened``). ``kept`` are the metadata fields for renditions.
     """
 
     data: bytes
@@ -137,7 +137,7 @@ class _Source:
     def expected(self, data: bytes, plan: Framed, first_frame: Image.Image | None) -> Expected:
         """Return what *data*, the rendition of *plan*, must show and contain.
 
-        An animation is compared by its *first_frame*, without the ground.
+        An animation is compared by its *first_frame*, without the padding.
         """
         reference, region = self.reference, plan.box
         if first_frame is not None:
@@ -217,7 +217,7 @@ class _Stills:
 
 
 def _labels(upload: Upload, wanted: MetadataParameters) -> dict[str, Any]:
-    """Return what the status document repeats from the photo's metadata."""
+    """Return the metadata fields that the status document repeats."""
     fields = upload.metadata.fields
     labels = {
         ORIGIN: upload.origin and upload.origin.model_dump(),

@@ -26,37 +26,37 @@ from photo_pipeline.imaging.watermark.marking import (
 )
 from photo_pipeline.imaging.watermark.style import WatermarkStyle, marked_name
 
-Looks = Mapping[str, WatermarkStyle]
+Styles = Mapping[str, WatermarkStyle]
 """The style of each rendition's watermark, by rendition name."""
 
 
-def watermark(inputs: Mapping[str, bytes], looks: Looks, *, must_mark: bool) -> Output:
+def watermark(inputs: Mapping[str, bytes], styles: Styles, *, must_mark: bool) -> Output:
     """Make a watermarked copy of each rendition, named ``<rendition>-watermarked``.
 
-    Unless *must_mark*, leave out a mark that is illegible.
+    Unless *must_mark*, an illegible watermark is omitted.
 
-    Copies keep size, format, metadata and gain map, which has no effect below the mark. The copy of
-    an original has only the metadata that renditions keep by default. Each has a receipt. The fact
-    ``marks`` gives for each rendition the ``tone``, the ``opacity`` and ``contrast`` reached, and
-    the ``box``: left, top, width and height in fractions. ``notes`` name the copies without a mark,
-    because they are too small for one.
+    Copies keep size, format, metadata and gain map, which has no effect below the watermark. The
+    copy of an original has only the metadata that renditions keep by default. Each has a receipt.
+    The fact ``marks`` gives for each rendition the ``tone``, the ``opacity`` and ``contrast``
+    reached, and the ``box``: left, top, width and height in fractions. ``notes`` name the copies
+    without a watermark, because they are too small for one.
 
     Raises UnreadableImageError, TooManyPixelsError, and the errors of ``certified``.
     """
     pictures, marks, expected, notes = [], {}, {}, []
-    for name, look in looks.items():
+    for name, style in styles.items():
         data, copy = without_gain_map(inputs[name]), marked_name(name)
-        # Of a JPEG made by ``resize``, encode only the rows below the mark: the others stay as
+        # Of a JPEG made by ``resize``, encode only the rows below the watermark: the others stay as
         # they are, bit for bit. Any other file, or another ``encoding``, is encoded as a whole.
-        omitted = not must_mark and not is_legible(displayed_size(data), look)
-        marked: MarkedRows | MarkedFrames | None = None if omitted else mark_rows(data, look)
-        metadata, encoding = _metadata(name, data), like(data, look.encoding)
+        omitted = not must_mark and not is_legible(displayed_size(data), style)
+        marked: MarkedRows | MarkedFrames | None = None if omitted else mark_rows(data, style)
+        metadata, encoding = _metadata(name, data), like(data, style.encoding)
         picture = marked.encoded(copy, encoding, metadata.fields) if marked else None
         if marked is None or picture is None:
-            marked = unmarked(data, look) if omitted else mark_all(data, look)
+            marked = unmarked(data, style) if omitted else mark_all(data, style)
             picture = marked.encoded(copy, encoding, metadata.fields)
         if marked.mark is not None:
-            picture = replace(picture, edits=("c2pa.edited" if look.image else "c2pa.addedText",))
+            picture = replace(picture, edits=("c2pa.edited" if style.image else "c2pa.addedText",))
         if gain_map := gain_map_for(picture, inputs[name]):
             if marked.mark is not None:
                 gain_map.cover(covering(marked.mark, marked.size))
@@ -78,16 +78,16 @@ def watermark(inputs: Mapping[str, bytes], looks: Looks, *, must_mark: bool) -> 
 
 
 def check(
-    inputs: Mapping[str, bytes], outputs: Mapping[str, bytes], looks: Looks
+    inputs: Mapping[str, bytes], outputs: Mapping[str, bytes], styles: Styles
 ) -> dict[str, Receipt]:
-    """Mark the inputs again, compare the stored copies with them, and return the receipts."""
+    """Watermark the inputs again, compare the stored copies with them, and return receipts."""
     expected = {}
-    for name, look in looks.items():
+    for name, style in styles.items():
         source, copy = inputs.get(name), marked_name(name)
         if source is not None and (data := outputs.get(copy)) is not None:
             source = without_gain_map(source)
-            marked = mark_rows(source, look) or mark_all(source, look)
-            encoding = like(source, look.encoding)
+            marked = mark_rows(source, style) or mark_all(source, style)
+            encoding = like(source, style.encoding)
             expected[copy] = _expected(data, marked, encoding, _metadata(name, source))
     return receipts(expected)
 
@@ -108,7 +108,7 @@ def _metadata(name: str, data: bytes) -> Metadata:
 
 
 def _box(size: tuple[int, int], mark: Mark) -> list[float]:
-    """Return where the mark is, in fractions of the picture; a pattern is everywhere."""
+    """Return where the watermark is, in fractions of the picture; a pattern is everywhere."""
     if len(mark.places) > 1:
         return [0.0, 0.0, 1.0, 1.0]
     ((x, y),) = mark.places

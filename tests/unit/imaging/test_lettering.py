@@ -1,4 +1,4 @@
-"""Text in the bundled typefaces."""
+"""Text in the bundled fonts."""
 # ruff: noqa: RUF001  # letters of many scripts are the point
 
 import hashlib
@@ -11,7 +11,7 @@ import pytest
 from PIL import ImageFont, features
 
 from photo_pipeline.imaging.watermark.lettering import (
-    TYPEFACES,
+    FONTS,
     can_shape,
     fitting_size,
     letters,
@@ -39,15 +39,15 @@ LINES = {
 }
 
 
-def characters(typeface: str) -> set[int]:
-    return {code for first, last in ranges(typeface) for code in range(first, last + 1)}
+def characters(font: str) -> set[int]:
+    return {code for first, last in ranges(font) for code in range(first, last + 1)}
 
 
 def test_the_readme_lists_the_font_files() -> None:
     told = dict(re.findall(r"^\| `(\S+)` \| [\d,]+ \| `(\w+)` \|$", README, re.MULTILINE))
-    found = {name: FOLDER.joinpath(name).read_bytes() for name in TYPEFACES}
+    found = {name: FOLDER.joinpath(name).read_bytes() for name in FONTS}
     assert told == {name: hashlib.sha256(data).hexdigest() for name, data in found.items()}
-    for name in TYPEFACES:
+    for name in FONTS:
         assert FOLDER.joinpath(f"LICENSE-{name.removesuffix('.ttf')}.txt").read_text()
 
 
@@ -56,23 +56,23 @@ def test_the_readme_lists_the_characters() -> None:
         r"^\| .+ \| `(\w+)-(\w+)` \| (\d*) ?\| (\d*) ?\|$", README.split("\n## ")[1], re.MULTILINE
     )
     assert len(rows) > 80
-    for place, typeface in enumerate(TYPEFACES):
-        has = characters(typeface)
+    for place, font in enumerate(FONTS):
+        has = characters(font)
         seen = set()
         for row in rows:
             block = has & set(range(int(row[0], 16), int(row[1], 16) + 1))
-            assert len(block) == int(row[2 + place] or 0), (typeface, row)
+            assert len(block) == int(row[2 + place] or 0), (font, row)
             seen |= block
         assert all(unicodedata.category(chr(code)) == "Co" for code in has - seen)
 
 
-@pytest.mark.parametrize("typeface", TYPEFACES)
-def test_ranges_list_exactly_the_drawable_characters(typeface: str) -> None:
-    """Against what FreeType draws for the noncharacter that no typeface has."""
-    data = io.BytesIO(FOLDER.joinpath(typeface).read_bytes())
+@pytest.mark.parametrize("font", FONTS)
+def test_ranges_list_exactly_the_drawable_characters(font: str) -> None:
+    """Against what FreeType draws for the noncharacter that no font has."""
+    data = io.BytesIO(FOLDER.joinpath(font).read_bytes())
     font = ImageFont.truetype(data, 20, layout_engine=ImageFont.Layout.BASIC)
     nothing = bytes(font.getmask("\uffff"))
-    has = characters(typeface)
+    has = characters(font)
     for code in range(0x21, 0x3000, 7):
         if chr(code).isprintable() and unicodedata.category(chr(code))[0] in "LNS":
             drawn = bytes(font.getmask(chr(code)))

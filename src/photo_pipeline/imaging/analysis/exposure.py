@@ -6,7 +6,7 @@ from PIL import Image
 
 CLIPPED_SHADOW: Final = 2
 CLIPPED_HIGHLIGHT: Final = 253
-"""Luma of 255 from which a pixel counts as clipped: JPEG changes it by one or two."""
+"""Luma (0 to 255) at which a pixel counts as clipped; JPEG shifts it by one or two."""
 UNDER_BELOW: Final = 0.2
 OVER_ABOVE: Final = 0.8
 """Mean luma: middle grey is 0.46 in sRGB, two stops less 0.23, one stop more 0.63. The verdict
@@ -16,7 +16,7 @@ describes the pixels only: a photo of snow or of the night may be "over" or "und
 def exposure(luma: Image.Image, visible: Image.Image | None) -> dict[str, Any]:
     """Return the mean luma (0 to 1), the shares of clipped pixels, and a verdict.
 
-    Only pixels in the mask *visible* count, all without it. Luma is Rec. ITU-R BT.601 on sRGB
+    Only pixels in the mask *visible* count, or all if it is None. Luma is Rec. ITU-R BT.601 on sRGB
     values, as Pillow converts to L.
     """
     histogram = luma.histogram(visible)

@@ -14,10 +14,10 @@ from photo_pipeline.imaging.scale import fit
 COLOUR_SIDE: Final = 64
 """4096 pixels: enough for shares to a percent."""
 SETTLED: Final = 8
-"""Pixels: k-means ends when no more of them change their cluster."""
+"""k-means stops when at most this many pixels change their cluster."""
 SAME_COLOUR: Final = 10.0
-"""Distance in CIELAB below which two colours count as one: about the difference that JPEG and
-grain make on a flat ground."""
+"""Distance in CIELAB below which two colours count as one: about the difference that JPEG and grain
+make on a flat background."""
 
 _NAMES: Final = tuple(name for name, samples in NAMED for _ in samples.split())
 _SAMPLES: Final = to_lab(
@@ -38,7 +38,7 @@ class Colour(NamedTuple):
 def dominant_colours(image: Image.Image, visible: Image.Image | None, count: int) -> list[Colour]:
     """Return at most *count* colours of an RGB picture, the most frequent first.
 
-    Only pixels in the mask *visible* count (0 or 255, of the same size), all without it. The
+    Only pixels in the mask *visible* count (0 or 255, of the same size), or all if it is None. The
     shares add up to 1.
     """
     pixels = to_lab(_pixels(image, visible))
@@ -69,7 +69,7 @@ def colour_names(lab: NDArray[np.float64]) -> list[str]:
 def _pixels(image: Image.Image, visible: Image.Image | None) -> Levels:
     """Return the visible pixels as rows of RGB, or all pixels if none is visible."""
     size = fit(image.size, COLOUR_SIDE)
-    # NEAREST, because others would mix neighbours, and visible pixels with the grey ground.
+    # NEAREST, because others would mix neighbours, and visible pixels with the grey background.
     pixels = np.asarray(image.resize(size, Image.Resampling.NEAREST)).reshape(-1, 3)
     if visible is None:
         return pixels

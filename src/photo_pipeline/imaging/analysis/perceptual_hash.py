@@ -1,6 +1,6 @@
-"""Compute hashes of what a picture looks like: similar pictures have similar hashes.
+"""Compute perceptual hashes: similar pictures have similar hashes.
 
-A hash hardly changes with size, quality, format or small changes of tone, but with mirroring,
+A hash hardly changes with size, quality, format or small changes of tone, but does with mirroring,
 rotation and cropping. All pictures without detail, such as a single colour, have similar hashes.
 """
 

@@ -1,7 +1,7 @@
 """Compare two small pictures: by structure (SSIM) and by colour (CIEDE2000).
 
-The pictures have some hundred values only, and a call of NumPy costs more than its computation:
-so the formulas are written with few calls.
+The pictures have only a few hundred values, so NumPy's call overhead dominates, and the formulas
+are written with few calls.
 """
 
 from collections.abc import Sequence
@@ -18,7 +18,7 @@ Pixels = NDArray[np.float32]
 """Bands of pictures: (…, band, column, channel), sRGB, 0 to 255."""
 
 WINDOW: Final = 8
-"""Pixels of a window: part of a row, because bands are too low for the squares of Wang et al."""
+"""Window width. A window is part of a row: bands are too thin for those of Wang et al."""
 STEP: Final = 4
 LUMA: Final = np.array([0.299, 0.587, 0.114], np.float32)  # Rec. ITU-R BT.601
 C1: Final = 2 * (0.01 * 255) ** 2

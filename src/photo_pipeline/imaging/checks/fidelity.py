@@ -1,9 +1,9 @@
 """Check that an encoded rendition looks like its photo.
 
-The check finds faults of whole pictures: inverted, rotated, mirrored, wrong colours, grey from
-some row on, black instead of transparent. To cost only some percent of making the renditions, it
-shrinks both pictures and compares a few bands of rows, down to the bottom edge. A JPEG with
-restart markers is decoded only where the bands are, every other format as a whole.
+The check finds faults of whole pictures: inverted, rotated, mirrored, wrong colours, grey from some
+row on, black instead of transparent. To cost only a few percent of making the renditions, it
+shrinks both pictures and compares a few bands of rows, down to the bottom edge. A JPEG with restart
+markers is decoded only where the bands are, every other format as a whole.
 """
 
 import io
@@ -35,7 +35,7 @@ KEY_COLOUR: Final = "#ff00ff"
 """Background for both pictures if the rendition has transparency: no fault produces it."""
 WHITE: Final = "#ffffff"
 USUAL_QUALITY: Final = 5
-"""Of the JPEG that shows how much a picture suffers from lossy encoding."""
+"""Quality of the baseline JPEG, which shows how much a picture suffers from lossy encoding."""
 USUAL_STRUCTURE: Final = 0.1
 USUAL_COLOUR: Final = 1.5
 """How much worse a rendition may be than this JPEG, because encoders differ."""
@@ -45,7 +45,7 @@ class Reference:
     """The picture that renditions are compared with: upright, colour-managed, RGB or RGBA.
 
     Caches the bands that it has shrunk: use one for all renditions of a photo, and do not change
-    the picture. Of strips it decodes only the rows that are compared.
+    the picture. Strips are decoded only in the rows that are compared.
     """
 
     def __init__(self, picture: Image.Image | Strips) -> None:
@@ -65,11 +65,11 @@ class Reference:
         return region[2] * width, region[3] * height
 
     def drawn(self, data: bytes, reduction: int) -> Rows | None:
-        """Return a row to compare if the rendition *data* is this JPEG with a mark drawn on it.
+        """Return a row to compare if the rendition *data* is this JPEG with a watermark.
 
-        This is quicker than comparing bands, and stronger: all rows beside the mark must have the
-        same bytes, and what is compared is a row of the mark, which bands may miss. These rows were
-        encoded together, so one of them is enough. Returns None if any other row differs.
+        This is quicker than comparing bands, and stronger: all rows outside the watermark must have
+        the same bytes, and what is compared is a row of the watermark, which bands may miss. These
+        rows were encoded together, so one of them is enough. Returns None if any other row differs.
         """
         original = self._picture
         if not isinstance(original, Strips) or (rendition := original.changed(data)) is None:
@@ -115,8 +115,8 @@ class Reference:
 class Made:
     """An encoded rendition, and the *region* of the *reference* that it should show.
 
-    A larger region than the reference means that there is a ground around it.
-    *background* is the colour behind transparent pixels if the rendition has no transparency.
+    A region larger than the reference means that the picture is padded. *background* is the colour
+    behind transparent pixels if the rendition has no transparency.
     """
 
     data: bytes
@@ -128,8 +128,8 @@ class Made:
 def fidelity(renditions: Sequence[Made]) -> list[FidelityReceipt]:
     """Compare each of *renditions* with what it should show.
 
-    Of an animation, only the first frame counts. The result is UNLIKE for a rendition that cannot
-    be decoded or has another aspect ratio.
+    Only the first frame of an animation counts. The result is UNLIKE for a rendition that cannot be
+    decoded or has another aspect ratio.
     """
     return compare(renditions, [sample(made) for made in renditions])
 

@@ -1,4 +1,4 @@
-"""Check the ground around pictures that are shown whole in a box of another shape."""
+"""Check the padding around pictures that are fitted into a box of another aspect ratio."""
 
 import io
 from dataclasses import replace
@@ -16,17 +16,16 @@ from photo_pipeline.imaging.modes import on_background
 BLOCK: Final = 16
 """Pixels beside the photo that lossy formats encode together with it."""
 NOISE: Final = 8.0
-"""Standard deviation up to which a ground counts as even, in levels."""
+"""Standard deviation up to which padding counts as uniform, in levels."""
 NEAR: Final = 32
-"""Difference in levels up to which a colour counts as one of the photo's, as the lowest qualities
-have it."""
+"""Difference in levels up to which a colour matches one of the photo's, at the lowest quality."""
 
 
 def crop_padding(made: Made) -> Made:
-    """Return the photo that *made* shows, without the ground around it, if it has one.
+    """Return the photo that *made* shows, without its padding, if any.
 
-    The ground must have one colour, which is also at an edge of the photo. Otherwise the result is
-    an empty file, which is like no photo.
+    The padding must have a single colour that also occurs at an edge of the photo. Otherwise the
+    result is an empty file, which matches no photo.
     """
     left, top, width, height = made.region
     if left >= 0 and top >= 0:
@@ -40,27 +39,27 @@ def crop_padding(made: Made) -> Made:
     wide, high = max(1, round(picture.width / width)), max(1, round(picture.height / height))
     x, y = (picture.width - wide) // 2, (picture.height - high) // 2
     out = io.BytesIO()
-    if _is_even(picture, (x, y, x + wide, y + high), made):
+    if _is_uniform(picture, (x, y, x + wide, y + high), made):
         picture.crop((x, y, x + wide, y + high)).save(out, "PNG", compress_level=0)
     return replace(made, data=out.getvalue(), region=WHOLE)
 
 
-def _is_even(picture: Image.Image, photo: tuple[int, int, int, int], made: Made) -> bool:
-    """Return whether all around the *photo* is one colour of its edges."""
+def _is_uniform(picture: Image.Image, photo: tuple[int, int, int, int], made: Made) -> bool:
+    """Return whether the padding around *photo* is a single colour from its edges."""
     pixels = _pixels(picture, made.background)
     left, top, right, bottom = photo
     above, below = pixels[: max(0, top - BLOCK)], pixels[bottom + BLOCK :]
     before, after = pixels[:, : max(0, left - BLOCK)], pixels[:, right + BLOCK :]
-    ground = np.concatenate([each.reshape(-1, 3) for each in (above, below, before, after)])
-    if not len(ground):
+    padding = np.concatenate([each.reshape(-1, 3) for each in (above, below, before, after)])
+    if not len(padding):
         return True
     whole = made.reference.image
     right, bottom = whole.size
     sides = (0, 0, right, 1), (0, bottom - 1, right, bottom), (0, 0, 1, bottom)
     strips = [whole.crop(side) for side in (*sides, (right - 1, 0, right, bottom))]
     edges = np.concatenate([_pixels(strip, made.background).reshape(-1, 3) for strip in strips])
-    distances = np.abs(edges - ground.mean(axis=0)).max(axis=1)
-    return bool(ground.std(axis=0).max() <= NOISE and distances.min() <= NEAR)
+    distances = np.abs(edges - padding.mean(axis=0)).max(axis=1)
+    return bool(padding.std(axis=0).max() <= NOISE and distances.min() <= NEAR)
 
 
 def _pixels(image: Image.Image, background: str) -> NDArray[np.uint8]:

@@ -18,7 +18,7 @@ from photo_pipeline.imaging.metadata.file_metadata import Metadata, block_items,
 from photo_pipeline.imaging.metadata.items import Item
 
 STANDARDS: Final = frozenset({Kind.EXIF, Kind.XMP})
-"""In which renditions have fields; the same fields elsewhere do not belong there."""
+"""Kept fields are allowed in EXIF and XMP only."""
 
 
 def privacy(
@@ -27,7 +27,7 @@ def privacy(
     """Return the receipt of the rendition *data*, made from a photo with metadata *source*.
 
     *expected* are the fields that it should contain, with their values. Its *gain_map*, which
-    ``gain_map.container.split`` has taken off, must contain nothing. ``found`` of the receipt
+    ``gain_map.container.split`` has split off, must contain nothing. ``found`` of the receipt
     counts all other metadata by group; it is empty for a clean rendition.
     """
     kept: dict[str, str] = {}
@@ -45,7 +45,7 @@ def privacy(
             present.add(item.group)
             if block.kind in STANDARDS and item.field and expected.get(item.field) == item.value:
                 kept[item.field] = item.value
-            elif item.group is not Group.CREDENTIALS:  # what ours must not say has other groups
+            elif item.group is not Group.CREDENTIALS:  # forbidden assertions have other groups
                 found.append(str(item.group))
     return _receipt(source.groups - present, tuple(kept.items()), tuple(sorted(found)))
 

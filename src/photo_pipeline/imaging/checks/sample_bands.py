@@ -1,4 +1,4 @@
-"""Choose and shrink the bands of rows by which two pictures are compared."""
+"""Choose and downscale the bands of rows in which two pictures are compared."""
 
 import math
 from collections.abc import Iterable
@@ -81,9 +81,9 @@ def averaged(
 ) -> bytes:
     """Shrink each of *boxes* to a row of *width* pixels, and return the rows as RGB.
 
-    Transparent pixels lie on *background*. Each new pixel is a mean weighted by a triangle, which
-    reaches beyond the box, but not beyond *area*. So a regular pattern, which is invisible at this
-    size, hardly makes two pictures differ.
+    Transparent pixels are composited on *background*. Each new pixel is a mean weighted by a
+    triangle, which reaches beyond the box, but not beyond *area*. So a regular pattern, which is
+    invisible at this size, hardly makes two pictures differ.
     """
     if area or image.mode != "RGB" or image.has_transparency_data:
         parts = [_crop(image, box, area or (0, 0, *image.size), background) for box in boxes]

@@ -1,4 +1,4 @@
-"""A block: a part of an image file that is not its picture. No pixel is decoded for it."""
+"""Blocks: the parts of an image file other than its pixel data."""
 
 import struct
 from collections.abc import Iterator
@@ -7,7 +7,7 @@ from enum import StrEnum
 from typing import Final
 
 MAX_DISPLAY_BYTES: Final = 1 << 20
-"""How much of EXIF or XMP is read to find out how a picture is shown."""
+"""Limit on the EXIF or XMP that is read to find out how a picture is displayed."""
 
 
 class Kind(StrEnum):
@@ -33,7 +33,7 @@ class Kind(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """A part of a file that is not its picture; ``name`` is the keyword of a text."""
+    """A part of a file other than its pixel data; ``name`` is the keyword of a text."""
 
     kind: Kind
     data: bytes = b""

@@ -28,7 +28,7 @@ def read_boxes(data: Data, start: int, end: int) -> Iterator[Box]:
             return
         box, start = _box(data, start, end)
         if start > end or box.end < box.start:
-            raise BrokenContainerError("a box is cut short")
+            raise BrokenContainerError("a box is truncated")
         yield box
     if start < end:
         raise BrokenContainerError("too many boxes")
@@ -37,8 +37,8 @@ def read_boxes(data: Data, start: int, end: int) -> Iterator[Box]:
 def file_boxes(data: Data) -> Iterator[Box]:
     """Yield the outermost boxes of a file, as libheif finds them.
 
-    Some phones append other data, which is read as boxes of any size; the last one may be cut
-    short. A box smaller than its own head ends before it starts.
+    Some phones append other data, which is read as boxes of any size; the last one may be
+    truncated. A box smaller than its own header ends before it starts.
     """
     start, end = 0, len(data)
     for _ in range(MAX_BOXES):

@@ -46,7 +46,7 @@ WEBP_KINDS: Final = {
 GIF_XMP: Final = b"!\xff\x0bXMP DataXMP"
 GIF_CREDENTIALS: Final = b"!\xff\x0bC2PA_GIF\1\0\0"
 GIF_XMP_END: Final = b"\1\xff\xfe\xfd"
-"""The begin of a trailer that leads readers of sub-blocks out of the packet."""
+"""The start of the trailer that leads sub-block readers out of the packet."""
 
 
 def png_blocks(data: bytes) -> Iterator[Block]:
@@ -57,7 +57,7 @@ def png_blocks(data: bytes) -> Iterator[Block]:
         kind, payload = data[at + 4 : at + 8], data[at + 8 : at + 8 + length]
         at += 12 + length
         if at > len(data):
-            raise BrokenContainerError("a chunk is cut short")
+            raise BrokenContainerError("a chunk is truncated")
         if kind in {b"tEXt", b"zTXt", b"iTXt"}:
             yield _png_text(kind, payload)
         elif kind in PNG_KINDS:
@@ -104,7 +104,7 @@ def webp_blocks(data: bytes) -> Iterator[Block]:
     """Yield the blocks of a WebP (RFC 9649, 2.7)."""
     end = 8 + int.from_bytes(data[4:8], "little")
     if end > len(data):
-        raise BrokenContainerError("the file is cut short")
+        raise BrokenContainerError("the file is truncated")
     yield from _riff(data, 12, end)
     if end < len(data):
         yield Block(Kind.TRAILING, data[end:])
@@ -132,7 +132,7 @@ def _riff(data: bytes, at: int, end: int) -> Iterator[Block]:
         (length,) = struct.unpack_from("<I", data, at + 4)
         start, at = at + 8, at + 8 + length + length % 2
         if start + length > end:
-            raise BrokenContainerError("a chunk is cut short")
+            raise BrokenContainerError("a chunk is truncated")
         if kind == b"ANMF":
             yield from _riff(data, start + WEBP_FRAME_HEAD, start + length)
         elif kind in WEBP_KINDS:

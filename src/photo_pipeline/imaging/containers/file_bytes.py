@@ -15,16 +15,16 @@ class FileBytes:
         return self._length
 
     @overload
-    def __getitem__(self, place: int) -> int: ...
+    def __getitem__(self, index: int) -> int: ...
 
     @overload
-    def __getitem__(self, place: slice) -> bytes: ...
+    def __getitem__(self, index: slice) -> bytes: ...
 
-    def __getitem__(self, place: int | slice) -> int | bytes:
+    def __getitem__(self, index: int | slice) -> int | bytes:
         """Return what ``bytes`` would return for an offset or a slice without a step."""
-        if isinstance(place, int):
-            return self[place : place + 1][0]
-        start, stop, _ = place.indices(self._length)
+        if isinstance(index, int):
+            return self[index : index + 1][0]
+        start, stop, _ = index.indices(self._length)
         if stop <= start:
             return b""
         self._file.seek(start)

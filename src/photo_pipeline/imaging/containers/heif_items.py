@@ -10,7 +10,7 @@ from photo_pipeline.imaging.containers.box_reader import Box, read_boxes
 from photo_pipeline.imaging.containers.file_bytes import Data
 
 MAX_ENTRIES: Final = 20_000
-"""Entries of all lists of a kind: a grid of 100 million pixels has some thousand tiles."""
+"""Limit on the entries of each kind of list: a 100-megapixel grid has a few thousand tiles."""
 MAX_TEXTS: Final = 3  # the name of an item, the type of its content, and how that is compressed
 WITH_TYPES: Final = 2  # the first version of an entry that names the type of its item
 
@@ -39,7 +39,7 @@ def read_items(data: Data, iinf: Box) -> Iterator[HeifItem]:
 
 
 class _Numbers:
-    """Read one number after the other from the content of a box.
+    """Read consecutive numbers from the content of a box.
 
     *head* is the length of its version and flags.
     """
@@ -53,12 +53,12 @@ class _Numbers:
         """Return the next number, of *size* bytes."""
         self._at += size
         if self._at > len(self._data):
-            raise BrokenContainerError("a list is cut short")
+            raise BrokenContainerError("a list is truncated")
         return int.from_bytes(self._data[self._at - size : self._at], "big")
 
 
 class _Entries:
-    """Count entries: a forged file has millions of them, which may take no room in it."""
+    """Count entries: a forged file has millions of them, which may take no space in it."""
 
     def __init__(self) -> None:
         self._left = MAX_ENTRIES
@@ -85,7 +85,7 @@ def read_locations(
     sizes = numbers.read(2)
     offset, length, base, index = (sizes >> shift & 15 for shift in (12, 8, 4, 0))
     wide = 4 if numbers.version > 1 else 2
-    places: dict[int, list[tuple[int, int]]] = {}
+    locations: dict[int, list[tuple[int, int]]] = {}
     entries = _Entries()
     for _ in entries.count(numbers.read(wide)):
         item = numbers.read(wide)
@@ -97,8 +97,8 @@ def read_locations(
             numbers.read(index if numbers.version else 0)
             start = origin + numbers.read(offset)
             extents.append((start, start + numbers.read(length)))
-        places[item] = extents
-    return places
+        locations[item] = extents
+    return locations
 
 
 def read_references(data: Data, iref: Box) -> Mapping[tuple[bytes, int], Sequence[int]]:
@@ -115,11 +115,11 @@ def read_references(data: Data, iref: Box) -> Mapping[tuple[bytes, int], Sequenc
 
 def read_properties(data: Data, iprp: Box, item: int) -> list[Box]:
     """Return the properties of *item*, in their order."""
-    known: list[Box] = []
+    available: list[Box] = []
     lists = []
     for box in read_boxes(data, iprp.start, iprp.end):
         if box.kind == b"ipco":
-            known = known or list(read_boxes(data, box.start, box.end))
+            available = available or list(read_boxes(data, box.start, box.end))
         elif box.kind == b"ipma":
             lists.append(box)
     found = []
@@ -128,8 +128,8 @@ def read_properties(data: Data, iprp: Box, item: int) -> list[Box]:
         numbers = _Numbers(data, ipma)
         size, mask = (2, 0x7FFF) if numbers.flags & 1 else (1, 0x7F)
         for _ in entries.count(numbers.read(4)):
-            is_asked = numbers.read(4 if numbers.version else 2) == item
+            is_wanted = numbers.read(4 if numbers.version else 2) == item
             indices = [numbers.read(size) & mask for _ in entries.count(numbers.read(1))]
-            if is_asked:
-                found += [known[index - 1] for index in indices if 0 < index <= len(known)]
+            if is_wanted:
+                found += [available[index - 1] for index in indices if 0 < index <= len(available)]
     return found

@@ -34,16 +34,16 @@ ORIENTATIONS: Final = {
     (0, LEFT_RIGHT): 2, (1, LEFT_RIGHT): 7, (2, LEFT_RIGHT): 4, (3, LEFT_RIGHT): 5,
     (0, TOP_BOTTOM): 4, (1, TOP_BOTTOM): 5, (2, TOP_BOTTOM): 2, (3, TOP_BOTTOM): 7,
 }  # fmt: skip
-"""By quarter turns to the left, and what is swapped afterwards: the EXIF orientation."""
+"""The EXIF orientation, by counterclockwise quarter turns and the mirroring after them."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HeifPicture:
-    """The main picture: its stored size, and the part of it to show, then to turn.
+    """The main picture: its stored size, its crop, and the rotation applied after cropping.
 
-    ``crop`` is left, top, right and bottom; ``orientation`` is that of EXIF, but by the container,
-    which has priority over ``exif``. ``colour`` is its primaries and transfer (ITU-T H.273), both 2
-    if the file has none.
+    ``crop`` is left, top, right and bottom; ``orientation`` is an EXIF value derived from the
+    container, and overrides ``exif``. ``colour`` is its primaries and transfer (ITU-T H.273), both
+    2 if the file has none.
     """
 
     size: tuple[int, int]
@@ -79,7 +79,7 @@ def main_picture(data: Data) -> HeifPicture:
         return _track(data, moov)
     if not metas:
         raise BrokenContainerError("no list of items")
-    # Of several lists, libheif uses the last, and libavif refuses the file.
+    # Given several lists, libheif uses the last, and libavif refuses the file.
     return _item(data, metas[-1])
 
 
@@ -101,24 +101,24 @@ def _item(data: Data, meta: Box) -> HeifPicture:
         raise BrokenContainerError("a list of items is missing")
     main = primary_item(data, boxes[b"pitm"])
     references = read_references(data, boxes[b"iref"]) if b"iref" in boxes else {}
-    places = read_locations(data, boxes)
+    locations = read_locations(data, boxes)
     for number in (main, *references.get((b"dimg", main), ())):
-        if any(end > len(data) for _, end in places.get(number, ())):
-            raise BrokenContainerError("the picture is cut short")
+        if any(end > len(data) for _, end in locations.get(number, ())):
+            raise BrokenContainerError("the picture is truncated")
     properties = read_properties(data, boxes[b"iprp"], main)
     sizes = [box.start + 4 for box in properties if box.kind == b"ispe"]
     if not sizes:
         raise BrokenContainerError("the picture has no size")
     exif = next(
         (
-            _exif(data, places.get(item.number, ()))
+            _exif(data, locations.get(item.number, ()))
             for item in read_items(data, boxes[b"iinf"])
             if item.kind == b"Exif" and main in references.get((b"cdsc", item.number), ())
         ),
         b"",
     )
     width, height = struct.unpack(">II", data[sizes[-1] : sizes[-1] + 8])
-    return _described(data, (width, height), properties, exif)
+    return _transformed(data, (width, height), properties, exif)
 
 
 def _track(data: Data, moov: Box) -> HeifPicture:
@@ -136,7 +136,7 @@ def _track(data: Data, moov: Box) -> HeifPicture:
                 width, height = struct.unpack(">II", data[at : at + 8])  # 16 bits are a fraction
                 properties = list(read_boxes(data, entry.start + SAMPLE_ENTRY_HEAD, entry.end))
                 exif = _track_exif(data, track)
-                return _described(data, (width >> 16, height >> 16), properties, exif)
+                return _transformed(data, (width >> 16, height >> 16), properties, exif)
     raise BrokenContainerError("no track of pictures")
 
 
@@ -157,18 +157,18 @@ def _track_exif(data: Data, track: Box) -> bytes:
     return b""
 
 
-def _exif(data: Data, places: Sequence[tuple[int, int]]) -> bytes:
+def _exif(data: Data, extents: Sequence[tuple[int, int]]) -> bytes:
     """Return the TIFF structure of an EXIF item, which begins with its offset (A.2.1)."""
     found = b""
-    for start, end in places:
+    for start, end in extents:
         found += data[start : min(end, start + MAX_DISPLAY_BYTES - len(found))]
     return found[4 + int.from_bytes(found[:4], "big") :]
 
 
-def _described(
+def _transformed(
     data: Data, size: tuple[int, int], properties: Sequence[Box], exif: bytes
 ) -> HeifPicture:
-    """Add what the transformative properties say, which apply in this order: crop, turn, mirror."""
+    """Apply the transformative properties, in this order: crop, rotate, mirror."""
     crop = (0, 0, *size)
     turns, mirror = 0, None
     colour = UNSPECIFIED_COLOUR

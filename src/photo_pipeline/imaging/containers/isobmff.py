@@ -11,7 +11,7 @@ from photo_pipeline.imaging.containers.box_reader import Box, read_boxes
 from photo_pipeline.imaging.containers.heif_items import read_items, read_locations
 
 ONCE: Final = frozenset({b"iref", b"idat", b"iloc", b"iinf"})
-"""Boxes that list the items and their places; a second one of a kind is unknown."""
+"""Boxes that list the items and their locations; a second one of a kind is unknown."""
 CONTAINERS: Final = frozenset({b"iprp", b"ipco", b"dinf", b"moov", b"trak", b"mdia", b"minf"})
 PICTURE: Final = frozenset(
     {
@@ -60,7 +60,7 @@ def heif_blocks(data: bytes) -> Iterator[Block]:
         for box in storage
         for start, end in set(used)
     )
-    # The places of frames are in another table, which is not read: a sequence is reported anyway.
+    # Frame offsets are in another table, which is not read: a sequence is reported anyway.
     if not is_sequence and used_bytes < sum(box.end - box.start for box in storage):
         yield Block(Kind.TRAILING, name="mdat")
 
@@ -76,15 +76,15 @@ def _meta(data: bytes, meta: Box, used: list[tuple[int, int]]) -> Iterator[Block
         box.kind == b"thmb" for box in read_boxes(data, references.start + 4, references.end)
     ):
         yield Block(Kind.THUMBNAIL)
-    places = read_locations(data, boxes)
-    for extents in places.values():
+    locations = read_locations(data, boxes)
+    for extents in locations.values():
         used += extents
     if b"iinf" in boxes:
         for item in read_items(data, boxes[b"iinf"]):
             name, *types = item.texts
             if name not in ITEM_NAMES:
                 yield Block(Kind.UNKNOWN, name="name")
-            payload = b"".join(data[start:end] for start, end in places.get(item.number, ()))
+            payload = b"".join(data[start:end] for start, end in locations.get(item.number, ()))
             yield from _item(item.kind, types[0] if types else b"", payload)
 
 

@@ -32,7 +32,7 @@ SIGNATURES: Final[tuple[tuple[int, bytes, Kind], ...]] = (
 JUMBF_PART: Final = struct.Struct(">2sHI")
 """Before each part of a box: JUMBF, the number of the box, and that of the part."""
 CREDENTIALS_AT: Final = slice(16, 20)
-"""Where a manifest store says that it is one."""
+"""The part of a JUMBF box that identifies it as a manifest store."""
 EXTENDED_XMP: Final = b"http://ns.adobe.com/xmp/extension/\0"
 GUID_BYTES: Final = 32
 EXTENDED_XMP_HEAD: Final = 40  # GUID, full length and offset, before the bytes
@@ -41,9 +41,9 @@ EXTENDED_XMP_HEAD: Final = 40  # GUID, full length and offset, before the bytes
 def jpeg_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
     """Yield the blocks of a JPEG.
 
-    With *every_byte* also those between and after the scans. Without, reading stops at the first
-    scan and checks only the last bytes for trailing data: enough to find metadata, but not to
-    prove that there is none.
+    *every_byte* includes those between and after the scans. Otherwise reading stops at the first
+    scan and checks only the last bytes for trailing data: enough to find metadata, but not to prove
+    that there is none.
     """
     extended: list[bytes] = []
     boxes: list[tuple[int, int, bytes]] = []

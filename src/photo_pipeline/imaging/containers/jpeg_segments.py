@@ -37,9 +37,9 @@ _latest: tuple[bytes, Segments] = b"", Segments([], [], None)
 
 
 def segments(data: bytes) -> Segments:
-    """Return the structure of the JPEG *data*. Reads every byte: some 0.5 ms for a MB.
+    """Return the structure of the JPEG *data*. Reads every byte: about 0.5 ms per MB.
 
-    The last result is cached, because the checks of fidelity and privacy ask one after the other.
+    The last result is cached, because the fidelity and privacy checks both need it.
     """
     global _latest  # noqa: PLW0603  # compared by identity: hashing the bytes would take longer
     if _latest[0] is not data:
@@ -79,8 +79,8 @@ def head(data: bytes) -> Segments:
     return _read(data, every_byte=False)
 
 
-def count_scans(data: Data, most: int) -> int:
-    """Return the number of scans, or a larger number than *most* as soon as it is exceeded."""
+def count_scans(data: Data, limit: int) -> int:
+    """Return the number of scans; stop counting once it exceeds *limit*."""
     scans, at = 0, len(SOI)
     start, window = 0, b""
     for _ in range(MAX_SEGMENTS):
@@ -91,11 +91,11 @@ def count_scans(data: Data, most: int) -> int:
             if len(window) < len(SOI):
                 return scans
         code, at = window[marker.end() - 1], start + marker.end()
-        if code == EOI[1] or scans > most:
+        if code == EOI[1] or scans > limit:
             return scans
         scans += code == SOS
         at += int.from_bytes(data[at : at + 2], "big")
-    return most + 1
+    return limit + 1
 
 
 def _read(data: bytes, *, every_byte: bool) -> Segments:
@@ -126,7 +126,7 @@ def _walk(data: bytes, found: list[tuple[int, int, int]], restarts: list[int] | 
             continue
         end = at + int.from_bytes(data[at : at + 2], "big")
         if not at + 2 <= end <= len(data):
-            raise BrokenContainerError("a segment is cut short")
+            raise BrokenContainerError("a segment is truncated")
         found.append((marker, at + 2, end))
         at = end
         if marker == SOS:

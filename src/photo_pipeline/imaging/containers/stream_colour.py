@@ -23,7 +23,7 @@ from photo_pipeline.imaging.containers.heif_picture import (
 )
 
 MAX_HEADER_BYTES: Final = 4096
-"""The headers have some dozen bytes. The limit also ends every loop over a forged count."""
+"""The headers have a few dozen bytes. The limit also ends every loop over a forged count."""
 HEVC_SPS: Final = 33
 AV1_SEQUENCE_HEADER: Final = 1
 CHROMA_444: Final = 3
@@ -47,7 +47,7 @@ def read_stream_colour(data: Data) -> tuple[int, int]:
 
 
 class _Bits:
-    """Read numbers from a header, the highest bit first."""
+    """Read numbers from a header, most significant bit first."""
 
     def __init__(self, data: Data, start: int, end: int) -> None:
         header = data[start : min(end, start + MAX_HEADER_BYTES)]
@@ -57,7 +57,7 @@ class _Bits:
         """Return the next *count* bits."""
         self._left -= count
         if self._left < 0:
-            raise BrokenContainerError("a header is cut short")
+            raise BrokenContainerError("a header is truncated")
         return self._value >> self._left & (1 << count) - 1
 
     def golomb(self, count: int = 1) -> int:

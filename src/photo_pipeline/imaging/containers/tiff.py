@@ -1,4 +1,4 @@
-"""Tell the picture of a TIFF from its previews, which some programs write first."""
+"""Distinguish the main picture of a TIFF from previews, which some programs write first."""
 
 from collections.abc import Mapping
 from typing import Any, Final

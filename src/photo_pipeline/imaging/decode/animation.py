@@ -19,17 +19,17 @@ from photo_pipeline.moved_names import find_moved_names
 __getattr__ = find_moved_names(__name__)
 
 MAX_DECODED_PIXELS: Final = 400_000_000
-"""Of all frames together, as stored: some ten seconds of decoding."""
+"""Limit on all frames together, at their stored size: about ten seconds of decoding."""
 MAX_HELD_PIXELS: Final = 50_000_000
-"""Of all frames together, at the size of the rendition: 200 MB, and as much again to encode."""
+"""Limit on all frames together, at the rendition's size: 200 MB, and the same to encode."""
 MIN_DURATION_MS: Final = 11
-"""Browsers show a frame for 100 ms if its file says 10 ms or less, because such files are wrong."""
+"""Browsers show a frame for 100 ms if its stated duration is 10 ms or less."""
 USUAL_DURATION_MS: Final = 100
 
 ANIMATED: Final = frozenset({"GIF", "PNG", "WEBP", "AVIF"})
 """Formats, by Pillow's names, in which further pictures are frames, not pages or previews."""
 DEFAULT_PLAYS: Final = {"AVIF": 0}
-"""How often to play a file that does not say it: an AVIF for ever, others once."""
+"""The play count of a file that states none: an AVIF loops forever, others play once."""
 MAX_PLAYS: Final = 0xFFFF  # in a WebP
 GIF_REPEATS: Final = re.compile(rb"!\xff\x0b(?:NETSCAPE2\.0|ANIMEXTS1\.0)\x03\x01(..)", re.DOTALL)
 """The extension with the number of repeats. Pillow finds it only with the first name, and only
@@ -40,7 +40,7 @@ before the first frame."""
 class Frames:
     """An animation: pictures (RGB or RGBA, sRGB) of one size, and how long to show each.
 
-    ``loop`` is how often to play it; 0 means for ever.
+    ``loop`` is the play count; 0 means forever.
     """
 
     images: tuple[Image.Image, ...]
@@ -98,7 +98,7 @@ def open_frames(data: bytes, size: tuple[int, int], crop: Region = (0, 0, 1, 1))
 
 
 def _plays(source: ImageFile, data: bytes) -> int:
-    """Return how often to play an animation; 0 means for ever.
+    """Return how often to play an animation; 0 means forever.
 
     PNG and WebP count plays. A GIF counts the repeats after the first play.
     """
@@ -130,7 +130,7 @@ def _shown(
 def _first(source: ImageFile) -> int:
     """Return the index of the first frame.
 
-    An animated PNG may begin with a still picture, for readers that know no animations.
+    An animated PNG may begin with a still picture, for readers without APNG support.
     """
     return 1 if source.info.get("default_image") and _last(source) > 1 else 0
 

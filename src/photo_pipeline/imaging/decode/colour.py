@@ -14,7 +14,7 @@ MODES: Final[dict[str, dict[str, str]]] = {
     "GRAY": {"L": "L", "LA": "LA"},
     "CMYK": {"CMYK": "CMYK"},
 }
-"""By the profile's colour space and the picture's mode: the mode to apply the profile in."""
+"""The mode in which to apply a profile, by its colour space and the picture's mode."""
 
 BROKEN: Final = "broken"
 NOTHING_TO_DO: Final = "nothing to do"

@@ -31,7 +31,7 @@ from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 HeaderT = TypeVar("HeaderT", bound=Image.Image)
 
 
-def _on_first_use(module: str, name: str) -> Callable[[IO[bytes]], ImageFile]:
+def _lazy(module: str, name: str) -> Callable[[IO[bytes]], ImageFile]:
     """Return a plug-in that is imported, with its C library, when a file needs it.
 
     So the API, which decodes nothing, never loads libwebp, libavif and libheif.
@@ -44,16 +44,16 @@ _HEIF: Final = "photo_pipeline.imaging.decode.readers.heif"
 OPENERS: Final[dict[str, Callable[[IO[bytes]], ImageFile]]] = {
     "jpeg": open_jpeg,
     "png": open_png,
-    "webp": _on_first_use("PIL.WebPImagePlugin", "WebPImageFile"),
+    "webp": _lazy("PIL.WebPImagePlugin", "WebPImageFile"),
     "gif": Gif,
     "tiff": open_tiff,
     "bmp": Bmp,
-    "avif": _on_first_use(_HEIF, "open_avif"),
-    "heic": _on_first_use(_HEIF, "open_heic"),
+    "avif": _lazy(_HEIF, "open_avif"),
+    "heic": _lazy(_HEIF, "open_heic"),
     "jpeg2000": open_jpeg2000,
 }
 """The plug-ins are called directly, not through ``Image.open``. So a file reaches no other plug-in,
-of a phone's multi-picture JPEG only the first picture is read, and our pixel limit is the only one:
+only the first picture of a multi-picture JPEG is read, and our pixel limit is the only one:
 ``Image.open`` warns at its limit, and raises at twice that limit."""
 
 MAX_SIDE: Final = 1_000_000
@@ -72,8 +72,9 @@ REASONS: Final = (
 def only_our_errors() -> Iterator[None]:
     """Turn all errors of Pillow into UnreadableImageError.
 
-    Except for three: Pillow's own pixel limit becomes TooManyPixelsError. MemoryError passes, and
-    ImportError of a library that is not installed, because they say nothing about the image.
+    There are three exceptions: Pillow's own pixel limit becomes TooManyPixelsError. MemoryError
+    passes, and ImportError of a library that is not installed, because they say nothing about the
+    image.
     """
     try:
         yield
@@ -105,18 +106,18 @@ def read_header(
     max_pixels: int | None,
     readers: Mapping[str, Callable[[IO[bytes]], HeaderT]],
     *,
-    most_bytes: int | None = None,
+    max_bytes: int | None = None,
 ) -> tuple[str, HeaderT]:
     """Return the format, as in FORMATS, and what its reader returns for *source*.
 
-    *source* must be seekable; a reader can read *most_bytes* at once. Raises EmptyFileError,
+    *source* must be seekable; a reader can read *max_bytes* at once. Raises EmptyFileError,
     UnsupportedFormatError, UnreadableImageError for a damaged header, and TooManyPixelsError
     above *max_pixels* (None: no limit).
     """
     source.seek(0)
     name = sniff(source.read(HEAD_BYTES))
     source.seek(0)
-    limited = LimitedReads(source, most_bytes)
+    limited = LimitedReads(source, max_bytes)
     with only_our_errors():
         image = readers[name](cast("IO[bytes]", limited))
     limited.release()

@@ -1,4 +1,4 @@
-"""Make ICC profiles for colour spaces that a file names by numbers (ICC.1:2022)."""
+"""Build ICC profiles for colour spaces that a file identifies by code points (ICC.1:2022)."""
 
 import struct
 from collections.abc import Iterator, Sequence
@@ -16,18 +16,18 @@ PRIMARIES: Final = {
     9: (*D65, 0.708, 0.292, 0.170, 0.797, 0.131, 0.046),  # Rec. 2020
     12: (*D65, 0.680, 0.320, 0.265, 0.690, 0.150, 0.060),  # Display P3
 }
-"""By the numbers of ITU-T H.273: x and y of white, red, green and blue."""
+"""The xy chromaticities of white, red, green and blue, by ITU-T H.273 code point."""
 ADOBE_RGB: Final = (*D65, 0.640, 0.330, 0.210, 0.710, 0.150, 0.060)
 ADOBE_RGB_GAMMA: Final = 563 / 256  # Adobe RGB (1998) Color Image Encoding, 4.3.1.2
 GAMMAS: Final = {4: 2.2, 5: 2.8, 8: 1.0}
-"""By the numbers of H.273. All others, except HDR, mean the curve of sRGB."""
+"""Gamma by H.273 code point. All other SDR values mean the sRGB curve."""
 PQ, HLG = 16, 18
 HDR: Final = frozenset({PQ, HLG})
 WHITE: Final = 203.0  # cd/m², the reference white of ITU-R BT.2408
 PEAK: Final = 1000.0  # cd/m², of the display that HLG is made for (BT.2100)
 KNEE: Final = 0.9
-"""From this share of white on, lights are compressed, so that those up to PEAK keep some detail."""
-STEEPNESS: Final = 54.0  # lets the compressed part continue the straight one
+"""Highlights above this share of white are compressed, to keep detail up to PEAK."""
+STEEPNESS: Final = 54.0  # makes the slope continuous at the knee
 CURVE_STEPS: Final = 1024
 
 GAMMA, SRGB_LIKE = 0, 3
@@ -45,22 +45,22 @@ FROM_CONES: Final = (
 
 
 def profile_from_cicp(primaries: int, transfer: int) -> bytes | None:
-    """Return the profile for two numbers of H.273, or None for sRGB and unknown ones.
+    """Return the profile for two H.273 code points, or None for sRGB and unknown ones.
 
-    That of an HDR picture shows it in ordinary brightness: the light of a sheet of paper is white.
+    An HDR profile tone-maps to SDR, with the reference white as white.
     """
     if primaries not in PRIMARIES or (primaries, transfer) == (SRGB, 13):
         return None
     if transfer in HDR:
-        return _profile(_tags(PRIMARIES[primaries], _ordinary_brightness(transfer)))
+        return _profile(_tags(PRIMARIES[primaries], _sdr_curve(transfer)))
     return profile_from_chromaticities(PRIMARIES[primaries], GAMMAS.get(transfer))
 
 
 def hdr_profile(profile: bytes) -> bytes | None:
-    """Return a profile of ordinary brightness in place of one for HDR, else None.
+    """Return a profile that tone-maps to SDR in place of an HDR profile, else None.
 
-    HDR is recognised by the tag ``cicp`` (ICC.1:2022, 9.2.17). In such a profile, white is the
-    brightest light of all, so that pictures would be nearly black.
+    HDR is recognised by the tag ``cicp`` (ICC.1:2022, 9.2.17). In such a profile, white is the peak
+    luminance, so that pictures would be nearly black.
     """
     for at in range(132, min(len(profile), 132 + 12 * MAX_TAGS), 12):
         if profile[at : at + 4] == b"cicp":
@@ -71,18 +71,19 @@ def hdr_profile(profile: bytes) -> bytes | None:
 
 
 def hdr_light(profile: bytes) -> tuple[Sequence[float], Vector] | None:
-    """Return the light of 256 values, and the share of each colour in it, if *profile* is for HDR.
+    """Return the luminance of 256 values and each channel's weight, if *profile* is HDR.
 
     White is 1. *profile* must be from this module; for all others the result is None.
     """
     for transfer in HDR:
-        if _ordinary_brightness(transfer) in profile:
+        if _sdr_curve(transfer) in profile:
             at = [profile.index(name + b"XYZ", 132) for name in (b"r", b"g", b"b")]
-            places = [int.from_bytes(profile[tag + 4 : tag + 8], "big") for tag in at]
+            offsets = [int.from_bytes(profile[tag + 4 : tag + 8], "big") for tag in at]
             red, green, blue = (
-                int.from_bytes(profile[place + 12 : place + 16], "big") / 65536 for place in places
+                int.from_bytes(profile[offset + 12 : offset + 16], "big") / 65536
+                for offset in offsets
             )
-            return [_light(transfer, value / 255) / WHITE for value in range(256)], (
+            return [_nits(transfer, value / 255) / WHITE for value in range(256)], (
                 red,
                 green,
                 blue,
@@ -91,17 +92,17 @@ def hdr_light(profile: bytes) -> tuple[Sequence[float], Vector] | None:
 
 
 @lru_cache
-def _ordinary_brightness(transfer: int) -> bytes:
-    """Return the curve from the values of a file to light, where 1 is white."""
+def _sdr_curve(transfer: int) -> bytes:
+    """Return the tone-mapping curve from code values to linear light, where 1 is white."""
     values = (
-        _tone(_light(transfer, step / (CURVE_STEPS - 1)) / WHITE) for step in range(CURVE_STEPS)
+        _tone_map(_nits(transfer, step / (CURVE_STEPS - 1)) / WHITE) for step in range(CURVE_STEPS)
     )
     codes = (round(65535 * value) for value in values)
     return struct.pack(f">4s4xI{CURVE_STEPS}H", b"curv", CURVE_STEPS, *codes)
 
 
-def _light(transfer: int, value: float) -> float:
-    """Return the light of a grey *value* in cd/m² (ITU-R BT.2100, tables 4 and 5)."""
+def _nits(transfer: int, value: float) -> float:
+    """Return the luminance of a grey *value* in cd/m² (ITU-R BT.2100, tables 4 and 5)."""
     if transfer == PQ:
         root = value ** (32 / 2523)
         share = max(root - 107 / 128, 0.0) / (2413 / 128 - 2392 / 128 * root)
@@ -110,11 +111,11 @@ def _light(transfer: int, value: float) -> float:
     return PEAK * float((dark if value <= 1 / 2 else bright) ** 1.2)
 
 
-def _tone(light: float) -> float:
+def _tone_map(light: float) -> float:
     if light <= KNEE:
         return light
-    above, most = (log1p(STEEPNESS * (value - KNEE)) for value in (light, PEAK / WHITE))
-    return min(1.0, KNEE + (1 - KNEE) * above / most)
+    above, peak = (log1p(STEEPNESS * (value - KNEE)) for value in (light, PEAK / WHITE))
+    return min(1.0, KNEE + (1 - KNEE) * above / peak)
 
 
 def profile_from_chromaticities(primaries: Sequence[float], gamma: float | None) -> bytes | None:
@@ -134,13 +135,13 @@ def _tags(primaries: Sequence[float], curve: bytes) -> dict[bytes, bytes]:
         (x / y, 1.0, (1 - x - y) / y) for x, y in zip(primaries[::2], primaries[1::2], strict=True)
     )
     total = _determinant(red, green, blue)
-    lights = {
+    colourants = {
         b"r": (red, _determinant(white, green, blue) / total),
         b"g": (green, _determinant(red, white, blue) / total),
         b"b": (blue, _determinant(red, green, white) / total),
     }
     tags = {}
-    for name, (light, share) in lights.items():
+    for name, (light, share) in colourants.items():
         xyz = _adapted(light, white)
         tags[name + b"XYZ"] = b"XYZ \0\0\0\0" + _fixed(*(share * value for value in xyz))
         tags[name + b"TRC"] = curve

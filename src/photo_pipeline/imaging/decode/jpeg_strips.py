@@ -47,7 +47,7 @@ class Strips(NamedTuple):
 
     @property
     def coding(self) -> tuple[bytes, bytes]:
-        """All that decoding depends on: tables and sampling, but not the picture's height."""
+        """What decoding depends on: tables and sampling, but not the picture's height."""
         at = self.height_at
         return self.data[self.tables : at], self.data[at + 2 : self.rows[0]]
 
@@ -89,12 +89,12 @@ class Strips(NamedTuple):
         # Not with ``Image.open``, which reads the file twice and takes twice the time.
         return Image.frombytes("RGB", size, self.joined(numbers), "jpeg", "RGB", "", scale, 0)
 
-    def small(self, number: int, width: int, least: int) -> bytes:
+    def small(self, number: int, width: int, max_reduction: int) -> bytes:
         """Return the row *number*, averaged to *width* RGB pixels.
 
-        It is decoded at 1/*least* of its size or more.
+        It is decoded at 1/*max_reduction* of its size or more.
         """
-        image = self.decoded((number,), enough(self.size[0], width, least))
+        image = self.decoded((number,), enough(self.size[0], width, max_reduction))
         return image.resize((width, 1), Image.Resampling.BILINEAR).tobytes()
 
     def shown(self, numbers: Sequence[int], scale: int) -> tuple[int, int]:
@@ -106,9 +106,9 @@ class Strips(NamedTuple):
         data, rows = self.data, self.rows
         high = self._high(numbers).to_bytes(2, "big")
         parts = [SOI, data[self.tables : self.height_at], high, data[self.height_at + 2 : rows[0]]]
-        for place, number in enumerate(numbers):
+        for position, number in enumerate(numbers):
             end = rows[number + 1] if number + 1 < len(rows) else len(data)
-            parts += data[rows[number] : end - 2], SEPARATORS[place % 8]
+            parts += data[rows[number] : end - 2], SEPARATORS[position % 8]
         parts[-1] = EOI
         return b"".join(parts)
 
@@ -118,12 +118,12 @@ class Strips(NamedTuple):
         return len(numbers) * self.height - missing
 
 
-def enough(width: int, small: int, least: int) -> int:
+def enough(width: int, small: int, max_reduction: int) -> int:
     """Return by what to divide *width* when decoding a picture that becomes *small* px wide.
 
-    The result is a power of two, at most *least*.
+    The result is a power of two, at most *max_reduction*.
     """
-    times = min(least, max(1, width // (OVERSAMPLING * small)))
+    times = min(max_reduction, max(1, width // (OVERSAMPLING * small)))
     return 1 << times.bit_length() - 1
 
 
@@ -147,7 +147,7 @@ def _cut(data: bytes, parts: Segments) -> Strips | None:
         return None
     factors = data[frame + 7 : frame + 15 : 3]
     across, down = BLOCK * (max(factors) >> 4), BLOCK * max([factor & 15 for factor in factors])
-    rows = [scans[0], *[place + 2 for place in restarts]]
+    rows = [scans[0], *[position + 2 for position in restarts]]
     (length,) = struct.unpack_from(">H", data, interval)
     if length != -(-width // across) or len(rows) != -(-height // down):
         return None

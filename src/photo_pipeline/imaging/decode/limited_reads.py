@@ -1,4 +1,4 @@
-"""Limit how often and how much is read from a file to open it.
+"""Limit the number and size of the reads that open a file.
 
 The plug-ins read one part of a header after the other: each tag, chunk, segment or box. A forged
 file of 40 MB can have millions of them, which would take ten seconds or more.
@@ -9,24 +9,24 @@ from typing import IO, Any, Final
 from photo_pipeline.errors import UnreadableImageError
 
 MAX_READS: Final = 100_000
-"""A PNG of 100 MB has some 12,000 chunks, and no other header as many parts. A read takes 1 to 3
-microseconds."""
+"""A PNG of 100 MB has about 12,000 chunks, more than any other format has parts. A read takes 1 to
+3 microseconds."""
 
 
 class LimitedReads:
     """A file that refuses to be read more than MAX_READS times until ``release`` is called.
 
-    With *most_bytes* it also refuses to read more than that at once.
+    With *max_bytes* it also refuses to read more than that at once.
     """
 
-    def __init__(self, file: IO[bytes], most_bytes: int | None = None) -> None:
+    def __init__(self, file: IO[bytes], max_bytes: int | None = None) -> None:
         self._file = file
         self._left: float = MAX_READS
-        self._most_bytes = most_bytes
+        self._max_bytes = max_bytes
 
     def read(self, size: int = -1) -> bytes:
         """Read *size* bytes; raise UnreadableImageError above a limit."""
-        if self._most_bytes is not None and not 0 <= size <= self._most_bytes:
+        if self._max_bytes is not None and not 0 <= size <= self._max_bytes:
             raise UnreadableImageError(
                 "The image cannot be read: its texts or its profile are too large."
             )

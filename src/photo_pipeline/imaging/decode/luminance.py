@@ -1,4 +1,4 @@
-"""Measure the light of an HDR picture before it gets ordinary brightness."""
+"""Measure the luminance of an HDR picture before it is tone-mapped."""
 
 from typing import Final
 
@@ -9,15 +9,15 @@ from photo_pipeline.imaging.decode.icc_profiles import hdr_light
 from photo_pipeline.imaging.scale import BILINEAR, fit, shrink
 
 PART: Final = 4
-"""A side of a gain map is this part of its picture's. A half would double its bytes, and hardly
-reduce its error."""
+"""A gain map is this many times smaller per side than its picture. 2 would double its bytes, and
+hardly reduce its error."""
 
 
 def luminance(image: Image.Image, size: tuple[int, int], profile: bytes) -> Image.Image | None:
-    """Return the light of a PQ or HLG picture, 1 for white, as a gain map of *size* needs it.
+    """Return the luminance of a PQ or HLG picture, 1 for white, for a gain map of *size*.
 
     *image* has the values of the file, which *profile* describes. The result has the mode F. It is
-    None for an ordinary picture.
+    None for an SDR picture.
     """
     if image.mode != "RGB" or (known := hdr_light(profile)) is None:
         return None

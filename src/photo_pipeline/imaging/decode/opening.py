@@ -58,7 +58,7 @@ def open_noted(data: bytes, box: int | None = None, tolerance: float = 0.0) -> O
     try:
         return _open(data, box, tolerance, strict=True)
     except UnreadableImageError:
-        if not _lacks_only_its_end(data):
+        if not _lacks_only_eoi(data):
             raise
         opened = _open(data.rstrip(b"\xff") + EOI, box, tolerance, strict=False)
         note = Note("truncated_accepted", "The end of the file is missing, but no pixel.")
@@ -70,8 +70,7 @@ def open_upright(data: bytes, box: int | None = None, tolerance: float = 0.0) ->
 
     With *box*, its longest side is reduced to that many pixels; smaller pictures keep their size.
     With *tolerance*, it may be smaller by that share, if a JPEG can then be decoded at half the
-    cost. The mode is RGBA if a pixel is transparent, else RGB. Of an animation, returns the first
-    frame.
+    cost. The mode is RGBA if a pixel is transparent, else RGB. An animation yields its first frame.
 
     Raises UnreadableImageError for damaged files and unknown formats, TooManyPixelsError above the
     limit set by ``limit_pixels`` (else Pillow's default), and MemoryError.
@@ -97,7 +96,7 @@ def _open(data: bytes, box: int | None, tolerance: float, *, strict: bool) -> Op
     if "icc_profile" in source.info and not is_usable(profile or b"", image.mode):
         notes = (Note("profile_ignored", "The colour profile is damaged or does not match."),)
     image = to_srgb(image, None if deep else profile)
-    if not isinstance(source, TiffImageFile):  # Pillow turns a TIFF while decoding
+    if not isinstance(source, TiffImageFile):  # Pillow rotates a TIFF while decoding
         image = orientation.upright(image, turn)
         light = light and orientation.upright(light, turn)
     image = as_mode(image, "RGBA" if image.mode.endswith("A") else "RGB")
@@ -105,7 +104,7 @@ def _open(data: bytes, box: int | None, tolerance: float, *, strict: bool) -> Op
     return Opened(image, notes, light)
 
 
-def _lacks_only_its_end(data: bytes) -> bool:
+def _lacks_only_eoi(data: bytes) -> bool:
     with suppress(PhotoPipelineError), only_our_errors():
         return sniff(data[:HEAD_BYTES]) == "jpeg" and not is_arithmetic(data) and is_whole(data)
     return False
@@ -120,7 +119,7 @@ def displayed_size(data: bytes) -> tuple[int, int]:
     return pixel_shape.displayed_size(source, orientation.orientation(source))
 
 
-def _blame_memory_if_scarce(size: tuple[int, int]) -> None:
+def _check_memory(size: tuple[int, int]) -> None:
     """Raise MemoryError if there is too little memory to decode *size* pixels.
 
     Needed because the libraries for WebP, AVIF and progressive JPEG report a failed allocation as
@@ -147,7 +146,7 @@ def _decoded(
     try:
         size, region = _decode(source, box, tolerance)
     except Exception:
-        _blame_memory_if_scarce(stored)
+        _check_memory(stored)
         raise
     if strict and isinstance(source, JpegImageFile):
         scale = max(1, round(stored[0] / source.width))

@@ -1,4 +1,4 @@
-"""Read the EXIF orientation, and turn pictures by it."""
+"""Read the EXIF orientation, and apply it."""
 
 from contextlib import suppress
 from typing import Final
@@ -21,9 +21,9 @@ SIDEWAYS: Final = frozenset({5, 6, 7, 8})
 def orientation(image: Image.Image) -> int:
     """Return the EXIF orientation, 1 to 8, of an image that is not decoded yet.
 
-    EXIF has priority over XMP. A missing or invalid value counts as 1, because a wrong tag is no
-    reason to refuse a photo. Reads headers only.
-    Source: CIPA DC-008 (Exif 3.0), tag 274; PNG third edition, 11.3.3.
+    EXIF overrides XMP. A missing or invalid value counts as 1, because a wrong tag is no reason to
+    refuse a photo. Reads headers only. Source: CIPA DC-008 (Exif 3.0), tag 274; PNG third edition,
+    11.3.3.
     """
     value: object = UPRIGHT
     with suppress(Exception):  # the parser may raise anything on damaged EXIF
@@ -33,6 +33,6 @@ def orientation(image: Image.Image) -> int:
 
 
 def upright(image: Image.Image, turn: int) -> Image.Image:
-    """Turn *image* for display by the EXIF orientation *turn*."""
+    """Rotate or mirror *image* for display, by the EXIF orientation *turn*."""
     method = TURNS.get(turn)
     return image if method is None else image.transpose(method)

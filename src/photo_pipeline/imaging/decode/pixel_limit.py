@@ -1,4 +1,4 @@
-"""Limit how large the pictures are that this process reads."""
+"""Limit the size of the pictures that this process decodes."""
 
 import warnings
 
@@ -12,6 +12,6 @@ def limit_pixels(count: int) -> None:
     warn at the limit, and raise at twice the limit.
     """
     Image.MAX_IMAGE_PIXELS = count
-    # Pillow's warnings about damaged metadata name no photo, and nobody can do anything about them.
+    # Pillow's warnings about damaged metadata name no photo, and are not actionable.
     warnings.filterwarnings("ignore", module=r"PIL\b")
     warnings.simplefilter("error", Image.DecompressionBombWarning)

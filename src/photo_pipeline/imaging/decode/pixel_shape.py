@@ -1,8 +1,7 @@
-"""Find out the shape of pixels: those of faxes and of some scans are not square.
+"""Find the pixel aspect ratio: faxes and some scans have non-square pixels.
 
-A TIFF is believed. Other formats say this wrongly in most cases: many programs write the
-proportions of the picture, or of a video, where those of a pixel belong. So only true resolutions
-of faxes count there.
+Trust the resolution of a TIFF. In other formats it is usually wrong: many programs write the aspect
+ratio of the picture or video instead of the pixel's. There, only fax resolutions count.
 """
 
 from collections.abc import Iterator
@@ -16,12 +15,12 @@ from PIL.TiffImagePlugin import TiffImageFile
 from photo_pipeline.imaging.decode.orientation import SIDEWAYS
 
 MIN_RATIO: Final = 1.02
-"""Below it, width and height of a pixel differ because the file has rounded them."""
+"""Smaller ratios are rounding errors in the file."""
 MAX_RATIO: Final = 4.0
-"""Above it, a program has mixed up its numbers: no device has such pixels."""
+"""Larger ratios are errors of the writing program: no device has such pixels."""
 
 FAXES: Final = ((204, 98), (204, 196), (204, 391), (200, 100), (300, 600), (400, 800), (600, 1200))
-"""Pixels per inch, across and down, of ITU-T T.30; those that are not square."""
+"""The non-square resolutions of ITU-T T.30, in pixels per inch, across and down."""
 TOLERANCE: Final = 0.02
 """JFIF rounds to whole pixels per centimetre."""
 CENTIMETRES: Final = 3  # a unit in EXIF
@@ -40,10 +39,10 @@ def square_size(image: Image.Image) -> tuple[int, int]:
 def displayed_size(image: Image.Image, turn: int) -> tuple[int, int]:
     """Return the displayed size of an image that is not decoded yet; *turn* is its orientation."""
     width, height = square_size(image)
-    return (height, width) if turn in SIDEWAYS and not _is_turned(image) else (width, height)
+    return (height, width) if turn in SIDEWAYS and not _is_transposed(image) else (width, height)
 
 
-def _is_turned(image: Image.Image) -> bool:
+def _is_transposed(image: Image.Image) -> bool:
     """Return whether Pillow has swapped the sides already, as it does in the header of a TIFF."""
     return isinstance(image, TiffImageFile) and (
         image.tag_v2.get(ExifTags.Base.Orientation) in SIDEWAYS
@@ -51,18 +50,18 @@ def _is_turned(image: Image.Image) -> bool:
 
 
 def _ratios(image: Image.Image) -> Iterator[tuple[float, float]]:
-    """Yield by what to stretch width and height, if a density in the file says so."""
+    """Yield the factors that stretch width and height, for each trusted density in the file."""
     for density in _densities(image):
         with suppress(TypeError, ValueError, ZeroDivisionError):
-            across, down = map(float, reversed(density) if _is_turned(image) else density)
+            across, down = map(float, reversed(density) if _is_transposed(image) else density)
             ratio = across / down
-            is_known = isinstance(image, TiffImageFile) or _is_fax(across, down)
-            if is_known and MIN_RATIO <= max(ratio, 1 / ratio) <= MAX_RATIO:
+            is_trusted = isinstance(image, TiffImageFile) or _is_fax(across, down)
+            if is_trusted and MIN_RATIO <= max(ratio, 1 / ratio) <= MAX_RATIO:
                 yield max(1.0, 1 / ratio), max(1.0, ratio)
 
 
 def _is_fax(across: float, down: float) -> bool:
-    """Return whether a fax has this resolution, or one that was turned by 90 degrees."""
+    """Return whether this is a fax resolution, possibly rotated by 90 degrees."""
     return any(
         isclose(across, known[0], rel_tol=TOLERANCE) and isclose(down, known[1], rel_tol=TOLERANCE)
         for fax in FAXES

@@ -1,4 +1,4 @@
-"""Find out format and size of an upload from its header."""
+"""Detect the format and size of an upload from its header."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -49,11 +49,11 @@ def probe(source: BinaryIO, max_pixels: int) -> Probe:
     """Read the header of an image, but no pixels.
 
     *source* must be seekable. It is read from the start; its position afterwards is undefined. No
-    library that decodes pictures sees the file. Raises EmptyFileError, UnsupportedFormatError (the
-    bytes are of no allowed format), UnreadableImageError (damaged header) and TooManyPixelsError
-    (more than *max_pixels*).
+    library that decodes pictures sees the file. Raises EmptyFileError, UnsupportedFormatError (not
+    an allowed format), UnreadableImageError (damaged header) and TooManyPixelsError (more than
+    *max_pixels*).
     """
-    name, image = read_header(source, max_pixels, READERS, most_bytes=HEAD_BYTES)
+    name, image = read_header(source, max_pixels, READERS, max_bytes=HEAD_BYTES)
     turn = orientation(image)
     width, height = displayed_size(image, turn)
     return Probe(

@@ -18,7 +18,7 @@ BLOCK: Final = 8
 SCALES: Final = (8, 4, 2)
 """The scales, 1/8 to 1/2, that Pillow can ask of libjpeg."""
 MIN_SIDE: Final = 100
-"""In pixels: the last block, which may be incomplete, is less than a percent of it then."""
+"""In pixels. From this size, the last block, which may be incomplete, is less than 1 %."""
 
 DQT: Final = 0xDB
 
@@ -32,13 +32,13 @@ def load_reduced(
     to, and the region to take it from, because the last column and row may be incomplete.
     """
     stored = source.size
-    least = max(size) * (1 - tolerance)
-    fitting = (n for n in SCALES if max(stored) // n >= least and min(stored) // n >= MIN_SIDE)
+    min_side = max(size) * (1 - tolerance)
+    fitting = (n for n in SCALES if max(stored) // n >= min_side and min(stored) // n >= MIN_SIDE)
     scale = next(fitting, 1)
     if scale == 1:
         source.load()
         return size, None
-    _leave_out_the_finest(source, scale)
+    _low_pass(source, scale)
     reduced = stored[0] // scale, stored[1] // scale
     drafted = source.draft(None, reduced)
     source.load()
@@ -48,7 +48,7 @@ def load_reduced(
     return size, drafted[1] if drafted else None
 
 
-def _leave_out_the_finest(source: JpegImageFile, scale: int) -> None:
+def _low_pass(source: JpegImageFile, scale: int) -> None:
     """Remove the frequencies that 1/*scale* cannot show, in the file's quantization tables.
 
     The decoder multiplies each coefficient by its entry in a table (ITU-T T.81, B.2.4.1), so an
@@ -78,10 +78,10 @@ def _clear(tables: memoryview, side: int, excluded: Container[int]) -> None:
 
 
 def _zigzag() -> tuple[int, ...]:
-    """Return the larger of row and column of each coefficient, in the order of files (figure 5)."""
-    places = [(row, column) for row in range(BLOCK) for column in range(BLOCK)]
-    places.sort(key=lambda at: (sum(at), at[0] if sum(at) % 2 else at[1]))
-    return tuple(map(max, places))
+    """Return the larger of row and column of each coefficient, in zigzag order (figure 5)."""
+    positions = [(row, column) for row in range(BLOCK) for column in range(BLOCK)]
+    positions.sort(key=lambda at: (sum(at), at[0] if sum(at) % 2 else at[1]))
+    return tuple(map(max, positions))
 
 
 ZIGZAG: Final = _zigzag()

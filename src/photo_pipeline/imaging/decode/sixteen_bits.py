@@ -1,4 +1,4 @@
-"""Convert 16 bits a channel to sRGB without the steps that 8 bits show in linear colours."""
+"""Convert 16-bit channels to sRGB without the banding that 8 bits cause in linear colours."""
 
 import struct
 from dataclasses import dataclass
@@ -21,7 +21,7 @@ from photo_pipeline.imaging.decode.icc_profiles import (
 )
 
 Curve = NDArray[np.float32]
-"""The light, 0 to 1, of each value of 16 bits."""
+"""The linear light, 0 to 1, of each 16-bit value."""
 
 SWAPPED: Final = {
     f"{mode};16{order}": f"{mode};16{other}"
@@ -35,14 +35,14 @@ TO_LEVELS: Final = np.interp(VALUES, LINEAR, np.arange(256)).round().astype(np.u
 SEPARATE: Final = 2  # a TIFF with each channel on its own: the layout has no effect
 BAND_PIXELS: Final = 1 << 16  # converted at once
 STEEP: Final = 0.25
-"""Light of the middle value, from which on 8 bits show steps: it is 0.5 in linear colours, 0.29 in
-ProPhoto RGB, and 0.22 in sRGB and Adobe RGB."""
+"""Linear light of the middle value above which 8 bits show banding. It is 0.5 in linear colours,
+0.29 in ProPhoto RGB, and 0.22 in sRGB and Adobe RGB."""
 SRGB_PROFILE: Final = profile_from_chromaticities(PRIMARIES[SRGB], None) or b""
 
 
 @dataclass(frozen=True, slots=True)
 class DeepColours:
-    """The curve of each channel, and the matrix from their light to that of sRGB."""
+    """The curve of each channel, and the matrix from linear RGB to linear sRGB."""
 
     curves: tuple[Curve, ...]
     matrix: NDArray[np.float32]
@@ -99,7 +99,7 @@ def _low_bytes(data: bytes) -> Image.Image:
 
 
 def _tags(profile: bytes) -> dict[bytes, bytes]:
-    """Return the tags of an ICC profile; none if it has tables, which win over curves."""
+    """Return the tags of an ICC profile; none if it has LUTs, which override curves."""
     count = min(MAX_TAGS, int.from_bytes(profile[128:132], "big"))
     found = struct.iter_unpack(">4sII", profile[132 : 132 + 12 * count])
     tags = {name: profile[start : start + size] for name, start, size in found}

@@ -1,4 +1,4 @@
-"""Find out whether a JPEG is truncated.
+"""Detect truncated JPEGs.
 
 libjpeg fills missing pixels with flat blocks, and reports this only as a warning that Pillow drops.
 But it does so only at the end marker. Without one, it waits for more data unless it has every

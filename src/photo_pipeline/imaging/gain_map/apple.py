@@ -1,4 +1,4 @@
-"""Turn the gain map of an iPhone into one of ISO 21496-1.
+"""Convert Apple's gain maps to ISO 21496-1.
 
 Source: Apple, "Applying Apple HDR effect to your photos".
 """
@@ -15,24 +15,24 @@ from photo_pipeline.imaging.metadata.xmp import read_packet
 HEADROOM: Final = ("http://ns.apple.com/HDRGainMap/1.0/", "HDRGainMapHeadroom")
 MAKER_NOTE: Final = b"Apple iOS\0\0\1MM"
 FRACTION: Final = 10
-"""The type of numbers in EXIF that are two signed integers."""
+"""The EXIF type SRATIONAL: two signed integers."""
 BRIGHTNESS, GAIN = 33, 48
-"""Tags in the maker note that decide about the headroom."""
+"""Tags in the maker note that determine the headroom."""
 
 
 def to_standard(
     gain_map: Image.Image, packet: bytes, photo: Image.Image
 ) -> tuple[Image.Image, GainMapMetadata]:
-    """Return the map with values for stops, and its numbers.
+    """Return the map with values in stops, and its metadata.
 
     *packet* is the XMP of the map; *photo*, not decoded yet, has the maker note. Raises ValueError
-    if neither says how bright the photo is.
+    if neither has the headroom.
     """
     headroom = _headroom(packet, photo)
-    numbers = GainMapMetadata.checked((0, headroom), [Gain(0, headroom, 1, 0, 0)])
+    metadata = GainMapMetadata.checked((0, headroom), [Gain(0, headroom, 1, 0, 0)])
     times = 2**headroom - 1
     values = [log2(1 + times * _linear(value / 255)) / headroom for value in range(256)]
-    return gain_map.convert("L").point([round(255 * value) for value in values]), numbers
+    return gain_map.convert("L").point([round(255 * value) for value in values]), metadata
 
 
 def _headroom(packet: bytes, photo: Image.Image) -> float:
@@ -46,10 +46,10 @@ def _headroom(packet: bytes, photo: Image.Image) -> float:
     found: dict[int, float] = {}
     at = len(MAKER_NOTE)
     (count,) = struct.unpack_from(">H", note, at)
-    for tag, kind, _, place in struct.iter_unpack(">HHII", note[at + 2 : at + 2 + 12 * count]):
+    for tag, kind, _, offset in struct.iter_unpack(">HHII", note[at + 2 : at + 2 + 12 * count]):
         if tag in {BRIGHTNESS, GAIN} and kind == FRACTION:
-            above, below = struct.unpack_from(">ii", note, place)
-            found[tag] = above / below
+            numerator, denominator = struct.unpack_from(">ii", note, offset)
+            found[tag] = numerator / denominator
     if not found:
         raise ValueError("no headroom")
     gain, is_bright = found.get(GAIN, 0.0), found.get(BRIGHTNESS, 0.0) >= 1
@@ -59,5 +59,5 @@ def _headroom(packet: bytes, photo: Image.Image) -> float:
 
 
 def _linear(value: float) -> float:
-    """Return the light of a value by ITU-R BT.709."""
+    """Return the linear light of a value by ITU-R BT.709."""
     return value / 4.5 if value < 0.081 else ((value + 0.099) / 1.099) ** (1 / 0.45)  # noqa: PLR2004

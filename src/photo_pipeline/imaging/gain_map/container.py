@@ -1,4 +1,4 @@
-"""Put a gain map behind the picture of a JPEG, take it off again, and find those of phones."""
+"""Append a gain map to a JPEG, split it off again, and find those that phones write."""
 
 import re
 import struct
@@ -18,11 +18,11 @@ XMP: Final = b"http://ns.adobe.com/xap/1.0/\0"
 MPF: Final = b"MPF\0"
 APPLE: Final = b"http://ns.apple.com/HDRGainMap/1.0/"
 VERSION: Final = bytes(4)
-"""In the first picture: it has a map that readers of version 0 understand."""
+"""The primary picture's marker for a gain map that version 0 readers understand."""
 FIRST, SECOND = 0x030000, 0
-"""Kinds of pictures in the index: the one to show, and one of no kind (CIPA DC-007, 5.2.3.3)."""
+"""MPF picture types: the primary picture, and an undefined one (CIPA DC-007, 5.2.3.3)."""
 BYTE_ORDER_AT: Final = len(MPF)
-"""Where the offsets in the index count from."""
+"""The origin of the offsets in the MPF index."""
 MAX_PICTURES: Final = 8
 """How many further pictures to look at. Phones write up to three, such as a depth map."""
 MAX_PAYLOAD: Final = 0xFFFF - 2
@@ -39,25 +39,25 @@ DIRECTORY: Final = (
     '<Container:Item Item:Semantic="GainMap" Item:Mime="image/jpeg" Item:Length="{}"/></rdf:li>'
     "</rdf:Seq></Container:Directory></rdf:Description>"
 )
-"""By which Android 14 finds the map."""
+"""The XMP directory by which Android 14 finds the map."""
 
 
 class Parts(NamedTuple):
-    """A JPEG without its gain map, and the map as a JPEG without its numbers, or b""."""
+    """A JPEG without its gain map, and the map as a JPEG without its metadata, or b""."""
 
     picture: bytes
     gain_map: bytes
 
 
-def joined(parts: Parts, numbers: GainMapMetadata) -> bytes:
-    """Return the picture with the gain map behind it, found by both kinds of readers.
+def joined(parts: Parts, metadata: GainMapMetadata) -> bytes:
+    """Return the picture with the gain map appended, for both ISO and Adobe readers.
 
-    If its texts leave no room for the directory, the picture stays as it is.
+    If its XMP leaves no room for the directory, the picture stays as it is.
     """
     picture, gain_map = parts
-    packet = with_description(b"", numbers.xmp())
+    packet = with_description(b"", metadata.xmp())
     second = b"".join(
-        (SOI, _segment(APP1, XMP + packet), _segment(APP2, ISO + numbers.iso()), gain_map[2:])
+        (SOI, _segment(APP1, XMP + packet), _segment(APP2, ISO + metadata.iso()), gain_map[2:])
     )
     start, end = _xmp(picture)
     packet = with_description(picture[start + 4 + len(XMP) : end], DIRECTORY.format(len(second)))
@@ -74,22 +74,22 @@ def joined(parts: Parts, numbers: GainMapMetadata) -> bytes:
 
 
 def split(data: bytes) -> Parts:
-    """Undo ``joined``. All other files stay whole, also if they have a gain map."""
+    """Undo ``joined``. Any other file is returned whole, even if it has a gain map."""
     with suppress(*DAMAGE, ValueError):
         for marker, start, end in head(data).found:
             if marker == APP2 and data.startswith(TWO_PICTURES, start):
                 _, size, *_ = ENTRY.unpack_from(data, start + len(TWO_PICTURES))
-                parts, numbers = _taken_apart(data[:size], data[size:], end)
+                parts, metadata = _strip_gain_map(data[:size], data[size:], end)
                 # Equal bytes prove that nothing else is in the file.
-                if joined(parts, numbers) == data:
+                if joined(parts, metadata) == data:
                     return parts
     return Parts(data, b"")
 
 
 def find(data: bytes) -> tuple[bytes, GainMapMetadata | bytes] | None:
-    """Return the gain map of a JPEG and its numbers, or None if it has no map.
+    """Return the gain map of a JPEG and its metadata, or None if it has no map.
 
-    For a map in Apple's form, return its XMP instead of numbers.
+    For a map in Apple's form, return its XMP instead.
 
     Sizes and offsets in the file do not matter: programs that edit photos leave wrong ones. Raises
     ValueError for a map that cannot be understood.
@@ -99,7 +99,7 @@ def find(data: bytes) -> tuple[bytes, GainMapMetadata | bytes] | None:
     found, _, end = head(data)
     if end is None or not any(_announces(marker, data[start:end]) for marker, start, end in found):
         return None
-    for picture in _further_pictures(data, end):
+    for picture in _secondary_pictures(data, end):
         payloads = [(marker, picture[start:end]) for marker, start, end in head(picture).found]
         for marker, payload in payloads:
             if marker == APP2 and payload.startswith(ISO):
@@ -114,16 +114,16 @@ def find(data: bytes) -> tuple[bytes, GainMapMetadata | bytes] | None:
 
 
 def _announces(marker: int, payload: bytes) -> bool:
-    """Return whether a segment of the first picture says that there is another one."""
+    """Return whether a segment of the first picture announces another one."""
     if marker == APP2:
         return payload.startswith((MPF, ISO))
     return marker == APP1 and payload.startswith(XMP) and HDRGM.encode() in payload
 
 
-def _further_pictures(data: bytes, at: int) -> Iterator[bytes]:
+def _secondary_pictures(data: bytes, at: int) -> Iterator[bytes]:
     """Yield what follows each beginning of a JPEG after *at*, where the first scan begins."""
     for _ in range(MAX_PICTURES):
-        # Never among the pixels: there, 0xFF comes before 0 or the number of a restart.
+        # Never among the pixels: there, 0xFF is followed by 0 or a restart code.
         if (start := _START.search(data, at)) is None:
             return
         picture = data[start.start() :]
@@ -131,20 +131,20 @@ def _further_pictures(data: bytes, at: int) -> Iterator[bytes]:
         at = start.end() + (head(picture).end or 0)
 
 
-def _taken_apart(first: bytes, second: bytes, end: int) -> tuple[Parts, GainMapMetadata]:
+def _strip_gain_map(first: bytes, second: bytes, end: int) -> tuple[Parts, GainMapMetadata]:
     """Remove from both pictures what ``joined`` adds; *end* is that of the index in *first*."""
     found = head(second).found
-    numbers = GainMapMetadata.from_iso(second[found[1][1] + len(ISO) : found[1][2]])
+    metadata = GainMapMetadata.from_iso(second[found[1][1] + len(ISO) : found[1][2]])
     start, stop = _xmp(first)
     packet = first[start + 4 + len(XMP) : stop]
     packet = without_description(packet, DIRECTORY.format(len(second)))
     kept = _segment(APP1, XMP + packet) if packet else b""
     picture = b"".join((first[:start], kept, first[end:]))
-    return Parts(picture, SOI + second[found[1][2] :]), numbers
+    return Parts(picture, SOI + second[found[1][2] :]), metadata
 
 
 def _xmp(picture: bytes) -> tuple[int, int]:
-    """Return start and end of the segment with XMP; without one, the place where it belongs."""
+    """Return start and end of the segment with XMP; without one, where to insert it."""
     at = len(SOI)
     for marker, start, end in head(picture).found:
         if marker not in {APP0, APP1, APP11}:

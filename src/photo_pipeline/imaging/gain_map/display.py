@@ -1,4 +1,4 @@
-"""Render what HDR screens show of a picture with a gain map, as ordinary pictures for detectors."""
+"""Render what HDR screens show of a picture with a gain map, as SDR pictures for detectors."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -42,12 +42,12 @@ def hdr_views(base: Image.Image, gain_map: GainMap) -> Iterator[tuple[str, Image
 def _shown(
     base: Image.Image, gains: Image.Image, gain_map: GainMap, weight: float, headroom: float
 ) -> Image.Image:
-    """Apply *weight* of the *gains* to *base* (ISO 21496-1), and expose the result anew."""
+    """Apply *weight* of the *gains* to *base* (ISO 21496-1), and normalise the exposure."""
     channels = []
     for values, stored, gain in zip(
         base.split(), gains.split(), gain_map.numbers.gains * 3, strict=False
     ):
-        stops = gain.least + (gain.most - gain.least) * _LEVELS ** (1 / gain.gamma)
+        stops = gain.min_stops + (gain.max_stops - gain.min_stops) * _LEVELS ** (1 / gain.gamma)
         linear = (_LEVELS**GAMMA + gain.offset_sdr)[np.asarray(values)]
         channels.append(linear * (2 ** (weight * stops))[np.asarray(stored)] - gain.offset_hdr)
     light = np.dstack(channels).clip(0, 2**headroom)

@@ -25,21 +25,21 @@ from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.gain_map.metadata import GainMapMetadata
 
 APPLE: Final = b":aux:hdrgainmap"
-"""The end of the type of such auxiliary pictures, of Samsung too."""
+"""The suffix of the auxiliary image type of gain maps; Samsung uses it too."""
 
 
 class _Found(NamedTuple):
-    """The item with a gain map, and its numbers, or the XMP of a map in Apple's form."""
+    """The item with a gain map, and its metadata, or the XMP of a map in Apple's form."""
 
     item: int
-    numbers: GainMapMetadata | bytes
+    metadata: GainMapMetadata | bytes
 
 
 def read_heif_map(data: bytes) -> tuple[Image.Image, GainMapMetadata | bytes] | None:
-    """Return the gain map of a HEIC or AVIF, upright, and its numbers, or None if it has no map.
+    """Return the gain map of a HEIC or AVIF, upright, and its metadata, or None if it has no map.
 
-    For a map in Apple's form, return its XMP instead of numbers. Raises ValueError for one that
-    cannot be understood, DAMAGE, and the errors of Pillow and ``reopened``.
+    For a map in Apple's form, return its XMP instead. Raises ValueError for one that cannot be
+    understood, DAMAGE, and the errors of Pillow and ``reopened``.
     """
     metas, _ = read_metas(data)
     boxes = boxes_by_kind(data, metas[-1]) if metas else {}
@@ -52,7 +52,7 @@ def read_heif_map(data: bytes) -> tuple[Image.Image, GainMapMetadata | bytes] | 
     own = {box.kind for box in read_properties(data, boxes[b"iprp"], found.item)}
     if own.isdisjoint({b"irot", b"imir"}):  # else the map is upright already
         image = upright(image, main_picture(data).orientation)
-    return image, found.numbers
+    return image, found.metadata
 
 
 def _decoded_avif(data: bytes, main: Box, item: int) -> Image.Image:
@@ -75,11 +75,11 @@ def _decoded_heic(data: bytes, _: Box, item: int) -> Image.Image:
 
 def _find(data: bytes, boxes: Mapping[bytes, Box]) -> _Found | None:
     references = read_references(data, boxes[b"iref"])
-    places = read_locations(data, boxes)
+    locations = read_locations(data, boxes)
     items = list(read_items(data, boxes[b"iinf"]))
 
     def content(item: int) -> bytes:
-        return b"".join(data[start:end] for start, end in places.get(item, ()))
+        return b"".join(data[start:end] for start, end in locations.get(item, ()))
 
     for item in items:
         if item.kind == b"tmap":

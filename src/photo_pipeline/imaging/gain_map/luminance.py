@@ -10,29 +10,29 @@ from photo_pipeline.imaging.gain_map.picture import GainMap
 from photo_pipeline.imaging.scale import BILINEAR, shrink
 
 OFFSET: Final = 1 / 64
-"""Added to both lights, so that the noise of black has no stops."""
+"""Added to both luminances, so that noise in the blacks produces no gain."""
 MIN_GAIN: Final = 0.25
-"""Stops above white from which the light is worth a map."""
-STRAIGHT: Final = 0.04045
-"""Up to this value, the curve of sRGB is a line."""
+"""Stops above white from which highlights are worth a gain map."""
+LINEAR_LIMIT: Final = 0.04045
+"""Up to this value, the sRGB curve is linear."""
 LUMINANCE: Final = (0.2126, 0.7152, 0.0722)
-"""The share of red, green and blue in the light of sRGB (IEC 61966-2-1)."""
+"""The luminance weights of red, green and blue in sRGB (IEC 61966-2-1)."""
 
 
 def from_luminance(light: Image.Image, picture: Image.Image) -> GainMap | None:
-    """Return by how much *light* (F, 1 for white) exceeds that of *picture* (RGB).
+    """Return the gain map from *picture* (RGB) to the luminance *light* (F, 1 for white).
 
-    Returns None if it hardly does.
+    Returns None if the gain is negligible.
     """
     values = np.arange(256) / 255
-    linear = np.where(values <= STRAIGHT, values / 12.92, ((values + 0.055) / 1.055) ** 2.4)
+    linear = np.where(values <= LINEAR_LIMIT, values / 12.92, ((values + 0.055) / 1.055) ** 2.4)
     small = np.asarray(shrink(picture, light.size, by=BILINEAR))
     shown = linear[small] @ np.array(LUMINANCE)
     stops = np.log2((np.asarray(light, np.float64) + OFFSET) / (shown + OFFSET))
-    most = round(float(stops.max()), 2)
-    if most < MIN_GAIN:
+    peak = round(float(stops.max()), 2)
+    if peak < MIN_GAIN:
         return None
-    numbers = GainMapMetadata.checked((0, most), [Gain(0, most, 1, OFFSET, OFFSET)])
+    metadata = GainMapMetadata.checked((0, peak), [Gain(0, peak, 1, OFFSET, OFFSET)])
     return GainMap(
-        Image.fromarray((255 * stops / most).clip(0, 255).round().astype(np.uint8)), numbers
+        Image.fromarray((255 * stops / peak).clip(0, 255).round().astype(np.uint8)), metadata
     )

@@ -1,4 +1,4 @@
-"""Read and write the numbers of a gain map, which ISO 21496-1 and Adobe store differently."""
+"""Read and write the metadata of a gain map, which ISO 21496-1 and Adobe store differently."""
 
 import struct
 from collections.abc import Sequence
@@ -13,7 +13,7 @@ UNIT: Final = 1 << 16
 MAX_NUMBER: Final = 64
 """No map has so many stops: 20 of them lead from starlight to sunlight."""
 HEAD: Final = struct.Struct(">HHB")
-"""Least version of a reader, version of the writer, flags (ISO 21496-1, annex C)."""
+"""Minimum reader version, writer version, flags (ISO 21496-1, annex C)."""
 THREE_CHANNELS, BASE_COLOURS, ONE_DENOMINATOR = 0x80, 0x40, 0x08
 """The flags. BASE_COLOURS: the gains are for the colour space of the photo, not of the HDR one."""
 CHANNELS: Final = 3
@@ -22,11 +22,11 @@ CHANNELS: Final = 3
 class Gain(NamedTuple):
     """How to turn the values of one channel into stops, named as in XMP.
 
-    A value from 0 to 1 to the power of 1 / ``gamma`` lies between ``least`` and ``most``.
+    A value from 0 to 1, to the power of 1 / ``gamma``, interpolates between the two limits.
     """
 
-    least: float
-    most: float
+    min_stops: float
+    max_stops: float
     gamma: float
     offset_sdr: float
     offset_hdr: float
@@ -34,7 +34,8 @@ class Gain(NamedTuple):
     @property
     def neutral(self) -> int:
         """The value, 0 to 255, that changes nothing, or as little as possible."""
-        share = -self.least / (self.most - self.least) if self.most > self.least else 0.0
+        span = self.max_stops - self.min_stops
+        share = -self.min_stops / span if span > 0 else 0.0
         return round(255 * float(min(1.0, max(0.0, share)) ** self.gamma))
 
 
@@ -50,7 +51,7 @@ _DEFAULTS: Final = {
 
 
 class GainMapMetadata(NamedTuple):
-    """The numbers of a gain map: one Gain for all channels, or one for each.
+    """The metadata of a gain map: one Gain for all channels, or one for each.
 
     ``headroom`` is in stops: how much brighter than white a screen must be for the map to have an
     effect, and to have all of it.
@@ -66,13 +67,15 @@ class GainMapMetadata(NamedTuple):
             version, _, flags = HEAD.unpack_from(data)
             count = CHANNELS if flags & THREE_CHANNELS else 1
             if flags & ONE_DENOMINATOR:
-                below, *above = struct.unpack_from(">III" + "iiIii" * count, data, HEAD.size)
-                numbers = [number / below for number in above]
+                denominator, *numerators = struct.unpack_from(
+                    ">III" + "iiIii" * count, data, HEAD.size
+                )
+                numbers = [number / denominator for number in numerators]
             else:
                 pairs = struct.unpack_from(">IIII" + "iIiIIIiIiI" * count, data, HEAD.size)
                 numbers = [a / b for a, b in zip(pairs[::2], pairs[1::2], strict=True)]
         except (struct.error, ZeroDivisionError) as error:
-            raise ValueError("damaged numbers") from error
+            raise ValueError("damaged metadata") from error
         if version or flags & ~(THREE_CHANNELS | BASE_COLOURS | ONE_DENOMINATOR):
             raise ValueError("an unknown version")
         return cls.checked(numbers[:2], [numbers[at : at + 5] for at in range(2, len(numbers), 5)])
@@ -95,7 +98,7 @@ class GainMapMetadata(NamedTuple):
         rows = [numbers(name) for name in _NAMES]
         count = max(map(len, rows))
         if {len(row) for row in rows} - {1, count}:
-            raise ValueError("numbers for different channels")
+            raise ValueError("inconsistent channel counts")
         columns = zip(*(row * (count // len(row)) for row in rows), strict=True)
         return cls.checked([numbers(name)[0] for name in _CAPACITY], [list(c) for c in columns])
 
@@ -107,15 +110,15 @@ class GainMapMetadata(NamedTuple):
         """
         every = [*headroom, *(number for gain in gains for number in gain)]
         if not all(isfinite(number) and abs(number) < MAX_NUMBER for number in every):
-            raise ValueError("numbers without a meaning")
+            raise ValueError("values out of range")
         low, high = (round(number * UNIT) / UNIT for number in headroom)
         rounded = [Gain(*(round(number * UNIT) / UNIT for number in gain)) for gain in gains]
         if not 0 <= low < high:
             raise ValueError("the photo itself is HDR")
         if len(rounded) not in {1, CHANNELS} or any(
-            gain.gamma <= 0 or gain.least > gain.most for gain in rounded
+            gain.gamma <= 0 or gain.min_stops > gain.max_stops for gain in rounded
         ):
-            raise ValueError("numbers without a meaning")
+            raise ValueError("values out of range")
         return cls((low, high), tuple(rounded))
 
     def iso(self) -> bytes:

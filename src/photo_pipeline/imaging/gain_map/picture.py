@@ -1,4 +1,4 @@
-"""Read the gain map of a photo, and give its renditions a part of it."""
+"""Read the gain map of a photo, and crop it for each rendition."""
 
 import io
 from dataclasses import dataclass, replace
@@ -22,22 +22,22 @@ from photo_pipeline.imaging.scale import BILINEAR, Region, shrink
 SMALLEST: Final = MIN_HDR_SIDE
 QUALITY: Final = 75
 SHAPE_TOLERANCE: Final = 0.03
-"""How much the proportions of a map may differ from the photo's, because of rounding. Others belong
-to the photo before it was cropped or turned by a program that knows no maps."""
+"""Tolerance between the aspect ratios of map and photo, for rounding. A larger difference means
+that a program without gain map support has cropped or rotated the photo."""
 TYPICAL: Final = GainMapMetadata.checked((0, 3), [Gain(0, 3, 1, 0, 0)])
-"""The numbers to assume for an iPhone's map whose own were removed with the EXIF."""
+"""The metadata to assume for an iPhone's map whose own was stripped with the EXIF."""
 
 
 @dataclass(frozen=True, slots=True)
 class GainMap:
-    """A gain map (L or RGB), as displayed. Change ``image`` in place with what it belongs to."""
+    """A gain map (L or RGB), as displayed. Edit ``image`` in place along with its picture."""
 
     image: Image.Image
     numbers: GainMapMetadata
 
     @property
     def headroom(self) -> float:
-        """How many stops brighter than white a screen must be to show all of the light."""
+        """How many stops brighter than white a screen must be to show all highlights."""
         return self.numbers.headroom[1]
 
     def part(self, region: Region, size: tuple[int, int]) -> Self:
@@ -60,7 +60,7 @@ class GainMap:
         )
 
     def joined_to(self, picture: Picture) -> Picture:
-        """Return *picture* with this map behind it."""
+        """Return *picture* with this map appended."""
         out = io.BytesIO()
         # Not optimized: Pillow would expect a byte for each pixel, which coloured noise exceeds.
         self.image.save(out, "JPEG", quality=QUALITY, subsampling=0)
@@ -76,9 +76,8 @@ def can_carry(picture: Picture) -> bool:
 def read_gain_map(data: bytes, side: float) -> GainMap | None:
     """Return the gain map of the photo *data*, or None if it has none.
 
-    Its longest side has at least *side* pixels if the file has as many. Raises
-    UnreadableImageError for a map that is damaged, unknown, or of another photo, and
-    TooManyPixelsError.
+    Its longest side has at least *side* pixels if the file has as many. Raises UnreadableImageError
+    for a map that is damaged, unknown, or belongs to another photo, and TooManyPixelsError.
     """
     with only_our_errors():
         if (found := _read(data, side)) is None:
@@ -102,7 +101,7 @@ def read_gain_map(data: bytes, side: float) -> GainMap | None:
 def read_any_gain_map(data: bytes, side: float) -> GainMap | None:
     """Return the gain map for detection: like ``read_gain_map``, but also if it does not fit.
 
-    Renditions do without such a map, but a browser stretches it over the original.
+    Renditions omit such a map, but a browser stretches it over the original.
     """
     with only_our_errors():
         if (found := _read(data, side)) is None:
@@ -121,11 +120,11 @@ def _read(data: bytes, side: float) -> tuple[Image.Image, GainMapMetadata | byte
 
 
 def _read_jpeg(data: bytes, side: float) -> tuple[Image.Image, GainMapMetadata | bytes] | None:
-    """Return the gain map behind a JPEG, turned as that is, with *side* pixels or more."""
+    """Return the gain map appended to a JPEG, upright, with *side* pixels or more."""
     if (found := find(data)) is None:
         return None
     source, numbers = reopened(found[0]), found[1]
-    least = min(1.0, side / max(source.size))
-    source.draft(None, (round(source.width * least), round(source.height * least)))
+    factor = min(1.0, side / max(source.size))
+    source.draft(None, (round(source.width * factor), round(source.height * factor)))
     source.load()
     return upright(source, orientation(reopened(data))), numbers

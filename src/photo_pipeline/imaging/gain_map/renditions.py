@@ -1,4 +1,4 @@
-"""Give the renditions of a photo, and copies of them, their parts of its gain map."""
+"""Add the matching part of a photo's gain map to its renditions and their copies."""
 
 from collections.abc import Iterable
 from contextlib import suppress
@@ -23,7 +23,7 @@ OMITTED: Final = "hdr_omitted"
 
 
 class GainMaps:
-    """The gain map of one photo, if it has one, and *notes* on where its light is lost."""
+    """The gain map of one photo, if it has one, and *notes* on renditions that lose it."""
 
     def __init__(self, notes: list[Note]) -> None:
         self._notes = notes
@@ -34,8 +34,8 @@ class GainMaps:
     ) -> None:
         """Read the gain map of the file *photo*, or compute that of an HDR picture.
 
-        *picture* is the photo in ordinary brightness, *light* its own (``Opened``). *side* is the
-        longest that the whole photo has at the scale of any rendition.
+        *picture* is the tone-mapped photo, *light* its HDR luminance (``Opened``). *side* is the
+        longest side of the whole photo at the scale of any rendition.
         """
         if light is not None:
             self._whole = from_luminance(light, picture)
@@ -44,10 +44,10 @@ class GainMaps:
             self._whole = read_gain_map(photo, side / PART)
         except PhotoPipelineError:
             reason = "its gain map is damaged or of an unknown kind"
-            self._notes.append(Note(OMITTED, f"The photo has ordinary brightness: {reason}"))
+            self._notes.append(Note(OMITTED, f"The photo is rendered in SDR: {reason}"))
 
     def add_to(self, picture: Picture, region: Region) -> Picture:
-        """Return *picture*, which shows *region* of the photo, with the map of it if it can."""
+        """Return *picture*, which shows *region* of the photo, with its gain map if possible."""
         is_inside = min(region) >= 0
         if self._whole is None or not is_inside or not can_carry(picture):
             return picture
@@ -60,17 +60,17 @@ class GainMaps:
         large = [each for each in pictures if max(each.width, each.height) >= SMALLEST]
         flat = [each.name for each in large if not split(each.data).gain_map]
         if flat:
-            reason = "only JPEG keeps that of an HDR photo"
+            reason = "only JPEG can keep it"
             names = f"{', '.join(flat)} {'have' if flat[1:] else 'has'}"
-            self._notes.append(Note(OMITTED, f"{names} ordinary brightness: {reason}"))
+            self._notes.append(Note(OMITTED, f"{names} no gain map: {reason}"))
         return {HDR: round(self._whole.headroom, 2)} if len(flat) < len(large) else {}
 
 
 def gain_map_for(picture: Picture, source: bytes) -> GainMap | None:
     """Return the gain map of *source* for *picture*, which shows all of it.
 
-    Returns None if there is none, or if *picture* cannot have one. Do to the map what was done to
-    the picture, and then join them.
+    Returns None if there is none, or if *picture* cannot have one. Apply the picture's edits to the
+    map, and then join them.
     """
     if not can_carry(picture):
         return None

@@ -1,4 +1,8 @@
-"""Read and write metadata: EXIF, IPTC, XMP."""
+"""Read and write metadata: EXIF, IPTC, XMP.
+
+Hand-written because the privacy check must account for every byte: Pillow skips what it cannot
+parse, and pyexiv2 is licensed under the GPL.
+"""
 
 from photo_pipeline.moved_names import find_moved_names
 

@@ -16,7 +16,7 @@ from photo_pipeline.imaging.metadata.iptc import flag_edited, read_digest
 from photo_pipeline.imaging.metadata.items import Item, decoded, one_line
 
 MAX_TAGS: Final = 4096
-"""Tags in a directory: cameras write some hundred, and Pillow takes microseconds for each."""
+"""Tags in a directory: cameras write a few hundred, and Pillow takes microseconds for each."""
 
 ASCII: Final = 2
 SHORT: Final = 3
@@ -96,12 +96,12 @@ def exif_items(data: bytes, *, is_file: bool = False) -> list[Item | Block]:
     file: its further directories are pages, not thumbnails.
     """
     found: list[Item | Block] = []
-    # Pillow warns of every odd tag. To ignore that is not thread-safe, but a stage has a process.
+    # Pillow warns about every odd tag. The filter is not thread-safe, but a stage has a process.
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         try:
             found.extend(_read(data, is_file=is_file))
-        except Exception:  # noqa: BLE001  # Pillow may raise anything over a broken structure
+        except Exception:  # noqa: BLE001  # Pillow may raise anything on a broken structure
             found.append(Item(Group.UNKNOWN))
     return found
 
@@ -178,7 +178,7 @@ class _Recorder(io.BytesIO):
 
 
 def has_hidden_bytes(data: bytes) -> bool:
-    """Return whether a structure has bytes beside the tags of a rendition and their values.
+    """Return whether a structure has bytes other than the tags of a rendition and their values.
 
     Zeros do not count. Tags that a rendition must not have are reported by ``exif_items``.
     """

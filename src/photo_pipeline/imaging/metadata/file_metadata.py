@@ -34,7 +34,7 @@ MAX_NESTING: Final = 4
 TEXT_FIELDS: Final = {"author": "creator", "artist": "creator", "copyright": "copyright"}
 """Registered PNG keywords, in any case; some programs write ``Artist``."""
 IGNORED: Final = frozenset({Group.TECHNICAL, Group.UNKNOWN, Group.PHOTOSHOP})
-"""Groups of an original that say nothing about the photo or its people."""
+"""Groups in an original that reveal nothing about the photo or the people in it."""
 
 OF_CAMERAS: Final = re.compile(
     r"(olympus|minolta|konica minolta|samsung)? *digital camera|sony dsc|exif_jpeg_picture|dcim.*",
@@ -54,10 +54,10 @@ READERS: Final[tuple[tuple[int, bytes, Callable[[bytes], Iterator[Block]]], ...]
 """Offset of the magic number, the number, and the reader of the format."""
 
 _STANDARDS: Final = (Kind.EDITED_IPTC, Kind.XMP, Kind.EXIF, Kind.TIFF, Kind.IPTC, Kind.TEXT)
-"""The best first: XMP is Unicode, and current programs write it. An IPTC that was edited after the
-XMP is newer, and wins, as the Metadata Working Group advises."""
+"""In order of precedence: XMP is Unicode, and current programs write it. An IPTC that was edited
+after the XMP is newer, and wins, as the Metadata Working Group advises."""
 SHORTEST_CUT: Final = 32
-"""IPTC cuts off names after 32 bytes, and longer texts later."""
+"""IPTC truncates names at 32 bytes, and other texts at greater lengths."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,7 +93,7 @@ def read_metadata(data: bytes) -> Metadata:
 
 
 def _is_camera_default(standard: Kind, item: Item) -> bool:
-    """Return whether *item* is a caption that nobody wrote.
+    """Return whether *item* is a camera's default caption.
 
     The parsers must not filter it: the privacy check compares what they read with what was written.
     A rendition keeps such a caption, because it has it in XMP too.
@@ -103,7 +103,7 @@ def _is_camera_default(standard: Kind, item: Item) -> bool:
 
 
 def _best(values: Mapping[int, str]) -> str:
-    """Return the value of the best standard; *values* are by their place in _STANDARDS."""
+    """Return the value of the best standard; *values* are keyed by index in _STANDARDS."""
     best = values[min(values)]
     if len(best.encode()) < SHORTEST_CUT or _STANDARDS[min(values)] is not Kind.EDITED_IPTC:
         return best
@@ -113,7 +113,7 @@ def _best(values: Mapping[int, str]) -> str:
 def file_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
     """Yield the blocks of the image file *data* that are not its picture.
 
-    With *every_byte* also what is between and after the scans of a JPEG. A BMP has none.
+    *every_byte* includes what is between and after the scans of a JPEG. A BMP has none.
     """
     if data.startswith(JPEG):
         return tolerant(jpeg_blocks(data, every_byte=every_byte))

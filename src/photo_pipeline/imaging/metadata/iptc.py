@@ -15,7 +15,7 @@ from photo_pipeline.imaging.containers.blocks import DAMAGE, Block, Kind
 from photo_pipeline.imaging.metadata.items import Item, decoded, one_line
 
 TAG_MARKER: Final = 0x1C
-ENVELOPE, APPLICATION = 1, 2  # the records about the file, and with what people write
+ENVELOPE, APPLICATION = 1, 2  # the records about the file, and about the content
 CHARACTER_SET: Final = 90  # in the envelope
 CODECS: Final = {
     b"A": "cp1252",  # which has all of ISO 8859-1
@@ -63,7 +63,7 @@ RESOURCES: Final[dict[int, Kind]] = {
 }
 
 DIGEST: Final = 0x0425
-"""The resource with the MD5 of the IPTC datasets to which the XMP was adapted."""
+"""The resource with the MD5 of the IPTC datasets when the XMP was last synchronised."""
 
 
 def iptc_items(data: bytes) -> Iterator[Item]:

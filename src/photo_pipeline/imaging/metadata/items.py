@@ -9,7 +9,7 @@ from typing import Final
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, Group
 
 BIDI_CONTROLS: Final = frozenset("\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069")
-"""Can show a text in another order than it is written in."""
+"""These can display a text in another order than it is stored in."""
 CONTROLS: Final = frozenset({"Cc", "Cs", "Zl", "Zp"})
 MAC_ROMAN: Final = re.compile(
     rb"[\x81\x8d\x8f\x90\x9d]"  # not defined
@@ -57,7 +57,7 @@ def decoded(data: bytes) -> str:
     """Decode text of unknown encoding: as UTF-8 if it is valid, else as Windows-1252 or Mac Roman.
 
     The last character of a UTF-8 text may be incomplete: IPTC limits names to 32 bytes, and
-    programs cut them off there.
+    programs truncate them there.
     """
     try:
         text, used = codecs.utf_8_decode(data)

@@ -1,4 +1,4 @@
-"""Find out what C2PA manifests say about places and people, as a privacy receipt needs."""
+"""Classify the values in C2PA manifests, such as locations and people, for the privacy check."""
 
 import re
 from collections.abc import Iterator
@@ -13,14 +13,14 @@ from photo_pipeline.imaging.metadata.xmp import PATTERNS
 
 MAX_ITEMS: Final = 10_000
 MAX_NAMES: Final = 200
-"""Characters of the labels and keys that lead to a value."""
+"""Limit on the characters of the labels and keys that lead to a value."""
 SIGNATURE: Final = "c2pa.signature"
 ID: Final = "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 HARMLESS: Final = re.compile(
     rf"self#jumbf=(/c2pa/urn:c2pa:{ID}/)?c2pa\.[a-z0-9./]+|c2pa\.[A-Za-z.]+|xmp:iid:{ID}|parentOf"
     r"|sha256|Photo Pipeline|2\.4|http://cv\.iptc\.org/newscodes/digitalsourcetype/[A-Za-z]+"
 )
-"""All texts in the manifests that we sign."""
+"""All strings that occur in the manifests that we sign."""
 KEYS: Final = frozenset(
     {
         *("actions", "action", "digitalSourceType", "parameters", "ingredients", "relationship"),

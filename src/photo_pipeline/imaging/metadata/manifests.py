@@ -17,7 +17,7 @@ REMOTE: Final = re.compile(rb"""provenance\s*(=\s*["']|>\s*)https?://""")
 
 @dataclass(frozen=True, slots=True)
 class Manifests:
-    """The manifests of a file and their labels, or whether its XMP says that they are elsewhere."""
+    """The manifests of a file and their labels, or whether its XMP refers to remote ones."""
 
     store: bytes
     labels: Labels
@@ -50,5 +50,5 @@ def _blocks(data: bytes) -> Iterator[Block]:
 
 
 def could_read_more(found: Mapping[str, Any]) -> bool:
-    """Return whether *found* lacks only the library, which has been installed since."""
+    """Return whether reading *found* failed only for lack of a library that is now installed."""
     return found.get("failures") == [NO_LIBRARY] and find_spec("c2pa") is not None

@@ -1,4 +1,4 @@
-"""Read what an upload says about itself: its metadata, completed by the labels of its manifests."""
+"""Read the metadata of an upload, completed by the labels of its manifests."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -38,16 +38,18 @@ class Upload:
 
 
 def read_upload(data: bytes) -> Upload:
-    """Return what the image file *data* says about itself.
+    """Return the metadata, manifests and origin of the image file *data*.
 
-    Its XMP wins over its manifests, except if only they say that the picture is of an AI.
+    Its XMP overrides its manifests, unless only they label the picture as made by AI.
     """
     metadata, manifests = read_metadata(data), find_manifests(data)
     fields, labels = dict(metadata.fields), manifests.labels
     told_by: ToldBy = "xmp"
     source_type = fields.get("digital_source_type")
-    only_they_say_ai = labels.source_type in AI_SOURCE_TYPES and source_type not in AI_SOURCE_TYPES
-    if labels.source_type and (only_they_say_ai or not source_type):
+    only_manifest_says_ai = (
+        labels.source_type in AI_SOURCE_TYPES and source_type not in AI_SOURCE_TYPES
+    )
+    if labels.source_type and (only_manifest_says_ai or not source_type):
         source_type, told_by = labels.source_type, "credentials"
         fields["digital_source_type"] = source_type
     if labels.data_mining:
@@ -57,9 +59,9 @@ def read_upload(data: bytes) -> Upload:
 
 
 def fitted(fields: Mapping[str, str], size: tuple[int, int], *, is_whole: bool) -> dict[str, str]:
-    """Return the *fields* of a photo as they are right for a rendition of *size*.
+    """Return the *fields* of a photo, adjusted for a rendition of *size*.
 
-    Sizes in pixels are scaled. A crop is no panorama any more, so it gets none of these fields.
+    Sizes in pixels are scaled. A crop is no longer a panorama, so it gets none of these fields.
     """
     others = {name: value for name, value in fields.items() if FIELDS[name] is not Group.PANORAMA}
     if not is_whole or "projection" not in fields:

@@ -24,7 +24,7 @@ MAX_XMP_BYTES: Final = 4 << 20
 MAX_DEPTH: Final = 64
 MAX_VALUES: Final = 10_000
 MAX_SYSTEM: Final = 100
-"""Characters of the name of an AI system. A longer text may be a prompt."""
+"""Maximum length of an AI system's name. A longer text may be a prompt."""
 
 RDF: Final = "http://www.w3.org/1999/02/22-rdf-syntax-ns#"
 XML: Final = "http://www.w3.org/XML/1998/namespace"
@@ -40,7 +40,7 @@ CHINESE_LABELS: Final = frozenset(
 )
 """AI pictures are labelled so in China (GB 45438-2025); some programs leave out the slash."""
 STRUCTURE: Final = frozenset({"adobe:ns:meta/", XML, RDF})
-"""Namespaces of elements and attributes that are no properties."""
+"""Namespaces of elements and attributes that are not properties."""
 SYNTAX: Final = frozenset({(XML, "lang"), (RDF, "parseType")})
 """Attributes that describe how to read a value."""
 
@@ -86,7 +86,7 @@ READERS: Final[Mapping[str, Callable[[str], str]]] = {
     **dict.fromkeys(PROPERTIES, read_number),
     "projection": read_projection,
 }
-"""Fields that are no free text. Their readers return "" for a value that does not belong there."""
+"""Fields that are not free text. Their readers return "" for a value that does not belong there."""
 
 PATTERNS: Final = (
     (Group.GPS, r"\bGPS"),
@@ -100,7 +100,7 @@ PATTERNS: Final = (
     (Group.CAPTURE_TIME, r"\bDateTime|Date\b"),
     (Group.COMMENT, r"\b(description|title|Headline|UserComment)\b|\bExtDescr|\bAIPrompt"),
 )
-"""What properties are about, by the names in their paths."""
+"""The group of a property, by the names in its path."""
 
 
 class _Refused(Exception):  # noqa: N818  # only ends the parsing
@@ -129,14 +129,14 @@ class _Packet:
             if (namespace, name) == (RDF, "resource"):
                 self._add(self._path, value)
             elif (namespace, name) not in SYNTAX:
-                # Attributes of the structure are no properties, but can have any value.
+                # Attributes of the structure are not properties, but can have any value.
                 self._add([*self._path, ("" if namespace in STRUCTURE else namespace, name)], value)
 
     def end(self, _: str) -> None:
         self._end_text()
         name = self._path[-1]
         if self._is_empty and name not in FIELDS and name[0] not in STRUCTURE:
-            self._add(self._path, "empty")  # its name alone could say something
+            self._add(self._path, "empty")  # its name alone could carry information
         self._is_empty = False
         self._path.pop()
         self._languages.pop()
@@ -221,12 +221,12 @@ def xmp_items(data: bytes) -> Iterator[Item]:
         else:
             fields.setdefault(field, []).append(value)
     for field, values in fields.items():
-        # Several values of a field that is no list are translations.
+        # Several values of a field that is not a list are translations.
         value, *others = ["; ".join(values)] if field in LISTS else values
         text = one_line(value)
         yield Item(FIELD_GROUPS[field], field, text)
         if others or text.split() != value.split():
-            yield Item(Group.XMP)  # translations, or what was cut off
+            yield Item(Group.XMP)  # translations, or truncated text
 
 
 def _as_utf8(data: bytes) -> bytes:

@@ -1,4 +1,4 @@
-"""Choose the part of a picture that fills a box of another shape."""
+"""Choose the crop that fills a box of another aspect ratio."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -17,15 +17,15 @@ WHOLE: Final[Region] = (0.0, 0.0, 1.0, 1.0)
 STEPS: Final = 200
 """Number of positions to compare."""
 HAIR, CHIN, EAR = 0.4, 0.1, 0.15
-"""What a head has above, below and beside its face, as shares of the face's sides: detectors return
-faces from the forehead to the chin."""
+"""The margins of a head above, below and beside its face, as shares of the face's sides: detectors
+return faces from the forehead to the chin."""
 MIN_FACE: Final = 0.001
-"""Sides of a face that is given as a mere point, as shares of the picture."""
+"""The size assumed for a face that is given as a point, as a share of the picture."""
 UPPER: Final = 0.6
-"""Where a crop lies if there is room around the heads, from the highest (0) to the lowest place
+"""Where a crop lies if there is room around the heads, from the highest (0) to the lowest position
 (1): a body is more interesting than the sky."""
 NEARLY: Final = 0.999
-"""Positions that show this share of the best one's heads are as good."""
+"""Positions that reach this share of the best score count as equally good."""
 USUAL: Final = (0.5, 0.3)
 """Where subjects usually are, from the left and from the top: heads are above the middle."""
 
@@ -38,7 +38,7 @@ def crop_region(
     faces: Sequence[Box] = (),
     interest: Map | None = None,
 ) -> Region:
-    """Return the largest region of a picture of *size* that has the proportions of *shape*.
+    """Return the largest region of a picture of *size* with the aspect ratio of *shape*.
 
     The region is left, top, right and bottom in fractions. The first of these that is given decides
     where it lies: it is centred on the *focal_point* (x, y in fractions), as far as the picture
@@ -61,7 +61,7 @@ def crop_region(
 
 
 def surrounding_region(size: tuple[int, int], shape: tuple[int, int]) -> Region:
-    """Return the smallest region around a picture of *size* that has the proportions of *shape*."""
+    """Return the smallest region around a picture of *size* with the aspect ratio of *shape*."""
     width, height = _extent(shape, size)  # of the picture in the region
     across, down = (1 / width - 1) / 2, (1 / height - 1) / 2
     return -across, -down, 1 + across, 1 + down
@@ -91,9 +91,9 @@ def _around(faces: Sequence[Box], extent: float, *, across: bool) -> float:
 
 
 def _most_interesting(interest: Map, extent: float, *, across: bool) -> float:
-    """Return where the region of *extent* begins that shows the most interest.
+    """Return where the region of *extent* begins with the highest saliency.
 
-    It also counts how near the region is to where subjects usually are.
+    Regions near the usual position of subjects are preferred.
     """
     shares = interest.sum(axis=0 if across else 1)
     edges = np.linspace(0, 1, len(shares) + 1)

@@ -17,7 +17,7 @@ from photo_pipeline.imaging.resize.saliency import saliency
 from photo_pipeline.imaging.scale import Region, fit, shrink
 
 THINNEST: Final = 8
-"""How many times as wide as the photo a ground may be. Screenshots of whole pages exceed it."""
+"""Maximum width of a padded picture, relative to the photo. Full-page screenshots exceed it."""
 START: Final = (0.0, 0.0)
 
 
@@ -25,7 +25,7 @@ START: Final = (0.0, 0.0)
 class Framed:
     """The plan for one rendition: its size in pixels, and which part of the photo it shows.
 
-    If the region is larger than the photo, the rendition shows all of it on a ground.
+    If the region is larger than the photo, the rendition shows all of it, padded.
     """
 
     rendition: RenditionParameters
@@ -45,7 +45,7 @@ class Framed:
 
     @property
     def photo(self) -> "Framed":
-        """The plan without the ground around the photo."""
+        """The plan without the padding around the photo."""
         if not self.is_on_ground:
             return self
         left, top, right, bottom = self.region
@@ -78,13 +78,13 @@ def framed(
     """
     found = []
     interest = None
-    best_ground = cache(lambda colour: colour if image is None else ground(image, colour))
-    is_known = subject.focal_point is not None or subject.faces
+    best_background = cache(lambda colour: colour if image is None else ground(image, colour))
+    has_subject = subject.focal_point is not None or subject.faces
     for rendition in renditions:
         shape = rendition.shape(displayed)
         region, shown = WHOLE, displayed
         if shape != displayed:
-            smart = rendition.gravity == "smart" and not is_known
+            smart = rendition.gravity == "smart" and not has_subject
             around = surrounding_region(displayed, shape)
             is_strip = smart and uncut and around[2] - around[0] > THINNEST
             if smart and uncut and not is_strip:
@@ -104,7 +104,7 @@ def framed(
         size = rendition.size(shown)
         if rendition.format != AUTO:
             size = fit(size, FORMATS[rendition.format].max_side)
-        behind = {"background": best_ground(rendition.background)}
+        behind = {"background": best_background(rendition.background)}
         found.append(
             Framed(rendition=rendition.model_copy(update=behind), size=size, region=region)
         )

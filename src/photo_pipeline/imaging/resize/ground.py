@@ -1,4 +1,4 @@
-"""Choose what is behind and around pictures that do not fill a rendition."""
+"""Choose the background and padding of pictures that do not fill a rendition."""
 
 from collections.abc import Iterable
 from typing import Final
@@ -35,10 +35,10 @@ def ground(image: Image.Image, wanted: str) -> str:
 def on_ground(
     images: Iterable[Image.Image], size: tuple[int, int], photo: Image.Image
 ) -> tuple[Image.Image, ...]:
-    """Return each of *images*, frames of one size, in the middle of a picture of *size*.
+    """Return each of *images*, frames of one size, centred in a picture of *size*.
 
-    The ground has the usual colour at the edges of the *photo*, because those of a smaller copy can
-    be mixed.
+    The padding has the most frequent edge colour of *photo*: resampling blends the edges of a
+    smaller copy.
     """
     right, bottom = photo.size
     sides = (0, 0, right, 1), (0, bottom - 1, right, bottom), (0, 0, 1, bottom)

@@ -1,4 +1,4 @@
-"""Estimate what a picture is about, without recognising what is shown."""
+"""Estimate saliency: where the subject of a picture is, without recognising it."""
 
 from typing import Final
 
@@ -13,7 +13,7 @@ SIDE: Final = 64
 """Longest side in pixels to measure at, because subjects stand out by shape, not by detail."""
 BLUR_PX: Final = 0.7  # at that size, because single pixels are noise
 ROUNDS: Final = 2
-"""One round misses ways that turn back, a third one changes almost nothing."""
+"""One round misses paths that turn back, a third one changes almost nothing."""
 COLOURFUL: Final = 0.4
 """Saturation (as in HSL) from which a part counts more, up to five times as much."""
 DARK, LIGHT = 0.05, 0.9
@@ -28,10 +28,10 @@ def saliency(image: Image.Image) -> Map:
     """Return how much each part of *image* (RGB or RGBA) stands out from its surroundings.
 
     The map has at most 64 x 64 values, whose sum is 1. It is the minimum barrier distance (Zhang et
-    al., "Minimum barrier salient object detection at 80 FPS", ICCV 2015): how much the colour
-    differs at least on a way to the edge of the picture. The ground reaches the edge with hardly
-    any difference, a thing in front of it does not. Colourful parts count more, and transparent
-    ones not at all.
+    al., "Minimum barrier salient object detection at 80 FPS", ICCV 2015): the smallest colour range
+    along a path to the edge of the picture. The background reaches the edge with hardly any
+    difference, an object in front of it does not. Colourful parts count more, and transparent ones
+    not at all.
     """
     small = image.resize(fit(image.size, SIDE), Image.Resampling.BOX, reducing_gap=2.0)
     shown = np.ones(small.size[::-1])
@@ -62,29 +62,29 @@ def _colourfulness(pixels: Levels) -> Map:
 
 
 def _barriers(pixels: Levels) -> Levels:
-    """Return the least difference between the highest and lowest level on a way to the edge.
+    """Return the smallest range of levels along a path from each pixel to the edge.
 
-    For each pixel and channel, the best way so far is offered to the neighbours: below and above,
-    then, with the picture turned, right and left.
+    For each pixel and channel, the best path so far is propagated down and up, then, with the
+    picture transposed, right and left.
     """
     levels = np.stack([pixels, -pixels], axis=1)  # so that the lowest one is a maximum too
-    ways = levels.copy()
-    ways[1:-1, 0, 1:-1], ways[1:-1, 1, 1:-1] = 255, 0  # none yet, except at the edge
-    found = ways[:, 0] + ways[:, 1]
+    paths = levels.copy()
+    paths[1:-1, 0, 1:-1], paths[1:-1, 1, 1:-1] = 255, 0  # none yet, except at the edge
+    found = paths[:, 0] + paths[:, 1]
     for _ in range(2 * ROUNDS):
-        _offer(ways, found, levels)
-        _offer(ways[::-1], found[::-1], levels[::-1])
-        levels, ways = (np.ascontiguousarray(each.swapaxes(0, 2)) for each in (levels, ways))
+        _propagate(paths, found, levels)
+        _propagate(paths[::-1], found[::-1], levels[::-1])
+        levels, paths = (np.ascontiguousarray(each.swapaxes(0, 2)) for each in (levels, paths))
         found = np.ascontiguousarray(found.swapaxes(0, 1))
     return found
 
 
-def _offer(ways: Levels, found: Levels, levels: Levels) -> None:
-    """Extend the ways of each row to the next one, in place, where that is better."""
-    way = ways[0]
-    for own, best, level in zip(ways[1:], found[1:], levels[1:], strict=True):
-        longer = np.maximum(way, level)
+def _propagate(paths: Levels, found: Levels, levels: Levels) -> None:
+    """Extend the paths of each row to the next one, in place, where that is better."""
+    path = paths[0]
+    for own, best, level in zip(paths[1:], found[1:], levels[1:], strict=True):
+        longer = np.maximum(path, level)
         difference = longer[0] + longer[1]
         np.copyto(own, longer, where=difference < best)
         np.minimum(best, difference, out=best)
-        way = own
+        path = own

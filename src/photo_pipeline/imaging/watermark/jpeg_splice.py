@@ -35,11 +35,11 @@ class Drawn(Strips):
             image = Image.new("RGB", self.shown(numbers, scale))
         else:
             image = super().decoded(numbers, scale)
-        for place, number in enumerate(numbers):
+        for position, number in enumerate(numbers):
             if number in drawn.numbers:
                 top = number * self.height - drawn.top
                 box = 0, top, self.size[0], min(top + self.height, drawn.image.height)
-                image.paste(drawn.image.reduce(scale, box), (0, place * self.height // scale))
+                image.paste(drawn.image.reduce(scale, box), (0, position * self.height // scale))
         return image
 
 

@@ -16,17 +16,17 @@ FLARE: Final = 0.05
 MIDDLE: Final = sqrt((1 + FLARE) * FLARE) - FLARE
 """The luminance, 0.179, with equal contrast to black and white; also about the middle of L*."""
 LEGIBLE_SHARE: Final = 0.8
-"""This share of the mark's pixels has the returned contrast or more. Letters are still legible if
-one pixel in five is lost."""
+"""This share of the watermark's pixels has the returned contrast or more. Letters are still legible
+if one pixel in five is lost."""
 SURROUNDINGS: Final = 1.0
-"""By how many standard deviations the surroundings' mean is moved towards the mark, because texture
-hides a mark like an even ground of a more similar luminance."""
+"""By how many standard deviations the surroundings' mean is moved towards the watermark, because
+texture hides a watermark like a flat background of a more similar luminance."""
 MAX_MEASURED: Final = 16_384
-"""Pixels of a mark and its surroundings to measure, in half a millisecond. Of larger marks, every
-third, fifth and so on is used. The step is odd, because an even one could hit only one side of a
-fine pattern."""
+"""Pixels of a watermark and its surroundings to measure, in half a millisecond. Larger ones are
+sampled at every third, fifth, … pixel. The step is odd, because an even one could hit only one side
+of a fine pattern."""
 GLANCE: Final = 4  # by how much to reduce a picture before taking its mean
-SOLID: Final = 192  # lowest alpha of the mark's pixels
+SOLID: Final = 192  # lowest alpha of the watermark's pixels
 CLEAR: Final = 16  # highest alpha of the surroundings' pixels
 DENSE: Final = 128  # lowest alpha of the halo's pixels
 PAPER: Final = "white"  # shown through transparent pixels, as on most pages
@@ -42,7 +42,7 @@ _TABLES: Final[Ints] = np.rint(np.outer(_WEIGHTS, LINEAR) * _SCALE).astype(np.in
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Zones:
-    """Which pixels of a mark's box are the mark (core) or around it (clear), and in which cell.
+    """Which pixels of a watermark's box are its core or clear of it, and the cell of each.
 
     Pixels and cells are numbered row by row.
     """
@@ -55,11 +55,11 @@ class Zones:
 
 
 def zones(mask: Image.Image, halo: Image.Image, reach: int) -> Zones:
-    """Prepare the measurement of a mark with the alpha *mask* (L).
+    """Prepare the measurement of a watermark with the alpha *mask* (L).
 
     The box is divided into cells, with sides of 2 * *reach* + 1 pixels. The surroundings are the
-    clear pixels nearest to the mark: those where its *halo* (L) is dense, or would be if drawn.
-    Cells that lack either mark or surroundings are ignored.
+    clear pixels nearest to the watermark: those where its *halo* (L) is dense, or would be if
+    drawn. Cells that lack either watermark or surroundings are ignored.
     """
     alpha = np.asarray(mask)
     rows, columns = np.indices(alpha.shape) // (2 * reach + 1)
@@ -76,24 +76,25 @@ def zones(mask: Image.Image, halo: Image.Image, reach: int) -> Zones:
 
 def luminance(pixels: NDArray[np.uint8]) -> Ints:
     """Return the relative luminance (WCAG 2.2) of RGB *pixels*, times 65536."""
-    lights: Ints = (
+    values: Ints = (
         _TABLES[0][pixels[..., 0]] + _TABLES[1][pixels[..., 1]] + _TABLES[2][pixels[..., 2]]
     )
-    return lights
+    return values
 
 
-def ground(picture: Image.Image) -> float:
-    """Return the mean luminance, 0 to 1, of the *picture* below a mark."""
-    lights = luminance(np.asarray(on_background(picture, PAPER).reduce(GLANCE)))
-    return int(lights.sum()) / lights.size / _SCALE
+def mean_luminance(picture: Image.Image) -> float:
+    """Return the mean luminance, 0 to 1, of the *picture* below a watermark."""
+    values = luminance(np.asarray(on_background(picture, PAPER).reduce(GLANCE)))
+    return int(values.sum()) / values.size / _SCALE
 
 
 def contrasts(marked: Image.Image, where: Zones) -> NDArray[np.float64]:
-    """Return the contrast ratio, 1 to 21, of each pixel of the mark to its surroundings.
+    """Return the contrast ratio, 1 to 21, of each watermark pixel to its surroundings.
 
-    *marked* is the finished picture inside the mark's box. The ratio is that of WCAG 2.2, from
+    *marked* is the finished picture inside the watermark's box. The ratio is that of WCAG 2.2, from
     relative luminances: (lighter + 0.05) / (darker + 0.05). The surroundings are the mean of the
-    pixel's cell, moved towards the mark by ``SURROUNDINGS`` standard deviations, but not past it.
+    pixel's cell, moved towards the watermark by ``SURROUNDINGS`` standard deviations, but not past
+    it.
     """
     pixels = np.asarray(on_background(marked, PAPER)).reshape(-1, 3)
     shown = luminance(pixels.take(where.core, 0)).astype(np.float64)
@@ -118,5 +119,5 @@ def legible(ratios: NDArray[np.float64]) -> float:
     """Return the ratio that ``LEGIBLE_SHARE`` of *ratios* reach, or 1 if there are none."""
     if not ratios.size:
         return 1.0
-    place = int((1 - LEGIBLE_SHARE) * (ratios.size - 1))
-    return float(np.partition(ratios, place)[place])
+    index = int((1 - LEGIBLE_SHARE) * (ratios.size - 1))
+    return float(np.partition(ratios, index)[index])

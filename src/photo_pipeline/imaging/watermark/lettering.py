@@ -1,6 +1,6 @@
-"""Draw a line of text with the typefaces of the package.
+"""Draw a line of text with the fonts of the package.
 
-Each character is drawn with the first typeface that has it. ``fonts/README.md`` lists the
+Each character is drawn with the first font that has it. ``fonts/README.md`` lists the
 characters of each.
 """
 
@@ -16,7 +16,7 @@ from typing import Final
 from PIL import Image, ImageDraw, ImageFont, features
 from PIL.ImageFont import FreeTypeFont, Layout
 
-TYPEFACES: Final = ("DejaVuSans.ttf", "DroidSansFallback.ttf")
+FONTS: Final = ("DejaVuSans.ttf", "DroidSansFallback.ttf")
 """In the order of preference: alphabets first; Han, kana and Hangul last."""
 
 JOINERS: Final = "\u200c\u200d\u200e\u200f"
@@ -25,7 +25,7 @@ JOINERS: Final = "\u200c\u200d\u200e\u200f"
 REFERENCE_PX: Final = 100  # font size to measure text at, because fonts scale linearly
 
 CACHED_FONTS: Final = 16
-"""Two typefaces, at the reference size and at those of the cached marks."""
+"""Two fonts, at the reference size and at those of the cached watermarks."""
 
 _RIGHT_TO_LEFT: Final = frozenset({"R", "AL"})  # UAX #9, table 4
 _UNICODE_FULL: Final = struct.pack(">HH", 3, 10)  # platform Windows, all of Unicode (OpenType)
@@ -33,12 +33,12 @@ _RANGES: Final = 12  # format of a character map that lists ranges
 
 
 @lru_cache
-def ranges(typeface: str) -> tuple[tuple[int, int], ...]:
-    """Return the first and last code point of each range that *typeface* has, in order.
+def ranges(font_file: str) -> tuple[tuple[int, int], ...]:
+    """Return the first and last code point of each range that *font_file* has, in order.
 
     Source: OpenType 1.9, ``cmap``, format 12.
     """
-    data = _data(typeface)
+    data = _data(font_file)
     (count,) = struct.unpack_from(">H", data, 4)
     directory = (struct.unpack_from(">4s4xII", data, 12 + 16 * i) for i in range(count))
     cmap = next(offset for tag, offset, _ in directory if tag == b"cmap")
@@ -46,14 +46,14 @@ def ranges(typeface: str) -> tuple[tuple[int, int], ...]:
     records = (struct.unpack_from(">4sI", data, cmap + 4 + 8 * i) for i in range(count))
     table = cmap + next(offset for encoding, offset in records if encoding == _UNICODE_FULL)
     if struct.unpack_from(">H", data, table)[0] != _RANGES:
-        raise ValueError(f"{typeface}: its character map has an unknown format")
+        raise ValueError(f"{font_file}: its character map has an unknown format")
     (count,) = struct.unpack_from(">I", data, table + 12)
     return tuple(struct.unpack_from(">II", data, table + 16 + 12 * i) for i in range(count))
 
 
 def missing_glyphs(text: str) -> str:
-    """Return the characters of *text* that no typeface has."""
-    return "".join(c for c in dict.fromkeys(_composed(text)) if not _typefaces(c))
+    """Return the characters of *text* that no font has."""
+    return "".join(c for c in dict.fromkeys(_composed(text)) if not _fonts_with(c))
 
 
 def needs_shaping(text: str) -> bool:
@@ -107,7 +107,7 @@ def _extent(text: str, size: float) -> tuple[int, int, int, int]:
 
 
 def _runs(text: str, size: float) -> list[tuple[str, FreeTypeFont]]:
-    """Split *text* into pieces of one typeface each, from left to right.
+    """Split *text* into pieces of one font each, from left to right.
 
     If the first letter is a right-to-left one, the order of the pieces is reversed (UAX #9, P2);
     inside a piece, Raqm orders the letters. Text that needs no shaping is drawn without Raqm, so
@@ -117,14 +117,14 @@ def _runs(text: str, size: float) -> list[tuple[str, FreeTypeFont]]:
     engine = Layout.RAQM if needs_shaping(text) else Layout.BASIC
     chosen: list[str] = []
     for char in text:
-        known = _typefaces(char)
-        # Take accents, spaces and joiners from the typeface of the character before.
+        covered = _fonts_with(char)
+        # Take accents, spaces and joiners from the font of the character before.
         joins = unicodedata.category(char)[0] in "MZ" or char in JOINERS
-        chosen.append(chosen[-1] if joins and chosen and chosen[-1] in known else known[0])
+        chosen.append(chosen[-1] if joins and chosen and chosen[-1] in covered else covered[0])
     paired = groupby(zip(text, chosen, strict=True), key=lambda pair: pair[1])
     runs = [
-        ("".join(char for char, _ in pairs), _font(typeface, size, engine))
-        for typeface, pairs in paired
+        ("".join(char for char, _ in pairs), _font(font_file, size, engine))
+        for font_file, pairs in paired
     ]
     strong = (unicodedata.bidirectional(char) for char in text)
     first = next((kind for kind in strong if kind in {"L", *_RIGHT_TO_LEFT}), "L")
@@ -136,24 +136,24 @@ def _composed(text: str) -> str:
     return unicodedata.normalize("NFC", text)
 
 
-def _typefaces(char: str) -> list[str]:
-    """Return the typefaces that have *char*."""
+def _fonts_with(char: str) -> list[str]:
+    """Return the fonts that have *char*."""
     code = ord(char)
     found = []
-    for typeface in TYPEFACES:
-        known = ranges(typeface)
-        place = bisect(known, (code, 0x10FFFF)) - 1
-        if place >= 0 and known[place][0] <= code <= known[place][1]:
-            found.append(typeface)
+    for font_file in FONTS:
+        covered = ranges(font_file)
+        index = bisect(covered, (code, 0x10FFFF)) - 1
+        if index >= 0 and covered[index][0] <= code <= covered[index][1]:
+            found.append(font_file)
     return found
 
 
 @lru_cache(maxsize=CACHED_FONTS)
-def _font(typeface: str, size: float, engine: Layout) -> FreeTypeFont:
-    return ImageFont.truetype(io.BytesIO(_data(typeface)), size, layout_engine=engine)
+def _font(font_file: str, size: float, engine: Layout) -> FreeTypeFont:
+    return ImageFont.truetype(io.BytesIO(_data(font_file)), size, layout_engine=engine)
 
 
 @lru_cache
-def _data(typeface: str) -> bytes:
+def _data(font_file: str) -> bytes:
     folder = files("photo_pipeline.imaging.watermark").joinpath("fonts")
-    return folder.joinpath(typeface).read_bytes()
+    return folder.joinpath(font_file).read_bytes()

@@ -1,4 +1,4 @@
-"""Draw texts and logos as watermarks that are legible on any ground."""
+"""Draw texts and logos as watermarks that are legible on any background."""
 
 from dataclasses import dataclass
 from functools import lru_cache
@@ -14,8 +14,8 @@ from photo_pipeline.imaging.watermark.legibility import (
     MIDDLE,
     Zones,
     contrasts,
-    ground,
     legible,
+    mean_luminance,
     zones,
 )
 from photo_pipeline.imaging.watermark.lettering import fitting_size, letters
@@ -29,25 +29,25 @@ SMALLEST_FONT_PX: Final = 8.0
 """Smaller glyphs fall apart, so smaller text is drawn at this size and shrunk."""
 HALO: Final = 0.14
 """Width of the halo, as a share of the font size or of a logo's shorter side: enough to separate
-the mark from a busy ground, but too thin to look like a box."""
-HALO_GAIN: Final = 4.0  # makes the blurred edge dense next to the mark
+the watermark from a busy background, but too thin to look like a box."""
+HALO_GAIN: Final = 4.0  # makes the blurred edge dense next to the watermark
 OPACITY_STEP: Final = 0.1  # smaller steps are invisible
 GREY: Final = 16
 """Largest difference between the channels and pixels of a logo that counts as one shade of grey.
 Black or white logos made from JPEGs are never exact."""
 
 CACHED_MARKS: Final = 4
-"""Enough for two renditions, upright and sideways. A mark as wide as 10000 px may have 50 MB."""
+"""Enough for two renditions, portrait and landscape. One of 10000 px may take 50 MB."""
 MAX_SAMPLES: Final = 6
-"""How many places to measure of a mark that is repeated over the picture."""
+"""How many tiles of a repeated watermark to measure."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Shape:
-    """A mark of one size, with ``core`` and ``halo`` as masks (L) of the same size.
+    """A watermark of one size, with ``core`` and ``halo`` as masks (L) of the same size.
 
-    ``colours`` (RGB) are those of a coloured logo. Without them, the mark is drawn light or dark.
-    ``straight`` is its size before it was rotated.
+    ``colours`` (RGB) are those of a coloured logo. Without them, the watermark is drawn light or
+    dark. ``straight`` is its size before it was rotated.
     """
 
     straight: Point
@@ -64,7 +64,7 @@ class Shape:
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
 class Mark:
-    """A mark for one picture: a layer (RGBA), and the top left corners of its places.
+    """A watermark for one picture: a layer (RGBA), and the top left corner of each copy.
 
     ``contrast`` is measured by ``legibility.legible``. Corners may lie outside of the picture, if a
     pattern continues beyond its edge.
@@ -102,10 +102,10 @@ def logo_shape(logo: "Logo", box: Point, angle: float) -> Shape:
 
 
 class Logo:
-    """A picture (RGBA) to use as a mark; ``coloured`` unless all of it is one shade of grey.
+    """A picture (RGBA) to use as a watermark; ``coloured`` unless it is one shade of grey.
 
-    The preset decides about place, size and opacity. So empty edges are cut off, and a logo that is
-    transparent as a whole is made as opaque as possible.
+    The preset sets position, size and opacity, so empty edges are cropped, and a translucent logo
+    is made as opaque as possible.
     """
 
     def __init__(self, picture: Image.Image) -> None:
@@ -130,10 +130,10 @@ def lay(
 ) -> Mark:
     """Choose tone, halo and opacity of *shape*, so that it is legible on *picture* (RGB or RGBA).
 
-    Without *tone*, a shape without colours is light on a dark ground and dark on a light one. If
-    its contrast is lower than *contrast*, it gets a halo of the other tone (if it has colours, of
-    the tone that helps more). If that is not enough, the opacity is raised step by step, up to 1.
-    On transparent ground it always has a halo. With a *contrast* of 1, nothing is changed.
+    Without *tone*, a shape without colours is light on a dark background and dark on a light one.
+    If its contrast is lower than *contrast*, it gets a halo of the other tone (if it has colours,
+    of the tone that helps more). If that is not enough, the opacity is raised step by step, up to
+    1. On a transparent background it always has a halo. With a *contrast* of 1, nothing is changed.
     """
     crops = _samples(picture, shape, places)
 
@@ -144,11 +144,13 @@ def lay(
     if shape.colours is not None:
         tone = "own"
     elif tone is None:
-        brightness = sum(ground(crop) for crop in crops) / len(crops)
+        brightness = sum(mean_luminance(crop) for crop in crops) / len(crops)
         tone = "dark" if brightness > MIDDLE else "light"
     reached, layer = draw(None, opacity)
-    shows_page = contrast > 1 and any(map(is_transparent, crops))  # which may be dark or light
-    if reached < contrast or shows_page:
+    is_see_through = contrast > 1 and any(
+        map(is_transparent, crops)
+    )  # the page behind it may be dark or light
+    if reached < contrast or is_see_through:
         halos = [halo for halo in COLOURS if halo != tone]  # both for a coloured logo
         halo = max(halos, key=lambda halo: draw(halo, 1)[0]) if len(halos) > 1 else halos[0]
         reached, layer = draw(halo, opacity)
@@ -180,7 +182,7 @@ def covering(mark: Mark, size: Point) -> Image.Image:
 
 
 def _samples(picture: Image.Image, shape: Shape, places: tuple[Point, ...]) -> list[Image.Image]:
-    """Return parts of the picture below the mark, preferably at places inside the picture."""
+    """Return the parts of the picture under the watermark, preferring tiles that fit inside."""
     width, height = shape.size
     room = picture.width - width, picture.height - height
     inside = [at for at in places if 0 <= at[0] <= room[0] and 0 <= at[1] <= room[1]] or places
@@ -192,18 +194,18 @@ def _shape(drawn: Image.Image, halo: float, box: Point, angle: float, *, coloure
     """Add space for a halo of *halo* pixels to *drawn* (RGBA), fit it into *box*, and rotate it."""
     width = max(1, round(halo))
     size = (drawn.width + 2 * width, drawn.height + 2 * width)
-    roomy = Image.new("RGBA", size)
-    roomy.paste(drawn, (width, width))
+    padded = Image.new("RGBA", size)
+    padded.paste(drawn, (width, width))
     factor = min(1.0, box[0] / size[0], box[1] / size[1])
     if factor < 1:  # because of rounding, or a tiny box
-        roomy = shrink(roomy, (max(1, int(size[0] * factor)), max(1, int(size[1] * factor))))
-    straight = roomy.size
+        padded = shrink(padded, (max(1, int(size[0] * factor)), max(1, int(size[1] * factor))))
+    straight = padded.size
     if angle:
-        roomy = roomy.rotate(angle, Image.Resampling.BICUBIC, expand=True)
-    core = roomy.getchannel("A")
+        padded = padded.rotate(angle, Image.Resampling.BICUBIC, expand=True)
+    core = padded.getchannel("A")
     blurred = core.filter(ImageFilter.GaussianBlur(width / 2))
     dense = blurred.point(lambda value: min(255, value * HALO_GAIN))
-    colours = roomy.convert("RGB") if coloured else None
+    colours = padded.convert("RGB") if coloured else None
     return Shape(straight, core, dense, colours, zones(core, dense, width))
 
 

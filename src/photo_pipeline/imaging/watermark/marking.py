@@ -1,4 +1,4 @@
-"""Draw watermarks onto renditions, of a JPEG only onto the rows that change."""
+"""Draw watermarks onto renditions; in a JPEG, only onto the rows that change."""
 
 from dataclasses import dataclass, replace
 from typing import Final
@@ -19,19 +19,19 @@ from photo_pipeline.imaging.watermark.placement import Point
 from photo_pipeline.imaging.watermark.style import WatermarkStyle
 
 LARGE: Final = 640
-"""Shortest picture to treat row by row, by its longest side. Smaller ones are quick as a whole."""
+"""Minimum longest side to process row by row. Smaller pictures are quick as a whole."""
 
 
 @dataclass(frozen=True, slots=True)
 class MarkedRows:
-    """A JPEG of which only the rows with the mark are decoded."""
+    """A JPEG in which only the rows under the watermark are decoded."""
 
     size: Point
     rows: McuRows
     mark: Mark
 
     def reference(self) -> Reference:
-        """Return what the marked picture should look like."""
+        """Return what the watermarked picture should look like."""
         return Reference(self.rows.whole())
 
     def encoded(self, name: str, encoding: Encoding, fields: Fields) -> Picture | None:
@@ -41,14 +41,14 @@ class MarkedRows:
 
 @dataclass(frozen=True, slots=True)
 class MarkedFrames:
-    """A picture, or all frames of an animation, with the same mark or none."""
+    """A picture, or all frames of an animation, with the same watermark or none."""
 
     size: Point
     frames: Frames
     mark: Mark | None
 
     def reference(self) -> Reference:
-        """Return what the marked picture should look like: its first frame."""
+        """Return what the watermarked picture should look like: its first frame."""
         return Reference(self.frames.images[0])
 
     def encoded(self, name: str, encoding: Encoding, fields: Fields) -> Picture:
@@ -59,7 +59,7 @@ class MarkedFrames:
 
 
 def mark_rows(data: bytes, style: WatermarkStyle) -> MarkedRows | None:
-    """Draw the mark onto the rows below it, or return None if that is not possible."""
+    """Draw the watermark onto the rows below it, or return None if that is not possible."""
     size = displayed_size(data)
     if style.tile or max(size) < LARGE or style.encoding.format not in {AUTO, "jpeg"}:
         return None
@@ -73,7 +73,7 @@ def mark_rows(data: bytes, style: WatermarkStyle) -> MarkedRows | None:
 
 
 def mark_all(data: bytes, style: WatermarkStyle) -> MarkedFrames:
-    """Draw the mark onto the whole rendition, the same one onto every frame."""
+    """Draw the watermark onto the whole rendition, the same one onto every frame."""
     frames = unmarked(data, style).frames
     first = frames.images[0]
     mark = make_mark(first, style, *arrange(first.size, style))
@@ -83,7 +83,7 @@ def mark_all(data: bytes, style: WatermarkStyle) -> MarkedFrames:
 
 
 def unmarked(data: bytes, style: WatermarkStyle) -> MarkedFrames:
-    """Decode a rendition for a copy without a mark, as large as the copy's format allows."""
+    """Decode a rendition for a copy without a watermark, within the limits of its format."""
     if frame_count(data) > 1:
         frames = open_frames(data, displayed_size(data))
     else:

@@ -1,4 +1,4 @@
-"""Place a mark once, or as a pattern all over the picture."""
+"""Position a watermark once, or tile it over the picture."""
 
 from math import cos, radians, sin, sqrt
 from typing import Final, Literal
@@ -14,16 +14,16 @@ FREE_SPACE_BEFORE: Final[dict[Position, tuple[float, float]]] = {
     "left": (0, 0.5), "centre": (0.5, 0.5), "right": (1, 0.5),
     "bottom-left": (0, 1), "bottom": (0.5, 1), "bottom-right": (1, 1),
 }  # fmt: skip
-"""The share of the free width left of the mark, and of the free height above it."""
+"""The share of the free width left of the watermark, and of the free height above it."""
 
 MAX_TILES: Final = 4096
-"""Limits the time for a tiny mark on a large picture."""
+"""Limits the time for a tiny watermark on a large picture."""
 
 Point = tuple[int, int]
 
 
 def placed(picture: Point, mark: Point, position: Position, margin: int) -> Point:
-    """Return the top left corner of a *mark* (size), at least *margin* pixels from the edges."""
+    """Return the top left corner of *mark* (a size), at least *margin* pixels from the edges."""
     across, down = FREE_SPACE_BEFORE[position]
     free = picture[0] - 2 * margin - mark[0], picture[1] - 2 * margin - mark[1]
     return (
@@ -35,12 +35,12 @@ def placed(picture: Point, mark: Point, position: Position, margin: int) -> Poin
 def tiled(
     picture: Point, mark: Point, turned: Point, *, angle: float, gap: float
 ) -> tuple[Point, ...]:
-    """Return the top left corners of a pattern of marks that fills the picture.
+    """Return the top left corners of a pattern of watermarks that fills the picture.
 
-    *mark* is the size of the mark before, *turned* after its rotation by *angle* degrees
+    *mark* is the size of the watermark before, *turned* after its rotation by *angle* degrees
     counterclockwise. The lines of the pattern run along the angle. *gap* is the distance between
-    marks and between lines, as a share of the mark's width. Every other line is shifted by half a
-    step, and one mark is in the centre. Marks may be cut off at the edges.
+    watermarks and between lines, as a share of the watermark's width. Every other line is shifted
+    by half a step, and one watermark is in the centre. Watermarks may be cut off at the edges.
     """
     steps = mark[0] * (1 + gap), mark[1] + mark[0] * gap
     # A rotated pattern must fill the circle around the picture.

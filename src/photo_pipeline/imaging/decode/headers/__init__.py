@@ -1,5 +1,5 @@
 """Read headers with Python code only, and in little memory: what the API knows of an upload.
 
-Each module returns an image that says size, orientation and shape of its pixels as the one that is
-decoded later does, but has no pixels. Formats without a module have a plug-in that is enough.
+Each module returns an image without pixels that has the size, orientation and pixel aspect ratio of
+the decoded one. For the other formats, Pillow's plug-in suffices.
 """

@@ -19,7 +19,7 @@ def read_avif(source: IO[bytes]) -> WithoutPixels:
     data = FileBytes(source)
     picture = main_picture(data)
     if any(box.kind == b"mdat" and box.end > len(data) for box in file_boxes(data)):
-        raise BrokenContainerError("the pixels are cut short")
+        raise BrokenContainerError("the pixels are truncated")
     left, top, right, bottom = picture.crop
     image = WithoutPixels((right - left, bottom - top), exif=picture.exif)
     image.set_orientation(picture.orientation)
@@ -42,9 +42,9 @@ def read_heic(source: IO[bytes]) -> WithoutPixels:
 def check_heic(data: Data) -> None:
     """Refuse a HEIC with items that libheif must not see.
 
-    Many holes of libheif were in the code for rare items, such as ``iden``. Texts that are not
-    ASCII would crash the plug-in, and the process with it. Raises UnreadableImageError, and one of
-    DAMAGE if the lists of items are damaged.
+    Many libheif vulnerabilities were in the code for rare items, such as ``iden``. Texts that are
+    not ASCII would crash the plug-in, and the process with it. Raises UnreadableImageError, and one
+    of DAMAGE if the lists of items are damaged.
     """
     kinds = {box.kind for box in file_boxes(data)} & {b"mini"}  # has items without a list
     for item in all_items(data):

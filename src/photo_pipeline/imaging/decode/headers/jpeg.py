@@ -14,7 +14,7 @@ FRAMES: Final = frozenset(range(0xC0, 0xD0)) - {0xC4, 0xC8, 0xCC}
 WITHOUT_LENGTH: Final = frozenset({0xC8, *range(0xD0, 0xDA), *range(0xF0, 0xFE)})
 """Restarts, start and end of the image, and extensions, as the plug-in reads them."""
 APP0, APP1 = 0xE0, 0xE1
-ABOUT_DISPLAY: Final = (b"Exif\0\0", b"http://ns.adobe.com/xap/1.0/\0")
+DISPLAY_SEGMENTS: Final = (b"Exif\0\0", b"http://ns.adobe.com/xap/1.0/\0")
 
 
 def read_jpeg(source: IO[bytes]) -> JpegImageFile:
@@ -43,10 +43,12 @@ def _header(data: FileBytes) -> tuple[bytes, int]:
         end = at + 2 + int.from_bytes(head[2:], "big")
         if end > len(data):
             break
-        if marker == SOS or marker < min(FRAMES):  # the latter is damage, as the plug-in will say
+        if marker == SOS or marker < min(
+            FRAMES
+        ):  # the latter is corrupt, and the plug-in reports it
             return bytes(kept + data[at:end]), end
         is_kept = marker in FRAMES | {APP0} or (
-            marker == APP1 and data[at + 4 : at + 40].startswith(ABOUT_DISPLAY)
+            marker == APP1 and data[at + 4 : at + 40].startswith(DISPLAY_SEGMENTS)
         )
         if is_kept and len(kept) < MAX_DISPLAY_BYTES * (2 if marker in FRAMES else 1):
             kept += data[at:end]

@@ -11,34 +11,34 @@ from photo_pipeline.imaging.containers.chunks import XMP_KEYWORD
 from photo_pipeline.imaging.containers.file_bytes import FileBytes
 from photo_pipeline.imaging.decode.readers.png import open_png
 
-ABOUT_DISPLAY: Final = frozenset({b"IHDR", b"pHYs", b"eXIf"})
+DISPLAY_CHUNKS: Final = frozenset({b"IHDR", b"pHYs", b"eXIf"})
 TEXTS: Final = frozenset({b"tEXt", b"zTXt", b"iTXt"})
 KEYWORDS: Final = (f"{XMP_KEYWORD}\0".encode(), b"Raw profile type exif\0")
 MAX_KEYWORD_LENGTH: Final = 80  # with the byte that ends it
 
 
 def read_png(source: IO[bytes]) -> PngImageFile:
-    """Open a PNG without its pixels, palette, profile, and texts that do not have its orientation.
+    """Open a PNG without its pixels, palette, profile, and texts that cannot hold an orientation.
 
     Visits every chunk, so that a file with too many of them is refused.
     """
     data = FileBytes(source)
     chunks: dict[tuple[bytes, bool], bytes] = {}  # the last one of each kind counts
-    at, is_late = 8, False
+    at, after_pixels = 8, False
     while len(head := data[at : at + 8]) == 8 and head[4:] != b"IEND":  # noqa: PLR2004  # length, type
         length, kind = int.from_bytes(head[:4], "big"), head[4:]
         keyword = data[at + 8 : at + 8 + MAX_KEYWORD_LENGTH] if kind in TEXTS else b""
         if kind == b"IDAT":
-            is_late = True
-            chunks[kind, is_late] = _chunk(kind, b"", b"")
-        elif kind in ABOUT_DISPLAY or keyword.startswith(KEYWORDS):
+            after_pixels = True
+            chunks[kind, after_pixels] = _chunk(kind, b"", b"")
+        elif kind in DISPLAY_CHUNKS or keyword.startswith(KEYWORDS):
             content = data[at + 8 : at + 8 + min(length, MAX_DISPLAY_BYTES)]
             checksum = data[at + 8 + length : at + 12 + length]
             name = keyword.partition(b"\0")[0] or kind
-            chunks[name, is_late] = _chunk(kind, content, checksum)
+            chunks[name, after_pixels] = _chunk(kind, content, checksum)
         at += 12 + length
-        if at > len(data) and not is_late:
-            raise BrokenContainerError("a chunk is cut short")
+        if at > len(data) and not after_pixels:
+            raise BrokenContainerError("a chunk is truncated")
     return open_png(io.BytesIO(b"".join((data[:8], *chunks.values(), _chunk(b"IEND", b"", b"")))))
 
 

@@ -27,14 +27,14 @@ KEPT: Final = frozenset(
         *(TiffImagePlugin.RESOLUTION_UNIT, TiffImagePlugin.XMP, TiffImagePlugin.COLORMAP),
     }
 )
-"""Tags that decide about the size, and whether the file can be read. Others can be as large as the
+"""Tags that determine the size, and whether the file can be read. Others can be as large as the
 file, such as the layers of Photoshop."""
 MAX_VALUE_BYTES: Final = 1 << 18
 VALUE_BYTES: Final = (0, 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8, 4, 0, 0, 8, 8, 8)
-"""By type: the bytes of one value."""
+"""The size of one value in bytes, by type."""
 
 Tags = dict[int, tuple[int, int, bytes]]
-"""By tag: type, number of values, and their bytes."""
+"""The type, count and bytes of the values, by tag."""
 
 
 def read_tiff(source: IO[bytes]) -> TiffImageFile:
@@ -77,8 +77,8 @@ class _Header:
         data, number, entry = self._data, self._number, self._entry
         start = at + self._count.size
         end = start + self._read(self._count, at) * entry.size
-        for place in range(start, end, entry.size):
-            tag, type_, length, value = entry.unpack(data[place : place + entry.size])
+        for offset in range(start, end, entry.size):
+            tag, type_, length, value = entry.unpack(data[offset : offset + entry.size])
             size = length * VALUE_BYTES[type_] if type_ < len(VALUE_BYTES) else 0
             if tag not in KEPT or tag in tags or not 0 < size <= MAX_VALUE_BYTES:
                 continue
@@ -95,9 +95,9 @@ class _Header:
         table, values = self._count.pack(len(tags)), b""
         values_at = head + len(table) + len(tags) * self._entry.size + number.size
         for tag, (type_, length, value) in tags.items():
-            place_or_value = value
+            offset_or_value = value
             if len(value) > number.size:
-                place_or_value = number.pack(values_at + len(values))
+                offset_or_value = number.pack(values_at + len(values))
                 values += value
-            table += self._entry.pack(tag, type_, length, place_or_value)
+            table += self._entry.pack(tag, type_, length, offset_or_value)
         return number.pack(head) + table + bytes(number.size) + values

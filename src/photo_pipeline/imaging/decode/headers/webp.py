@@ -11,15 +11,15 @@ from photo_pipeline.imaging.decode.headers.without_pixels import WithoutPixels
 KEY_FRAME: Final = b"\x9d\x01\x2a"
 LOSSLESS: Final = 0x2F
 METADATA: Final = {b"EXIF": ("exif", 0x08), b"XMP ": ("xmp", 0x04)}
-"""By chunk: Pillow's name for its content, and the flag without which it does not count."""
+"""Pillow's name for the content of a chunk, and the flag that must be set for it."""
 
 
 def read_webp(source: IO[bytes]) -> WithoutPixels:
-    """Return a WebP without its pixels; raise one of DAMAGE if the file is cut short."""
+    """Return a WebP without its pixels; raise one of DAMAGE if the file is truncated."""
     data = FileBytes(source)
     end = 8 + int.from_bytes(data[4:8], "little")
     if end > len(data):
-        raise BrokenContainerError("the file is cut short")
+        raise BrokenContainerError("the file is truncated")
     kind, head = data[12:16], data[20:30]
     if kind == b"VP8X":
         width, height = (int.from_bytes(head[at : at + 3], "little") + 1 for at in (4, 7))
@@ -49,5 +49,5 @@ def _metadata(data: FileBytes, end: int, *, flags: int) -> dict[str, bytes]:
         has_picture |= kind in {b"VP8 ", b"VP8L", b"ANMF"}
         at += 8 + length + length % 2
         if at > end:
-            raise BrokenContainerError("a chunk is cut short")
+            raise BrokenContainerError("a chunk is truncated")
     raise BrokenContainerError("too many chunks")

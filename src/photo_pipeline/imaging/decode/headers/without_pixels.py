@@ -1,4 +1,4 @@
-"""An image of which only the header is known."""
+"""An image that has a header but no pixels."""
 
 from contextlib import suppress
 from typing import Any
@@ -19,7 +19,7 @@ class WithoutPixels(Image.Image):
         self.info.update(info)
 
     def set_orientation(self, orientation: int) -> None:
-        """Let the container decide about the orientation, not EXIF or XMP."""
+        """Override the orientation in EXIF and XMP with that of the container."""
         with suppress(Exception):  # the parser may raise anything on damaged EXIF
             self.getexif()
         self.getexif()[ExifTags.Base.Orientation] = orientation

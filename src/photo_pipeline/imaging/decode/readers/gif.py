@@ -15,7 +15,7 @@ MAX_FRAMES: Final = 1_000
 
 
 class Gif(GifImageFile):
-    """A GIF with a transparent background, as in browsers, not with the colour its file names.
+    """A GIF whose background is transparent, as in browsers, whatever colour the file names.
 
     Frames after MAX_FRAMES + 1 are ignored, so that counting them takes no time.
     """
@@ -40,9 +40,9 @@ class Gif(GifImageFile):
             self.dispose = Image.new("RGBA", (right - left, bottom - top)).im
 
     def load_end(self) -> None:
-        """Lay the first frame, on which Pillow draws the others, on transparent ground."""
+        """Composite the first frame, on which Pillow draws the others, on transparency."""
         super().load_end()
         if self.tell() == 0 and self.dispose_extent:
-            ground = Image.new("RGBA", self.size)
-            ground.paste(self.convert("RGBA").crop(self.dispose_extent), self.dispose_extent)
-            self.im, self._mode = ground.im, ground.mode
+            canvas = Image.new("RGBA", self.size)
+            canvas.paste(self.convert("RGBA").crop(self.dispose_extent), self.dispose_extent)
+            self.im, self._mode = canvas.im, canvas.mode

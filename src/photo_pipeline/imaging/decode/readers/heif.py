@@ -40,7 +40,7 @@ class Avif(AvifImageFile):
                 self._size = right - left, bottom - top
 
     def load(self) -> Any:
-        """Decode the whole frame, of which ``load_end`` keeps the part."""
+        """Decode the whole frame, which ``load_end`` then crops."""
         if self.tile and self._part:
             self._size, self._im = self._stored, None
             self.tile = [self.tile[0]._replace(extents=(0, 0, *self._stored))]
@@ -55,7 +55,7 @@ class Avif(AvifImageFile):
 
 
 def open_avif(source: IO[bytes]) -> AvifImageFile:
-    """Open an AVIF, and make a profile if only numbers describe its colours.
+    """Open an AVIF, and make a profile if only H.273 codes describe its colours.
 
     Removes XMP, because its orientation was that of the picture before it became an AVIF. Only the
     container's rotation counts, which Pillow reports as the EXIF orientation.
@@ -67,7 +67,7 @@ def open_avif(source: IO[bytes]) -> AvifImageFile:
 
 
 def open_heic(source: IO[bytes]) -> HeifImageFile:
-    """Open a HEIC, and make a profile if only numbers describe its colours.
+    """Open a HEIC, and make a profile if only H.273 codes describe its colours.
 
     Raises the errors of ``check_heic`` before libheif sees the file.
     """
@@ -76,7 +76,7 @@ def open_heic(source: IO[bytes]) -> HeifImageFile:
     source.seek(0)
     image = HeifImageFile(source)
     colour = UNSPECIFIED_COLOUR
-    if codes := image.info.get("nclx_profile"):  # there only if the file has no profile
+    if codes := image.info.get("nclx_profile"):  # present only if the file has no profile
         colour = codes["color_primaries"], codes["transfer_characteristics"]
     _add_colours(image, colour, data)
     return image

@@ -12,7 +12,7 @@ from photo_pipeline.imaging.containers.jpeg_segments import count_scans
 MAX_SCANS: Final = 500
 """Encoders write ten or twenty scans; a forged file can repeat an empty one."""
 MAX_SCANNED_PIXELS: Final = 8_000_000_000
-"""Pixels times scans: some seconds of decoding."""
+"""Pixels times scans: a few seconds of decoding."""
 
 
 def open_jpeg(source: IO[bytes]) -> JpegImageFile:
@@ -26,7 +26,7 @@ def open_jpeg(source: IO[bytes]) -> JpegImageFile:
 
 def check_scans(image: JpegImageFile, data: Data, start: int) -> None:
     """Raise UnreadableImageError for too many scans; the pixels of the first begin at *start*."""
-    most = min(MAX_SCANS, MAX_SCANNED_PIXELS // max(1, image.width * image.height))
+    limit = min(MAX_SCANS, MAX_SCANNED_PIXELS // max(1, image.width * image.height))
     # The decoder reads further scans only if the first one does not have all colours at once
     # (libjpeg, jdinput.c).
     length = 6 + 2 * len(image.layer)
@@ -34,5 +34,5 @@ def check_scans(image: JpegImageFile, data: Data, start: int) -> None:
     at = max(0, start - 2 - length)
     if "progressive" not in image.info and data[at : at + len(first)] == first:
         return
-    if count_scans(data, most) > most:
-        raise UnreadableImageError(f"The image cannot be read: it has more than {most} scans.")
+    if count_scans(data, limit) > limit:
+        raise UnreadableImageError(f"The image cannot be read: it has more than {limit} scans.")

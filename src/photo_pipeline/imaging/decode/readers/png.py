@@ -15,14 +15,14 @@ from photo_pipeline.imaging.decode.icc_profiles import (
 from photo_pipeline.imaging.decode.readers.profiles import HEAD_BYTES, add_profile
 
 GREY_STEPS: Final = {"L;2": 85, "L;4": 17}
-"""The distance between two greys of 2 and 4 bits, once they have 8 bits; by Pillow's names."""
+"""The step between 2-bit or 4-bit greys once they have 8 bits, by Pillow's raw mode."""
 USUAL_GAMMA: Final = 0.45455
 """The gamma in a PNG whose colours have the curve of sRGB, or nearly."""
 MAX_EXIF_BYTES: Final = 1 << 20  # the same limit as Pillow has for text chunks
 
 
 class Chunks(PngStream):
-    """The chunks of a PNG. Wrong checksums are ignored in chunks that a picture can do without."""
+    """The chunks of a PNG. Wrong checksums are ignored in ancillary chunks."""
 
     def crc(self, cid: bytes, data: bytes) -> None:
         """Check critical chunks, whose names begin with a capital (PNG third edition, 5.4)."""
@@ -38,10 +38,10 @@ PngImagePlugin.MAX_TEXT_CHUNK = HEAD_BYTES
 
 
 class Png(PngImageFile):
-    """A PNG in which a frame can restore the picture before it, as its file may ask for."""
+    """A PNG whose frames can be disposed of by restoring the previous picture."""
 
     def load_end(self) -> None:
-        """Keep a copy of the picture before, because Pillow draws the frame into it."""
+        """Keep a copy of the previous picture, because Pillow draws the frame into it."""
         below = self._prev_im.copy() if self.is_animated and self._prev_im else None
         super().load_end()
         self._prev_im = below

@@ -1,4 +1,4 @@
-"""Add the colour profile that a file describes in another way."""
+"""Attach a colour profile to files that describe their colours in another way."""
 
 from contextlib import suppress
 from typing import Final
@@ -16,19 +16,19 @@ from photo_pipeline.imaging.decode.icc_profiles import (
 HEAD_BYTES: Final = 4 << 20
 """How much to search for data before the pixels. A press profile alone has up to 2 MiB."""
 ADOBE_RGB_SPACE: Final = 2
-"""Of the EXIF tag ColorSpace: not in the standard, but some cameras write it."""
+"""A value of the EXIF tag ColorSpace that is not in the standard, but that some cameras write."""
 COLOURS_KNOWN: Final = frozenset({"icc_profile", "srgb", "gamma", "chromaticity", "nclx_profile"})
-"""Information in a file that has priority over EXIF, by Pillow's names."""
+"""Pillow's names for colour information that overrides EXIF."""
 
 
 def add_profile(image: ImageFile, profile: bytes | None) -> None:
-    """Let *image* have *profile*, if there is one."""
+    """Attach *profile* to *image*, if there is one."""
     if profile:
         image.info["icc_profile"] = profile
 
 
 def add_camera_profile(image: ImageFile) -> None:
-    """Add the profile of Adobe RGB if only EXIF says that a picture has its colours.
+    """Attach the Adobe RGB profile if only EXIF declares that colour space.
 
     Cameras write no profile, but the interoperability index R03 (DCF 2.0), or the colour space 2.
     """

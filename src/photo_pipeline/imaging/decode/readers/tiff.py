@@ -26,7 +26,7 @@ DNG_VERSION: Final = 0xC612
 SENSOR_DATA: Final = frozenset({32803, 34892})
 """Photometric interpretations of raw files: one colour a pixel, or linear (DNG 1.7)."""
 RAW_COMPRESSIONS: Final = frozenset({32767, 32769, 32770, 34713, 65000, 65535})
-"""Of Sony, Samsung, Nikon, Kodak and Pentax."""
+"""The raw compressions of Sony, Samsung, Nikon, Kodak and Pentax."""
 RAW_MESSAGE: Final = f"The file is {RAW}, not a TIFF image."
 NATIVE: Final = {"F;32BF": "F;32NF", "I;32BS": "I;32NS", "I;16BS": "I;16NS"}
 """Pillow's names for 16 and 32 bit values: from big-endian to the machine's byte order."""
