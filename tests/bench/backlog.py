@@ -30,8 +30,8 @@ class Space:
     @classmethod
     def of(cls, name: str, environment: Mapping[str, str]) -> "Space":
         """Return the space *name* on the servers in *environment*."""
-        address, _, query = environment["PHOTO_MONGO_URL"].partition("?")
-        database = f"{address.rpartition('/')[0]}/{name}?{query}"
+        base_url, _, query = environment["PHOTO_MONGO_URL"].partition("?")
+        database = f"{base_url.rpartition('/')[0]}/{name}?{query}"
         own = {"PHOTO_MONGO_URL": database, "PHOTO_TOPOLOGY_PREFIX": f"{name}."}
         return cls({**environment, **own})
 

@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any, Final
 
 ROOT: Final = Path(__file__).parents[2]
-LONGEST: Final = 1280
+MAX_SIDE: Final = 1280
 THRESHOLDS: Final = {
     "labels": {"label": 0.15, "group": 0.4},
     "faces": {"score": 0.9},
@@ -30,12 +30,12 @@ THRESHOLDS: Final = {
 }
 BLUR_SCORE: Final = 0.6
 
-Answer = dict[str, tuple[float, Any]]
+Result = dict[str, tuple[float, Any]]
 """CPU milliseconds and facts by detector."""
 
 
 def serve() -> None:
-    """Answer each path on stdin with the cost and facts of all detectors."""
+    """Respond to each path on stdin with the cost and facts of all detectors."""
     from photo_pipeline.detectors.faces_to_blur import faces_to_hide  # noqa: PLC0415  # see main
     from photo_pipeline.detectors.registry import DETECTORS  # noqa: PLC0415
     from photo_pipeline.imaging.decode.opening import open_upright  # noqa: PLC0415
@@ -50,7 +50,7 @@ def serve() -> None:
 
     for line in sys.stdin:
         data = Path(line.rstrip("\n")).read_bytes()
-        spent, picture = timed(lambda data=data: on_grey(open_upright(data, LONGEST)))
+        spent, picture = timed(lambda data=data: on_grey(open_upright(data, MAX_SIDE)))
         answer = {"decoding": (spent, picture.size)}
         for name, thresholds in THRESHOLDS.items():
             answer[name] = timed(lambda: detectors[name].detect(picture, thresholds))  # noqa: B023
@@ -59,7 +59,7 @@ def serve() -> None:
 
 
 @contextmanager
-def detectors_of(source: Path) -> Iterator[Callable[[Path], Answer]]:
+def detectors_of(source: Path) -> Iterator[Callable[[Path], Result]]:
     """Start a process that runs the detectors of the tree *source*."""
     with subprocess.Popen(
         [sys.executable, __file__, "--serve"],
@@ -70,14 +70,14 @@ def detectors_of(source: Path) -> Iterator[Callable[[Path], Answer]]:
     ) as process:
         assert process.stdin is not None
         assert process.stdout is not None
-        given, told = process.stdin, process.stdout
+        stdin, stdout = process.stdin, process.stdout
 
-        def ask(picture: Path) -> Answer:
-            print(picture, file=given, flush=True)
-            return dict(json.loads(told.readline()))
+        def ask(picture: Path) -> Result:
+            print(picture, file=stdin, flush=True)
+            return dict(json.loads(stdout.readline()))
 
         yield ask
-        given.close()
+        stdin.close()
 
 
 def samples(folder: Path) -> list[Path]:
@@ -89,7 +89,7 @@ def samples(folder: Path) -> list[Path]:
     for photo in sorted((ROOT / "samples").glob("*.[jpw]*g*")):
         made = resize({ORIGINAL: photo.read_bytes()}, ResizeParameters()).pictures
         paths.append(folder / photo.name)
-        paths[-1].write_bytes(next(each.data for each in made if each.name == str(LONGEST)))
+        paths[-1].write_bytes(next(each.data for each in made if each.name == str(MAX_SIDE)))
     return paths
 
 
@@ -101,14 +101,14 @@ def main() -> None:
     parser.add_argument("before", type=Path, help="folder that contains photo_pipeline")
     parser.add_argument("pictures", type=Path, nargs="*")
     parser.add_argument("--rounds", type=int, default=9)
-    given = parser.parse_args()
+    stdin = parser.parse_args()
     costs: dict[str, list[tuple[float, float]]] = defaultdict(list)
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        trees = [stack.enter_context(detectors_of(each)) for each in (given.before, ROOT / "src")]
-        for picture in given.pictures or samples(folder):
+        trees = [stack.enter_context(detectors_of(each)) for each in (stdin.before, ROOT / "src")]
+        for picture in stdin.pictures or samples(folder):
             first = [ask(picture) for ask in trees]  # loads the models too, so it does not count
-            rounds = [[ask(picture) for ask in trees] for _ in range(given.rounds)]
+            rounds = [[ask(picture) for ask in trees] for _ in range(stdin.rounds)]
             for name in first[0]:
                 if first[0][name][1] != first[1][name][1]:
                     print(f"{picture.name}: {name} differs")

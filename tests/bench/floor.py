@@ -16,7 +16,7 @@ from bench.stages import run_stage
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 
-MARKED: Final = ("2048", "1280")
+WATERMARKED: Final = ("2048", "1280")
 LOOKED_AT: Final = "1280"
 Span = tuple[float, float, float]
 
@@ -28,7 +28,9 @@ def resize(original: Path, folder: Path) -> None:
 
 def watermark(_: Path, folder: Path) -> None:
     """Watermark the large renditions."""
-    write(run_stage("watermark", {name: (folder / name).read_bytes() for name in MARKED}), folder)
+    write(
+        run_stage("watermark", {name: (folder / name).read_bytes() for name in WATERMARKED}), folder
+    )
 
 
 def detect(_: Path, folder: Path) -> None:
@@ -55,7 +57,7 @@ def fused(original: Path, folder: Path) -> None:
     """Process a photo in all stages, through memory."""
     made = run_stage("resize", {ORIGINAL: original.read_bytes()})
     write(made, folder)
-    write(run_stage("watermark", {name: made[name] for name in MARKED}), folder)
+    write(run_stage("watermark", {name: made[name] for name in WATERMARKED}), folder)
     run_stage("detect", {LOOKED_AT: made[LOOKED_AT]}, detectors=())
 
 

@@ -33,7 +33,7 @@ ROUNDS: Final = 3
 WARM: Final = 10  # photos that a worker processes before the measurement
 COUNTED: Final = 100
 POLL_INTERVAL_S: Final = 0.05
-RECONCILED_S: Final = 4.0  # after its start; by then every chore has run once
+RECONCILED_S: Final = 4.0  # after its start; by then every periodic task has run once
 REST_S: Final = 3.0
 WHOLE: Final = 8  # photos of 12 megapixels through all stages
 PROCESSES: Final = 8
@@ -45,8 +45,8 @@ Numbers = dict[str, float]
 
 async def done(worker: Role, http: aiohttp.ClientSession) -> float:
     """Return the number of photos that *worker* has resized."""
-    async with http.get(f"{worker.url}/metrics") as answer:
-        found = _DONE.search(await answer.text())
+    async with http.get(f"{worker.url}/metrics") as response:
+        found = _DONE.search(await response.text())
     return float(found[1]) if found else 0.0
 
 
@@ -79,13 +79,13 @@ async def work(space: Space, servers: EmbeddedServers, http: aiohttp.ClientSessi
 
 
 async def oversee(space: Space, servers: EmbeddedServers, http: aiohttp.ClientSession) -> Numbers:
-    """Return the cost of ``GET /queues`` and of all reconcile chores."""
+    """Return the cost of ``GET /queues`` and of all periodic tasks."""
     taken = []
     async with running("api", space.environment, http) as api:
         for _ in range(11):
             begin = time.monotonic()
-            async with http.get(f"{api.url}/queues", raise_for_status=True) as answer:
-                await answer.read()
+            async with http.get(f"{api.url}/queues", raise_for_status=True) as response:
+                await response.read()
             taken.append((time.monotonic() - begin) * 1000)
     async with running("reconcile", space.environment, http) as role:
         pids = [*role.pids, *family(servers.mongod.pid)]

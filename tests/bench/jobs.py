@@ -1,4 +1,4 @@
-"""Measure how long new uploads take while a job processes very many photos again.
+"""Measure how long new uploads take while a job reprocesses very many photos.
 
     python tests/bench/jobs.py [--photos 100000] [--models] [--rabbitmq FOLDER_WITH_SCRIPTS]
 
@@ -36,12 +36,12 @@ from photo_pipeline.tools.embedded import servers
 
 WAYS: Final = {"fused": ("workers",) * 2, "separate": PIPELINE}
 OWN_FILES: Final = 3000
-"""So many photos have an original of their own; the others share one."""
+"""This many photos have an original of their own; the others share one."""
 WARM_UP_S: Final = 10.0
 
 
 def presets(*, models: bool) -> str:
-    """Return a preset for each way, with another quality, so that no result is reused."""
+    """Return a preset for each mode, with another quality, so that no result is reused."""
     rest = "" if models else "detect.detectors = []\n"
     tables = [f"[{way}]\nresize.quality = {n}\n{rest}" for n, way in enumerate(WAYS, 70)]
     return "".join([f"[default]\n{rest}", *tables])
@@ -134,8 +134,8 @@ async def measure(
     report("idle", await one_after_another(api, photos, seconds / 2, http))
     begin = time.monotonic()
     body = {"action": "reprocess", "photos": {}, "to": preset}
-    async with http.post(f"{api.url}/jobs", json=body, raise_for_status=True) as answer:
-        job = await answer.json()
+    async with http.post(f"{api.url}/jobs", json=body, raise_for_status=True) as response:
+        job = await response.json()
     print(f"job over {job['total']} photos, accepted in {time.monotonic() - begin:.2f} s")
     url = f"{api.url}/jobs/{job['id']}"
     await asyncio.sleep(WARM_UP_S)
@@ -149,8 +149,8 @@ async def measure(
 
 async def progress(url: str, http: aiohttp.ClientSession) -> int:
     """Return how many photos of the job are done."""
-    async with http.get(url) as answer:
-        job = await answer.json()
+    async with http.get(url) as response:
+        job = await response.json()
     assert job["total"] == sum(job[name] for name in ("done", "failed", "skipped", "left"))
     assert not job["failed"], job
     return int(job["done"])

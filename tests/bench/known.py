@@ -1,4 +1,4 @@
-"""How many known pictures are recognized after changes that people make before another upload.
+"""Measure how many blocked pictures are recognized after typical edits.
 
 ``python tests/bench/known.py PHOTO…`` computes all hashes as ``photo-pipeline known add`` does.
 """
@@ -38,8 +38,8 @@ def _cut(share: float) -> Change:
 
 def _written(image: Image.Image) -> Image.Image:
     size = max(image.size) // 16
-    place = (size // 2, image.height - 2 * size)
-    ImageDraw.Draw(image).text(place, "another site .example", fill="white", font_size=size)
+    position = (size // 2, image.height - 2 * size)
+    ImageDraw.Draw(image).text(position, "another site .example", fill="white", font_size=size)
     return image
 
 

@@ -1,6 +1,6 @@
-"""How long the comparison of a photo with the known pictures takes, by their number.
+"""Measure the duration of a blocklist lookup by the size of the blocklist.
 
-``python tests/bench/known_lookups.py 100000 1000000`` starts a private MongoDB.
+``python tests/bench/known_lookups.py 100000 1000000`` starts an embedded MongoDB.
 """
 
 import asyncio
@@ -22,8 +22,8 @@ from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
 PHOTOS = 300
 
 
-def _look() -> str:
-    """Return a hash: half of its bits are set, because each tells what is above the median."""
+def _random_hash() -> str:
+    """Return a hash: half of its bits are set, because each compares a value with the median."""
     bits = random.sample(range(HASH_BITS), HASH_BITS // 2)
     return f"{sum(1 << bit for bit in bits):016x}"
 
@@ -36,18 +36,18 @@ async def main(sizes: Sequence[int]) -> None:
         server = await start_mongod(binary, Path(folder))
         try:
             async with open_database(server.url) as database:
-                known = MongoBlocklist(database)
-                await known.ensure_indexes()
+                blocklist = MongoBlocklist(database)
+                await blocklist.ensure_indexes()
                 for wanted in sizes:
                     while size < wanted:
-                        looks = (_look() for _ in range(min(5000, wanted - size)))
-                        size += await known.put(
-                            [listed_picture(None, h, label="a", by=None, at=now) for h in looks]
+                        hashes = (_random_hash() for _ in range(min(5000, wanted - size)))
+                        size += await blocklist.put(
+                            [listed_picture(None, h, label="a", by=None, at=now) for h in hashes]
                         )
                     times = []
                     for _ in range(PHOTOS):
-                        likeness, began = Likeness("0f" * 32, _look()), time.perf_counter()
-                        await known.label_of(likeness)
+                        likeness, began = Likeness("0f" * 32, _random_hash()), time.perf_counter()
+                        await blocklist.label_of(likeness)
                         times.append((time.perf_counter() - began) * 1000)
                     print(f"{size:9,} known pictures: {median(times):.1f} ms", flush=True)
         finally:

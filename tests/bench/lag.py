@@ -16,8 +16,8 @@ Lag = Mapping[float, float]
 
 async def read_lag(role: Role, http: aiohttp.ClientSession) -> Lag:
     """Return the histogram of *role* since its start."""
-    async with http.get(f"{role.url}/metrics") as answer:
-        found = _BUCKET.findall(await answer.text())
+    async with http.get(f"{role.url}/metrics") as response:
+        found = _BUCKET.findall(await response.text())
     return {float(seconds): float(looks) for seconds, looks in found}
 
 

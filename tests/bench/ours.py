@@ -77,7 +77,7 @@ async def pipeline(
                     return await upload(api, photo, http)
 
             ids = await asyncio.gather(*map(send, photos))
-            # The API answers an upload before it publishes the message.
+            # The API responds to an upload before it publishes the message.
             while await database["photos"].count_documents({"owed_since": {"$exists": True}}):
                 await asyncio.sleep(0.01)
             return ids
@@ -92,16 +92,16 @@ async def upload(api: Role, photo: Path, http: aiohttp.ClientSession) -> str:
     """Upload a photo and return its id."""
     form = aiohttp.FormData()
     form.add_field("file", photo.read_bytes(), filename=photo.name)
-    async with http.post(f"{api.url}/upload/", data=form, raise_for_status=True) as answer:
-        return str((await answer.json())["id"])
+    async with http.post(f"{api.url}/upload/", data=form, raise_for_status=True) as response:
+        return str((await response.json())["id"])
 
 
 async def outcome(api: Role, photo_id: str, http: aiohttp.ClientSession) -> Mapping[str, Any]:
     """Wait until a photo is done and return its status document; raise if it failed."""
     async with asyncio.timeout(OUTCOME_WITHIN_S):
         while True:
-            async with http.get(f"{api.url}/status/{photo_id}", params={"wait": 20}) as answer:
-                document: Mapping[str, Any] = await answer.json()
+            async with http.get(f"{api.url}/status/{photo_id}", params={"wait": 20}) as response:
+                document: Mapping[str, Any] = await response.json()
             if document["status"] == "done":
                 return document
             if document["status"] == "failed":
@@ -112,18 +112,18 @@ async def latency(
     photos: Sequence[Path], api: Role, http: aiohttp.ClientSession
 ) -> dict[str, float]:
     """Measure single photos: the duration of the upload, and from there to the outcome (ms)."""
-    answered, reached, working = [], [], []
+    responded, reached, working = [], [], []
     for photo in photos[:ALONE]:
         begin = time.monotonic()
         photo_id = await upload(api, photo, http)
-        answer = datetime.now(UTC)
-        answered.append((time.monotonic() - begin) * 1000)
+        response = datetime.now(UTC)
+        responded.append((time.monotonic() - begin) * 1000)
         document = await outcome(api, photo_id, http)
         done = datetime.fromisoformat(document["finished_at"])
-        reached.append((done - answer).total_seconds() * 1000)
+        reached.append((done - response).total_seconds() * 1000)
         working.append(sum(stage["work_ms"] for stage in document["stages"]))
     return {
-        "upload_p50_ms": round(statistics.median(answered), 1),
+        "upload_p50_ms": round(statistics.median(responded), 1),
         "outcome_p50_ms": round(statistics.median(reached), 1),
         "outcome_p95_ms": round(statistics.quantiles(reached, n=20)[-1], 1),
         "stages_p50_ms": statistics.median(working),

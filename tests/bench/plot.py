@@ -54,7 +54,7 @@ def _bars(panel: Any, title: str, one: Mapping[str, Any]) -> None:
 
 
 def main() -> None:
-    """Write the plot, the numbers and the page's tables."""
+    """Write the plot, the numbers and the tables of the manual."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("results", type=Path, nargs="?", default=RESULTS)
     found = json.loads(parser.parse_args().results.read_text(encoding="utf-8"))

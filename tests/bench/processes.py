@@ -26,7 +26,7 @@ SAMPLE_S: Final = 1.0
 class Role:
     """A running role.
 
-    ``url`` is the address of its API or probes, ``cold_start_s`` the time from exec to ready.
+    ``url`` is that of its API or probes, ``cold_start_s`` the time from exec to ready.
     """
 
     process: Process
@@ -91,8 +91,8 @@ async def _until_ready(
             if process.returncode is not None:
                 raise RuntimeError(f"ended with status {process.returncode}, see {log}")
             with suppress(aiohttp.ClientError):
-                async with http.get(probe) as answer:
-                    if answer.ok:
+                async with http.get(probe) as response:
+                    if response.ok:
                         return
             await asyncio.sleep(POLL_S)
 

@@ -59,12 +59,12 @@ def _medians(way: str, turns: Turns) -> dict[str, float]:
         figure: round(statistics.median(getattr(turn, figure) for turn in turns[way]), 2)
         for figure in (SPEED, COST, "status_writes")
     }
-    least = turns.get(floor_of(way))
-    return {**found, "of_floor": _ratio(turns[way], least, SPEED)} if least else found
+    floor_turns = turns.get(floor_of(way))
+    return {**found, "of_floor": _ratio(turns[way], floor_turns, SPEED)} if floor_turns else found
 
 
 def _ratios(turns: Turns, figure: str) -> dict[str, dict[str, float]]:
-    """Return the ratios of each of our ways to every other system."""
+    """Return the ratios of each of our modes to every other system."""
     return {
         ours: {way: _ratio(turns[ours], turns[way], figure) for way in turns if way != ours}
         for ours in turns

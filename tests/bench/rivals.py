@@ -9,7 +9,7 @@ from PIL import Image, ImageOps
 
 SIZES: Final = (2048, 1280, 640, 320)
 QUALITY: Final = 82
-MARKED: Final = ("2048", "1280")
+WATERMARKED: Final = ("2048", "1280")
 
 # Read at import: restrict every library to one core, as in a process of the pipeline.
 os.environ.update({"VIPS_CONCURRENCY": "1", "OPENBLAS_NUM_THREADS": "1"})
@@ -35,7 +35,7 @@ def plain_pixels(photo: bytes, sizes: Iterable[tuple[int, int]]) -> list[Image.I
 def plain_watermark(renditions: Mapping[str, bytes], logo: Image.Image) -> dict[str, bytes]:
     """Watermark as a tutorial would: blend a layer as large as the picture."""
     made = {}
-    for name in MARKED:
+    for name in WATERMARKED:
         image = Image.open(io.BytesIO(renditions[name])).convert("RGBA")
         layer = Image.new("RGBA", image.size)
         layer.paste(logo, (image.width - logo.width - 20, image.height - logo.height - 20))
@@ -50,7 +50,7 @@ def plain_detect(rendition: bytes) -> bytes:
 
 def recoded(renditions: Mapping[str, bytes]) -> dict[str, bytes]:
     """Decode and encode the renditions again: the minimum cost of a watermark."""
-    return {name: _jpeg(Image.open(io.BytesIO(renditions[name]))) for name in MARKED}
+    return {name: _jpeg(Image.open(io.BytesIO(renditions[name]))) for name in WATERMARKED}
 
 
 def vips_resize(photo: bytes, suffix: str = f".jpg[Q={QUALITY},strip]") -> dict[str, bytes]:

@@ -1,4 +1,4 @@
-"""Measure pictures in any size: what one costs, and what a crawler does to new uploads.
+"""Measure on-demand sizes: what one costs, and what a crawler does to new uploads.
 
     python tests/bench/sizes.py [--photos 500] [--seconds 60]
 
@@ -33,35 +33,35 @@ PRESETS: Final = "[default]\ndetect.detectors = []\n"
 
 
 async def crawl(api: Role, ids: list[str], http: aiohttp.ClientSession) -> Counter[str]:
-    """Ask for every width of every photo until cancelled; count what came."""
-    addresses = iter([f"{api.url}/photos/{each}/w{width}" for each in ids for width in WIDTHS])
-    answers: Counter[str] = Counter()
+    """Request every width of every photo until cancelled; count the responses."""
+    urls = iter([f"{api.url}/photos/{each}/w{width}" for each in ids for width in WIDTHS])
+    responses: Counter[str] = Counter()
 
     async def ask() -> None:
-        for address in addresses:
-            async with http.get(address) as answer:
-                await answer.read()
-                late = answer.headers["Cache-Control"] == "no-store"
-                answers["larger" if late else "right"] += 1
+        for url in urls:
+            async with http.get(url) as response:
+                await response.read()
+                late = response.headers["Cache-Control"] == "no-store"
+                responses["larger" if late else "right"] += 1
 
     with suppress(asyncio.CancelledError):
         await asyncio.gather(*(ask() for _ in range(AT_ONCE)))
-    return answers
+    return responses
 
 
 async def measure_one(api: Role, worker: Role, ids: list[str], http: aiohttp.ClientSession) -> None:
     """Print what a picture costs at the first request and at the second."""
-    addresses = [f"{api.url}/photos/{each}/{size}" for each in ids for size in ("w800", "w480")]
+    urls = [f"{api.url}/photos/{each}/{size}" for each in ids for size in ("w800", "w480")]
     for name in ("new", "again"):
         cpu, begin = cpu_ms([*api.pids, *worker.pids]), time.monotonic()
-        for address in addresses:
-            async with http.get(address) as answer:
-                assert answer.headers["Cache-Control"] != "no-store"
-                await answer.read()
+        for url in urls:
+            async with http.get(url) as response:
+                assert response.headers["Cache-Control"] != "no-store"
+                await response.read()
         spent, took = cpu_ms([*api.pids, *worker.pids]) - cpu, time.monotonic() - begin
         print(
-            f"{name:6} {spent / len(addresses):5.1f} ms of CPU, "
-            f"{1000 * took / len(addresses):5.1f} ms a picture",
+            f"{name:6} {spent / len(urls):5.1f} ms of CPU, "
+            f"{1000 * took / len(urls):5.1f} ms a picture",
             flush=True,
         )
 

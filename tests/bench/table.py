@@ -28,7 +28,7 @@ cores, as if nobody ever waited.
 
 
 def table(found: Mapping[str, Any]) -> str:
-    """Return the tables for the page, in Markdown."""
+    """Return the tables for the manual, in Markdown."""
     parts = [*found["sets"].values(), found["messages"]]
     tables = [_ratios(found["sets"])]
     if "models" in found:
@@ -77,11 +77,11 @@ def _markdown(rows: Sequence[Sequence[str]]) -> str:
 
 
 def tables_in(text: str) -> str:
-    """Return the tables in *text*, the page."""
+    """Return the tables in *text*, the manual's page."""
     return text.partition(BEGIN)[2].partition(END)[0]
 
 
 def replace_tables(text: str, found: Mapping[str, Any]) -> str:
-    """Return *text*, the page, with its tables replaced by those of *found*."""
+    """Return *text*, the manual's page, with its tables replaced by those of *found*."""
     between = re.compile(f"{re.escape(BEGIN)}.*?{re.escape(END)}", re.DOTALL)
     return between.sub(lambda _: f"{BEGIN}{table(found)}{END}", text)

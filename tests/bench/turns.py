@@ -101,8 +101,8 @@ def _send(number: signal.Signals, pids: Iterable[int]) -> None:
 
 def database_url(servers: EmbeddedServers, name: str) -> str:
     """Return the URL of the database called *name*."""
-    address, _, query = servers.mongo_url.partition("?")
-    return f"{address.rpartition('/')[0]}/{name}?{query}"
+    base_url, _, query = servers.mongo_url.partition("?")
+    return f"{base_url.rpartition('/')[0]}/{name}?{query}"
 
 
 def open_database(url: str) -> Database:

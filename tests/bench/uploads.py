@@ -44,10 +44,10 @@ def as_form(photo: bytes) -> bytes:
 
 async def post(url: str, form: bytes, http: aiohttp.ClientSession) -> None:
     """Upload a photo; raise RuntimeError unless it is accepted."""
-    async with http.post(f"{url}/upload/", data=form, headers=HEADERS) as answer:
-        if answer.status != 202:  # accepted
-            raise RuntimeError(await answer.text())
-        await answer.read()
+    async with http.post(f"{url}/upload/", data=form, headers=HEADERS) as response:
+        if response.status != 202:  # accepted
+            raise RuntimeError(await response.text())
+        await response.read()
 
 
 async def together(url: str, forms: Sequence[bytes], http: aiohttp.ClientSession) -> float:
@@ -79,7 +79,7 @@ async def alone(url: str, forms: Sequence[bytes], http: aiohttp.ClientSession) -
 
 @asynccontextmanager
 async def bare(folder: Path) -> AsyncIterator[tuple[str, int]]:
-    """Run the bare upload service; yield its address and process id."""
+    """Run the bare upload service; yield its URL and process id."""
     (port,) = free_ports(1)
     folder.mkdir()
     script = Path(__file__).with_name("bare.py")

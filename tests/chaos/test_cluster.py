@@ -75,7 +75,7 @@ async def cluster(tmp_path: Path) -> AsyncIterator[EmbeddedCluster]:
 
 
 @pytest.mark.long
-async def test_the_loss_of_a_queues_leader_and_of_the_primary_loses_nothing(
+async def test_losing_queue_leader_and_primary_loses_no_photo(
     cluster: EmbeddedCluster, tmp_path: Path
 ) -> None:
     space = Space.on(cluster, name="cluster", storage=tmp_path / "photos")

@@ -42,8 +42,8 @@ async def test_reconcile_republishes_one_message_per_photo_after_the_broker_lost
     ids = [await fleet.upload(api, PHOTO) for _ in range(PHOTOS)]
 
     async def waiting() -> bool:
-        async with fleet.http.get(f"{api.url}/queues") as answer:
-            stages = (await answer.json()).get("stages", [])
+        async with fleet.http.get(f"{api.url}/queues") as response:
+            stages = (await response.json()).get("stages", [])
         return [row["ready"] for row in stages if row["stage"] == "resize"] == [PHOTOS]
 
     await until(waiting)

@@ -1,4 +1,4 @@
-"""RabbitMQ and MongoDB die and come back while the roles keep running."""
+"""RabbitMQ and MongoDB die and restart while the roles keep running."""
 
 import asyncio
 import os
@@ -19,7 +19,7 @@ from support.waiting import until
 PHOTO = SAMPLES / "rocket-adobe-rgb.jpg"
 SMALL = SAMPLES / "cat-small.jpg"
 
-BROKER_AWAY_S = float(os.environ.get("TEST_BROKER_AWAY_S", "10"))
+OUTAGE_S = float(os.environ.get("TEST_BROKER_AWAY_S", "10"))
 
 SETTLING_S = 2.5
 """Wait this long before killing RabbitMQ. It saves its table of raft members every 0.5 s, and loses
@@ -63,10 +63,8 @@ async def test_the_broker_is_killed_under_50_photos_and_no_role_restarts(
         await until(nothing_left)
 
 
-async def test_the_api_serves_while_the_broker_is_away(
-    fleet: Fleet, servers: EmbeddedServers
-) -> None:
-    """Kubernetes keeps its replicas in the Service: uploads, status and pictures go on."""
+async def test_api_serves_during_a_broker_outage(fleet: Fleet, servers: EmbeddedServers) -> None:
+    """Kubernetes keeps its replicas in the Service: uploads, status and pictures keep working."""
     replicas = await asyncio.gather(fleet.start_api(), fleet.start_api())
     others = await asyncio.gather(fleet.start("workers,subscribers"), fleet.start("reconcile"))
     loop = asyncio.get_running_loop()
@@ -75,7 +73,7 @@ async def test_the_api_serves_while_the_broker_is_away(
         done = await fleet.outcome(api, await fleet.upload(api, SMALL))
         await asyncio.sleep(SETTLING_S)
         await servers.rabbitmq.stop()
-        back_at = loop.time() + BROKER_AWAY_S
+        back_at = loop.time() + OUTAGE_S
         for process in others:
             await fleet.until_ready(process, ready=False)
         ids += await asyncio.gather(*(fleet.upload(api, SMALL) for _ in range(40)))  # asserts 202
@@ -83,9 +81,9 @@ async def test_the_api_serves_while_the_broker_is_away(
             ids.append(await fleet.upload(api, SMALL))
             assert (await fleet.status(api, ids[-1]))["status"] == "queued"
             for rendition in done["renditions"]:
-                async with fleet.http.get(f"{api.url}{rendition['url']}") as answer:
-                    assert answer.status == 200
-                    assert len(await answer.read()) == rendition["bytes"]
+                async with fleet.http.get(f"{api.url}{rendition['url']}") as response:
+                    assert response.status == 200
+                    assert len(await response.read()) == rendition["bytes"]
             await asyncio.sleep(0.5)
         for process in replicas:
             await fleet.until_connected(process, connected=False)
@@ -98,7 +96,7 @@ async def test_the_api_serves_while_the_broker_is_away(
     assert [d["status"] for d in documents] == ["done"] * len(ids)
     assert {s["attempts"] for d in documents for s in d["stages"]} == {1}
     show(
-        f"away for {BROKER_AWAY_S:g} s, {api.probes} probes, {len(ids)} photos uploaded meanwhile "
+        f"away for {OUTAGE_S:g} s, {api.probes} probes, {len(ids)} photos uploaded meanwhile "
         f"and done {loop.time() - started:.1f} s later"
     )
     for process in (*replicas, *others):
@@ -109,8 +107,8 @@ async def test_the_api_serves_while_the_broker_is_away(
 
 
 async def _metrics(fleet: Fleet, process: RoleProcess) -> str:
-    async with fleet.http.get(f"{process.url}/metrics") as answer:
-        return await answer.text()
+    async with fleet.http.get(f"{process.url}/metrics") as response:
+        return await response.text()
 
 
 async def test_a_connection_closed_by_force_loses_no_photo_in_progress(
@@ -141,16 +139,16 @@ async def test_without_the_broker_photos_can_be_deleted_but_queues_not_counted(
     await fleet.until_connected(api, connected=False)
 
     async def unknown() -> bool:
-        async with fleet.http.get(f"{api.url}/queues") as answer:
-            if answer.status == 200:
+        async with fleet.http.get(f"{api.url}/queues") as response:
+            if response.status == 200:
                 return False
-            assert answer.status == 503
-            assert answer.headers["Retry-After"]
-            return bool((await answer.json())["code"] == "broker_unavailable")
+            assert response.status == 503
+            assert response.headers["Retry-After"]
+            return bool((await response.json())["code"] == "broker_unavailable")
 
     await until(unknown)
-    async with fleet.http.delete(f"{api.url}/photos/{photo_id}") as answer:
-        assert answer.status == 202
+    async with fleet.http.delete(f"{api.url}/photos/{photo_id}") as response:
+        assert response.status == 202
 
     async def erased() -> bool:
         return space.files() == []
@@ -159,8 +157,8 @@ async def test_without_the_broker_photos_can_be_deleted_but_queues_not_counted(
     await servers.rabbitmq.start()
 
     async def known() -> bool:
-        async with fleet.http.get(f"{api.url}/queues") as answer:
-            return answer.status == 200
+        async with fleet.http.get(f"{api.url}/queues") as response:
+            return response.status == 200
 
     await until(known)
 
@@ -181,7 +179,7 @@ async def test_the_outbox_of_a_killed_api_is_flushed(
 
 
 @pytest.mark.long  # the soak test kills it too
-async def test_the_database_is_killed_and_comes_back(
+async def test_roles_recover_after_the_database_is_killed(
     fleet: Fleet, servers: EmbeddedServers
 ) -> None:
     api = await fleet.start_api("api,workers,reconcile")
@@ -211,19 +209,19 @@ async def test_a_memory_alarm_delays_photos_and_loses_none(
         try:
             ids += [await fleet.upload(api, PHOTO) for _ in range(5)]
 
-            async def patience_is_over() -> bool:
+            async def timed_out() -> bool:
                 return "background.interrupted" in api.log.read_text()
 
-            await until(patience_is_over, within_s=60)
+            await until(timed_out, within_s=60)
         finally:
             await servers.rabbitmq.rabbitmqctl("set_vm_memory_high_watermark", "0.4")
         documents = await fleet.outcomes(api, ids, within_s=120)
         assert [d["status"] for d in documents] == ["done"] * 10
         seen: set[str] = set()
 
-        async def all_told() -> bool:
+        async def all_notified() -> bool:
             seen.update(event.event_id for event in await watcher.events())
             return len(seen) >= 10
 
-        await until(all_told)
+        await until(all_notified)
         assert len(seen) == 10

@@ -1,4 +1,4 @@
-"""The S3 server dies and comes back while photos arrive and are processed."""
+"""The S3 server dies and restarts while photos arrive and are processed."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -41,8 +41,8 @@ async def test_no_photo_is_lost_when_s3_is_killed(
     late = [asyncio.create_task(_upload_stubbornly(fleet, api)) for _ in range(5)]
     for role in (api, worker):
         await fleet.until_ready(role, ready=False)
-        async with fleet.http.get(f"{role.url}/readyz") as answer:
-            assert "Connection refused" in (await answer.json())["checks"]["storage"]
+        async with fleet.http.get(f"{role.url}/readyz") as response:
+            assert "Connection refused" in (await response.json())["checks"]["storage"]
     await s3.server.start()
     accepted += await asyncio.gather(*late)
     documents = await fleet.outcomes(api, accepted, within_s=150)
@@ -53,8 +53,8 @@ async def test_no_photo_is_lost_when_s3_is_killed(
         assert role.process.returncode is None
     for document in documents:
         for rendition in document["renditions"]:
-            async with fleet.http.get(f"{api.url}{rendition['url']}") as answer:
-                assert len(await answer.read()) == rendition["bytes"]
+            async with fleet.http.get(f"{api.url}{rendition['url']}") as response:
+                assert len(await response.read()) == rendition["bytes"]
 
 
 @pytest.mark.long
@@ -95,8 +95,8 @@ async def test_photos_wait_while_s3_may_only_be_read(s3_fleet: Fleet, s3: S3Serv
 async def test_a_worker_that_starts_without_s3_connects_to_rabbitmq_and_waits(
     fleet: Fleet, closed_port: int
 ) -> None:
-    away = {"PHOTO_STORAGE_URL": f"s3://photos?endpoint=http://127.0.0.1:{closed_port}"}
-    worker = await fleet.start("resize", environment=CREDENTIALS | away, ready=False)
+    unavailable = {"PHOTO_STORAGE_URL": f"s3://photos?endpoint=http://127.0.0.1:{closed_port}"}
+    worker = await fleet.start("resize", environment=CREDENTIALS | unavailable, ready=False)
     reason = "paused: S3: Connection refused"
     await until(lambda: _reports(fleet, worker, reason, check="resize consumer"))
     assert "broker.set_up_failed" not in worker.log.read_text()
@@ -104,8 +104,8 @@ async def test_a_worker_that_starts_without_s3_connects_to_rabbitmq_and_waits(
 
 async def _reports(fleet: Fleet, role: RoleProcess, reason: str, *, check: str = "storage") -> bool:
     with suppress(aiohttp.ClientError):  # while it starts
-        async with fleet.http.get(f"{role.url}/readyz") as answer:
-            return reason in (await answer.json())["checks"].get(check, "")
+        async with fleet.http.get(f"{role.url}/readyz") as response:
+            return reason in (await response.json())["checks"].get(check, "")
     return False
 
 
@@ -114,7 +114,7 @@ async def _logged(role: RoleProcess, event: str) -> bool:
 
 
 async def _upload_stubbornly(fleet: Fleet, api: RoleProcess) -> str:
-    """Upload a photo again until it is accepted, as clients do after 503."""
+    """Retry an upload until it is accepted, as clients do after 503."""
     while True:
         try:
             return await fleet.upload(api, PHOTO)

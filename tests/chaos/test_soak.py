@@ -25,7 +25,7 @@ class Soak:
     """A soak that has ended."""
 
     status: int | None
-    said: str
+    stderr: str
     report: dict[str, Any]
 
 
@@ -50,12 +50,12 @@ async def _soak(folder: Path, *arguments: str, broken: str = "") -> Soak:
     process = await _start(folder, *arguments, broken=broken)
     try:
         async with asyncio.timeout(WITHIN_S):
-            out, said = await process.communicate()
+            out, stderr = await process.communicate()
     finally:
         if process.returncode is None:
             process.kill()
-    print(said.decode())  # noqa: T201  # pytest shows it with a failure
-    return Soak(process.returncode, said.decode(), json.loads(out))
+    print(stderr.decode())  # noqa: T201  # pytest shows it with a failure
+    return Soak(process.returncode, stderr.decode(), json.loads(out))
 
 
 def _left_behind(folder: Path) -> list[str]:
@@ -86,7 +86,7 @@ async def test_60_photos_survive_killed_workers_and_servers(
     assert soak.report["proof"] == proof
     assert soak.status == 0
     assert bool(soak.report["runs_of_jobs"]) is ("--reprocess" in mode)
-    assert proof in soak.said
+    assert proof in soak.stderr
     assert (soak.report["accepted"], soak.report["terminal"]) == (60, 60)
     killed = {fault["target"] for fault in soak.report["faults"] if fault["action"] == "kill"}
     assert servers < killed
@@ -109,7 +109,7 @@ async def test_a_pipeline_with_one_broken_line_fails_the_proof(tmp_path: Path) -
         assert soak.report["stuck"]
         assert soak.report["accepted"] == 30
         assert soak.report["terminal"] < 30
-        assert "kept in" in soak.said
+        assert "kept in" in soak.stderr
     acknowledged_first, without_outbox = (_places(soak) for soak in soaks)
     assert acknowledged_first == {"in no queue"}
     assert without_outbox == {"first message still in the outbox"}
@@ -131,11 +131,11 @@ async def test_an_interrupted_soak_leaves_neither_process_nor_file(tmp_path: Pat
         await until(fleet_runs, within_s=60)
         process.send_signal(signal.SIGINT)
         async with asyncio.timeout(60):
-            _, said = await process.communicate()
+            _, stderr = await process.communicate()
     finally:
         if process.returncode is None:
             process.kill()
-    assert process.returncode == 1, said.decode()
-    assert "interrupted" in said.decode()
+    assert process.returncode == 1, stderr.decode()
+    assert "interrupted" in stderr.decode()
     assert _left_behind(folder) == []
     assert list(folder.iterdir()) == []

@@ -24,8 +24,9 @@ PHOTO = SAMPLES / "cat-small.jpg"
 PHOTOS = 60
 CUTS = 10
 CUTS_BEFORE = 7
-"""Of these, how many happen while the photos wait. Each photo then has seven more changes, and no
-connection lasts longer than two: so at least three cuts happen while it is in progress."""
+"""This many of the disconnects happen while the photos wait. Each photo then has seven more
+changes, and no connection lasts longer than two: so at least three cuts happen while it is in
+progress."""
 
 WAYS = (*[over_websocket] * 12, *[over_events] * 5, *[over_long_poll] * 3)
 SEED = 20260131
@@ -36,7 +37,7 @@ async def test_60_clients_cut_10_times_each_miss_nothing_and_see_nothing_twice(
     fleet: Fleet, servers: EmbeddedServers
 ) -> None:
     first, second = await asyncio.gather(fleet.start_api("api,reconcile"), fleet.start_api())
-    chance = random.Random(SEED)  # noqa: S311  # it is to repeat itself
+    chance = random.Random(SEED)  # noqa: S311  # reproducible
     bench = Bench(fleet.http, [first.url, second.url], chance)
     of_all = [FollowerOfAll(bench, since) for since in (None, None, utc_now(), utc_now())]
     async with asyncio.TaskGroup() as group:
@@ -47,7 +48,7 @@ async def test_60_clients_cut_10_times_each_miss_nothing_and_see_nothing_twice(
         for n, follower in enumerate(followers):
             group.create_task(follower.follow(WAYS[n % len(WAYS)]))
         await until(lambda: _all_have(followers, lambda f: f.cuts >= CUTS_BEFORE), within_s=60)
-        bench.patience_s = 3.0
+        bench.max_connection_s = 3.0
         await fleet.start("workers")
 
         await until(lambda: _ended(followers, 12), within_s=60)
@@ -89,8 +90,8 @@ async def test_streams_show_changes_while_the_broker_is_unavailable(
         polling = asyncio.create_task(fleet.status(second, one, wait_s=60))
         async with fleet.http.ws_connect(f"{second.url}/ws/{one}?since=0") as stream:
             assert (await stream.receive_json())["type"] == "photo.queued"
-            async with fleet.http.delete(f"{first.url}/photos/{one}") as answer:
-                assert answer.status == 202
+            async with fleet.http.delete(f"{first.url}/photos/{one}") as response:
+                assert response.status == 202
             assert (await stream.receive_json())["type"] == "photo.deleted"
         assert (await polling)["status"] == "deleted"
         assert (await all_.receive_json())["photo_id"] == one
@@ -98,8 +99,8 @@ async def test_streams_show_changes_while_the_broker_is_unavailable(
         await servers.rabbitmq.start()
         await fleet.until_connected(second)
         await fleet.until_connected(first)
-        async with fleet.http.delete(f"{first.url}/photos/{other}") as answer:
-            assert answer.status == 202
+        async with fleet.http.delete(f"{first.url}/photos/{other}") as response:
+            assert response.status == 202
         assert (await all_.receive_json())["photo_id"] == other
 
 

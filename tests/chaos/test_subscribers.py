@@ -16,14 +16,14 @@ from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
 from support.webhook_receiver import Receiver, receiving
 
-AWAY_S = float(os.environ.get("TEST_SUBSCRIBER_AWAY_S", "3"))
+OUTAGE_S = float(os.environ.get("TEST_SUBSCRIBER_AWAY_S", "3"))
 PAUSE_S = 0.4  # between uploads: about as fast as two cores can process them
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("away", ["notify", "archive", "monitor"])
+@pytest.mark.parametrize("stopped", ["notify", "archive", "monitor"])
 async def test_a_subscriber_catches_up_after_an_outage_without_affecting_others(
-    fleet: Fleet, space: Space, tmp_path: Path, away: str
+    fleet: Fleet, space: Space, tmp_path: Path, stopped: str
 ) -> None:
     archive = tmp_path / "archive"
     async with receiving() as receiver, watching_outcomes(space) as watcher:
@@ -40,25 +40,25 @@ async def test_a_subscriber_catches_up_after_an_outage_without_affecting_others(
         }
         # Killed during the first events, so that some are redelivered.
         ids = [await fleet.upload(api, SAMPLES / "cat-small.jpg") for _ in range(3)]
-        running.pop(away).kill()
-        ids += await _upload_for(fleet, api, AWAY_S)
+        running.pop(stopped).kill()
+        ids += await _upload_for(fleet, api, OUTAGE_S)
         documents = await fleet.outcomes(api, ids)
         event_ids = {f"{d['id']}:{d['revision']}" for d in documents}
         for name in running:
             await until(partial(_has_all, name, event_ids, fleet, running, receiver, archive))
-        running[away] = await fleet.start(away, environment=environment)
-        if away == "monitor":  # its counters were lost when it was killed
+        running[stopped] = await fleet.start(stopped, environment=environment)
+        if stopped == "monitor":  # its counters were lost when it was killed
             events = await watcher.wait_for(len(ids))
             assert {event.event_id for event in events} == event_ids
             await until(lambda: _monitor_is_idle(fleet, running["monitor"], len(ids) - 3))
         for name in ("notify", "archive"):
             await until(partial(_has_all, name, event_ids, fleet, running, receiver, archive))
         # Only events in progress at the kill may be repeated, with the same id.
-        heard = Counter(call.headers["webhook-id"] for call in receiver.calls)
-        assert set(heard) == event_ids
-        assert sum(heard.values()) - len(event_ids) <= (3 if away == "notify" else 0)
-        marks = [path.parent.parent.name for path in archive.rglob("status.json")]
-        assert sorted(marks) == sorted(ids), "an outcome was archived twice, or none"
+        received = Counter(call.headers["webhook-id"] for call in receiver.calls)
+        assert set(received) == event_ids
+        assert sum(received.values()) - len(event_ids) <= (3 if stopped == "notify" else 0)
+        archived = [path.parent.parent.name for path in archive.rglob("status.json")]
+        assert sorted(archived) == sorted(ids), "an outcome was archived twice, or none"
 
         async def nothing_left() -> bool:
             return await watcher.left() == {}
@@ -93,8 +93,8 @@ async def _has_all(
 
 
 async def _monitor_is_idle(fleet: Fleet, monitor: RoleProcess, events: int) -> bool:
-    async with fleet.http.get(f"{monitor.url}/metrics") as answer:
-        text = await answer.text()
+    async with fleet.http.get(f"{monitor.url}/metrics") as response:
+        text = await response.text()
     (counted,) = re.findall(
         r'^photo_outcomes_total\{status="done"\} (\S+)$', text, re.MULTILINE
     ) or [0]

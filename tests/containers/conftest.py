@@ -1,4 +1,4 @@
-"""The composed system: built, started, and gone without a trace afterwards."""
+"""Build and start the Compose project, and remove it completely afterwards."""
 
 import json
 import os
@@ -28,7 +28,7 @@ IN_S3: Final = {
     "COMPOSE_PROFILES": "s3",
     "PHOTO_STORAGE_URL": "s3://photos?endpoint=http://s3:8333",
 }
-"""What docs/containers.md tells to write into .env."""
+"""The variables that docs/containers.md puts into .env."""
 
 
 @pytest.fixture(scope="session")
@@ -87,6 +87,6 @@ def _running(request: pytest.FixtureRequest, **environment: str) -> Iterator[Sta
 
 @pytest.fixture
 async def client(tmp_path: Path) -> AsyncIterator[Fleet]:
-    """An HTTP client; the processes run in containers already."""
+    """Yield an HTTP client; the processes run in containers already."""
     async with Fleet(Space(name="containers", storage=tmp_path, environment={})) as fleet:
         yield fleet

@@ -22,7 +22,7 @@ from support.waiting import until
 
 PHOTO = SAMPLES / "rocket-adobe-rgb.jpg"
 LARGE = SAMPLES / "dandelion-16mp.jpg"
-LOAD = 60  # of the large ones: more than are done while containers are being killed
+LOAD = 60  # large photos: more than can finish while containers are being killed
 SLOW_S = 300  # two CPUs for twenty containers
 BROKER_TESTS = (
     "tests/integration/test_broker.py",
@@ -52,7 +52,7 @@ async def test_every_container_is_healthy_and_not_root(stack: Stack) -> None:
         assert user != "0", container["Name"]
 
 
-async def test_the_samples_go_through(stack: Stack, client: Fleet) -> None:
+async def test_samples_are_processed(stack: Stack, client: Fleet) -> None:
     paths = sorted(p for p in SAMPLES.iterdir() if p.suffix not in (".json", ".md"))
     started = time.monotonic()
     ids = [await client.upload(stack, path) for path in paths]
@@ -61,12 +61,12 @@ async def test_the_samples_go_through(stack: Stack, client: Fleet) -> None:
     assert [d["status"] for d in documents] == ["done"] * len(ids)
     for document in documents:
         for rendition in document["renditions"]:
-            async with client.http.get(f"{stack.url}{rendition['url']}") as answer:
-                assert answer.status == 200
-                assert len(await answer.read()) == rendition["bytes"]
+            async with client.http.get(f"{stack.url}{rendition['url']}") as response:
+                assert response.status == 200
+                assert len(await response.read()) == rendition["bytes"]
 
 
-async def test_one_photo_by_itself(stack: Stack, client: Fleet) -> None:
+async def test_single_photo_is_processed(stack: Stack, client: Fleet) -> None:
     started = time.monotonic()
     document = await client.outcome(stack, await client.upload(stack, PHOTO))
     show(f"one photo done after {time.monotonic() - started:.2f} s")
@@ -85,19 +85,19 @@ async def test_every_outcome_is_archived(stack: Stack, client: Fleet) -> None:
     await until(kept, within_s=60)
 
 
-async def test_docs_and_management_answer(stack: Stack, client: Fleet) -> None:
-    async with client.http.get(f"{stack.url}/docs") as answer:
-        assert answer.status == 200
+async def test_docs_and_management_respond(stack: Stack, client: Fleet) -> None:
+    async with client.http.get(f"{stack.url}/docs") as response:
+        assert response.status == 200
     queues = f"{stack.management_url}/api/queues"
     ours = {"Authorization": aiohttp.encode_basic_auth(*_credentials())}
-    async with client.http.get(queues, headers=ours) as answer:
-        assert answer.status == 200
-        kept = {q["name"]: q["type"] for q in await answer.json() if q["durable"]}
+    async with client.http.get(queues, headers=ours) as response:
+        assert response.status == 200
+        kept = {q["name"]: q["type"] for q in await response.json() if q["durable"]}
     assert set(kept) >= set(PIPELINE)
     assert set(kept.values()) == {"quorum"}
     for stranger in ({}, {"Authorization": aiohttp.encode_basic_auth("guest", "guest")}):
-        async with client.http.get(queues, headers=stranger) as answer:
-            assert answer.status == 401
+        async with client.http.get(queues, headers=stranger) as response:
+            assert response.status == 401
 
 
 async def test_nothing_else_is_published(stack: Stack) -> None:
@@ -131,7 +131,7 @@ async def test_killed_containers_lose_nothing(stack: Stack, client: Fleet) -> No
     assert not stack.containers("detect")
     documents = await asyncio.gather(*(client.status(stack, i) for i in ids))
     assert any(d["status"] != "done" for d in documents), "too late to be in the middle"
-    # An operator's next word; a crash from within restarts by itself.
+    # Like an operator's next command; after a crash the container restarts by itself.
     stack.compose("up", "--detach", "--no-build")
     documents = await client.outcomes(stack, ids, within_s=SLOW_S)
     assert [d["status"] for d in documents] == ["done"] * LOAD
@@ -148,9 +148,7 @@ def _attempts(documents: list[dict[str, Any]]) -> dict[str, dict[int, int]]:
 
 
 @pytest.mark.parametrize("server", ["rabbitmq", "mongo"])
-async def test_a_killed_server_comes_back_with_what_it_had(
-    stack: Stack, client: Fleet, server: str
-) -> None:
+async def test_killed_server_recovers_its_data(stack: Stack, client: Fleet, server: str) -> None:
     before = await client.upload(stack, PHOTO)
     await client.outcome(stack, before)
     stack.kill(server)
@@ -168,7 +166,7 @@ async def test_a_role_stops_with_status_0(stack: Stack) -> None:
 
 
 async def test_the_broker_tests_pass_against_this_rabbitmq(stack: Stack) -> None:
-    """The same tests that run against the private broker of the test suite, of another version."""
+    """Run the broker tests against this RabbitMQ, whose version differs from the embedded one."""
     files = ("compose.yml", "tests/containers/amqp.yml")
     await _up(stack, "rabbitmq", files=files)
     address = stack.compose("port", "rabbitmq", "5672", files=files).strip()
@@ -180,6 +178,6 @@ async def test_the_broker_tests_pass_against_this_rabbitmq(stack: Stack) -> None
         cwd=ROOT,
         stdout=asyncio.subprocess.PIPE,
     )
-    said, _ = await process.communicate()
-    show(f"RabbitMQ {version.strip()}: {said.decode().splitlines()[-1]}")
-    assert process.returncode == 0, said.decode()
+    output, _ = await process.communicate()
+    show(f"RabbitMQ {version.strip()}: {output.decode().splitlines()[-1]}")
+    assert process.returncode == 0, output.decode()

@@ -27,10 +27,10 @@ async def test_photos_go_through_s3_and_survive_its_restart(
 
     async def served() -> bool:
         for rendition in (r for d in documents for r in d["renditions"]):
-            async with client.http.get(f"{stack.url}{rendition['url']}") as answer:
-                if answer.status != 200:
+            async with client.http.get(f"{stack.url}{rendition['url']}") as response:
+                if response.status != 200:
                     return False
-                assert len(await answer.read()) == rendition["bytes"]
+                assert len(await response.read()) == rendition["bytes"]
         return True
 
     await until(served, within_s=SLOW_S, every_s=1)

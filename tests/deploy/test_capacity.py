@@ -80,7 +80,7 @@ def _table() -> dict[str, list[str]]:
 
 
 def _shown(value: float) -> str:
-    """Write a number as the table does: three digits that count, thousands apart."""
+    """Format a number as the table does: three significant digits, grouped thousands."""
     if value == int(value) and value < 1000:
         return str(int(value))
     digits = 2 if value < 1 else 1 if value < 100 else 0
@@ -99,7 +99,7 @@ def test_the_table_follows_from_the_figures(column: int) -> None:
     assert shown == {name: _shown(value) for name, value in needs.items()}
 
 
-def test_the_times_of_the_stages_are_those_of_the_benchmarks() -> None:
+def test_stage_times_match_the_benchmarks() -> None:
     measured = (ROOT / "docs" / "performance.md").read_text()
     (messages,) = re.findall(
         r"^\| messages and status writes only .*\n.*\n\| ours, separate \| [\d.]+ \| ([\d.]+) \|$",
@@ -112,7 +112,7 @@ def test_the_times_of_the_stages_are_those_of_the_benchmarks() -> None:
         assert _figures()[f"time of {stage}"] == expected
 
 
-def test_three_subscribers_and_the_minimum_are_those_of_the_manifests() -> None:
+def test_subscribers_and_minimum_match_the_manifests() -> None:
     assert set(SUBSCRIBERS) <= {"notify", "archive", "monitor"}
     usual = {name: w.manifest["spec"]["replicas"] for name, w in roles("base").items()}
     assert {role: usual[role] for role in MINIMUM} == MINIMUM
@@ -120,7 +120,7 @@ def test_three_subscribers_and_the_minimum_are_those_of_the_manifests() -> None:
     assert sum(w.manifest["spec"]["replicas"] for w in others) == _others()
 
 
-def test_the_largest_column_fits_what_may_be_scaled_to() -> None:
+def test_largest_column_fits_the_replica_limits() -> None:
     needs = _needs(max(_columns()))
     for thing in of_kind(PRODUCTION, "ScaledObject"):
         name = thing["metadata"]["name"]
@@ -130,7 +130,7 @@ def test_the_largest_column_fits_what_may_be_scaled_to() -> None:
 
 
 @pytest.mark.parametrize("stage", PIPELINE)
-def test_the_length_per_replica_is_ten_seconds_of_work(stage: str) -> None:
+def test_queue_length_per_replica_is_ten_seconds_of_work(stage: str) -> None:
     (trigger,) = named(PRODUCTION, "ScaledObject", stage)["spec"]["triggers"]
     seconds = int(trigger["metadata"]["value"]) * _figures()[f"time of {stage}"] / 1000
     assert 0.75 * TARGET_WAIT_S <= seconds <= TARGET_WAIT_S

@@ -41,14 +41,14 @@ def _settings(service: str) -> Settings:
     return read_settings(image_environment() | SERVICES[service]["environment"])
 
 
-def test_the_image_runs_as_a_user_other_than_root_by_number() -> None:
+def test_image_runs_as_a_numeric_non_root_user() -> None:
     (user,) = re.findall(r"^USER (\d+):\d+$", CONTAINERFILE, flags=re.MULTILINE)
     assert int(user) > 0
     assert {s["user"] for s in ROLE_SERVICES.values()} == {f"{user}:{user}"}
     assert f"--chown={user}:{user} /volumes" in CONTAINERFILE
 
 
-def test_the_health_check_asks_a_route_at_a_port_that_is_served() -> None:
+def test_health_check_uses_a_served_route_and_port() -> None:
     check = (ROOT / "deploy/container/healthcheck.py").read_text()
     (path,) = re.findall(r"GET (\S+) HTTP", check)
     assert path in {route.path for route in health_routes(Metrics())}
@@ -59,10 +59,10 @@ def test_the_health_check_asks_a_route_at_a_port_that_is_served() -> None:
     for name in ROLE_SERVICES:
         http = _settings(name).http
         assert {str(http.http_port), str(http.health_port)} == IMAGE_PORTS
-        assert http.http_host == http.health_host == "0.0.0.0"  # noqa: S104  # it is a container's
+        assert http.http_host == http.health_host == "0.0.0.0"  # noqa: S104  # inside a container
 
 
-def test_each_role_is_a_service_and_no_service_anything_else() -> None:
+def test_services_and_roles_correspond() -> None:
     assert set(SERVICES) - SERVERS - {ONE_SHOT} == set(ROLE_SERVICES)
     assert set(ROLE_SERVICES) == {"api", *PIPELINE, *SUBSCRIBERS, "reconcile"} == set(ROLES)
     for name, service in ROLE_SERVICES.items():
@@ -78,20 +78,20 @@ CLOSING_S = 5.0  # connections to RabbitMQ and MongoDB
 
 
 @pytest.mark.parametrize("name", ROLE_SERVICES)
-def test_a_role_meets_the_servers_where_they_are(name: str) -> None:
+def test_role_urls_point_to_the_servers(name: str) -> None:
     settings = _settings(name)
     rabbitmq, mongo = SERVICES["rabbitmq"]["environment"], SERVICES[ONE_SHOT]["environment"]
     user, password = rabbitmq["RABBITMQ_DEFAULT_USER"], rabbitmq["RABBITMQ_DEFAULT_PASS"]
     assert settings.broker.amqp_url == f"amqp://{user}:{password}@rabbitmq:5672/"
     script = (ROOT / "deploy/compose/mongo-set-up.js").read_text()
-    told = dict(re.findall(r'const (\w+) = "(.*)";', script))
+    constants = dict(re.findall(r'const (\w+) = "(.*)";', script))
     assert settings.store.mongo_url == (
-        f"mongodb://{told['USER']}:{mongo['MONGO_PASSWORD']}@{told['HOST']}/{told['DATABASE']}"
-        f"?replicaSet={told['SET']}"
+        f"mongodb://{constants['USER']}:{mongo['MONGO_PASSWORD']}@{constants['HOST']}/{constants['DATABASE']}"
+        f"?replicaSet={constants['SET']}"
     )
     root = SERVICES["mongo"]["environment"]["MONGO_INITDB_ROOT_PASSWORD"]
     assert mongo["MONGO_ROOT_PASSWORD"] == root
-    assert told["SET"] in SERVICES["mongo"]["command"]
+    assert constants["SET"] in SERVICES["mongo"]["command"]
     assert "guest" not in settings.broker.amqp_url
 
 
@@ -111,7 +111,7 @@ def test_a_role_writes_where_a_volume_is_mounted(name: str) -> None:
 
 @pytest.mark.parametrize("name", ROLE_SERVICES)
 def test_a_role_has_time_to_finish(name: str) -> None:
-    grace_s = int(re.fullmatch(r"(\d+)s", SERVICES[name]["stop_grace_period"])[1])  # type: ignore[index]
+    grace_s = int(re.fullmatch(r"(\d+)s", SERVICES[name]["stop_grace_period"])[1])
     assert grace_s >= _settings(name).process.shutdown_grace_s + 2 * CUT_S + CLOSING_S
 
 
@@ -141,7 +141,7 @@ def test_every_container_is_bounded_and_confined(name: str) -> None:
         assert "healthcheck" not in service, "the image's own"
 
 
-def test_what_depends_waits_for_the_servers() -> None:
+def test_dependent_services_wait_for_the_servers() -> None:
     for service in ROLE_SERVICES.values():
         conditions = {
             name: (d["condition"], d["required"]) for name, d in service["depends_on"].items()
@@ -199,7 +199,7 @@ def test_the_api_names_the_conditions_for_data_mining() -> None:
     assert api["environment"]["PHOTO_TDM_POLICY_URL"] == url
 
 
-def test_nothing_but_api_and_management_is_published() -> None:
+def test_only_api_and_management_ports_are_published() -> None:
     published = {
         (name, port["target"], port["published"], port.get("host_ip"))
         for name, service in SERVICES.items()
@@ -219,22 +219,22 @@ def test_nothing_but_api_and_management_is_published() -> None:
         ({"API_ADDRESS": "0.0.0.0", "PHOTO_OPEN_TO_EVERYBODY": "yes"}, True),  # noqa: S104
     ],
 )
-def test_an_api_for_others_needs_keys_or_a_word_of_the_operator(
+def test_published_api_needs_keys_or_an_explicit_opt_out(
     environment: dict[str, str], allowed: bool
 ) -> None:
     api = read_compose(ROOT / "compose.yml", **environment)["services"]["api"]
     settings = read_settings(image_environment() | api["environment"])
     assert settings.access.open_to_everybody is allowed
-    assert settings.access.strict_defaults is None  # the database knows
+    assert settings.access.strict_defaults is None  # the database decides
 
 
-def test_stages_have_no_way_out() -> None:
+def test_stages_have_no_internet_access() -> None:
     assert COMPOSE["networks"]["inside"]["internal"] is True
     outside = {name for name, s in SERVICES.items() if "outside" in s["networks"]}
     assert outside == {"api", "notify", "rabbitmq"}
 
 
-def test_what_servers_keep_is_in_named_volumes() -> None:
+def test_server_data_is_in_named_volumes() -> None:
     assert set(COMPOSE["volumes"]) == {"photos", "archive", "temporary", *SERVERS}
     mounted = {
         (v["source"], v["target"])
@@ -249,7 +249,7 @@ def test_what_servers_keep_is_in_named_volumes() -> None:
     }
 
 
-def test_what_is_mounted_from_here_exists() -> None:
+def test_bind_mounts_exist() -> None:
     mounted = [v for s in SERVICES.values() for v in s.get("volumes", []) if v["type"] == "bind"]
     assert len(mounted) == 2
     for mount in mounted:
@@ -323,7 +323,7 @@ def test_make_env_makes_no_key_for_a_safe_engine_or_against_a_choice(
     assert "PHOTO_API_KEY" not in run.stdout
 
 
-def test_a_command_makes_all_passwords_once(tmp_path: Path) -> None:
+def test_make_env_creates_all_passwords_once(tmp_path: Path) -> None:
     run = _make_env(tmp_path)
     (tmp_path / ".env").write_text(run.stdout)
     assert _make_env(tmp_path).returncode == 1
@@ -342,14 +342,14 @@ def test_a_command_makes_all_passwords_once(tmp_path: Path) -> None:
     assert not [default for default in defaults.values() if default in compose]
 
 
-def test_the_override_of_the_check_fits() -> None:
+def test_compose_check_override_is_valid() -> None:
     merged = read_compose(ROOT / "compose.yml", ROOT / "tests/containers/amqp.yml")
     ports = {(p["target"], p.get("host_ip")) for p in merged["services"]["rabbitmq"]["ports"]}
     assert ports == {(15672, "127.0.0.1"), (5672, "127.0.0.1")}
 
 
-def test_yaml_says_nothing_twice() -> None:
-    """Compose takes the last of two equal keys without a word."""
+def test_yaml_has_no_duplicate_keys() -> None:
+    """Compose silently takes the last of two equal keys."""
 
     class Strict(yaml.SafeLoader):
         def construct_mapping(self, node: yaml.MappingNode, deep: bool = False) -> Any:

@@ -18,15 +18,15 @@ def _instruction(name: str) -> Any:
     return json.loads(found)
 
 
-def test_the_linter_finds_nothing_in_the_containerfile() -> None:
-    answer = subprocess.run(
+def test_containerfile_passes_the_linter() -> None:
+    response = subprocess.run(
         [TOOLS / "hadolint", ROOT / "Containerfile"], check=False, capture_output=True, text=True
     )
-    assert answer.returncode == 0, answer.stdout + answer.stderr
+    assert response.returncode == 0, response.stdout + response.stderr
 
 
 def test_the_image_needs_no_frontend_and_no_mounts() -> None:
-    """So that every builder takes it, and nothing is pulled but the base."""
+    """Every builder must accept it, and pull only the base image."""
     assert not re.search(r"^# syntax|--mount|<<", CONTAINERFILE, flags=re.MULTILINE)
 
 
@@ -37,7 +37,7 @@ def test_the_base_is_a_supported_python() -> None:
     assert set(re.findall(r"^FROM (\S+)", CONTAINERFILE, flags=re.MULTILINE)) == {"${BASE}"}
 
 
-def test_the_image_installs_by_hash_from_the_lock_of_the_package_alone() -> None:
+def test_image_installs_only_hashed_runtime_dependencies() -> None:
     installs = re.findall(r"pip .*? install((?:.*\\\n)*.*)", CONTAINERFILE)
     locks = [re.findall(r"-r (\S+)", i) for i in installs if "-r" in i]
     assert locks == [["build.lock"], ["runtime.lock"]]
@@ -53,11 +53,11 @@ def test_the_build_backend_is_locked_as_for_development() -> None:
     assert build <= pins("deploy/requirements/dev.lock")
 
 
-def test_the_label_tells_the_version() -> None:
+def test_image_label_has_the_version() -> None:
     assert f'org.opencontainers.image.version="{__version__}"' in CONTAINERFILE
 
 
-def test_what_the_image_copies_is_not_ignored() -> None:
+def test_copied_files_are_not_ignored() -> None:
     ignore = (ROOT / ".dockerignore").read_text().split()
     for sources in re.findall(r"^COPY (?!--from)(.*) \S+$", CONTAINERFILE, flags=re.MULTILINE):
         for source in sources.split():

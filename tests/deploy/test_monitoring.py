@@ -24,7 +24,7 @@ from photo_pipeline.roles import ROLES
 from support.deployment.manifests import COMPONENT, NAME, PIPELINE_POD, PRODUCTION, named, roles
 from support.deployment.promql import Matcher, groupings, selectors
 
-# Of RabbitMQ's own endpoints, as its documentation names them: queues on /metrics/detailed (the
+# RabbitMQ's own metrics, as its documentation names them: queues on /metrics/detailed (the
 # families queue_coarse_metrics and queue_consumer_count), the rest on /metrics.
 RABBITMQ: Final = {
     "rabbitmq_detailed_queue_messages": {"vhost", "queue"},
@@ -36,7 +36,7 @@ RABBITMQ: Final = {
     "rabbitmq_disk_space_available_bytes": set(),
     "rabbitmq_disk_space_available_limit_bytes": set(),
 }
-# What Prometheus and its operator add; `role` is the PodMonitor's.
+# Labels that Prometheus and its operator add; `role` is the PodMonitor's.
 ADDED: Final = {"role", "pod", "namespace", "job", "instance"}
 UPLOADS_REFUSED: Final = (
     *(BlobUnavailableError, OverloadedError),
@@ -60,7 +60,7 @@ def _known() -> dict[str, set[str]]:
                     known[f"{metric._name}_bucket"] = labels | {"le"}
                 case Gauge():
                     known[metric._name] = labels
-    # Those of the process itself have no labels.
+    # Process metrics have no labels.
     samples = {s.name for family in metrics.registry.collect() for s in family.samples}
     return {name: set() for name in samples if name.startswith("process_")} | known
 
@@ -109,9 +109,9 @@ def test_metrics_and_labels_exist() -> None:
 
 
 @pytest.mark.parametrize("label", ["queue", "stage", "route", "result", "status", "role", "method"])
-def test_values_that_are_selected_exist(label: str) -> None:
+def test_selected_label_values_exist(label: str) -> None:
     topology = build_topology(Names(), retry_delays_s=(5, 30, 120, 600))
-    told = Metrics().stage_attempts._documentation
+    help_text = Metrics().stage_attempts._documentation
     existing = {
         "queue": {queue.name for queue in topology.queues},
         "stage": set(PIPELINE),
@@ -120,7 +120,7 @@ def test_values_that_are_selected_exist(label: str) -> None:
         "role": set(ROLES),
         "method": {"GET", "POST"},
         "result": {"accepted", *(each.code for each in UPLOADS_REFUSED)}
-        | set(re.findall(r"\w+", told.partition(": ")[2])),
+        | set(re.findall(r"\w+", help_text.partition(": ")[2])),
     }[label]
     found = list(_matchers(label))
     assert found
@@ -146,7 +146,7 @@ def test_alerts_on_work_queues_see_every_stage_and_no_dead_letters() -> None:
         assert all(m.matches(Names().subscriber_queue(subscriber)) for m in events)
 
 
-def test_refusals_with_503_are_those_of_the_upload() -> None:
+def test_alerts_on_503_match_the_upload_refusals() -> None:
     (rule,) = (rule for rule in _rules() if rule["alert"] == "PhotoUploadsRefused")
     (selector,) = selectors(rule["expr"])
     (matcher,) = selector.matchers
@@ -156,7 +156,7 @@ def test_refusals_with_503_are_those_of_the_upload() -> None:
         assert cls.http_status == 503
 
 
-def test_every_alert_says_what_to_do() -> None:
+def test_every_alert_has_a_remedy() -> None:
     names = [rule["alert"] for rule in _rules()]
     assert len(names) == len(set(names)) >= 10
     for rule in _rules():
@@ -167,7 +167,7 @@ def test_every_alert_says_what_to_do() -> None:
         assert rule["expr"].count("(") == rule["expr"].count(")")
 
 
-def test_the_dashboard_is_whole() -> None:
+def test_dashboard_is_complete() -> None:
     dashboard = _dashboard()
     panels = dashboard["panels"]
     assert (

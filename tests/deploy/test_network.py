@@ -1,4 +1,4 @@
-"""The NetworkPolicies let through what is needed, and nothing else."""
+"""The NetworkPolicies allow only the necessary traffic."""
 
 import pytest
 
@@ -50,7 +50,7 @@ def _allowed(overlay: str, source: Peer, target: Peer, port: int, protocol: str 
 
 
 @pytest.mark.parametrize("overlay", OVERLAYS)
-def test_the_pods_are_those_of_the_manifests(overlay: str) -> None:
+def test_pods_match_the_manifests(overlay: str) -> None:
     for name, workload in roles(overlay).items():
         peer = _role(name)
         assert peer.labels.items() <= workload.labels.items()
@@ -72,7 +72,7 @@ def test_the_pods_are_those_of_the_manifests(overlay: str) -> None:
 
 @pytest.mark.parametrize("role", ROLES)
 @pytest.mark.parametrize("overlay", OVERLAYS)
-def test_every_role_reaches_its_servers_and_is_measured(overlay: str, role: str) -> None:
+def test_every_role_reaches_its_servers_and_is_scraped(overlay: str, role: str) -> None:
     me = _role(role)
     assert _allowed(overlay, me, RABBITMQ, 5672)
     assert _allowed(overlay, me, MONGODB, 27017)
@@ -109,7 +109,7 @@ def test_only_webhooks_go_to_the_internet(overlay: str) -> None:
 
 
 @pytest.mark.parametrize("overlay", OVERLAYS)
-def test_only_the_proxy_reaches_the_api_and_nobody_a_stage(overlay: str) -> None:
+def test_only_the_proxy_reaches_the_api_and_stages_are_unreachable(overlay: str) -> None:
     assert _allowed(overlay, PROXY, _role("api"), 8000)
     assert not _allowed(overlay, PROXY, _role("api"), 9000)
     for role in ROLES:
@@ -121,7 +121,7 @@ def test_only_the_proxy_reaches_the_api_and_nobody_a_stage(overlay: str) -> None
 
 
 @pytest.mark.parametrize("overlay", OVERLAYS)
-def test_only_who_must_reaches_the_servers(overlay: str) -> None:
+def test_only_required_clients_reach_the_servers(overlay: str) -> None:
     for source in (STRANGER, NEIGHBOUR, PROXY, PROMETHEUS):
         assert not _allowed(overlay, source, RABBITMQ, 5672)
         assert not _allowed(overlay, source, MONGODB, 27017)
@@ -170,7 +170,7 @@ def test_the_usual_ingress_controllers_reach_the_api(overlay: str) -> None:
         assert _allowed(overlay, Peer({}, namespace), _role("api"), 8000)
 
 
-def test_the_single_node_also_takes_the_proxy_of_k3s() -> None:
+def test_single_node_also_admits_the_k3s_proxy() -> None:
     traefik = Peer({NAME: "traefik"}, "kube-system")
     assert _allowed(SINGLE_NODE, traefik, _role("api"), 8000)
     assert not _allowed(PRODUCTION, traefik, _role("api"), 8000)

@@ -1,4 +1,4 @@
-"""The files with which docs/extending.md deploys a package of one's own."""
+"""The files with which docs/extending.md deploys a custom package."""
 
 import os
 import re
@@ -24,8 +24,8 @@ def test_the_image_passes_the_linter(tmp_path: Path) -> None:
     (tmp_path / "Containerfile").write_text(text)
     # The base is built on the same machine, so its last tag is the right one.
     call = [TOOLS / "hadolint", "--ignore", "DL3007", tmp_path / "Containerfile"]
-    answer = subprocess.run(call, check=False, capture_output=True, text=True)
-    assert answer.returncode == 0, answer.stdout + answer.stderr
+    response = subprocess.run(call, check=False, capture_output=True, text=True)
+    assert response.returncode == 0, response.stdout + response.stderr
     ours = (ROOT / "Containerfile").read_text()
     assert re.findall(r"^USER .*$", text, re.MULTILINE)[-1] in ours
     assert "/opt/photo-pipeline" in ours
@@ -49,11 +49,11 @@ def test_pods_run_the_package_beside_a_built_in_role(tmp_path: Path) -> None:
     overlay = {"resources": [start], **yaml.safe_load(OVERLAY)}
     (tmp_path / "kustomization.yaml").write_text(yaml.safe_dump(overlay))
     call = [kubectl(), "kustomize", tmp_path]
-    answer = subprocess.run(call, check=False, capture_output=True, text=True)
-    assert answer.returncode == 0, answer.stderr
+    response = subprocess.run(call, check=False, capture_output=True, text=True)
+    assert response.returncode == 0, response.stderr
     pods: dict[str, Any] = {
         thing["metadata"]["name"]: thing["spec"]["template"]["spec"]["containers"][0]
-        for thing in yaml.safe_load_all(answer.stdout)
+        for thing in yaml.safe_load_all(response.stdout)
         if thing["kind"] == "Deployment"
     }
     assert pods["resize"]["args"] == ["--role", "resize,monochrome"]

@@ -35,7 +35,7 @@ from support.deployment.manifests import (
 from support.paths import ROOT
 
 MARGIN_S: Final = 10
-"""To close connections, and for a machine that is busy with ending other pods as well."""
+"""The margin for closing connections, on a node that is busy stopping other pods too."""
 
 PARENT_BYTES: Final = 256 * MIB
 """A stage's own process: 81 MiB, 149 MiB after a photo of 100 megapixels."""
@@ -50,7 +50,7 @@ def _settings(folder: str, workload: Workload, tmp_path: Path) -> Settings:
 
 
 def _bytes(quantity: str) -> int:
-    number, unit = re.fullmatch(r"(\d+)(Mi|Gi)", quantity).groups()  # type: ignore[union-attr]
+    number, unit = re.fullmatch(r"(\d+)(Mi|Gi)", quantity).groups()
     return int(number) * UNITS[unit]
 
 
@@ -81,7 +81,7 @@ def test_the_image_is_of_this_version(folder: str) -> None:
 
 
 @pytest.mark.parametrize("folder", RENDERED)
-def test_settings_are_read_and_meet_the_pod(folder: str, tmp_path: Path) -> None:
+def test_settings_are_valid_and_match_the_pod(folder: str, tmp_path: Path) -> None:
     for name, workload in roles(folder).items():
         settings = _settings(folder, workload, tmp_path)
         ports = {p["name"]: p["containerPort"] for p in workload.main["ports"]}
@@ -113,14 +113,14 @@ def test_only_notify_knows_the_webhooks() -> None:
 
 
 @pytest.mark.parametrize("folder", RENDERED)
-def test_probes_ask_what_is_served(folder: str) -> None:
+def test_probes_use_served_routes(folder: str) -> None:
     served = {route.path for route in health_routes(Metrics())}
     for workload in roles(folder).values():
         startup, live, ready = (
             workload.main[f"{p}Probe"] for p in ("startup", "liveness", "readiness")
         )
         assert {p["httpGet"]["path"] for p in (startup, live, ready)} <= served
-        # A server that is away must not end a role: only its readiness asks for servers.
+        # An outage must not restart a role: only readiness checks the servers.
         assert (startup["httpGet"]["path"], live["httpGet"]["path"]) == ("/healthz", "/healthz")
         assert ready["httpGet"]["path"] == "/readyz"
         assert ready["timeoutSeconds"] > CHECK_TIMEOUT_S
@@ -141,15 +141,15 @@ def test_a_pod_has_time_to_drain(folder: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("folder", RENDERED)
-def test_resources_hold_what_the_settings_allow(folder: str, tmp_path: Path) -> None:
+def test_resource_limits_cover_the_settings(folder: str, tmp_path: Path) -> None:
     for name, workload in roles(folder).items():
         resources = workload.main["resources"]
         requests, limits = resources["requests"], resources["limits"]
         assert _bytes(requests["memory"]) <= _bytes(limits["memory"])
         assert _cores(requests["cpu"]) <= _cores(limits["cpu"])
         if name in PIPELINE:
-            # A photo that needs too much must meet the child's own limit before the container's:
-            # beyond that the kernel ends the whole container.
+            # A photo that needs too much must hit the child's own limit before the container's:
+            # beyond that the kernel kills the whole container.
             work = _settings(folder, workload, tmp_path).work
             needed = work.concurrency * work.stage_memory_bytes + PARENT_BYTES
             assert _bytes(limits["memory"]) >= needed
@@ -169,7 +169,7 @@ def test_replicas_are_spread_over_nodes_and_zones(folder: str) -> None:
 
 
 @pytest.mark.parametrize("folder", RENDERED)
-def test_the_way_in_leads_to_the_api(folder: str, tmp_path: Path) -> None:
+def test_ingress_routes_to_the_api(folder: str, tmp_path: Path) -> None:
     api = roles(folder)["api"]
     service = named(folder, "Service", "api")
     assert service["spec"]["selector"].items() <= api.labels.items()
@@ -227,7 +227,7 @@ def test_the_init_containers_of_the_guide_check_their_role() -> None:
 
 
 @pytest.mark.parametrize("overlay", OVERLAYS)
-def test_volumes_can_be_had(overlay: str) -> None:
+def test_volumes_can_be_provisioned(overlay: str) -> None:
     for claim in of_kind(overlay, "PersistentVolumeClaim"):
         shared = overlay.endswith("production")
         mode = "ReadWriteMany" if shared else "ReadWriteOnce"

@@ -1,4 +1,4 @@
-"""What scales and what keeps replicas: targets exist, numbers fit, queues are the code's."""
+"""Autoscalers and disruption budgets: targets exist, numbers fit, queues match the code."""
 
 import re
 from typing import Final
@@ -21,7 +21,7 @@ from support.deployment.manifests import (
 )
 from support.paths import ROOT
 
-# What KEDA's documentation names for the trigger "rabbitmq"; its schema leaves it open.
+# The fields that KEDA documents for the trigger "rabbitmq"; its schema allows any.
 KEDA_METADATA: Final = frozenset(
     {
         *("activationValue", "excludeUnacknowledged", "host", "hostFromEnv", "mode", "operation"),
@@ -42,7 +42,7 @@ def test_every_stage_scales_with_its_queue() -> None:
         assert trigger["type"] == "rabbitmq"
         assert set(trigger["metadata"]) <= KEDA_METADATA
         assert trigger["metadata"]["queueName"] == Names().stage_queue(name)
-        # By AMQP it can only be asked for a length, not for a rate.
+        # Over AMQP, KEDA can query only a queue's length, not a rate.
         assert trigger["metadata"]["protocol"] == "amqp"
         assert trigger["metadata"]["mode"] == "QueueLength"
         assert int(trigger["metadata"]["value"]) > 0
@@ -68,7 +68,7 @@ def test_keda_connects_as_the_roles_do() -> None:
         assert own == {(target["name"], target["key"])}
 
 
-def test_keda_has_a_url_of_its_own_for_servers_of_yours() -> None:
+def test_keda_has_its_own_url_for_external_servers() -> None:
     """It takes one host, while the roles may have several."""
     spec = named(OWN_SERVERS, "TriggerAuthentication", "rabbitmq")["spec"]
     assert spec["secretTargetRef"] == [
@@ -102,15 +102,15 @@ def test_the_numbers_of_replicas_fit() -> None:
     assert metric["resource"]["name"] in roles(PRODUCTION)["api"].main["resources"]["requests"]
 
 
-def test_only_one_says_how_many() -> None:
+def test_autoscaled_deployments_set_no_replica_count() -> None:
     scaled = {"api", *PIPELINE}
     for name, workload in roles(PRODUCTION).items():
-        # A number in the manifest would be put back at every apply.
+        # A number in the manifest would be restored at every apply.
         assert ("replicas" in workload.manifest["spec"]) is (name not in scaled)
 
 
 @pytest.mark.parametrize("overlay", OVERLAYS)
-def test_a_budget_leaves_something_to_drain(overlay: str) -> None:
+def test_disruption_budgets_allow_draining(overlay: str) -> None:
     for budget in of_kind(overlay, "PodDisruptionBudget"):
         name, spec = budget["metadata"]["name"], budget["spec"]
         assert spec["maxUnavailable"] == 1
@@ -126,7 +126,7 @@ def test_a_budget_leaves_something_to_drain(overlay: str) -> None:
             assert (server["spec"].get("replicas") or server["spec"]["members"]) == 3
 
 
-def test_budgets_are_where_replicas_are() -> None:
+def test_replicated_workloads_have_disruption_budgets() -> None:
     assert {b["metadata"]["name"] for b in of_kind(PRODUCTION, "PodDisruptionBudget")} == {
         *("api", *PIPELINE),
         *("rabbitmq", "mongodb"),
@@ -134,14 +134,14 @@ def test_budgets_are_where_replicas_are() -> None:
     assert not of_kind(SINGLE_NODE, "PodDisruptionBudget")
 
 
-def test_the_single_node_needs_no_definitions() -> None:
+def test_single_node_needs_no_crds() -> None:
     plain = {"v1", "apps/v1", "networking.k8s.io/v1"}
     assert {thing["apiVersion"] for thing in render(SINGLE_NODE)} == plain
     for workload in roles(SINGLE_NODE).values():
         assert workload.manifest["spec"]["replicas"] == 1
 
 
-def test_the_guide_tells_how_far_each_scales() -> None:
+def test_guide_lists_the_replica_limits() -> None:
     guide = " ".join((ROOT / "docs" / "kubernetes.md").read_text().split())
     (api,) = of_kind(PRODUCTION, "HorizontalPodAutoscaler")
     assert f"CPU ({api['spec']['minReplicas']} to {api['spec']['maxReplicas']})" in guide

@@ -1,4 +1,4 @@
-"""Secrets of the manifests: none in the repository, and those referred to are made by somebody."""
+"""Secrets of the manifests: none is committed, and each referenced one is created somewhere."""
 
 import re
 import subprocess
@@ -64,7 +64,7 @@ def _made_secrets() -> tuple[dict[str, dict[str, str]], str]:
 
 
 @pytest.mark.parametrize("folder", RENDERED)
-def test_secrets_are_those_that_somebody_makes(folder: str) -> None:
+def test_referenced_secrets_are_created(folder: str) -> None:
     made = SECRETS[folder] or {name: set(values) for name, values in _made_secrets()[0].items()}
     wanted = list(_secret_keys([t for t in render(folder) if t["kind"] != "ConfigMap"]))
     assert {name for name, _ in wanted} == {*made, *OPTIONAL_SECRETS}
@@ -72,7 +72,7 @@ def test_secrets_are_those_that_somebody_makes(folder: str) -> None:
         assert key in {**made, **OPTIONAL_SECRETS}[name], (name, key)
 
 
-def test_credentials_for_s3_are_those_that_the_guide_makes() -> None:
+def test_s3_credentials_match_the_guide() -> None:
     keys = {key for name, key in _secret_keys(list(render(IN_S3))) if name == "photo-storage"}
     command = re.findall(r"secret generic photo-storage.*?```", GUIDE, flags=re.DOTALL)[0]
     assert keys == set(re.findall(r"--from-literal=([\w-]+)=", command))
@@ -125,7 +125,7 @@ def test_no_credential_is_in_the_repository(folder: str) -> None:
                 assert "value" not in variable, variable["name"]
 
 
-def test_made_passwords_are_new_each_time_and_fit_the_urls() -> None:
+def test_generated_passwords_are_unique_and_fit_the_urls() -> None:
     first, second = (_made_secrets()[0]["photo-pipeline"] for _ in range(2))
     same = {key for key in first if first[key] == second[key]}
     assert same == {"rabbitmq-user"}
@@ -143,7 +143,7 @@ def test_made_passwords_are_new_each_time_and_fit_the_urls() -> None:
     assert '_id: "rs0"' in script["replica-set.js"]
 
 
-def test_the_made_api_key_may_do_everything() -> None:
+def test_generated_api_key_has_all_scopes() -> None:
     secrets, key = _made_secrets()
     (found,) = parse_keys(secrets["photo-api-keys"]["keys"])
     assert (found.digest, found.scopes) == (digest_of(key), set(Scope))

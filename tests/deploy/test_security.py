@@ -22,7 +22,7 @@ PLAIN_VOLUMES = {
 
 
 def _pods(folder: str) -> Iterator[tuple[str, Any]]:
-    """Yield every pod, of ours and what we ask operators for, with the name of its owner."""
+    """Yield every pod, ours or requested from an operator, with the name of its owner."""
     for workload in workloads(folder):
         yield workload.name, workload.pod
     for thing in of_kind(folder, "RabbitmqCluster"):
@@ -32,14 +32,14 @@ def _pods(folder: str) -> Iterator[tuple[str, Any]]:
 
 
 @pytest.mark.parametrize("folder", RENDERED)
-def test_the_namespace_enforces_it(folder: str) -> None:
+def test_namespace_enforces_the_restricted_standard(folder: str) -> None:
     labels = named(folder, "Namespace", "photo-pipeline")["metadata"]["labels"]
     for mode in ("enforce", "audit", "warn"):
         assert labels[f"pod-security.kubernetes.io/{mode}"] == "restricted"
 
 
 @pytest.mark.parametrize("folder", RENDERED)
-def test_every_pod_meets_it(folder: str) -> None:
+def test_every_pod_meets_the_restricted_standard(folder: str) -> None:
     pods = list(_pods(folder))
     assert len(pods) >= (8 if folder == "base" else 10)
     for owner, pod in pods:
@@ -70,7 +70,7 @@ def _faults(pod: Object) -> list[str]:
 
 
 @pytest.mark.parametrize("folder", RENDERED)
-def test_our_pods_have_even_less(folder: str) -> None:
+def test_our_pods_are_stricter_than_the_standard(folder: str) -> None:
     for workload in workloads(folder):
         assert workload.pod["automountServiceAccountToken"] is False
         # Else a Service named photo-… becomes a PHOTO_… variable.
@@ -88,7 +88,7 @@ def test_our_pods_have_even_less(folder: str) -> None:
 
 
 @pytest.mark.parametrize("overlay", OVERLAYS)
-def test_secrets_are_files_for_the_group_at_most(overlay: str) -> None:
+def test_secret_files_are_not_world_readable(overlay: str) -> None:
     for workload in roles(overlay).values():
         (volume,) = (v for v in workload.pod["volumes"] if v["name"] == "secrets")
         assert volume["projected"]["defaultMode"] == 0o440

@@ -1,4 +1,4 @@
-"""The systemd unit agrees with the code and the page that shows it."""
+"""The systemd unit agrees with the code and the manual."""
 
 import re
 import shutil
@@ -26,13 +26,13 @@ def test_a_role_can_finish_its_photos_before_systemd_kills_it() -> None:
     assert option("KillMode") == "mixed"
 
 
-def test_the_services_on_the_page_are_roles() -> None:
+def test_documented_services_are_roles() -> None:
     (command,) = re.findall(r"^systemctl enable --now ([^#\n]*)", PAGE, flags=re.MULTILINE)
     for service in command.split():
         assert expand_roles(service.removeprefix("photo-pipeline@"), ("notify",))
 
 
-def test_the_settings_on_the_page_are_valid() -> None:
+def test_documented_settings_are_valid() -> None:
     block = PAGE.split("```sh\n")[2].split("```")[0]
     settings = read_settings(dict(line.split("=", 1) for line in block.splitlines()))
     assert settings.store.storage_url.startswith("s3://")

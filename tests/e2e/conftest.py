@@ -9,7 +9,7 @@ from support.browser import Seen, chromium, watch
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Load the fixtures of real servers here only: what they import slows every other test down."""
+    """Load the server fixtures here only, because their imports slow down other tests."""
     config.pluginmanager.import_plugin("support.servers.fixtures")
 
 
@@ -21,7 +21,7 @@ async def browser() -> AsyncIterator[Browser]:
 
 @pytest.fixture
 async def page(browser: Browser) -> AsyncIterator[Page]:
-    """A tab that shares neither cache nor storage with another."""
+    """Open a tab that shares neither cache nor storage with another."""
     async with await browser.new_context(viewport={"width": 1280, "height": 800}) as context:
         yield await context.new_page()
 

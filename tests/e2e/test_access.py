@@ -1,4 +1,4 @@
-"""An API with keys, as real roles serve it: who gets what, by key, by session and by a proxy."""
+"""Access control on real roles: by API key, by session and by proxy."""
 
 import asyncio
 import json
@@ -31,7 +31,7 @@ PUBLIC = {
     *("getRendition", "getLiveness", "getReadiness", "uploadToAddress"),
     *("getSession", "beginSession", "endSession"),
 }
-"""What needs no key. A new operation belongs here only if everybody may call it."""
+"""These operations need no key. A new operation belongs here only if everybody may call it."""
 
 REFUSALS = {401: "not_authenticated", 403: "missing_scope"}
 
@@ -61,7 +61,7 @@ async def client(
     async with aiohttp.ClientSession(
         api.url,
         headers=headers,
-        cookie_jar=aiohttp.CookieJar(unsafe=True),  # also for an address without a name
+        cookie_jar=aiohttp.CookieJar(unsafe=True),  # also for an IP address
         trace_configs=[checking(http_contract(with_keys=True))],
     ) as http:
         yield http
@@ -72,22 +72,22 @@ async def refusal(
 ) -> int | None:
     """Send a request; return 401 or 403 if the access control refuses it."""
     path = re.sub(r"\{\w+\}", "nothing", path)
-    async with http.request(method, path, headers=headers) as answer:
-        if answer.status not in REFUSALS:
+    async with http.request(method, path, headers=headers) as response:
+        if response.status not in REFUSALS:
             return None
-        problem = await answer.json()
-        assert problem["code"] == REFUSALS[answer.status]
-        assert answer.headers["WWW-Authenticate"].startswith("Bearer ")
-        return answer.status
+        problem = await response.json()
+        assert problem["code"] == REFUSALS[response.status]
+        assert response.headers["WWW-Authenticate"].startswith("Bearer ")
+        return response.status
 
 
-async def test_every_operation_is_open_to_its_scopes_alone(
+async def test_every_operation_requires_its_scopes(
     fleet: Fleet, environment: dict[str, str]
 ) -> None:
     api = await fleet.start_api(environment=environment)
     async with client(api) as http:
-        async with http.get("/openapi.json") as answer:
-            document: dict[str, Any] = await answer.json()
+        async with http.get("/openapi.json") as response:
+            document: dict[str, Any] = await response.json()
         operations = [
             (method.upper(), path, operation)
             for path, item in document["paths"].items()
@@ -109,23 +109,23 @@ async def test_every_operation_is_open_to_its_scopes_alone(
                 expected = 403 if needed and scope not in needed else None
                 assert await refusal(http, method, path, bearer(key)) == expected, (path, scope)
         for path in ("/", "/docs", "/docs/init.js", "/asyncapi.json"):
-            async with http.get(path) as answer:
-                assert answer.status == 200, path
+            async with http.get(path) as response:
+                assert response.status == 200, path
 
 
-async def test_an_open_api_asks_nobody_and_warns_if_others_reach_it(fleet: Fleet) -> None:
+async def test_open_api_needs_no_key_and_warns_if_exposed(fleet: Fleet) -> None:
     local = await fleet.start_api()
     assert "api.open_to_everybody" not in local.log.read_text()
     outside = {"PHOTO_HTTP_HOST": "0.0.0.0", "PHOTO_OPEN_TO_EVERYBODY": "yes"}  # noqa: S104
     api = await fleet.start_api(environment=outside)
     assert api.log.read_text().count("api.open_to_everybody") == 1
     for headers in ({}, bearer("photo_no")):
-        async with fleet.http.get(f"{api.url}/photos", headers=headers) as answer:
-            assert answer.status == 200
-    async with fleet.http.get(f"{api.url}/session") as answer:
-        assert await answer.json() == {"name": None, "scopes": [*KEYS]}
-    async with fleet.http.get(f"{api.url}/openapi.json") as answer:
-        assert "securitySchemes" not in await answer.text()
+        async with fleet.http.get(f"{api.url}/photos", headers=headers) as response:
+            assert response.status == 200
+    async with fleet.http.get(f"{api.url}/session") as response:
+        assert await response.json() == {"name": None, "scopes": [*KEYS]}
+    async with fleet.http.get(f"{api.url}/openapi.json") as response:
+        assert "securitySchemes" not in await response.text()
 
 
 async def _command(api: RoleProcess, *arguments: str, key: str) -> tuple[int, str, str]:
@@ -148,48 +148,48 @@ async def test_the_command_line_sends_its_key(
     assert shop not in out + err + api.log.read_text()
 
 
-async def test_a_session_serves_what_cannot_send_a_key(
+async def test_session_authenticates_clients_that_cannot_send_a_key(
     fleet: Fleet, environment: dict[str, str], keys_file: Path
 ) -> None:
     api = await fleet.start_api("api,workers", environment=environment)
     async with client(api, bearer(KEYS["upload"])) as http:
         form = aiohttp.FormData()
         form.add_field("file", PHOTO.read_bytes(), filename=PHOTO.name)
-        async with http.post("/upload/", data=form) as answer:
-            photo_id = (await answer.json())["id"]
+        async with http.post("/upload/", data=form) as response:
+            photo_id = (await response.json())["id"]
     async with client(api) as browser:
         for body in ({}, {"key": "photo_no"}):
-            async with browser.post("/session", json=body) as answer:
-                assert answer.status == 401
-                assert "Set-Cookie" not in answer.headers
-        async with browser.post("/session", json={"key": KEYS["read"]}) as answer:
-            assert await answer.json() == {"name": "read-key", "scopes": ["read"]}
-            cookie = answer.headers["Set-Cookie"]
+            async with browser.post("/session", json=body) as response:
+                assert response.status == 401
+                assert "Set-Cookie" not in response.headers
+        async with browser.post("/session", json={"key": KEYS["read"]}) as response:
+            assert await response.json() == {"name": "read-key", "scopes": ["read"]}
+            cookie = response.headers["Set-Cookie"]
             assert "HttpOnly" in cookie
             assert "SameSite=Strict" in cookie
             assert "Secure" not in cookie
             assert KEYS["read"] not in cookie
         async with browser.ws_connect(f"/ws/{photo_id}") as socket:
             assert (await socket.receive_json())["type"] == "snapshot"
-        async with browser.get(f"/events/{photo_id}") as answer:
-            assert "photo.done" in await answer.text()
-        async with browser.get(f"/photos/{photo_id}/original") as answer:
-            assert await answer.read() == PHOTO.read_bytes()
-        async with browser.get("/queues") as answer:
-            assert answer.status == 403
+        async with browser.get(f"/events/{photo_id}") as response:
+            assert "photo.done" in await response.text()
+        async with browser.get(f"/photos/{photo_id}/original") as response:
+            assert await response.read() == PHOTO.read_bytes()
+        async with browser.get("/queues") as response:
+            assert response.status == 403
 
         await api.terminate()
         other = await fleet.start_api(environment=environment)  # a replica, or after a restart
         kept = {each.key: each.value for each in browser.cookie_jar if not each["secure"]}
         async with client(other) as http:
             http.cookie_jar.update_cookies(kept)
-            async with http.get("/photos") as answer:
-                assert answer.status == 200
+            async with http.get("/photos") as response:
+                assert response.status == 200
             keys_file.write_text(key_line("read-key", [Scope.READ], make_key()))
 
             async def ended() -> bool:
-                async with http.get("/photos") as answer:
-                    return answer.status == 401
+                async with http.get("/photos") as response:
+                    return response.status == 401
 
             await until(ended)  # with its key
 
@@ -200,23 +200,23 @@ async def test_a_session_ends_on_request_and_is_secure_behind_tls(
     api = await fleet.start_api(environment=environment)
     async with client(api) as browser:
         headers = {**bearer(KEYS["read"]), "X-Forwarded-Proto": "https"}
-        async with browser.post("/session", headers=headers) as answer:
-            assert "Secure" in answer.headers["Set-Cookie"]
-        async with browser.post("/session", headers=bearer(KEYS["read"])) as answer:
-            assert answer.status == 200
+        async with browser.post("/session", headers=headers) as response:
+            assert "Secure" in response.headers["Set-Cookie"]
+        async with browser.post("/session", headers=bearer(KEYS["read"])) as response:
+            assert response.status == 200
         kept = {each.key: each.value for each in browser.cookie_jar if not each["secure"]}
-        async with browser.get("/session") as answer:
-            assert (await answer.json())["name"] == "read-key"
-        async with browser.delete("/session") as answer:
-            assert answer.status == 204
-        async with browser.get("/session") as answer:
-            assert await answer.json() == {"name": None, "scopes": []}
+        async with browser.get("/session") as response:
+            assert (await response.json())["name"] == "read-key"
+        async with browser.delete("/session") as response:
+            assert response.status == 204
+        async with browser.get("/session") as response:
+            assert await response.json() == {"name": None, "scopes": []}
         browser.cookie_jar.update_cookies(kept)  # a copy does not help either
-        async with browser.get("/photos") as answer:
-            assert answer.status == 401
+        async with browser.get("/photos") as response:
+            assert response.status == 401
 
 
-async def test_keys_are_replaced_without_a_pause(
+async def test_keys_are_rotated_without_downtime(
     fleet: Fleet, environment: dict[str, str], keys_file: Path
 ) -> None:
     old, new = make_key(), make_key()
@@ -226,8 +226,8 @@ async def test_keys_are_replaced_without_a_pause(
     async with client(api) as http:
 
         async def accepted(key: str) -> bool:
-            async with http.get("/photos", headers=bearer(key)) as answer:
-                return answer.status == 200
+            async with http.get("/photos", headers=bearer(key)) as response:
+                return response.status == 200
 
         assert await accepted(old)
         keys_file.write_text("\n".join(lines))
@@ -245,7 +245,7 @@ async def test_keys_are_replaced_without_a_pause(
 PRESETS = '[doubting]\ngate = "hold"\ndetect = { review = 0.1, block = 0.9 }\n'
 
 
-async def test_the_timeline_names_who_reviewed(
+async def test_timeline_names_the_reviewer(
     fleet: Fleet, environment: dict[str, str], tmp_path: Path
 ) -> None:
     presets = tmp_path / "presets.toml"
@@ -265,15 +265,15 @@ async def test_the_timeline_names_who_reviewed(
         form = aiohttp.FormData()
         form.add_field("preset", "doubting")
         form.add_field("file", photo, filename="drum.jpg")
-        async with http.post("/upload/", data=form, headers=people["eve"]) as answer:
-            photo_id = (await answer.json())["id"]
-        async with http.get(f"/status/{photo_id}?wait=60", headers=people["eve"]) as answer:
-            assert (await answer.json())["status"] == "done"
+        async with http.post("/upload/", data=form, headers=people["eve"]) as response:
+            photo_id = (await response.json())["id"]
+        async with http.get(f"/status/{photo_id}?wait=60", headers=people["eve"]) as response:
+            assert (await response.json())["status"] == "done"
 
         async def decide(headers: Mapping[str, str], **body: str) -> Any:
-            async with http.post(f"/review/{photo_id}", json=body, headers=headers) as answer:
-                document = await answer.json()
-                return document["timeline"][-1]["by"] if answer.status == 200 else answer.status
+            async with http.post(f"/review/{photo_id}", json=body, headers=headers) as response:
+                document = await response.json()
+                return document["timeline"][-1]["by"] if response.status == 200 else response.status
 
         assert await decide(people["eve"], verdict="approve") == 403
         assert await decide(people["ada"], verdict="approve", by="eve") == "ada"
@@ -284,7 +284,7 @@ async def test_the_timeline_names_who_reviewed(
         assert await decide(program, verdict="approve", by="bob") == "bob (review-key)"
 
 
-async def test_the_documented_nginx_names_people(fleet: Fleet, tmp_path: Path) -> None:
+async def test_documented_nginx_passes_user_names(fleet: Fleet, tmp_path: Path) -> None:
     environment = {
         "PHOTO_TRUSTED_PROXIES": "127.0.0.1",
         "PHOTO_GROUP_SCOPES": "*=read;staff=review",
@@ -301,13 +301,15 @@ async def test_the_documented_nginx_names_people(fleet: Fleet, tmp_path: Path) -
         running_nginx(tmp_path / "nginx", port, f"location / {{ proxy_pass {api.url}; {lines} }}"),
         aiohttp.ClientSession(f"https://localhost:{port}") as http,
     ):
-        async with http.get("/session", headers=claims, ssl=False) as answer:
-            assert answer.status == 401
-        async with http.get("/session", headers={**claims, **ada}, ssl=False) as answer:
-            assert await answer.json() == {"name": "ada", "scopes": ["read"]}
+        async with http.get("/session", headers=claims, ssl=False) as response:
+            assert response.status == 401
+        async with http.get("/session", headers={**claims, **ada}, ssl=False) as response:
+            assert await response.json() == {"name": "ada", "scopes": ["read"]}
 
 
-async def test_a_made_key_works(fleet: Fleet, keys_file: Path, environment: dict[str, str]) -> None:
+async def test_generated_key_works(
+    fleet: Fleet, keys_file: Path, environment: dict[str, str]
+) -> None:
     keys_file.write_text(f"{keys_file.read_text()}\n")
     with keys_file.open("ab") as lines:  # as `>> api-keys` does
         process = await asyncio.create_subprocess_exec(
@@ -320,5 +322,8 @@ async def test_a_made_key_works(fleet: Fleet, keys_file: Path, environment: dict
     (key,) = re.findall(r"photo_\S+", err.decode())
     assert key not in keys_file.read_text()
     api = await fleet.start_api(environment=environment)
-    async with client(api, bearer(key)) as http, http.get("/session") as answer:
-        assert json.loads(await answer.text()) == {"name": "backup", "scopes": ["read", "operate"]}
+    async with client(api, bearer(key)) as http, http.get("/session") as response:
+        assert json.loads(await response.text()) == {
+            "name": "backup",
+            "scopes": ["read", "operate"],
+        }

@@ -43,18 +43,18 @@ def _entry(root: Path, document: dict[str, Any]) -> Path:
 
 
 async def _until_archived(root: Path, documents: Iterable[dict[str, Any]]) -> None:
-    async def all_marked() -> bool:
+    async def all_complete() -> bool:
         return all((_entry(root, d) / "status.json").exists() for d in documents)
 
-    await until(all_marked)
+    await until(all_complete)
 
 
 async def _until_handled(fleet: Fleet, processes: Iterable[RoleProcess], events: int) -> None:
     """Wait until the *processes* together have handled *events* events, including repeats."""
 
     async def handled(process: RoleProcess) -> float:
-        async with fleet.http.get(f"{process.url}/metrics") as answer:
-            text = await answer.text()
+        async with fleet.http.get(f"{process.url}/metrics") as response:
+            text = await response.text()
         pattern = r'^photo_subscriber_events_total\{result="(?:handled|repeated)",.*\} (.*)$'
         return sum(map(float, re.findall(pattern, text, flags=re.MULTILINE)))
 
@@ -76,9 +76,9 @@ async def _check(fleet: Fleet, api: RoleProcess, root: Path, document: dict[str,
     sums = {r["url"]: r["sha256"] for r in document["renditions"]}
     sums[document["links"]["original"]] = document["sha256"]
     for url, path in pairs.items():
-        async with fleet.http.get(f"{api.url}{url}") as answer:
-            assert answer.status == 200
-            served = await answer.read()
+        async with fleet.http.get(f"{api.url}{url}") as response:
+            assert response.status == 200
+            served = await response.read()
         assert path.read_bytes() == served
         assert sha256(served).hexdigest() == sums[url]
 
@@ -112,9 +112,9 @@ async def test_the_archive_is_complete_and_a_repeat_changes_no_file(
 async def _until_paused(fleet: Fleet, archive: RoleProcess, reason: str) -> None:
     async def paused() -> bool:
         with suppress(aiohttp.ClientError):  # while it starts
-            async with fleet.http.get(f"{archive.url}/readyz") as answer:
-                check = (await answer.json())["checks"].get("archive consumer", "")
-                return answer.status == 503 and "paused" in check and reason in check
+            async with fleet.http.get(f"{archive.url}/readyz") as response:
+                check = (await response.json())["checks"].get("archive consumer", "")
+                return response.status == 503 and "paused" in check and reason in check
         return False
 
     await until(paused)
@@ -138,7 +138,7 @@ async def test_nothing_is_archived_while_the_volume_is_missing(
     archive = await _start(fleet, root)
     first = await fleet.outcome(api, await fleet.upload(api, SMALL))
     await _until_archived(root, [first])
-    away = root.rename(root.with_name("away"))
+    moved = root.rename(root.with_name("away"))
     root.mkdir()  # the mount point
     await _until_paused(fleet, archive, f"{root.as_uri()} on ")
     second = await fleet.outcome(api, await fleet.upload(api, OTHER))
@@ -147,7 +147,7 @@ async def test_nothing_is_archived_while_the_volume_is_missing(
     assert (finding.verdict, "missing volume" in finding.remedy) == (Verdict.FAILED, True)
     assert list(root.iterdir()) == []
     root.rmdir()
-    away.rename(root)
+    moved.rename(root)
     await _until_archived(root, [first, second])
     await fleet.until_ready(archive)
 
@@ -208,8 +208,8 @@ async def test_an_archive_that_is_switched_on_later_is_completed(
 
     async def begin() -> tuple[int, dict[str, Any]]:
         body = {"action": "archive", "photos": {}}
-        async with fleet.http.post(f"{api.url}/jobs", json=body) as answer:
-            return answer.status, await answer.json()
+        async with fleet.http.post(f"{api.url}/jobs", json=body) as response:
+            return response.status, await response.json()
 
     api = await fleet.start_api("api,workers")
     document = await fleet.outcome(api, await fleet.upload(api, SMALL))
@@ -223,8 +223,8 @@ async def test_an_archive_that_is_switched_on_later_is_completed(
     assert (status, job["total"]) == (202, 1)
 
     async def ended() -> dict[str, Any] | None:
-        async with fleet.http.get(f"{api.url}/jobs/{job['id']}") as answer:
-            found: dict[str, Any] = await answer.json()
+        async with fleet.http.get(f"{api.url}/jobs/{job['id']}") as response:
+            found: dict[str, Any] = await response.json()
         return found if found["state"] == "done" else None
 
     assert (await until(ended))["done"] == 1

@@ -1,4 +1,4 @@
-"""A preset that lets only pictures with blurred faces be served, by real role processes."""
+"""A preset that serves only pictures with blurred faces, on real role processes."""
 
 import io
 from pathlib import Path
@@ -44,13 +44,13 @@ async def test_only_pictures_with_blurred_faces_are_served(
     assert document["placeholder"] is None
     assert all("-blurred?" in url for url in document["srcset"]["jpeg"].split(", "))
     for name in ("original", "640", "320", "640-watermarked"):
-        async with fleet.http.get(f"{api.url}/photos/{photo_id}/{name}") as answer:
-            assert (answer.status, (await answer.json())["code"]) == (403, "withheld"), name
+        async with fleet.http.get(f"{api.url}/photos/{photo_id}/{name}") as response:
+            assert (response.status, (await response.json())["code"]) == (403, "withheld"), name
     for rendition in document["renditions"]:
         assert rendition["receipt"]["privacy"]["found"] == {}
-        async with fleet.http.get(f"{api.url}{rendition['url']}") as answer:
-            assert answer.status == 200
-            with Image.open(io.BytesIO(await answer.read())) as image:
+        async with fleet.http.get(f"{api.url}{rendition['url']}") as response:
+            assert response.status == 200
+            with Image.open(io.BytesIO(await response.read())) as image:
                 assert faces_to_hide(image.convert("RGB"), 0.9).faces == ()
 
 
@@ -66,9 +66,9 @@ async def test_without_the_model_nothing_is_served(
         "PHOTO_RETRY_DELAYS_S": "0.1",
     }
     api = await fleet.start_api("api,workers", environment=environment)
-    told = [line for line in api.log.read_text().splitlines() if "stage.incomplete" in line]
-    assert len(told) == 1
-    assert "pip install 'photo-pipeline[detect]'" in told[0]
+    logged = [line for line in api.log.read_text().splitlines() if "stage.incomplete" in line]
+    assert len(logged) == 1
+    assert "pip install 'photo-pipeline[detect]'" in logged[0]
     photo_id = await fleet.upload(api, SAMPLES / "astronaut.jpg", preset="street")
 
     async def failed() -> bool:
@@ -80,5 +80,5 @@ async def test_without_the_model_nothing_is_served(
     assert document["error"]["stage"] == "detect"
     assert document["renditions"] == []
     for name in ("original", "640", "320", "640-watermarked"):
-        async with fleet.http.get(f"{api.url}/photos/{photo_id}/{name}") as answer:
-            assert answer.status == 403
+        async with fleet.http.get(f"{api.url}/photos/{photo_id}/{name}") as response:
+            assert response.status == 403

@@ -15,7 +15,9 @@ detect = false
 """
 
 
-async def test_renditions_are_signed_and_the_upload_is_judged(fleet: Fleet, tmp_path: Path) -> None:
+async def test_renditions_are_signed_and_the_upload_is_validated(
+    fleet: Fleet, tmp_path: Path
+) -> None:
     files = make_certificate(tmp_path / "ours")
     camera = make_certificate(tmp_path / "camera", "Example Camera")
     presets = tmp_path / "presets.toml"
@@ -41,20 +43,20 @@ async def test_renditions_are_signed_and_the_upload_is_judged(fleet: Fleet, tmp_
     assert kinds == {"1280": "embedded", "320": "sidecar", "1280-watermarked": "embedded"}
     for rendition in document["renditions"]:
         sidecar, receipt = b"", rendition["receipt"]["credentials"]
-        async with fleet.http.get(api.url + rendition["url"]) as answer:
-            picture = await answer.read()
+        async with fleet.http.get(api.url + rendition["url"]) as response:
+            picture = await response.read()
         if url := rendition["credentials"]["url"]:
-            async with fleet.http.get(api.url + url) as answer:
-                sidecar = await answer.read()
+            async with fleet.http.get(api.url + url) as response:
+                sidecar = await response.read()
             assert receipt["bytes"] == len(sidecar)
         assert receipt["parent"] == "dropped"
         verdict = judge(picture, "image/jpeg", files.root.read_text(), sidecar)
         assert verdict[:2] == ("Trusted", "valid")
-    async with fleet.http.get(f"{api.url}/readyz") as answer:
-        assert "content credentials" in (await answer.json())["expires"]
-    async with fleet.http.get(f"{api.url}/metrics") as answer:
+    async with fleet.http.get(f"{api.url}/readyz") as response:
+        assert "content credentials" in (await response.json())["expires"]
+    async with fleet.http.get(f"{api.url}/metrics") as response:
         metric = 'photo_certificate_expiration_timestamp_seconds{certificate="content credentials"}'
-        assert metric in await answer.text()
+        assert metric in await response.text()
 
 
 async def test_a_worker_does_not_start_with_an_expired_certificate(

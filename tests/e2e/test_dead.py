@@ -1,4 +1,4 @@
-"""A stage breaks in three ways over 30 photos, is mended, and every photo gets what it missed."""
+"""A stage fails in three ways over 30 photos; after the fix, a replay completes every photo."""
 
 import json
 from pathlib import Path
@@ -29,8 +29,8 @@ def _photos(folder: Path) -> list[Path]:
 async def _call(
     fleet: Fleet, api: RoleProcess, method: str, path: str, body: Json | None = None
 ) -> tuple[int, Json]:
-    async with fleet.http.request(method, f"{api.url}{path}", json=body) as answer:
-        return answer.status, await answer.json()
+    async with fleet.http.request(method, f"{api.url}{path}", json=body) as response:
+        return response.status, await response.json()
 
 
 async def _dead(fleet: Fleet, api: RoleProcess, query: str = "") -> Json:
@@ -50,7 +50,7 @@ async def _command(api: RoleProcess, *arguments: str) -> tuple[int, str, str]:
 
 
 @pytest.mark.timeout(400)
-async def test_what_died_is_understood_mended_and_replayed(
+async def test_dead_letters_are_diagnosed_fixed_and_replayed(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:
     api = await fleet.start_api("api,reconcile,watermark,detect", environment=HASTY)
@@ -76,7 +76,7 @@ async def test_what_died_is_understood_mended_and_replayed(
     for letter in found["items"]:
         assert letter["fingerprint"] in groups
         assert documents[letter["photo_id"]]["error"]["fingerprint"] == letter["fingerprint"]
-    await _a_file_tells_all(fleet, api, found["items"], documents)
+    await _check_case_files(fleet, api, found["items"], documents)
     await _listing_takes_nothing(fleet, api, space)
 
     (refusing,) = (f for f, g in groups.items() if g["error"]["code"] == "unreadable_image")
@@ -97,19 +97,19 @@ async def test_what_died_is_understood_mended_and_replayed(
     assert all(photo_id not in path.parts for path in space.files() if "renditions" in path.parts)
     assert await _waiting(fleet, api) == PHOTOS
 
-    status, answer = await _call(fleet, api, "POST", "/dead/replay", {"fingerprint": one})
-    assert (status, len(answer["replayed"]), answer["refused"]) == (202, 10, [])
+    status, response = await _call(fleet, api, "POST", "/dead/replay", {"fingerprint": one})
+    assert (status, len(response["replayed"]), response["refused"]) == (202, 10, [])
     await _all_done_with_their_history(fleet, api, found["items"], one, documents)
     assert await until(lambda: _is(fleet, api, PHOTOS - 10))
     assert {g["fingerprint"] for g in (await _dead(fleet, api))["groups"]} == {refusing, other}
-    status, answer = await _call(fleet, api, "POST", f"/dead/{answer['replayed'][0]}/replay")
-    assert (status, answer["code"]) == (409, "dead_letter_closed")
+    status, response = await _call(fleet, api, "POST", f"/dead/{response['replayed'][0]}/replay")
+    assert (status, response["code"]) == (409, "dead_letter_closed")
 
     await _over_the_command_line(fleet, api, refusing, other)
     await _all_done_with_their_history(fleet, api, found["items"], other, documents)
     assert await until(lambda: _is(fleet, api, 9))
-    status, answer = await _call(fleet, api, "POST", "/dead/discard", {"fingerprint": refusing})
-    assert (status, len(answer["discarded"]), answer["more"]) == (200, 9, False)
+    status, response = await _call(fleet, api, "POST", "/dead/discard", {"fingerprint": refusing})
+    assert (status, len(response["discarded"]), response["more"]) == (200, 9, False)
     assert await until(lambda: _is(fleet, api, 0))
     assert (await _dead(fleet, api))["items"] == []
     assert await mended.terminate() == 0
@@ -119,7 +119,7 @@ async def _is(fleet: Fleet, api: RoleProcess, waiting: int) -> bool:
     return await _waiting(fleet, api) == waiting
 
 
-async def _a_file_tells_all(
+async def _check_case_files(
     fleet: Fleet, api: RoleProcess, letters: list[Json], documents: dict[str, Json]
 ) -> None:
     letter = next(x for x in letters if x["error"]["code"] == "unexpected_error")
@@ -136,7 +136,7 @@ async def _a_file_tells_all(
 
 
 async def _listing_takes_nothing(fleet: Fleet, api: RoleProcess, space: Space) -> None:
-    """Every message is where it was, and was delivered to nobody."""
+    """Check that listing has neither moved nor delivered any message."""
     pages, query = 0, "?limit=7"
     while query:
         page = await _dead(fleet, api, query)

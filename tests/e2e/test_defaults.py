@@ -1,4 +1,4 @@
-"""New installations are closed by default; those of earlier releases go on as before."""
+"""New installations are closed by default; older ones keep the legacy defaults."""
 
 import asyncio
 import json
@@ -20,7 +20,7 @@ REBOUND = {"Host": "rebinding.example"}
 
 @pytest.fixture
 async def earlier(database: Database) -> None:
-    """Leave what release 0.1.0 leaves in the database of an installation without photos."""
+    """Write the database of a release 0.1.0 installation without photos."""
     await database["photos"].create_index("status")
 
 
@@ -32,14 +32,14 @@ async def _check(space: Space, environment: dict[str, str]) -> tuple[str, str]:
     return found["verdict"], f"{found['text']} {found['remedy']}"
 
 
-async def _answers(address: str, path: str = "/metrics", **headers: str) -> int | None:
-    """Return the status of an answer at *address*, or None if nothing listens there."""
+async def _status(address: str, path: str = "/metrics", **headers: str) -> int | None:
+    """Return the response status at *address*, or None if nothing listens there."""
     try:
         async with (
             aiohttp.ClientSession() as http,
-            http.get(f"http://{address}{path}", headers=headers) as answer,
+            http.get(f"http://{address}{path}", headers=headers) as response,
         ):
-            return answer.status
+            return response.status
     except aiohttp.ClientConnectorError:
         return None
 
@@ -49,7 +49,7 @@ def _probe_port(api: RoleProcess) -> int:
     return next(int(line["port"]) for line in lines if line["event"] == "probes.listening")
 
 
-async def test_a_new_installation_is_open_only_where_somebody_says_so(
+async def test_new_installation_is_open_only_by_explicit_setting(
     fleet: Fleet, space: Space
 ) -> None:
     verdict, text = await _check(space, OUTSIDE)
@@ -62,41 +62,41 @@ async def test_a_new_installation_is_open_only_where_somebody_says_so(
 
     api = await fleet.start_api(environment=ALLOWED)
     port = _probe_port(api)
-    assert await _answers(f"127.0.0.1:{port}") == 200
-    assert await _answers(f"127.0.0.2:{port}") is None
-    assert await _answers(api.url.removeprefix("http://"), "/photos", **REBOUND) == 403
-    assert await _answers(api.url.removeprefix("http://"), "/photos", Host="api") == 200
+    assert await _status(f"127.0.0.1:{port}") == 200
+    assert await _status(f"127.0.0.2:{port}") is None
+    assert await _status(api.url.removeprefix("http://"), "/photos", **REBOUND) == 403
+    assert await _status(api.url.removeprefix("http://"), "/photos", Host="api") == 200
     assert "defaults.earlier" not in api.log.read_text()
 
 
 @pytest.mark.usefixtures("earlier")
-async def test_an_earlier_installation_goes_on_and_is_told(
+async def test_earlier_installation_keeps_legacy_defaults_and_warns(
     fleet: Fleet, space: Space, page: Page
 ) -> None:
     api = await fleet.start_api(environment=OUTSIDE)
     address = api.url.removeprefix("http://")
-    assert await _answers(address, "/photos", **REBOUND) == 200
-    assert await _answers(f"127.0.0.2:{_probe_port(api)}") == 200
+    assert await _status(address, "/photos", **REBOUND) == 200
+    assert await _status(f"127.0.0.2:{_probe_port(api)}") == 200
     log = api.log.read_text()
     assert log.count("defaults.earlier") == 1
-    async with fleet.http.get(f"{api.url}/session") as answer:
-        notice = (await answer.json())["notice"]
+    async with fleet.http.get(f"{api.url}/session") as response:
+        notice = (await response.json())["notice"]
     verdict, text = await _check(space, OUTSIDE)
     assert verdict == "warning"
     await page.goto(api.url)
     await expect(page.get_by_text(notice)).to_be_visible()
-    for said in (log, notice, text):
-        assert "PHOTO_STRICT_DEFAULTS=yes" in said
-    for said in (log, text):
-        assert "without a key" in said
+    for output in (log, notice, text):
+        assert "PHOTO_STRICT_DEFAULTS=yes" in output
+    for output in (log, text):
+        assert "without a key" in output
 
     strict = ALLOWED | {"PHOTO_STRICT_DEFAULTS": "yes"}
     adopted = await fleet.start_api(environment=strict)
     address = adopted.url.removeprefix("http://")
-    assert await _answers(address, "/photos", **REBOUND) == 403
-    assert await _answers(f"127.0.0.2:{_probe_port(adopted)}") is None
-    async with fleet.http.get(f"{adopted.url}/session") as answer:
-        assert "notice" not in await answer.json()
+    assert await _status(address, "/photos", **REBOUND) == 403
+    assert await _status(f"127.0.0.2:{_probe_port(adopted)}") is None
+    async with fleet.http.get(f"{adopted.url}/session") as response:
+        assert "notice" not in await response.json()
 
 
 @pytest.mark.usefixtures("earlier")
@@ -107,6 +107,6 @@ async def test_with_keys_only_operators_read_the_notice(fleet: Fleet) -> None:
     seen = {}
     for scope, key in keys.items():
         headers = {"Authorization": f"Bearer {key}"}
-        async with fleet.http.get(f"{api.url}/session", headers=headers) as answer:
-            seen[scope] = "notice" in await answer.json()
+        async with fleet.http.get(f"{api.url}/session", headers=headers) as response:
+            seen[scope] = "notice" in await response.json()
     assert seen == {Scope.READ: False, Scope.OPERATE: True}

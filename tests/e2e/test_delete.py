@@ -1,4 +1,4 @@
-"""A deleted photo is gone, whatever is at work on it."""
+"""A deleted photo stays deleted, whatever is processing it."""
 
 import asyncio
 import json
@@ -24,15 +24,15 @@ WEBHOOK_SECRET = "whsec_c2VjcmV0IG9mIDI0IHJhbmRvbSBieXRl"  # noqa: S105
 
 @pytest.fixture
 async def receiver() -> AsyncIterator[Receiver]:
-    """A webhook receiver that the service may not call, because it is on the loopback network."""
+    """Run a webhook receiver on the loopback network, which the service may not call."""
     async with receiving() as receiver:
         yield receiver
 
 
 async def _delete(fleet: Fleet, api: RoleProcess, photo_id: str) -> None:
-    async with fleet.http.delete(f"{api.url}/photos/{photo_id}") as answer:
-        assert answer.status == 202
-        assert await answer.json() == {"id": photo_id, "status": "deleted"}
+    async with fleet.http.delete(f"{api.url}/photos/{photo_id}") as response:
+        assert response.status == 202
+        assert await response.json() == {"id": photo_id, "status": "deleted"}
 
 
 async def _until_erased(space: Space) -> None:
@@ -93,25 +93,25 @@ async def test_a_done_photo_is_deleted_with_every_byte(fleet: Fleet, space: Spac
     assert (stone["placeholder"], stone["detection"], stone["srcset"]) == (None, None, {})
     assert await _frames(fleet, api, photo_id, done["revision"]) == ["photo.deleted"]
     for name in ("original", "640", "nothing"):
-        async with fleet.http.get(f"{api.url}/photos/{photo_id}/{name}") as answer:
-            assert answer.status == 410
-            assert (await answer.json())["code"] == "photo_deleted"
+        async with fleet.http.get(f"{api.url}/photos/{photo_id}/{name}") as response:
+            assert response.status == 410
+            assert (await response.json())["code"] == "photo_deleted"
     await _delete(fleet, api, photo_id)
     assert await fleet.status(api, photo_id) == stone
-    async with fleet.http.get(f"{api.url}/photos") as answer:
-        assert (await answer.json())["items"] == []
-    async with fleet.http.get(f"{api.url}/photos", params={"status": "deleted"}) as answer:
-        assert [item["id"] for item in (await answer.json())["items"]] == [photo_id]
+    async with fleet.http.get(f"{api.url}/photos") as response:
+        assert (await response.json())["items"] == []
+    async with fleet.http.get(f"{api.url}/photos", params={"status": "deleted"}) as response:
+        assert [item["id"] for item in (await response.json())["items"]] == [photo_id]
 
 
 async def test_an_unknown_photo_cannot_be_deleted(fleet: Fleet) -> None:
     api = await fleet.start_api()
-    async with fleet.http.delete(f"{api.url}/photos/nothing/") as answer:
-        assert answer.status == 404
-        assert (await answer.json())["code"] == "unknown_photo"
+    async with fleet.http.delete(f"{api.url}/photos/nothing/") as response:
+        assert response.status == 404
+        assert (await response.json())["code"] == "unknown_photo"
 
 
-async def test_a_photo_deleted_while_it_waits_is_never_begun(fleet: Fleet, space: Space) -> None:
+async def test_photo_deleted_while_queued_is_never_started(fleet: Fleet, space: Space) -> None:
     async with watching_outcomes(space) as watcher:
         api = await fleet.start_api()
         photo_id = await fleet.upload(api, PHOTO)
@@ -131,8 +131,8 @@ async def _until_attempts(fleet: Fleet, role: RoleProcess, stage: str, result: s
     wanted = f'photo_stage_attempts_total{{result="{result}",stage="{stage}"}} 1.0'
 
     async def counted() -> bool:
-        async with fleet.http.get(f"{role.url}/metrics") as answer:
-            return wanted in await answer.text()
+        async with fleet.http.get(f"{role.url}/metrics") as response:
+            return wanted in await response.text()
 
     await until(counted)
 
@@ -140,7 +140,7 @@ async def _until_attempts(fleet: Fleet, role: RoleProcess, stage: str, result: s
 async def _begun(
     fleet: Fleet, api: RoleProcess, stage: str, role: RoleProcess
 ) -> tuple[str, list[psutil.Process]]:
-    """Return a photo that the stage is at work on, and the stage's processes, held there."""
+    """Return a photo that the stage is processing, and the stage's suspended processes."""
     held = psutil.Process(role.pid).children(recursive=True)
     assert held
     for process in held:
@@ -164,9 +164,7 @@ async def _nothing_follows(
     assert await _frames(fleet, api, stone["id"], revision - 1) == ["photo.deleted"]
 
 
-async def test_a_photo_deleted_while_a_stage_is_at_work_stays_deleted(
-    fleet: Fleet, space: Space
-) -> None:
+async def test_photo_deleted_during_a_stage_stays_deleted(fleet: Fleet, space: Space) -> None:
     async with watching_outcomes(space) as watcher:
         api = await fleet.start_api()
         roles = {stage: await fleet.start(stage, forked=False) for stage in STAGES}
@@ -178,7 +176,7 @@ async def test_a_photo_deleted_while_a_stage_is_at_work_stays_deleted(
         events = await watcher.events()
         assert [event.type for event in events] == ["photo.deleted"] * 2 * len(STAGES)
         assert len({event.photo_id for event in events}) == len(events)
-        # Nobody handles the events here, and no work is left.
+        # No subscriber runs here, and no work is left.
         subscribers = {f"{space.prefix}processed_images.{name}" for name in SUBSCRIBERS}
         assert set(await watcher.left()) == subscribers
 
@@ -193,7 +191,7 @@ async def _delete_and_go_on(
     assert (await asyncio.wait_for(follower, 10))[-1] == "photo.deleted"
     stone = await fleet.status(api, photo_id)
     for process in held:
-        process.resume()  # it finishes its work, and finds that nobody wants it
+        process.resume()  # it finishes its work, and finds that the photo is deleted
     await _until_attempts(fleet, role, stage, "obsolete")
     await _nothing_follows(fleet, api, space, stone)
 
@@ -214,10 +212,10 @@ async def _delete_and_kill(
     return again
 
 
-async def test_a_whole_process_that_sleeps_through_the_deletion_changes_nothing(
+async def test_process_suspended_during_the_deletion_changes_nothing(
     fleet: Fleet, space: Space
 ) -> None:
-    """Longer than the broker waits for its heartbeats is not needed: the message is its own."""
+    """The process keeps its message, so the pause need not exceed the heartbeat timeout."""
     api = await fleet.start_api("api,watermark,detect")
     role = await fleet.start("resize", forked=False)
     photo_id, held = await _begun(fleet, api, "resize", role)
@@ -232,24 +230,24 @@ async def test_a_whole_process_that_sleeps_through_the_deletion_changes_nothing(
     await _nothing_follows(fleet, api, space, stone)
 
 
-async def test_server_sent_events_tell_the_deletion_and_then_end(fleet: Fleet) -> None:
+async def test_server_sent_events_report_the_deletion_and_end(fleet: Fleet) -> None:
     api = await fleet.start_api()
     photo_id = await fleet.upload(api, PHOTO)
     url = f"{api.url}/events/{photo_id}"
-    async with fleet.http.get(url, timeout=aiohttp.ClientTimeout(30)) as answer:
-        assert answer.content_type == "text/event-stream"
-        assert answer.headers["X-Request-ID"]
-        first = [await answer.content.readline() for _ in range(4)]
+    async with fleet.http.get(url, timeout=aiohttp.ClientTimeout(30)) as response:
+        assert response.content_type == "text/event-stream"
+        assert response.headers["X-Request-ID"]
+        first = [await response.content.readline() for _ in range(4)]
         assert first[0].startswith(b"retry: ")
         assert first[1] == b"id: 1\n"
         assert json.loads(first[2].removeprefix(b"data: "))["type"] == "snapshot"
         await _delete(fleet, api, photo_id)
-        rest = await answer.content.read()
+        rest = await response.content.read()
         assert rest.startswith(b"id: 2\n")
         assert b'"photo.deleted"' in rest
-    async with fleet.http.get(url, headers={"Last-Event-ID": "1"}) as answer:
-        assert b"\nid: 2\n" in await answer.read()
-    async with fleet.http.get(url, headers={"Last-Event-ID": "2"}) as answer:
-        assert answer.status == 204
-    async with fleet.http.get(url, headers={"Last-Event-ID": "3"}) as answer:
-        assert answer.status == 400
+    async with fleet.http.get(url, headers={"Last-Event-ID": "1"}) as response:
+        assert b"\nid: 2\n" in await response.read()
+    async with fleet.http.get(url, headers={"Last-Event-ID": "2"}) as response:
+        assert response.status == 204
+    async with fleet.http.get(url, headers={"Last-Event-ID": "3"}) as response:
+        assert response.status == 400

@@ -1,4 +1,4 @@
-"""The demo, as somebody sees it who tries the project for the first time."""
+"""The demo, as a first-time user sees it."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""The commands of the pages, run as written."""
+"""The commands of the manual, run as written."""
 
 import asyncio
 import json

@@ -55,12 +55,12 @@ async def url(parts: dict[str, bytes]) -> AsyncIterator[str]:
 
 
 @pytest.mark.parametrize("path", ["/docs", "/docs/"])
-async def test_shows_every_operation_and_asks_no_other_host(
+async def test_shows_every_operation_and_contacts_no_other_host(
     url: str, page: Page, seen: Seen, path: str
 ) -> None:
-    answer = await page.goto(url + path)
-    assert answer is not None
-    assert "script-src 'self';" in answer.headers["content-security-policy"]
+    response = await page.goto(url + path)
+    assert response is not None
+    assert "script-src 'self';" in response.headers["content-security-policy"]
     contract = await (await page.request.get(f"{url}/openapi.json")).json()
     operations = [path[method] for path in contract["paths"].values() for method in path]
     assert len(operations) > 30
@@ -71,7 +71,7 @@ async def test_shows_every_operation_and_asks_no_other_host(
     assert seen == Seen(hosts={urlsplit(url).netloc})
 
 
-async def test_tries_an_upload_out(
+async def test_try_it_out_sends_an_upload(
     url: str, page: Page, seen: Seen, parts: dict[str, bytes]
 ) -> None:
     await show_only(page, "/upload/")
@@ -84,9 +84,9 @@ async def test_tries_an_upload_out(
     await expect(chooser).to_be_visible()
     await chooser.set_input_files({"name": "a.png", "mimeType": "image/png", "buffer": PIXEL})
     await upload.get_by_role("button", name="Execute").click()
-    answer = upload.locator(".live-responses-table tbody .response-col_status")
-    await expect(answer).to_contain_text("202")
-    # What the form is filled with by itself must mean the same as nothing.
+    response = upload.locator(".live-responses-table tbody .response-col_status")
+    await expect(response).to_contain_text("202")
+    # The form's prefilled values must be equivalent to empty ones.
     assert parts.pop("file") == PIXEL
     filled = {name: value for name, value in parts.items() if value}
     assert filled == {"preset": b"default", "metadata": b"{}", "background": b"false"}
@@ -117,13 +117,13 @@ async def test_authorize_sends_the_key(fleet: Fleet, page: Page) -> None:
     listing = page.locator("#operations-photos-listPhotos")
     await listing.locator(".opblock-summary-control").click()
     await listing.get_by_role("button", name="Try it out").click()
-    answer = listing.locator(".live-responses-table tbody .response-col_status")
+    response = listing.locator(".live-responses-table tbody .response-col_status")
     await listing.get_by_role("button", name="Execute").click()
-    await expect(answer).to_contain_text("401")
+    await expect(response).to_contain_text("401")
     await page.locator(".auth-wrapper .btn.authorize").click()
     dialog = page.locator(".dialog-ux")
     await dialog.get_by_label("auth-bearer-value").fill(key)
     await dialog.get_by_role("button", name="Apply credentials").first.click()
     await dialog.get_by_role("button", name="Close").first.click()
     await listing.get_by_role("button", name="Execute").click()
-    await expect(answer).to_contain_text("200")
+    await expect(response).to_contain_text("200")

@@ -55,7 +55,7 @@ async def _doubling(space: Space) -> AsyncIterator[list[str]]:
     [(["workers"], 1), (["resize,detect", "watermark"], len(PIPELINE))],
     ids=["fused", "separate"],
 )
-async def test_every_message_twice_and_in_parallel_makes_one_outcome_and_one_set_of_bytes(
+async def test_duplicate_deliveries_produce_one_outcome_and_one_set_of_files(
     fleet: Fleet, space: Space, roles: list[str], messages: int
 ) -> None:
     api = await fleet.start_api("api")
@@ -66,8 +66,8 @@ async def test_every_message_twice_and_in_parallel_makes_one_outcome_and_one_set
         documents = await fleet.outcomes(api, ids)
 
         async def at_rest() -> bool:
-            async with fleet.http.get(f"{api.url}/queues") as answer:
-                stages = (await answer.json())["stages"]
+            async with fleet.http.get(f"{api.url}/queues") as response:
+                stages = (await response.json())["stages"]
             return not any(row["ready"] + row["running"] for row in stages)
 
         await until(at_rest)

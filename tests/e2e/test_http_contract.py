@@ -1,6 +1,6 @@
-"""Every answer that the OpenAPI document promises, provoked; each is checked as it comes.
+"""Provoke every response that the OpenAPI document lists, and validate each.
 
-The check itself hangs on the client of every ``Fleet``: see ``support.http_contract``.
+The client of every ``Fleet`` does the validation: see ``support.http_contract``.
 """
 
 import asyncio
@@ -13,7 +13,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 
-from support.http_contract import Answered, HttpContract, http_contract
+from support.http_contract import HttpContract, RecordedResponse, http_contract
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
@@ -38,12 +38,12 @@ UNPROVOKED = {
     ("getRendition", 302): "likewise",
     ("getReviewedPicture", 302): "likewise",
 }
-"""What is promised and not provoked here, with the reason; nor is 500, which is a bug."""
+"""Documented responses that are not provoked here, with the reason; nor is 500, which is a bug."""
 
 
 @dataclass(frozen=True, slots=True)
 class Case:
-    """A request and the status with which it must be answered; ``{done}`` is a photo's id."""
+    """A request and its expected status; ``{done}`` is a photo's id."""
 
     status: int
     path: str
@@ -67,7 +67,7 @@ FILES = [
 
 DECIDE = "/review/{gated}"
 RERUN = "/photos/{done}/reprocess"
-KNOWN = b'{"label": "spam", "pictures": [{"hash": "9c3a5f1e07d2b648"}]}'
+BLOCKED = b'{"label": "spam", "pictures": [{"hash": "9c3a5f1e07d2b648"}]}'
 
 FOREIGN = {"Origin": "https://other.example"}
 FOREIGN_PAGE = [
@@ -119,7 +119,7 @@ CASES = [
     Case(409, "/review/{shut}", method="POST", body=b'{"verdict": "approve", "by": "ada"}'),
     Case(412, DECIDE, {"If-Match": '"1"'}, "POST", b'{"verdict": "approve", "by": "ada"}'),
     Case(410, "/review/{deleted}", method="POST", body=b'{"verdict": "reject", "by": "ada"}'),
-    Case(200, "/known", method="POST", body=KNOWN),
+    Case(200, "/known", method="POST", body=BLOCKED),
     Case(400, "/known", method="POST", body=b"{}"),
     Case(413, "/known", method="POST", body=b" " * 1_000_001),
     Case(200, "/known?limit=1"),
@@ -223,7 +223,7 @@ UPLOADS: list[tuple[int, bytes, Mapping[str, str]]] = [
 ]
 
 
-async def test_every_answer_that_is_promised_is_given(
+async def test_every_documented_response_is_provoked(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:
     contract = http_contract()
@@ -259,8 +259,8 @@ async def test_every_answer_that_is_promised_is_given(
     await _ask(fleet, api, Case(202, "/photos/{deleted}", method="DELETE"), ids)
     next(path for path in space.files() if ids["lost"] in path.parts).unlink()
     chosen = {"photos": {"ids": [ids["done"]]}}
-    async with fleet.http.post(f"{api.url}/downloads", json=chosen) as answer:
-        ids["download"] = (await answer.json())["url"].rpartition("/")[2]
+    async with fleet.http.post(f"{api.url}/downloads", json=chosen) as response:
+        ids["download"] = (await response.json())["url"].rpartition("/")[2]
     for case in CASES:
         await _ask(fleet, api, case, ids)
     for case in _under_a_foreign_name(contract):
@@ -272,7 +272,7 @@ async def test_every_answer_that_is_promised_is_given(
 
 
 def _under_a_foreign_name(contract: HttpContract) -> Iterator[Case]:
-    """Yield each call so far that an API without keys refuses if it has another name."""
+    """Yield each call so far that an API without keys refuses for a foreign ``Host``."""
     provoked = {operation for operation, _ in contract.seen}
     for path, item in contract.document["paths"].items():
         for method, operation in item.items():
@@ -288,14 +288,14 @@ async def _ask(fleet: Fleet, api: RoleProcess, case: Case, ids: Mapping[str, str
         body = body.replace(name[0], ids[name[1].decode()].encode())
     async with fleet.http.request(
         case.method, url, headers=case.headers, data=body, allow_redirects=False
-    ) as answer:
-        assert answer.status == case.status, (case, await answer.text(errors="replace"))
+    ) as response:
+        assert response.status == case.status, (case, await response.text(errors="replace"))
 
 
 async def _letters(fleet: Fleet, api: RoleProcess, count: int) -> dict[str, str] | None:
     """Return the ids of the dead letters by photo, once there are *count*."""
-    async with fleet.http.get(f"{api.url}/dead") as answer:
-        items = (await answer.json())["items"]
+    async with fleet.http.get(f"{api.url}/dead") as response:
+        items = (await response.json())["items"]
     return {each["photo_id"]: each["id"] for each in items} if len(items) == count else None
 
 
@@ -304,15 +304,15 @@ async def _upload(fleet: Fleet, api: RoleProcess, content: bytes, fields: Mappin
     for name, value in fields.items():
         form.add_field(name, value)
     form.add_field("file", io.BytesIO(content), filename="photo.jpg")
-    async with fleet.http.post(f"{api.url}/upload/", data=form) as answer:
-        return answer.status
+    async with fleet.http.post(f"{api.url}/upload/", data=form) as response:
+        return response.status
 
 
 async def _truncated(fleet: Fleet, api: RoleProcess) -> str:
     form = aiohttp.FormData()
     form.add_field("file", io.BytesIO(PHOTO.read_bytes()[:20_000]), filename="photo.jpg")
-    async with fleet.http.post(f"{api.url}/upload/", data=form) as answer:
-        return str((await answer.json())["id"])
+    async with fleet.http.post(f"{api.url}/upload/", data=form) as response:
+        return str((await response.json())["id"])
 
 
 async def _without_the_database(fleet: Fleet) -> None:
@@ -320,8 +320,8 @@ async def _without_the_database(fleet: Fleet) -> None:
 
     async def listening() -> bool:
         try:
-            async with fleet.http.get(f"{api.url}/healthz") as answer:
-                return answer.status == 200
+            async with fleet.http.get(f"{api.url}/healthz") as response:
+                return response.status == 200
         except aiohttp.ClientConnectorError:
             return False
 
@@ -354,7 +354,7 @@ async def _without_the_database(fleet: Fleet) -> None:
     cases += [Case(503, "/review/a", method="POST", body=body)]
     paths = ("/photos/a", "/known/a", "/known?label=a")
     cases += [Case(503, path, method="DELETE") for path in paths]
-    cases += [Case(503, "/known", method="POST", body=KNOWN)]
+    cases += [Case(503, "/known", method="POST", body=BLOCKED)]
     cases += [Case(503, "/downloads/a")]
     body = b'{"photos": {"ids": ["a"]}}'
     cases += [
@@ -382,20 +382,26 @@ def _check_complete(contract: HttpContract) -> None:
 
 
 @pytest.mark.parametrize(
-    ("answer", "complaint"),
+    ("response", "complaint"),
     [
-        (Answered(418, {}, "text/plain", b"tea"), "does not describe 418"),
-        (Answered(200, {}, "application/json", b"{}"), "X-Request-ID"),
-        (Answered(200, {"X-Request-ID": "1"}, "text/html", b"<p>"), "does not describe text/html"),
-        (Answered(200, {"X-Request-ID": "1"}, "application/json", b"{}"), "required property"),
+        (RecordedResponse(418, {}, "text/plain", b"tea"), "does not describe 418"),
+        (RecordedResponse(200, {}, "application/json", b"{}"), "X-Request-ID"),
         (
-            Answered(
+            RecordedResponse(200, {"X-Request-ID": "1"}, "text/html", b"<p>"),
+            "does not describe text/html",
+        ),
+        (
+            RecordedResponse(200, {"X-Request-ID": "1"}, "application/json", b"{}"),
+            "required property",
+        ),
+        (
+            RecordedResponse(
                 200, {"X-Request-ID": "1"}, "application/json", b'{"status": "ok", "more": 1}'
             ),
             "Additional properties",
         ),
     ],
 )
-def test_what_is_not_promised_is_found(answer: Answered, complaint: str) -> None:
+def test_undocumented_responses_are_detected(response: RecordedResponse, complaint: str) -> None:
     with pytest.raises(AssertionError, match=complaint):
-        http_contract().check("GET", "/healthz", answer)
+        http_contract().check("GET", "/healthz", response)

@@ -25,8 +25,8 @@ def _form(data: bytes = PHOTO.read_bytes()) -> aiohttp.FormData:
 
 
 @dataclass
-class Answers:
-    """The answers to uploads under one key."""
+class Uploads:
+    """The responses to uploads under one key."""
 
     fleet: Fleet
     key: str
@@ -35,11 +35,11 @@ class Answers:
     async def upload(self, api: RoleProcess, data: Any = None) -> tuple[int, Mapping[str, Any]]:
         headers = {"Idempotency-Key": self.key, **({} if data is None else BOUNDARY)}
         url = f"{api.url}/upload/"
-        async with self.fleet.http.post(url, data=data or _form(), headers=headers) as answer:
-            body = await answer.json()
-            replayed = answer.headers.get("Idempotency-Replayed") == "true"
-            self.seen.append((answer.status, body.get("id") or body["code"], replayed))
-            return answer.status, body
+        async with self.fleet.http.post(url, data=data or _form(), headers=headers) as response:
+            body = await response.json()
+            replayed = response.headers.get("Idempotency-Replayed") == "true"
+            self.seen.append((response.status, body.get("id") or body["code"], replayed))
+            return response.status, body
 
     async def accepted(self, api: RoleProcess) -> str:
         """Upload once; return the photo's id."""
@@ -63,25 +63,25 @@ def _originals(space: Space) -> list[str]:
 
 
 @pytest.mark.usefixtures("photos_in_files")
-async def test_one_photo_of_many_uploads_under_one_key(fleet: Fleet, space: Space) -> None:
+async def test_uploads_under_one_key_create_one_photo(fleet: Fleet, space: Space) -> None:
     full = {"PHOTO_STORAGE_RESERVE_BYTES": f"{2**60}"}
     one, other, another = await asyncio.gather(
         fleet.start_api("api,workers"), fleet.start_api(), fleet.start_api(environment=full)
     )
-    async with fleet.http.post(f"{another.url}/upload/", data=_form()) as answer:
-        problem = await answer.json()
-        assert (answer.status, problem["code"]) == (503, "storage_full")
+    async with fleet.http.post(f"{another.url}/upload/", data=_form()) as response:
+        problem = await response.json()
+        assert (response.status, problem["code"]) == (503, "storage_full")
         _, _, advice = problem["detail"].partition(" GB free, and ")
         assert advice.endswith("make room, or change PHOTO_STORAGE_RESERVE_BYTES")
-    async with fleet.http.get(f"{another.url}/readyz") as answer:
-        assert answer.status == 200
-        assert (await answer.json())["checks"]["uploads"].endswith(advice)
+    async with fleet.http.get(f"{another.url}/readyz") as response:
+        assert response.status == 200
+        assert (await response.json())["checks"]["uploads"].endswith(advice)
     assert advice in another.log.read_text()
     assert space.files() == []
-    answers = Answers(fleet, "parallel")
-    ids = await asyncio.gather(*(answers.accepted(api) for api in (one, other) for _ in range(10)))
+    uploads = Uploads(fleet, "parallel")
+    ids = await asyncio.gather(*(uploads.accepted(api) for api in (one, other) for _ in range(10)))
     assert len(set(ids)) == 1
-    assert [replayed for _, _, replayed in answers.seen].count(False) == 1, "accepted twice"
+    assert [replayed for _, _, replayed in uploads.seen].count(False) == 1, "accepted twice"
     document = await fleet.outcome(one, ids[0])
     assert document["status"] == "done"
     assert [entry["type"] for entry in document["timeline"]].count("photo.done") == 1
@@ -92,17 +92,19 @@ async def test_one_photo_of_many_uploads_under_one_key(fleet: Fleet, space: Spac
     for api in (one, other):
         form = _form((SAMPLES / "rocket-adobe-rgb.jpg").read_bytes())
         headers = {"Idempotency-Key": "parallel"}
-        async with fleet.http.post(f"{api.url}/upload/", data=form, headers=headers) as answer:
-            assert answer.status == 422
-            assert (await answer.json())["code"] == "idempotency_key_reused"
+        async with fleet.http.post(f"{api.url}/upload/", data=form, headers=headers) as response:
+            assert response.status == 422
+            assert (await response.json())["code"] == "idempotency_key_reused"
     for key in ("", '""', "x" * 256, '"open', "caf\xe9"):
         headers = {"Idempotency-Key": key}
-        async with fleet.http.post(f"{one.url}/upload/", data=_form(), headers=headers) as answer:
-            assert (answer.status, (await answer.json())["code"]) == (400, "invalid_request"), key
-    # A repeat after the deletion has the same answer, and does not create the photo again.
-    async with fleet.http.delete(f"{one.url}/photos/{ids[0]}") as answer:
-        assert answer.status == 202
-    assert await answers.accepted(other) == ids[0]
+        async with fleet.http.post(f"{one.url}/upload/", data=_form(), headers=headers) as response:
+            assert (response.status, (await response.json())["code"]) == (400, "invalid_request"), (
+                key
+            )
+    # A repeat after the deletion has the same response, and does not create the photo again.
+    async with fleet.http.delete(f"{one.url}/photos/{ids[0]}") as response:
+        assert response.status == 202
+    assert await uploads.accepted(other) == ids[0]
     assert (await fleet.status(other, ids[0]))["status"] == "deleted"
     assert len(await _photos(space)) == 1
 
@@ -113,7 +115,7 @@ async def test_a_replica_is_killed_in_the_middle_of_an_upload(fleet: Fleet, spac
     victim, other = await asyncio.gather(
         fleet.start_api(environment=only_one), fleet.start_api("api,workers")
     )
-    answers = Answers(fleet, "killed")
+    uploads = Uploads(fleet, "killed")
 
     async def endless() -> AsyncIterator[bytes]:
         yield HEAD + PHOTO.read_bytes()
@@ -121,20 +123,20 @@ async def test_a_replica_is_killed_in_the_middle_of_an_upload(fleet: Fleet, spac
             yield bytes(1024)
             await asyncio.sleep(0.05)
 
-    cut = asyncio.create_task(answers.upload(victim, endless()))
+    cut = asyncio.create_task(uploads.upload(victim, endless()))
 
     async def receiving() -> bool:
         return bool(space.files())
 
     await until(receiving)
-    async with fleet.http.post(f"{victim.url}/upload/", data=_form()) as answer:
-        assert (answer.status, (await answer.json())["code"]) == (503, "overloaded")
+    async with fleet.http.post(f"{victim.url}/upload/", data=_form()) as response:
+        assert (response.status, (await response.json())["code"]) == (503, "overloaded")
     victim.kill()
     with pytest.raises(aiohttp.ClientError):
         await cut
-    photo_id = await answers.accepted(other)
-    assert await answers.accepted(other) == photo_id
-    assert [replayed for _, _, replayed in answers.seen] == [False, True]
+    photo_id = await uploads.accepted(other)
+    assert await uploads.accepted(other) == photo_id
+    assert [replayed for _, _, replayed in uploads.seen] == [False, True]
     assert (await fleet.outcome(other, photo_id))["status"] == "done"
     assert [(p["_id"], p["run"]) for p in await _photos(space)] == [(photo_id, 1)]
     assert _originals(space) == [photo_id]

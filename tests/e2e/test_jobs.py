@@ -27,25 +27,25 @@ async def test_an_upload_overtakes_a_job_and_its_photos_stay_found(
 
     async with fleet.http.post(
         f"{api.url}/jobs", json={"action": "reprocess", "photos": {}, "to": "large"}
-    ) as answer:
-        job = await answer.json()
+    ) as response:
+        job = await response.json()
     assert (job["total"], job["left"]) == (MANY + 2, MANY + 2)
     path = f"{api.url}/jobs/{job['id']}"
     while not job["done"]:
-        async with fleet.http.get(path) as answer:
-            job = await answer.json()
+        async with fleet.http.get(path) as response:
+            job = await response.json()
 
     new = await fleet.upload(api, SAMPLES / "coffee-gps.jpg")
     assert (await fleet.outcome(api, new))["preset"] == "default"
-    async with fleet.http.get(f"{api.url}/photos?status=done&count=true&limit=1") as answer:
-        found = (await answer.json())["total"]
-    async with fleet.http.post(path, json={"state": "stopped"}) as answer:
-        job = await answer.json()
+    async with fleet.http.get(f"{api.url}/photos?status=done&count=true&limit=1") as response:
+        found = (await response.json())["total"]
+    async with fleet.http.post(path, json={"state": "stopped"}) as response:
+        job = await response.json()
     assert job["left"] > MANY / 2  # in a queue for all, the upload would have been the last
     assert found > MANY * 0.9
     assert job["done"] + job["failed"] + job["skipped"] + job["left"] == MANY + 2
-    async with fleet.http.get(f"{api.url}{oldest['renditions'][0]['url']}") as answer:
-        assert answer.status == 200  # its turn would have been the last
+    async with fleet.http.get(f"{api.url}{oldest['renditions'][0]['url']}") as response:
+        assert response.status == 200  # its turn would have been the last
 
     chosen = {"ids": [oldest["id"]]}
     delete = {"action": "delete", "photos": chosen, "begins_in_s": 1.5}
@@ -56,10 +56,10 @@ async def test_an_upload_overtakes_a_job_and_its_photos_stay_found(
     async with fleet.http.post(f"{api.url}/jobs/{kept['id']}", json={"state": "stopped"}):
         pass
     while not deleted["finished_at"]:
-        async with fleet.http.get(f"{api.url}/jobs/{deleted['id']}") as answer:
-            deleted = await answer.json()
+        async with fleet.http.get(f"{api.url}/jobs/{deleted['id']}") as response:
+            deleted = await response.json()
     assert deleted["done"] == 1
     assert deleted["finished_at"] > deleted["begins_at"]
     assert [photo["status"] for photo in await fleet.outcomes(api, [new])] == ["done"]
-    async with fleet.http.get(f"{api.url}/photos?status=deleted") as answer:
-        assert [photo["id"] for photo in (await answer.json())["items"]] == [oldest["id"]]
+    async with fleet.http.get(f"{api.url}/photos?status=deleted") as response:
+        assert [photo["id"] for photo in (await response.json())["items"]] == [oldest["id"]]

@@ -1,4 +1,4 @@
-"""A picture that a moderator keeps out is held when it comes again, by real role processes."""
+"""Real role processes hold a blocked picture when it is uploaded again."""
 
 from pathlib import Path
 from typing import Any
@@ -17,9 +17,7 @@ async def _moderation(fleet: Fleet, api: RoleProcess, photo_id: str) -> Any:
     return found and (found["gate"], found["verdict"], found["reason"])
 
 
-async def test_a_known_picture_is_held_in_whatever_form_it_comes(
-    fleet: Fleet, tmp_path: Path
-) -> None:
+async def test_blocked_picture_is_held_in_any_form(fleet: Fleet, tmp_path: Path) -> None:
     presets = tmp_path / "presets.toml"
     presets.write_text('[gated]\ngate = "hold"\n')
     environment = {"PHOTO_PRESETS_FILE": str(presets)}
@@ -28,8 +26,8 @@ async def test_a_known_picture_is_held_in_whatever_form_it_comes(
     first = await fleet.upload(api, PHOTO, preset="gated")
     assert await _moderation(fleet, api, first) == ("hold", "passed", None)
     verdict = {"verdict": "reject", "known": "spam", "by": "ada"}
-    async with fleet.http.post(f"{api.url}/review/{first}", json=verdict) as answer:
-        assert answer.status == 200
+    async with fleet.http.post(f"{api.url}/review/{first}", json=verdict) as response:
+        assert response.status == 200
 
     smaller = tmp_path / "smaller.webp"
     with Image.open(PHOTO) as image:
@@ -41,7 +39,7 @@ async def test_a_known_picture_is_held_in_whatever_form_it_comes(
     await detect.terminate()  # without it, only the same file is recognized
     again = await fleet.upload(api, PHOTO)
     assert (await fleet.status(api, again))["moderation"]["verdict"] == "blocked"
-    async with fleet.http.delete(f"{api.url}/known/{first}") as answer:
-        assert answer.status == 200
+    async with fleet.http.delete(f"{api.url}/known/{first}") as response:
+        assert response.status == 200
     await fleet.start("detect", environment=environment)
-    assert await _moderation(fleet, api, again) is None  # the picture was let in meanwhile
+    assert await _moderation(fleet, api, again) is None  # the picture was unblocked meanwhile

@@ -31,9 +31,9 @@ async def api(fleet: Fleet) -> RoleProcess:
 
 
 async def _listed(fleet: Fleet, api: RoleProcess, query: str) -> list[dict[str, Any]]:
-    async with fleet.http.get(f"{api.url}/photos?{query}") as answer:
-        assert answer.status == 200
-        items: list[dict[str, Any]] = (await answer.json())["items"]
+    async with fleet.http.get(f"{api.url}/photos?{query}") as response:
+        assert response.status == 200
+        items: list[dict[str, Any]] = (await response.json())["items"]
         return items
 
 
@@ -69,19 +69,19 @@ async def test_labels_of_a_photo_are_reported_everywhere(
 
     for url in (document["renditions"][-1]["url"], f"/photos/{labelled}/original"):
         for call in (fleet.http.get, fleet.http.head):
-            async with call(f"{api.url}{url}") as answer:
-                assert answer.headers["tdm-reservation"] == "1"
-                assert answer.headers["tdm-policy"] == POLICY
-    async with fleet.http.get(f"{api.url}{other['renditions'][0]['url']}") as answer:
-        assert "tdm-reservation" not in answer.headers
+            async with call(f"{api.url}{url}") as response:
+                assert response.headers["tdm-reservation"] == "1"
+                assert response.headers["tdm-policy"] == POLICY
+    async with fleet.http.get(f"{api.url}{other['renditions'][0]['url']}") as response:
+        assert "tdm-reservation" not in response.headers
 
     # Another run may bring a new alt text, and a deletion leaves none.
     body = {"alt_text": "Ein Kater"}
-    async with fleet.http.post(f"{api.url}/photos/{labelled}/reprocess", json=body) as answer:
-        assert answer.status == 202
+    async with fleet.http.post(f"{api.url}/photos/{labelled}/reprocess", json=body) as response:
+        assert response.status == 202
     assert (await fleet.outcome(api, labelled))["alt_text"] == "Ein Kater"
-    async with fleet.http.delete(f"{api.url}/photos/{labelled}") as answer:
-        assert answer.status == 202
+    async with fleet.http.delete(f"{api.url}/photos/{labelled}") as response:
+        assert response.status == 202
     document = await fleet.status(api, labelled)
     assert (document["origin"], document["data_mining"], document["alt_text"]) == (None,) * 3
 
@@ -89,8 +89,8 @@ async def test_labels_of_a_photo_are_reported_everywhere(
 @pytest.mark.parametrize("length", [1001, 20_000])
 async def test_a_long_alt_text_is_refused(fleet: Fleet, api: RoleProcess, length: int) -> None:
     form = {"file": (SAMPLES / "cat-small.jpg").open("rb"), "alt_text": "ü" * length}
-    async with fleet.http.post(f"{api.url}/upload/", data=form) as answer:
-        problem = await answer.json()
-    assert (answer.status, problem["code"]) == (400, "field_too_large")
+    async with fleet.http.post(f"{api.url}/upload/", data=form) as response:
+        problem = await response.json()
+    assert (response.status, problem["code"]) == (400, "field_too_large")
     assert "alt_text" in problem["detail"]
     assert await _listed(fleet, api, "") == []

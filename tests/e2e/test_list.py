@@ -12,10 +12,10 @@ PHOTO = SAMPLES / "cat-small.jpg"
 
 
 async def _page(fleet: Fleet, api: RoleProcess, **query: Any) -> dict[str, Any]:
-    async with fleet.http.get(f"{api.url}/photos", params=query) as answer:
-        assert answer.status == 200, await answer.text()
-        page: dict[str, Any] = await answer.json()
-        link = answer.headers.get("Link")
+    async with fleet.http.get(f"{api.url}/photos", params=query) as response:
+        assert response.status == 200, await response.text()
+        page: dict[str, Any] = await response.json()
+        link = response.headers.get("Link")
         cursor = page["next_cursor"]
         assert (link is None) is (cursor is None)
         if link is not None:
@@ -44,7 +44,7 @@ async def test_pages_join_without_gap_or_repeat_while_photos_arrive(fleet: Fleet
     assert len(_ids(await _page(fleet, api))) == 7 + 2 * 3
 
 
-async def test_a_list_holds_what_was_asked_for(fleet: Fleet) -> None:
+async def test_list_contains_the_requested_photos(fleet: Fleet) -> None:
     api = await fleet.start_api("api,resize,watermark")
     ids = [await fleet.upload(api, PHOTO) for _ in range(2)]
     detect = await fleet.start("detect")
@@ -69,7 +69,7 @@ async def test_a_list_holds_what_was_asked_for(fleet: Fleet) -> None:
     assert item["stage"] is None
 
 
-async def test_a_wrong_question_is_refused(fleet: Fleet) -> None:
+async def test_invalid_query_is_refused(fleet: Fleet) -> None:
     api = await fleet.start_api()
     for query in (
         {"limit": "0"},
@@ -83,8 +83,8 @@ async def test_a_wrong_question_is_refused(fleet: Fleet) -> None:
         {"cursor": "$gt"},
         {"q": " ".join(map(str, range(3000)))},
     ):
-        async with fleet.http.get(f"{api.url}/photos", params=query) as answer:
-            assert answer.status == 400, query
-            assert (await answer.json())["code"] == "invalid_request"
-    async with fleet.http.get(f"{api.url}/photos/", params={"limit": 200}) as answer:
-        assert await answer.json() == {"items": [], "next_cursor": None}
+        async with fleet.http.get(f"{api.url}/photos", params=query) as response:
+            assert response.status == 400, query
+            assert (await response.json())["code"] == "invalid_request"
+    async with fleet.http.get(f"{api.url}/photos/", params={"limit": 200}) as response:
+        assert await response.json() == {"items": [], "next_cursor": None}

@@ -1,4 +1,4 @@
-"""Everything that real roles send is what ``/asyncapi.json`` says, and nothing else is sent."""
+"""Real roles send exactly the messages that ``/asyncapi.json`` describes."""
 
 import copy
 import json
@@ -34,13 +34,13 @@ SMALL = SAMPLES / "cat-small.jpg"
 
 
 async def _contract(fleet: Fleet, api: RoleProcess) -> Contract:
-    async with fleet.http.get(f"{api.url}/asyncapi.json") as answer:
-        assert answer.status == 200
-        assert answer.content_type == "application/json"
-        return Contract(await answer.json())
+    async with fleet.http.get(f"{api.url}/asyncapi.json") as response:
+        assert response.status == 200
+        assert response.content_type == "application/json"
+        return Contract(await response.json())
 
 
-async def test_everything_that_travels_is_in_the_contract(
+async def test_every_message_matches_the_contract(
     fleet: Fleet, settings: Settings, tmp_path: Path
 ) -> None:
     api = await fleet.start_api()
@@ -65,7 +65,7 @@ async def test_everything_that_travels_is_in_the_contract(
         await _send_what_cannot_be_parsed(url, names)
         await until(_all_seen(contract, captured))
     assert {contract.kind_of(message) for message in captured} == contract.kinds()
-    for schema, told in (
+    for schema, field_name in (
         ("WorkMessage", "crashes"),
         ("TrialMessage", "answer_before"),
         ("StatusEvent", "worker"),
@@ -74,8 +74,8 @@ async def test_everything_that_travels_is_in_the_contract(
         ("DeadLetterHeaders", "x-worker"),
         ("DeadLetterHeaders", "x-error-frames"),
     ):
-        silent = _silent_about(contract, schema, told)
-        with pytest.raises(AssertionError, match=told):
+        silent = _silent_about(contract, schema, field_name)
+        with pytest.raises(AssertionError, match=field_name):
             [silent.kind_of(message) for message in captured]
     malformed = [m for m in captured if contract.kind_of(m) == "malformed"]
     assert sorted(m.routing_key or "" for m in malformed) == ["processed_images.monitor", "resize"]
@@ -94,11 +94,11 @@ def _all_seen(
     return asked
 
 
-def _silent_about(contract: Contract, schema: str, told: str) -> Contract:
+def _silent_about(contract: Contract, schema: str, field_name: str) -> Contract:
     document = copy.deepcopy(contract.document)
     described = document["components"]["schemas"][schema]
-    del described["properties"][told]
-    described["required"] = [name for name in described["required"] if name != told]
+    del described["properties"][field_name]
+    described["required"] = [name for name in described["required"] if name != field_name]
     return Contract(document)
 
 
@@ -117,7 +117,7 @@ async def _retry_and_give_up(fleet: Fleet, api: RoleProcess) -> None:
 async def _let_the_broker_give_up(
     url: str, names: Names, publisher: Publisher, work: WorkMessage
 ) -> None:
-    """Refuse a delivery for good: what the delivery limit does in the end, at once."""
+    """Reject a delivery without requeueing, as the delivery limit eventually does."""
     await publisher.work(work.model_copy(update={"stage": "detect"}), trace=Trace(TRACE))
     async with await aio_pika.connect(url) as connection:
         channel = await connection.channel()
@@ -133,15 +133,15 @@ async def _succeed_and_fail(fleet: Fleet, api: RoleProcess, tmp_path: Path) -> N
     ids = [await fleet.upload(api, path) for path in (SMALL, truncated)]
     documents = await fleet.outcomes(api, ids)
     assert [document["status"] for document in documents] == ["done", "failed"]
-    async with fleet.http.get(f"{api.url}/photos/{ids[0]}/w160") as answer:  # made on demand
-        assert answer.status == 200
+    async with fleet.http.get(f"{api.url}/photos/{ids[0]}/w160") as response:  # made on demand
+        assert response.status == 200
 
 
 async def _try_out(url: str, names: Names, work: WorkMessage) -> None:
-    trial = DryRunMessage(
+    dry_run = DryRunMessage(
         photo_id=work.photo_id, stage="resize", answer_before=utc_now() + timedelta(seconds=30)
     )
-    assert (await ask_worker(url, names, trial, Trace(TRACE))).error is None
+    assert (await ask_worker(url, names, dry_run, Trace(TRACE))).error is None
 
 
 async def _let_a_subscriber_fail(publisher: Publisher, names: Names, event: OutcomeEvent) -> None:

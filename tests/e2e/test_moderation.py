@@ -15,7 +15,7 @@ from support.waiting import until
 
 PHOTO = SAMPLES / "cat-small.jpg"
 DOUBTED = SAMPLES / "drum-orientation-5.jpg"
-"""Harmless: the detector's false alarm, which is what people are there for."""
+"""A harmless photo on which the detector raises a false alarm, for a person to review."""
 PRESETS = """\
 [gated]
 gate = "hold"
@@ -39,29 +39,29 @@ def environment(tmp_path: Path) -> dict[str, str]:
 
 
 async def _get(fleet: Fleet, api: RoleProcess, path: str) -> tuple[int, Any, str]:
-    async with fleet.http.get(f"{api.url}{path}") as answer:
-        json = "json" in answer.content_type
-        body = await (answer.json() if json else answer.read())
-        return answer.status, body, answer.headers.get("Cache-Control", "")
+    async with fleet.http.get(f"{api.url}{path}") as response:
+        json = "json" in response.content_type
+        body = await (response.json() if json else response.read())
+        return response.status, body, response.headers.get("Cache-Control", "")
 
 
 async def _decide(fleet: Fleet, api: RoleProcess, photo_id: str, **body: str) -> tuple[int, Any]:
-    async with fleet.http.post(f"{api.url}/review/{photo_id}", json=body) as answer:
-        return answer.status, await answer.json()
+    async with fleet.http.post(f"{api.url}/review/{photo_id}", json=body) as response:
+        return response.status, await response.json()
 
 
 async def _closed(fleet: Fleet, api: RoleProcess, photo_id: str, status: int, code: str) -> None:
-    """Nothing but the status is served, and nothing tells where a picture would be."""
+    """Check that only the status is served, and that it reveals no picture URL."""
     for name in NAMES:
-        answered, problem, _ = await _get(fleet, api, f"/photos/{photo_id}/{name}")
-        assert (answered, problem["code"]) == (status, code), name
+        status_code, problem, _ = await _get(fleet, api, f"/photos/{photo_id}/{name}")
+        assert (status_code, problem["code"]) == (status, code), name
     document = await fleet.status(api, photo_id)
     _, listed, _ = await _get(fleet, api, "/photos")
     summary = next(item for item in listed["items"] if item["id"] == photo_id)
-    for told in (document, summary):
-        assert told["renditions"] == []
-        assert told["placeholder"] is None
-        assert told["links"]["original"] is None
+    for view in (document, summary):
+        assert view["renditions"] == []
+        assert view["placeholder"] is None
+        assert view["links"]["original"] is None
     assert document["srcset"] == {}
 
 
@@ -123,7 +123,7 @@ async def test_a_person_decides_and_may_change_the_decision(
         for body in ({}, {"verdict": "approve"}, {"verdict": "maybe", "by": "a"}, {"by": " "}):
             assert (await _decide(fleet, api, photo_id, **body))[0] == 400
         words = {"by": "ada", "reason": "a statue"}
-        for _ in range(2):  # saying it again changes nothing
+        for _ in range(2):  # repeating the decision changes nothing
             status, document = await _decide(fleet, api, photo_id, verdict="approve", **words)
             assert (status, document["moderation"]["verdict"]) == (200, "approved")
         entry = document["timeline"][-1]
@@ -191,11 +191,11 @@ async def test_without_the_models_all_but_gated_photos_are_processed(
     form = aiohttp.FormData()
     form.add_field("preset", "gated")
     form.add_field("file", PHOTO.read_bytes(), filename=PHOTO.name)
-    async with fleet.http.post(f"{api.url}/upload/", data=form) as answer:
-        problem = await answer.json()
-        assert (answer.status, problem["code"]) == (503, "detection_unavailable")
+    async with fleet.http.post(f"{api.url}/upload/", data=form) as response:
+        problem = await response.json()
+        assert (response.status, problem["code"]) == (503, "detection_unavailable")
         assert "pip install 'photo-pipeline[detect]'" in problem["detail"]
-        assert int(answer.headers["Retry-After"]) > 0
+        assert int(response.headers["Retry-After"]) > 0
     assert (await _get(fleet, api, "/photos"))[1]["items"] == []
     assert space.files() == []
     photo_id = await fleet.upload(api, PHOTO)
@@ -206,5 +206,5 @@ async def test_without_the_models_all_but_gated_photos_are_processed(
     assert (report["status"], bool(report["reason"])) == ("not_run", True)
     async with fleet.http.post(
         f"{api.url}/photos/{photo_id}/reprocess", json={"preset": "gated"}
-    ) as answer:
-        assert (answer.status, (await answer.json())["code"]) == (503, "detection_unavailable")
+    ) as response:
+        assert (response.status, (await response.json())["code"]) == (503, "detection_unavailable")

@@ -1,4 +1,4 @@
-"""Move an installation from private servers to others, with the commands of the page."""
+"""Move an installation from embedded servers to others, with the commands of the manual."""
 
 import asyncio
 import os
@@ -22,7 +22,7 @@ PAGE = (ROOT / "docs" / "backup.md").read_text()
 
 @pytest.fixture
 def space(servers: EmbeddedServers, tmp_path: Path) -> Space:
-    """The new servers, with the name of the database that the private ones use."""
+    """Return the new servers, with the database name that the embedded ones use."""
     return Space.on(servers, name="photo_pipeline", storage=tmp_path / "new" / "photos")
 
 
@@ -56,11 +56,11 @@ async def test_all_photos_and_dead_letters_move_to_other_servers(
         before = await fleet.outcomes(old, ids)
         ids += [await fleet.upload(old, SAMPLES / "dandelion-16mp.jpg") for _ in range(5)]
 
-    private, copying = re.findall(r"^   ```sh\n(.*?)^   ```", PAGE, flags=re.DOTALL | re.MULTILINE)
+    embedded, copying = re.findall(r"^   ```sh\n(.*?)^   ```", PAGE, flags=re.DOTALL | re.MULTILINE)
     copying = copying.replace("/srv/photos", str(space.storage))
     copying = re.sub(r"mongodb://\S+", f"'{space.environment['PHOTO_MONGO_URL']}'", copying)
     space.storage.mkdir(parents=True)
-    _, _, options = private.partition("photo-pipeline ")
+    _, _, options = embedded.partition("photo-pipeline ")
     async with _running(tmp_path, options):
         shell = await asyncio.create_subprocess_exec(
             *("bash", "-euo", "pipefail", "-c", copying),
@@ -73,5 +73,5 @@ async def test_all_photos_and_dead_letters_move_to_other_servers(
     assert [await fleet.status(new, each["id"]) for each in before] == before
     after = await fleet.outcomes(new, ids, within_s=200)
     assert [document["status"] for document in after] == ["done", "failed"] + ["done"] * 5
-    async with fleet.http.get(f"{new.url}/dead") as answer:
-        assert len((await answer.json())["items"]) == 1
+    async with fleet.http.get(f"{new.url}/dead") as response:
+        assert len((await response.json())["items"]) == 1

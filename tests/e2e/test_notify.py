@@ -41,7 +41,7 @@ async def watcher(space: Space) -> AsyncIterator[Watcher]:
 
 @pytest.fixture
 def is_genuine() -> Callable[[Call], bool]:
-    """The check for receivers, as written in docs/webhooks.md."""
+    """Return the check for receivers, as written in docs/webhooks.md."""
     part = (ROOT / "docs" / "webhooks.md").read_text()
     (program,) = re.findall(r"```python\n(.*?)```", part, flags=re.DOTALL)
     names: dict[str, Any] = {}
@@ -225,9 +225,9 @@ async def test_a_receiver_that_hangs_delays_no_other_url_or_event(
     assert not receiver.held.is_set()
 
     async def counted() -> bool:
-        async with fleet.http.get(f"{api.url}/queues") as answer:
+        async with fleet.http.get(f"{api.url}/queues") as response:
             (notify,) = (
-                s for s in (await answer.json())["subscribers"] if s["subscriber"] == "notify"
+                s for s in (await response.json())["subscribers"] if s["subscriber"] == "notify"
             )
             return bool(notify["ready"] == len(events) - MAX_CALLS)
 
@@ -252,7 +252,7 @@ async def test_a_private_url_is_refused_without_retries(
     assert receiver.calls == []
 
 
-async def test_a_process_whose_urls_were_forgotten_drops_no_events_of_the_others(
+async def test_unconfigured_process_drops_no_events_of_the_others(
     fleet: Fleet, space: Space, watcher: Watcher, receiver: Receiver
 ) -> None:
     notify = await fleet.start("notify", environment=_to(f"{receiver.url}/hook"))
@@ -261,7 +261,7 @@ async def test_a_process_whose_urls_were_forgotten_drops_no_events_of_the_others
     finding = await check_missing_setting("notify", "PHOTO_WEBHOOK_URLS", store)
     assert finding.verdict is Verdict.WARNING
     forgetful = await fleet.start("notify")
-    assert await notify.terminate() == 0  # the forgetful one gets all events meanwhile
+    assert await notify.terminate() == 0  # the unconfigured one gets all events meanwhile
     events = [make_outcome() for _ in range(5)]
     await watcher.publish(*events)
 
@@ -282,8 +282,8 @@ async def test_without_a_url_events_are_ignored(fleet: Fleet, watcher: Watcher) 
     notify = await fleet.start("notify")
 
     async def handled() -> bool:
-        async with fleet.http.get(f"{notify.url}/metrics") as answer:
-            return 'result="handled",subscriber="notify"} 1.0' in await answer.text()
+        async with fleet.http.get(f"{notify.url}/metrics") as response:
+            return 'result="handled",subscriber="notify"} 1.0' in await response.text()
 
     await until(handled)
     assert await notify.terminate() == 0

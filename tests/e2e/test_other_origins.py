@@ -1,4 +1,4 @@
-"""A web page of another origin in a real browser, allowed and not."""
+"""A web page of an allowed or a disallowed origin, in a real browser."""
 
 from collections.abc import AsyncIterator
 from typing import Any
@@ -61,7 +61,7 @@ CANVAS = """async url => {
 
 @pytest.fixture
 async def page(page: Page) -> AsyncIterator[Page]:
-    """A page of another origin, which knows a photo."""
+    """Open a page of another origin, which knows a photo."""
     html = f"<script>const photo = {[*PHOTO]}</script>"
     async with website(html) as origin:
         await page.goto(origin)
@@ -69,8 +69,8 @@ async def page(page: Page) -> AsyncIterator[Page]:
 
 
 async def _stored(fleet: Fleet, url: str) -> list[Any]:
-    async with fleet.http.get(f"{url}/photos") as answer:
-        return [*(await answer.json())["items"]]
+    async with fleet.http.get(f"{url}/photos") as response:
+        return [*(await response.json())["items"]]
 
 
 async def test_an_allowed_page_uploads_and_follows(fleet: Fleet, page: Page) -> None:
@@ -79,10 +79,10 @@ async def test_an_allowed_page_uploads_and_follows(fleet: Fleet, page: Page) -> 
     api = await fleet.start_api(
         "api,workers", environment={"PHOTO_ALLOWED_ORIGINS": f"{origin.upper()}/, http://a.example"}
     )
-    answer = await page.evaluate(UPLOAD, api.url)
-    assert (answer["status"], answer["progress"]) == (202, 1), answer
-    photo_id = answer["location"].removeprefix("/status/")
-    assert photo_id in answer["text"]
+    response = await page.evaluate(UPLOAD, api.url)
+    assert (response["status"], response["progress"]) == (202, 1), response
+    photo_id = response["location"].removeprefix("/status/")
+    assert photo_id in response["text"]
     for follow, path in ((EVENTS, "events"), (FRAMES, "ws")):
         seen = await page.evaluate(follow, f"{api.url}/{path}/{photo_id}")
         assert seen[0] == "snapshot"

@@ -25,7 +25,7 @@ def _steps(heading: str) -> list[tuple[str, str, str]]:
 
 
 class Reader:
-    """Somebody with a folder, and an installation of their own in its ``.venv``."""
+    """A reader of the manual, with a folder and an installation in its ``.venv``."""
 
     def __init__(self, folder: Path, fleet: Fleet) -> None:
         self.folder = folder
@@ -95,8 +95,8 @@ async def test_a_package_adds_a_stage_and_a_subscriber(tmp_path: Path, fleet: Fl
     with Image.open(folder / "monochrome.webp") as image:
         assert image.size == (600, 400)
         assert ImageStat.Stat(image.convert("HSV")).mean[1] < 1  # saturation
-    async with fleet.http.get(f"{reader.service.url}/photos") as answer:
-        (photo,) = (await answer.json())["items"]
+    async with fleet.http.get(f"{reader.service.url}/photos") as response:
+        (photo,) = (await response.json())["items"]
     document = await fleet.status(reader.service, photo["id"])
     order = ["resize", "monochrome", "watermark", "detect"]
     assert [stage["name"] for stage in document["stages"]] == order

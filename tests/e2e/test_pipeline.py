@@ -1,4 +1,4 @@
-"""The main job, by real role processes on real servers with real photos."""
+"""The whole pipeline, with real role processes, servers and photos."""
 
 import asyncio
 import io
@@ -66,14 +66,14 @@ async def test_a_preset_may_have_many_large_logos(fleet: Fleet, tmp_path: Path) 
 
 
 async def _check_probes(fleet: Fleet, process: RoleProcess) -> None:
-    async with fleet.http.get(f"{process.url}/healthz") as answer:
-        assert answer.status == 200
-    async with fleet.http.get(f"{process.url}/readyz") as answer:
-        checks = (await answer.json())["checks"]
+    async with fleet.http.get(f"{process.url}/healthz") as response:
+        assert response.status == 200
+    async with fleet.http.get(f"{process.url}/readyz") as response:
+        checks = (await response.json())["checks"]
         assert {"mongodb", "rabbitmq", "storage"} <= set(checks), process.log
         assert set(checks.values()) == {"ok"}
-    async with fleet.http.get(f"{process.url}/metrics") as answer:
-        assert "process_resident_memory_bytes" in await answer.text()
+    async with fleet.http.get(f"{process.url}/metrics") as response:
+        assert "process_resident_memory_bytes" in await response.text()
 
 
 def _check_document(document: dict[str, Any], sample: dict[str, Any]) -> None:
@@ -94,10 +94,10 @@ async def _check_renditions(fleet: Fleet, api: RoleProcess, document: dict[str, 
     names = {r["name"] for r in document["renditions"]}
     assert names == {"2048", "1280", "640", "320", "2048-watermarked", "1280-watermarked"}
     for rendition in document["renditions"]:
-        async with fleet.http.get(f"{api.url}{rendition['url']}") as answer:
-            data = await answer.read()
-            assert answer.status == 200
-            assert answer.content_type == rendition["content_type"]
+        async with fleet.http.get(f"{api.url}{rendition['url']}") as response:
+            data = await response.read()
+            assert response.status == 200
+            assert response.content_type == rendition["content_type"]
         image = Image.open(io.BytesIO(data))
         image.load()
         assert image.size == (rendition["width"], rendition["height"])
@@ -108,9 +108,7 @@ async def _check_renditions(fleet: Fleet, api: RoleProcess, document: dict[str, 
         assert "icc_profile" not in image.info
 
 
-async def test_what_fails_says_why_and_stays_explained(
-    fleet: Fleet, space: Space, tmp_path: Path
-) -> None:
+async def test_failed_photo_keeps_its_reason(fleet: Fleet, space: Space, tmp_path: Path) -> None:
     truncated = tmp_path / "truncated.jpg"
     truncated.write_bytes(SMALL.read_bytes()[:20_000])
     async with watching_outcomes(space) as watcher:
@@ -132,7 +130,7 @@ async def test_what_fails_says_why_and_stays_explained(
         assert json.loads(letter)["photo_id"] == photo_id
 
 
-async def test_killing_a_stage_at_work_costs_no_photo(fleet: Fleet) -> None:
+async def test_killing_a_busy_stage_loses_no_photo(fleet: Fleet) -> None:
     api = await fleet.start_api("api,watermark,detect")
     victim, ids, children = await held_at_work(fleet, api, 3)
     victim.kill()
@@ -142,7 +140,7 @@ async def test_killing_a_stage_at_work_costs_no_photo(fleet: Fleet) -> None:
     assert [d["status"] for d in documents] == ["done"] * 3
     assert max(d["stages"][0]["attempts"] for d in documents) == 2
 
-    async def ended() -> bool:  # once the first process of the system has noticed it too
+    async def ended() -> bool:  # once init has reaped it too
         return not any(child.is_running() for child in children)
 
     await until(ended)
@@ -157,7 +155,7 @@ async def test_another_process_finishes_what_a_killed_one_began(fleet: Fleet) ->
     assert [d["status"] for d in documents] == ["done"] * 3
 
 
-async def test_sigterm_finishes_the_photo_in_work_and_ends_with_0(fleet: Fleet) -> None:
+async def test_sigterm_finishes_the_current_photo_and_exits_with_0(fleet: Fleet) -> None:
     api = await fleet.start_api("api,watermark,detect")
     stage, ids, children = await held_at_work(fleet, api, 4)
     stopping = asyncio.create_task(stage.terminate())
@@ -175,15 +173,15 @@ async def test_sigterm_finishes_the_photo_in_work_and_ends_with_0(fleet: Fleet) 
     assert await api.terminate() == 0
 
 
-async def test_a_start_complains_of_nothing(fleet: Fleet) -> None:
+async def test_startup_logs_no_warnings(fleet: Fleet) -> None:
     process = await fleet.start("all")
     assert await process.terminate() == 0
-    said = [json.loads(line) for line in process.log.read_text().splitlines()]
-    assert said
-    assert [line for line in said if line["level"] not in ("debug", "info")] == []
+    records = [json.loads(line) for line in process.log.read_text().splitlines()]
+    assert records
+    assert [line for line in records if line["level"] not in ("debug", "info")] == []
 
 
-async def test_wrong_use_is_told_with_status_2(fleet: Fleet) -> None:
+async def test_usage_error_exits_with_2(fleet: Fleet) -> None:
     process = await fleet.start("resise", ready=False)
     assert await asyncio.wait_for(process.process.wait(), 30) == 2
     assert "unknown role: resise" in process.log.read_text()
@@ -238,9 +236,9 @@ async def test_adding_a_stage_is_one_file_and_one_line(
     assert document["facts"]["tiny"] == {"bytes": SMALL.stat().st_size}
 
     async def counted() -> bool:
-        async with fleet.http.get(f"{tiny.url}/metrics") as answer:
+        async with fleet.http.get(f"{tiny.url}/metrics") as response:
             wanted = 'photo_stage_attempts_total{result="done",stage="tiny"} 1.0'
-            return wanted in await answer.text()
+            return wanted in await response.text()
 
     await until(counted)
 
@@ -251,9 +249,9 @@ def _copy_package(target: Path) -> None:
     )
 
 
-async def test_the_event_loop_stays_free_while_photos_are_in_work(fleet: Fleet) -> None:
+async def test_event_loop_stays_responsive_during_processing(fleet: Fleet) -> None:
     stage, _, _ = await held_at_work(fleet, await fleet.start_api(), 1)
-    async with fleet.http.get(f"{stage.url}/healthz") as answer:
-        assert answer.status == 200
-    async with fleet.http.get(f"{stage.url}/metrics") as answer:
-        assert "photo_stage_attempts_total{" not in await answer.text(), "the work has ended"
+    async with fleet.http.get(f"{stage.url}/healthz") as response:
+        assert response.status == 200
+    async with fleet.http.get(f"{stage.url}/metrics") as response:
+        assert "photo_stage_attempts_total{" not in await response.text(), "the work has ended"

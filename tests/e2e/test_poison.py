@@ -102,9 +102,9 @@ async def _upload(fleet: Fleet, api: RoleProcess, tails: Sequence[bytes]) -> lis
     async def one(tail: bytes) -> str:
         form = aiohttp.FormData()
         form.add_field("file", io.BytesIO(PHOTO.read_bytes() + tail), filename=PHOTO.name)
-        async with fleet.http.post(f"{api.url}/upload/", data=form) as answer:
-            assert answer.status == 202
-            return str((await answer.json())["id"])
+        async with fleet.http.post(f"{api.url}/upload/", data=form) as response:
+            assert response.status == 202
+            return str((await response.json())["id"])
 
     return [await one(tail) for tail in tails]
 

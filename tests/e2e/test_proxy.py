@@ -28,14 +28,14 @@ MEGABYTE = 1_000_000
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """The API at its public address."""
+    """The API at its public URL."""
 
     url: str
     api: RoleProcess
 
 
 def _location(api: RoleProcess, *, slash: str = "") -> str:
-    """Return the documented lines for *api*; a *slash* after its address removes the path."""
+    """Return the documented lines for *api*; a *slash* after its URL removes the path."""
     assert BACK_END in LOCATION
     return LOCATION.replace(BACK_END, api.url + slash).replace("}", f"{LIMITS}}}")
 
@@ -74,15 +74,15 @@ def _large_photo() -> io.BytesIO:
     return photo
 
 
-async def test_an_upload_is_followed_and_shown_by_the_addresses_that_it_returns(
+async def test_upload_is_followed_and_shown_by_the_returned_urls(
     site: Site, fleet: Fleet, http: aiohttp.ClientSession, page: Page
 ) -> None:
     form = aiohttp.FormData()
     form.add_field("file", _large_photo(), filename="large.bmp")
-    async with http.post(f"{site.url}/upload/", data=form) as answer:
-        accepted = await answer.json()
-        assert answer.status == 202, accepted
-        assert answer.headers["Location"] == accepted["links"]["self"]
+    async with http.post(f"{site.url}/upload/", data=form) as response:
+        accepted = await response.json()
+        assert response.status == 202, accepted
+        assert response.headers["Location"] == accepted["links"]["self"]
     async with (
         http.ws_connect(accepted["links"]["stream"]) as stream,
         http.get(f"{site.url}/events/{accepted['id']}") as events,
@@ -95,8 +95,8 @@ async def test_an_upload_is_followed_and_shown_by_the_addresses_that_it_returns(
         frames = [json.loads(frame.data)["type"] async for frame in stream]
         assert frames[-1] == "photo.done"
         assert b"photo.done" in await events.read()
-    async with http.get(accepted["links"]["self"]) as answer:
-        document = await answer.json()
+    async with http.get(accepted["links"]["self"]) as response:
+        document = await response.json()
     await page.goto(f"{site.url}/healthz")
     for srcset in document["srcset"].values():
         shown = await page.evaluate(
@@ -130,8 +130,8 @@ async def test_the_documentation_page_works(site: Site, page: Page) -> None:
     assert all(path.startswith("/photos-api/") for path in paths)
 
 
-async def test_the_page_shows_photos(site: Site, fleet: Fleet, browser: Browser) -> None:
-    """Also to an operator who opens it without the proxy."""
+async def test_web_ui_shows_photos(site: Site, fleet: Fleet, browser: Browser) -> None:
+    """This also holds for an operator who opens it without the proxy."""
     await fleet.start("workers")
     photo_id = await fleet.upload(site.api, SAMPLES / "cat-small.jpg")
     assert (await fleet.outcome(site.api, photo_id))["status"] == "done"
@@ -150,7 +150,7 @@ async def test_the_page_shows_photos(site: Site, fleet: Fleet, browser: Browser)
 async def test_pages_of_the_api_may_change_photos_without_the_setting(
     fleet: Fleet, page: Page, tmp_path: Path
 ) -> None:
-    """Although nginx replaces ``Host``: the browser says that the page is the API's own."""
+    """nginx replaces ``Host``, but the browser reports the request as same-origin."""
     port = next(own_ports())
     location = _location(await fleet.start_api()).replace("/photos-api/", "/")
     async with running_nginx(tmp_path / "nginx", port, location, ZONES):

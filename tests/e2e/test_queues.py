@@ -1,4 +1,4 @@
-"""Where photos wait, as an operator sees it."""
+"""The queues, as an operator sees them."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -16,10 +16,10 @@ LATER = {"PHOTO_RETRY_DELAYS_S": "300"}  # longer than the test
 
 
 async def _queues(fleet: Fleet, api: RoleProcess) -> dict[str, Any]:
-    async with fleet.http.get(f"{api.url}/queues") as answer:
-        assert answer.status == 200, await answer.text()
-        assert answer.headers["Cache-Control"] == "no-store"
-        found: dict[str, Any] = await answer.json()
+    async with fleet.http.get(f"{api.url}/queues") as response:
+        assert response.status == 200, await response.text()
+        assert response.headers["Cache-Control"] == "no-store"
+        found: dict[str, Any] = await response.json()
         return found
 
 
@@ -36,7 +36,7 @@ async def _until(
     return row
 
 
-async def test_the_queues_of_an_idle_pipeline(fleet: Fleet) -> None:
+async def test_idle_pipeline_has_empty_queues(fleet: Fleet) -> None:
     api = await fleet.start_api()
     found = await _queues(fleet, api)
     assert [s["stage"] for s in found["stages"]] == ["resize", "watermark", "detect"]
@@ -71,15 +71,15 @@ async def test_a_subscriber_is_removed_with_its_queues(
     }
 
 
-async def test_where_photos_wait_run_and_fail_is_seen(fleet: Fleet, tmp_path: Path) -> None:
+async def test_queues_show_waiting_running_and_failed_photos(fleet: Fleet, tmp_path: Path) -> None:
     api = await fleet.start_api(environment=LATER)
     ids = [await fleet.upload(api, PHOTO) for _ in range(2)]
     row = await _until(fleet, api, "resize", lambda row: row["ready"] == 2)
     assert (row["consumers"], row["running"]) == (0, 0)
     assert row["oldest_s"] > 0
     for photo_id in ids:  # none may be in the way of what is held below
-        async with fleet.http.delete(f"{api.url}/photos/{photo_id}") as answer:
-            assert answer.status == 202
+        async with fleet.http.delete(f"{api.url}/photos/{photo_id}") as response:
+            assert response.status == 202
     row = await _until(fleet, api, "resize", lambda row: row["oldest_s"] is None)
     resize = await fleet.start("resize", environment=LATER, forked=False)
     await _until(fleet, api, "resize", lambda row: row["ready"] == 0 and row["consumers"] == 1)
@@ -93,7 +93,7 @@ async def test_where_photos_wait_run_and_fail_is_seen(fleet: Fleet, tmp_path: Pa
     assert (row["consumers"], row["retrying"], row["dead"]) == (1, 0, 0)
     assert row["oldest_s"] > 0
 
-    for process in held:  # its photo is to be tried again, the others go on
+    for process in held:  # its photo will be retried, the others continue
         process.kill()
     row = await _until(fleet, api, "resize", lambda row: (row["retrying"], row["ready"]) == (1, 0))
     waiting = await _until(fleet, api, "watermark", lambda row: row["ready"] == 2)
@@ -112,8 +112,8 @@ async def test_where_photos_wait_run_and_fail_is_seen(fleet: Fleet, tmp_path: Pa
 async def test_a_paused_stage_lets_photos_wait_and_is_healthy(fleet: Fleet) -> None:
     async def pause(paused: bool) -> None:
         url = f"{api.url}/queues/watermark"
-        async with fleet.http.post(url, json={"paused": paused}) as answer:
-            assert answer.status == 200, await answer.text()
+        async with fleet.http.post(url, json={"paused": paused}) as response:
+            assert response.status == 200, await response.text()
 
     api = await fleet.start_api()
     workers = await fleet.start("workers")

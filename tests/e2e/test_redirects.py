@@ -27,7 +27,7 @@ SHOW_AND_READ = """async url => {
 async def test_a_page_shows_a_picture_and_reads_it_later(
     aiohttp_server: AiohttpServer, page: Page
 ) -> None:
-    """Amazon sends CORS headers only with an answer to a request that has an origin."""
+    """Amazon sends CORS headers only in response to a request that has an origin."""
     data, asked = (SAMPLES / "cat-small.jpg").read_bytes(), []
 
     async def storage(request: web.Request) -> web.Response:

@@ -1,4 +1,4 @@
-"""What the door refuses: a clear problem, nothing kept, nobody delayed."""
+"""Refused uploads get a clear problem, store nothing and delay no other request."""
 
 import asyncio
 import io
@@ -37,7 +37,7 @@ async def fleet(space: Space) -> AsyncIterator[Fleet]:
 
 @pytest.fixture(scope="module")
 async def api(fleet: Fleet) -> RoleProcess:
-    """One door for all: whatever it refuses must leave it as it was."""
+    """Run one API for all tests: a refusal must leave it unchanged."""
     return await fleet.start_api()
 
 
@@ -96,21 +96,21 @@ async def test_every_refusal_is_a_problem_and_leaves_nothing(
     kept = await _kept(space)
     for name, content, fields, status, code in REFUSALS:
         data = _form(content, **fields)
-        async with fleet.http.post(f"{api.url}/upload/", data=data) as answer:
-            await _check_problem(answer, status, code, name)
+        async with fleet.http.post(f"{api.url}/upload/", data=data) as response:
+            await _check_problem(response, status, code, name)
     assert await _kept(space) == kept
-    # And the door still lets a photo in.
+    # The API still accepts a photo.
     await fleet.upload(api, PHOTO)
     files, documents = await _kept(space)
     assert (len(files), documents) == (len(kept[0]) + 1, kept[1] + 1)
 
 
 async def _check_problem(
-    answer: aiohttp.ClientResponse, status: int, code: str, name: str = ""
+    response: aiohttp.ClientResponse, status: int, code: str, name: str = ""
 ) -> dict[str, Any]:
-    problem = json.loads(await answer.text())
-    assert answer.status == status, (name, problem)
-    assert answer.content_type == "application/problem+json", name
+    problem = json.loads(await response.text())
+    assert response.status == status, (name, problem)
+    assert response.content_type == "application/problem+json", name
     assert problem["status"] == status
     assert problem["code"] == code, (name, problem)
     assert problem["title"]
@@ -130,19 +130,19 @@ async def _kept(space: Space) -> tuple[list[Path], int]:
         client.close()
 
 
-async def test_what_is_no_upload_is_400(fleet: Fleet, api: RoleProcess, space: Space) -> None:
+async def test_malformed_upload_is_400(fleet: Fleet, api: RoleProcess, space: Space) -> None:
     kept = await _kept(space)
     url = f"{api.url}/upload"
-    async with fleet.http.post(url, data=b"raw") as answer:
-        await _check_problem(answer, 400, "invalid_request")
+    async with fleet.http.post(url, data=b"raw") as response:
+        await _check_problem(response, 400, "invalid_request")
     empty = aiohttp.FormData()
     empty.add_field("preset", "default", content_type="text/plain")
-    async with fleet.http.post(url, data=empty) as answer:
-        await _check_problem(answer, 400, "invalid_request")
+    async with fleet.http.post(url, data=empty) as response:
+        await _check_problem(response, 400, "invalid_request")
     two = _form(PHOTO.read_bytes())
     two.add_field("file", io.BytesIO(PHOTO.read_bytes()), filename="second.jpg")
-    async with fleet.http.post(url, data=two) as answer:
-        await _check_problem(answer, 400, "invalid_request")
+    async with fleet.http.post(url, data=two) as response:
+        await _check_problem(response, 400, "invalid_request")
     broken = {"Content-Type": "multipart/form-data; boundary=b"}
     for body in (
         b"--b\r\nContent-Disposition: form-data; name=file; filename=a\r\n\r\n\xff\xd8\xff cut",
@@ -150,13 +150,13 @@ async def test_what_is_no_upload_is_400(fleet: Fleet, api: RoleProcess, space: S
         b"--other\r\n\r\n",
         b"",
     ):
-        async with fleet.http.post(url, data=body, headers=broken) as answer:
-            assert answer.status in (400, 422), body
-            assert answer.content_type == "application/problem+json"
+        async with fleet.http.post(url, data=body, headers=broken) as response:
+            assert response.status in (400, 422), body
+            assert response.content_type == "application/problem+json"
     async with fleet.http.post(
         url, data=b"", headers={"Content-Type": "multipart/form-data"}
-    ) as answer:
-        await _check_problem(answer, 400, "invalid_request")
+    ) as response:
+        await _check_problem(response, 400, "invalid_request")
     assert await _kept(space) == kept
 
 
@@ -168,9 +168,9 @@ async def test_common_mistakes_are_explained(fleet: Fleet, api: RoleProcess) -> 
         ("POST", "/upload/upload", None, 404, "not_found", "no such path: /upload/upload"),
         ("GET", "/upload", None, 405, "method_not_allowed", "GET is not supported here; use POST"),
     ):
-        async with fleet.http.request(method, f"{api.url}{path}", data=data) as answer:
-            assert hint in (await _check_problem(answer, status, code))["detail"]
-            assert (await answer.text()).endswith("}\n")
+        async with fleet.http.request(method, f"{api.url}{path}", data=data) as response:
+            assert hint in (await _check_problem(response, status, code))["detail"]
+            assert (await response.text()).endswith("}\n")
 
 
 async def test_too_large_a_body_is_refused_with_flat_memory(
@@ -192,22 +192,22 @@ async def test_too_large_a_body_is_refused_with_flat_memory(
         yield b"\r\n--b--\r\n"
 
     headers = {"Content-Type": "multipart/form-data; boundary=b"}
-    # Chunked: nobody knows how much will come, so it is cut while streaming.
-    status, body = await _post_until_answered(api.url, endless(200 * MIB), headers)
+    # Chunked: the length is unknown, so the limit applies while streaming.
+    status, body = await _post_until_response(api.url, endless(200 * MIB), headers)
     assert status == 413, body
     assert json.loads(body)["code"] == "body_too_large"
     assert peak - before < 40 * MIB
-    # With its length told: refused before the body is read.
+    # With Content-Length: refused before the body is read.
     length = {**headers, "Content-Length": str(200 * MIB)}
-    status, body = await _post_until_answered(api.url, endless(0), length)
+    status, body = await _post_until_response(api.url, endless(0), length)
     assert status == 413, body
     assert await _kept(space) == kept
 
 
-async def _post_until_answered(
+async def _post_until_response(
     url: str, body: AsyncIterator[bytes], headers: dict[str, str]
 ) -> tuple[int, str]:
-    """Send a request by hand and stop sending when the answer comes, as a browser does."""
+    """Send a request by hand and stop sending when the response arrives, as a browser does."""
     port = int(url.rsplit(":", 1)[1])
     reader, writer = await asyncio.open_connection("127.0.0.1", port)
     chunked = "Content-Length" not in headers
@@ -219,13 +219,13 @@ async def _post_until_answered(
         *(f"{k}: {v}" for k, v in headers.items()),
     ]
     writer.write("\r\n".join([*lines, "", ""]).encode())
-    answering = asyncio.create_task(reader.readuntil(b"\r\n\r\n"))
+    responding = asyncio.create_task(reader.readuntil(b"\r\n\r\n"))
     async for chunk in body:
-        if answering.done():
+        if responding.done():
             break
         writer.write(b"%x\r\n%b\r\n" % (len(chunk), chunk) if chunked else chunk)
         await writer.drain()
-    head = (await asyncio.wait_for(answering, 20)).decode()
+    head = (await asyncio.wait_for(responding, 20)).decode()
     length = int(head.lower().split("content-length: ")[1].split("\r\n")[0])
     text = (await reader.readexactly(length)).decode()
     writer.close()
@@ -275,9 +275,7 @@ async def test_a_photo_may_come_in_tiny_pieces(fleet: Fleet, api: RoleProcess) -
     writer.close()
 
 
-async def test_a_body_that_is_not_what_its_encoding_says_is_400(
-    fleet: Fleet, api: RoleProcess
-) -> None:
+async def test_body_with_a_wrong_content_encoding_is_400(fleet: Fleet, api: RoleProcess) -> None:
     headers = {
         "Content-Type": "multipart/form-data; boundary=b",
         "Content-Encoding": "gzip",
@@ -286,36 +284,36 @@ async def test_a_body_that_is_not_what_its_encoding_says_is_400(
         await _check_problem(a, 400, "invalid_request")
 
 
-async def test_a_name_is_kept_and_given_back(fleet: Fleet, api: RoleProcess) -> None:
+async def test_file_name_is_kept_and_returned(fleet: Fleet, api: RoleProcess) -> None:
     form = _form(PHOTO.read_bytes(), "../日本 é.jpg")
-    async with fleet.http.post(f"{api.url}/upload/", data=form) as answer:
-        accepted = await answer.json()
+    async with fleet.http.post(f"{api.url}/upload/", data=form) as response:
+        accepted = await response.json()
     assert accepted["filename"] == "日本 é.jpg"
-    async with fleet.http.get(f"{api.url}{accepted['links']['original']}") as answer:
-        assert answer.content_disposition is not None
-        assert answer.content_disposition.filename == "日本 é.jpg"
-        assert "public" not in answer.headers["Cache-Control"]
+    async with fleet.http.get(f"{api.url}{accepted['links']['original']}") as response:
+        assert response.content_disposition is not None
+        assert response.content_disposition.filename == "日本 é.jpg"
+        assert "public" not in response.headers["Cache-Control"]
 
 
 async def test_a_refused_range_is_not_cached_as_the_picture(fleet: Fleet, api: RoleProcess) -> None:
     photo_id = await fleet.upload(api, PHOTO)
     url = f"{api.url}/photos/{photo_id}/original"
-    async with fleet.http.get(url, headers={"Range": "bytes=99999999-"}) as answer:
-        assert answer.status == 416
-        assert answer.headers["Cache-Control"] == "no-store"
-        assert answer.content_type != "image/jpeg"
-    async with fleet.http.get(url, headers={"If-Match": '"other"'}) as answer:
-        assert answer.status == 412
-        assert answer.headers["Cache-Control"] == "no-store"
+    async with fleet.http.get(url, headers={"Range": "bytes=99999999-"}) as response:
+        assert response.status == 416
+        assert response.headers["Cache-Control"] == "no-store"
+        assert response.content_type != "image/jpeg"
+    async with fleet.http.get(url, headers={"If-Match": '"other"'}) as response:
+        assert response.status == 412
+        assert response.headers["Cache-Control"] == "no-store"
 
 
-async def test_the_bare_address_leads_to_the_documentation(fleet: Fleet, api: RoleProcess) -> None:
-    async with fleet.http.get(f"{api.url}/") as answer:
-        assert answer.status == 200
-        assert answer.url.path == "/docs"
+async def test_root_url_leads_to_the_documentation(fleet: Fleet, api: RoleProcess) -> None:
+    async with fleet.http.get(f"{api.url}/") as response:
+        assert response.status == 200
+        assert response.url.path == "/docs"
 
 
-async def test_what_is_not_there_is_404(fleet: Fleet, api: RoleProcess) -> None:
+async def test_missing_resources_are_404(fleet: Fleet, api: RoleProcess) -> None:
     for path, code in {
         "/status/nothing": "unknown_photo",
         "/photos/nothing/original": "unknown_photo",
@@ -323,59 +321,59 @@ async def test_what_is_not_there_is_404(fleet: Fleet, api: RoleProcess) -> None:
         "/ws/nothing": "unknown_photo",
     }.items():
         for slash in ("", "/"):
-            async with fleet.http.get(f"{api.url}{path}{slash}") as answer:
-                await _check_problem(answer, 404, code)
-    async with fleet.http.get(f"{api.url}/nowhere") as answer:
-        assert answer.status == 404
-        assert answer.content_type == "application/problem+json"
-    async with fleet.http.get(f"{api.url}/upload/") as answer:
-        assert answer.status == 405
-        assert answer.headers["Allow"] == "POST"
-        assert answer.content_type == "application/problem+json"
+            async with fleet.http.get(f"{api.url}{path}{slash}") as response:
+                await _check_problem(response, 404, code)
+    async with fleet.http.get(f"{api.url}/nowhere") as response:
+        assert response.status == 404
+        assert response.content_type == "application/problem+json"
+    async with fleet.http.get(f"{api.url}/upload/") as response:
+        assert response.status == 405
+        assert response.headers["Allow"] == "POST"
+        assert response.content_type == "application/problem+json"
 
 
-async def test_a_rendition_that_is_not_made_yet_is_409(fleet: Fleet, api: RoleProcess) -> None:
+async def test_pending_rendition_is_409(fleet: Fleet, api: RoleProcess) -> None:
     photo_id = await fleet.upload(api, PHOTO)
     for name, status, code in [
         ("640", 409, "not_ready"),
         ("2048-watermarked", 409, "not_ready"),
         ("poster", 404, "unknown_rendition"),
     ]:
-        async with fleet.http.get(f"{api.url}/photos/{photo_id}/{name}") as answer:
-            await _check_problem(answer, status, code)
+        async with fleet.http.get(f"{api.url}/photos/{photo_id}/{name}") as response:
+            await _check_problem(response, status, code)
 
 
-async def test_a_status_can_be_asked_for_conditionally(fleet: Fleet, api: RoleProcess) -> None:
+async def test_status_supports_conditional_requests(fleet: Fleet, api: RoleProcess) -> None:
     photo_id = await fleet.upload(api, PHOTO, metadata='{"album": "cats"}', focal_point="0.5,0.25")
     url = f"{api.url}/status/{photo_id}/"
-    async with fleet.http.get(url) as answer:
-        document = await answer.json()
-        etag = answer.headers["ETag"]
+    async with fleet.http.get(url) as response:
+        document = await response.json()
+        etag = response.headers["ETag"]
     assert etag == f'"{document["revision"]}"'
     assert document["metadata"] == {"album": "cats"}
     assert document["focal_point"] == [0.5, 0.25]
     assert document["status"] == "queued"
     for known in (etag, f"W/{etag}", f'"0", {etag}', "*"):
-        async with fleet.http.get(url, headers={"If-None-Match": known}) as answer:
-            assert answer.status == 304, known
-    async with fleet.http.get(url, headers={"If-None-Match": '"0"'}) as answer:
-        assert answer.status == 200
+        async with fleet.http.get(url, headers={"If-None-Match": known}) as response:
+            assert response.status == 304, known
+    async with fleet.http.get(url, headers={"If-None-Match": '"0"'}) as response:
+        assert response.status == 200
     for wait in ("-1", "61", "soon", "nan", "1,5"):
-        async with fleet.http.get(url, params={"wait": wait}) as answer:
-            await _check_problem(answer, 400, "invalid_request", wait)
+        async with fleet.http.get(url, params={"wait": wait}) as response:
+            await _check_problem(response, 400, "invalid_request", wait)
 
 
-async def test_the_database_being_away_is_503_and_keeps_nothing(
+async def test_database_outage_is_503_and_stores_nothing(
     fleet: Fleet,
 ) -> None:
-    away = {"PHOTO_MONGO_URL": "mongodb://127.0.0.1:1/none"}
-    api = await fleet.start_api(environment=away, ready=False)
+    unavailable = {"PHOTO_MONGO_URL": "mongodb://127.0.0.1:1/none"}
+    api = await fleet.start_api(environment=unavailable, ready=False)
     await fleet.until_ready(api, ready=False)
 
     async def alive() -> bool:
         try:
-            async with fleet.http.get(f"{api.url}/healthz") as answer:
-                return answer.status == 200
+            async with fleet.http.get(f"{api.url}/healthz") as response:
+                return response.status == 200
         except aiohttp.ClientError:
             return False
 
@@ -383,19 +381,19 @@ async def test_the_database_being_away_is_503_and_keeps_nothing(
 
     async def refused() -> None:
         form = _form(PHOTO.read_bytes())
-        async with fleet.http.post(f"{api.url}/upload/", data=form) as answer:
-            await _check_problem(answer, 503, "store_unavailable")
-            assert int(answer.headers["Retry-After"]) > 0
+        async with fleet.http.post(f"{api.url}/upload/", data=form) as response:
+            await _check_problem(response, 503, "store_unavailable")
+            assert int(response.headers["Retry-After"]) > 0
 
     async def not_ready() -> None:
-        async with fleet.http.get(f"{api.url}/readyz") as answer:
-            assert answer.status == 503
-            assert (await answer.json())["checks"]["mongodb"] != "ok"
+        async with fleet.http.get(f"{api.url}/readyz") as response:
+            assert response.status == 503
+            assert (await response.json())["checks"]["mongodb"] != "ok"
 
-    await asyncio.gather(refused(), not_ready())  # each is the driver's patience long
+    await asyncio.gather(refused(), not_ready())  # each lasts for the driver's timeout
 
 
-async def test_the_storage_being_away_is_503(fleet: Fleet, tmp_path: Path) -> None:
+async def test_storage_outage_is_503(fleet: Fleet, tmp_path: Path) -> None:
     blocked = tmp_path / "blocked"
     blocked.write_text("no folder")
     api = await fleet.start_api(environment={"PHOTO_STORAGE_URL": blocked.as_uri()}, ready=False)
@@ -405,8 +403,8 @@ async def test_the_storage_being_away_is_503(fleet: Fleet, tmp_path: Path) -> No
         try:
             async with fleet.http.post(
                 f"{api.url}/upload/", data=_form(PHOTO.read_bytes())
-            ) as answer:
-                await _check_problem(answer, 503, "storage_unavailable")
+            ) as response:
+                await _check_problem(response, 503, "storage_unavailable")
                 return True
         except aiohttp.ClientConnectorError:
             return False

@@ -1,7 +1,7 @@
-"""What each release has stored opens whole: documents, pictures, dead letters, messages.
+"""Data of every release is still readable: documents, pictures, dead letters, messages.
 
-``tests/released/*/stored`` was written by processes of that release: photos in every state, what it
-answered about them, and the messages that still waited.
+Processes of that release wrote ``tests/released/*/stored``: photos in every state, the responses
+about them, and the messages that were still queued.
 """
 
 import json
@@ -36,20 +36,23 @@ CORRECTED = {"for_sale": ["for_sale.srcset.jpeg"]}
 
 
 class Stored:
-    """What a release has left behind; *receiver* takes the place of the one it called."""
+    """The data of a release; *receiver* replaces the one that it called."""
 
     def __init__(self, folder: Path, receiver: Receiver) -> None:
         self.folder = folder
         self.receiver = receiver
-        self.answers = json.loads((folder / "answers.json").read_text())
-        self.photos = self.answers["photos"]
-        self.settings = {**self.answers["settings"], "PHOTO_PRESETS_FILE": f"{folder}/presets.toml"}
+        self.responses = json.loads((folder / "answers.json").read_text())
+        self.photos = self.responses["photos"]
+        self.settings = {
+            **self.responses["settings"],
+            "PHOTO_PRESETS_FILE": f"{folder}/presets.toml",
+        }
         urls = self.settings.get("PHOTO_WEBHOOK_URLS", "")
         self._calls = {url: receiver.url + url[url.rindex("/") :] for url in urls.split(",") if url}
         self.settings["PHOTO_WEBHOOK_URLS"] = ",".join(self._calls.values())
 
     def read(self, name: str) -> Any:
-        """Read documents or messages, which name receivers by hashes of their addresses."""
+        """Read documents or messages, which name receivers by hashes of their URLs."""
         text = (self.folder / f"{name}.json").read_text()
         for old, new in self._calls.items():
             hashes = [sha256(url.encode()).hexdigest() for url in (old, new)]
@@ -103,24 +106,24 @@ async def stored(
 ) -> Stored:
     stored = Stored(request.param / "stored", receiver)
     await stored.restore(space, database)
-    if key := stored.answers.get("key"):
+    if key := stored.responses.get("key"):
         fleet.http.headers["Authorization"] = f"Bearer {key}"
     return stored
 
 
 async def _ask(fleet: Fleet, api: RoleProcess, method: str, path: str, **more: Any) -> Any:
-    async with fleet.http.request(method, f"{api.url}{path}", **more) as answer:
-        assert answer.ok, await answer.text()
-        return await answer.json()
+    async with fleet.http.request(method, f"{api.url}{path}", **more) as response:
+        assert response.ok, await response.text()
+        return await response.json()
 
 
 async def _hash(fleet: Fleet, api: RoleProcess, path: str) -> str:
-    async with fleet.http.get(f"{api.url}{path}") as answer:
-        return sha256(await answer.read()).hexdigest()
+    async with fleet.http.get(f"{api.url}{path}") as response:
+        return sha256(await response.read()).hexdigest()
 
 
 def _missing(old: Any, new: Any, at: str = "") -> list[str]:
-    """Return where *new* lacks or changes what *old* said; it may say more."""
+    """Return where *new* lacks or changes a value of *old*; additions are allowed."""
     if isinstance(old, dict) and isinstance(new, dict):
         return [
             line
@@ -157,7 +160,7 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
                 assert await _hash(fleet, api, url) == receipt["sha256"]
         if (path := old["links"]["original"]) and name != "deleted":
             assert await _hash(fleet, api, path) == old["sha256"]
-    for path, old in stored.answers["lists"].items():
+    for path, old in stored.responses["lists"].items():
         await until(partial(_is_as_before, fleet, api, path, old))  # labels once they have an index
     listed = await _ask(fleet, api, "GET", "/photos")
     kept = {old["id"] for name, old in stored.photos.items() if name != "deleted"}
@@ -171,7 +174,7 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
     path = f"/photos/{stored.photos['done']['id']}/duplicates"
     alike = await _ask(fleet, api, "GET", path)
     assert stored.photos["repeated"]["id"] in {each["id"] for each in alike["exact"]}
-    if cookie := stored.answers.get("cookie"):
+    if cookie := stored.responses.get("cookie"):
         del fleet.http.headers["Authorization"]
         assert (await _ask(fleet, api, "GET", "/session", cookies=cookie))["name"] == "stored"
     verified = await run_command("verify", environment=space.environment | stored.settings)
@@ -179,19 +182,19 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
 
 
 @pytest.mark.parametrize("stored", LATEST_FIRST, indirect=True)
-async def test_photos_and_messages_go_on(stored: Stored, fleet: Fleet, space: Space) -> None:
+async def test_photos_and_messages_resume(stored: Stored, fleet: Fleet, space: Space) -> None:
     api = await fleet.start_api("all", environment=stored.settings)
     ids = {name: photo["id"] for name, photo in stored.photos.items()}
     await stored.send_messages(space)
     assert (await fleet.outcome(api, ids["waiting"]))["status"] == "done"
-    if "late" in ids:  # one receiver has heard of it, the other has not
+    if "late" in ids:  # one receiver has been notified, the other has not
 
         async def called() -> bool:
             calls = [call for call in stored.receiver.calls if ids["late"].encode() in call.body]
             return [call.path for call in calls] == ["/missed"]
 
         await until(called)
-    (letter,) = stored.answers["lists"]["/dead"]["items"]
+    (letter,) = stored.responses["lists"]["/dead"]["items"]
     await _ask(fleet, api, "POST", f"/dead/{letter['id']}/replay")
     revision = (await fleet.outcome(api, ids["failed"]))["revision"]
     assert revision > stored.photos["failed"]["revision"]
@@ -203,12 +206,12 @@ async def test_photos_and_messages_go_on(stored: Stored, fleet: Fleet, space: Sp
     assert len((await fleet.outcome(api, ids["done"]))["renditions"]) == 6
     (photo,) = stored.folder.glob(f"photos/originals/*/{ids['repeated']}/*")
     form = FormData({"file": photo.open("rb"), "preset": "small"})
-    headers = {"Idempotency-Key": stored.answers["idempotency_key"]}
+    headers = {"Idempotency-Key": stored.responses["idempotency_key"]}
     again = await _ask(fleet, api, "POST", "/upload/", data=form, headers=headers)
     assert again["id"] == ids["repeated"]
-    if address := stored.answers.get("address"):
+    if upload_url := stored.responses.get("address"):
         form = FormData({"file": (SAMPLES / "cat-small.jpg").open("rb")})
-        sent = await _ask(fleet, api, "POST", address["url"], data=form)
+        sent = await _ask(fleet, api, "POST", upload_url["url"], data=form)
         assert (await fleet.outcome(api, sent["id"]))["status"] == "done"
     deleted = ids["done"], ids["held"]
     await gather(*(_ask(fleet, api, "DELETE", f"/photos/{i}") for i in deleted))

@@ -1,4 +1,4 @@
-"""Another run, and what caches may make of the bytes before and after it."""
+"""Reprocessing, and caching of renditions before and after it."""
 
 import re
 from collections.abc import Mapping
@@ -49,15 +49,15 @@ async def _ask(
     text = body if isinstance(body, str) else None
     json = None if isinstance(body, str) else body
     url = f"{api.url}/photos/{photo_id}/reprocess"
-    async with fleet.http.post(url, data=text, json=json) as answer:
-        if answer.status == 202:
-            assert answer.headers["Location"] == f"/status/{photo_id}"
-        return answer.status, await answer.json()
+    async with fleet.http.post(url, data=text, json=json) as response:
+        if response.status == 202:
+            assert response.headers["Location"] == f"/status/{photo_id}"
+        return response.status, await response.json()
 
 
 async def _again(fleet: Fleet, api: RoleProcess, photo_id: str, **body: str) -> dict[str, Any]:
-    status, answer = await _ask(fleet, api, photo_id, body)
-    assert (status, answer.get("status")) == (202, "queued"), answer
+    status, response = await _ask(fleet, api, photo_id, body)
+    assert (status, response.get("status")) == (202, "queued"), response
     document = await fleet.outcome(api, photo_id)
     assert document["status"] == "done", document["error"]
     return document
@@ -65,9 +65,10 @@ async def _again(fleet: Fleet, api: RoleProcess, photo_id: str, **body: str) -> 
 
 async def _results(fleet: Fleet, api: RoleProcess) -> dict[tuple[str, str], int]:
     """Return how often each stage came to each result."""
-    async with fleet.http.get(f"{api.url}/metrics") as answer:
+    async with fleet.http.get(f"{api.url}/metrics") as response:
         found = re.findall(
-            r'photo_stage_attempts_total\{result="(\w+)",stage="(\w+)"\} (\d+)', await answer.text()
+            r'photo_stage_attempts_total\{result="(\w+)",stage="(\w+)"\} (\d+)',
+            await response.text(),
         )
     return {(stage, result): int(n) for result, stage, n in found}
 
@@ -80,7 +81,7 @@ def _urls(document: dict[str, Any]) -> dict[str, str]:
     return {r["name"]: r["url"] for r in document["renditions"]}
 
 
-async def test_only_what_the_preset_changes_is_made_again(
+async def test_only_renditions_that_the_preset_changes_are_regenerated(
     fleet: Fleet, space: Space, presets: dict[str, str]
 ) -> None:
     async with watching_outcomes(space) as watcher:
@@ -90,13 +91,13 @@ async def test_only_what_the_preset_changes_is_made_again(
         written = _written(space)
         after = await _again(fleet, api, photo_id, preset="marked")
         rewritten = _written(space)
-        marked = {p for p in written if "watermarked" in p.name}
-        assert marked
-        assert {p: rewritten.get(p) for p in written.keys() - marked} == {
-            p: written[p] for p in written.keys() - marked
+        watermarked = {p for p in written if "watermarked" in p.name}
+        assert watermarked
+        assert {p: rewritten.get(p) for p in written.keys() - watermarked} == {
+            p: written[p] for p in written.keys() - watermarked
         }
         assert len(rewritten) == len(written)
-        assert not marked & rewritten.keys(), "what was replaced is still there"
+        assert not watermarked & rewritten.keys(), "what was replaced is still there"
         results = await until(lambda: _counted(fleet, api, 6))
         assert results == {
             ("resize", "done"): 1,
@@ -108,7 +109,7 @@ async def test_only_what_the_preset_changes_is_made_again(
         assert (after["preset"], after["detection"]) == ("marked", before["detection"])
         assert [s["attempts"] for s in after["stages"]] == [1, 1, 1]
         assert [e["revision"] for e in after["timeline"]] == list(range(1, after["revision"] + 1))
-        await _again(fleet, api, photo_id)  # as it is: nothing at all is made
+        await _again(fleet, api, photo_id)  # unchanged: nothing is regenerated
         assert _written(space) == rewritten
         back = await _again(fleet, api, photo_id, preset="default")
         assert _urls(back) == _urls(before)
@@ -133,8 +134,8 @@ async def test_a_run_may_begin_at_a_later_stage(fleet: Fleet, presets: dict[str,
     photo_id = await fleet.upload(api, PHOTO)
     before = await fleet.outcome(api, photo_id)
     after = await _again(fleet, api, photo_id, preset="marked", from_stage="watermark")
-    told = [e.get("stage") for e in after["timeline"][before["revision"] :]]
-    assert told == [None, "watermark", "watermark", "detect", "detect", None]
+    stages_run = [e.get("stage") for e in after["timeline"][before["revision"] :]]
+    assert stages_run == [None, "watermark", "watermark", "detect", "detect", None]
     assert after["stages"][0] == before["stages"][0]
     refused = await _ask(fleet, api, photo_id, {"preset": "coarse", "from_stage": "detect"})
     assert (refused[0], refused[1]["code"]) == (409, "stage_not_reusable")
@@ -158,11 +159,11 @@ async def test_a_preset_may_leave_stages_out(fleet: Fleet, presets: dict[str, st
     unmarked = shown(await _again(fleet, api, photo_id, preset="unmarked"))
     assert unmarked == (["resize", "watermark", "detect"], ["640"], True)
     assert shown(await _again(fleet, api, photo_id, preset="bare")) == (["resize"], ["640"], False)
-    async with fleet.http.get(f"{api.url}/photos?color=brown") as answer:
-        assert (await answer.json())["items"] == []
+    async with fleet.http.get(f"{api.url}/photos?color=brown") as response:
+        assert (await response.json())["items"] == []
 
 
-async def test_what_cannot_be_processed_again_says_why(fleet: Fleet) -> None:
+async def test_refused_reprocessing_has_a_reason(fleet: Fleet) -> None:
     api = await fleet.start_api()
     photo_id = await fleet.upload(api, PHOTO)
     before = await fleet.status(api, photo_id)
@@ -191,7 +192,7 @@ async def test_what_cannot_be_processed_again_says_why(fleet: Fleet) -> None:
         assert (refused[0], refused[1]["code"]) == (410, "photo_deleted")
 
 
-async def test_a_failed_photo_can_be_processed_again(fleet: Fleet, space: Space) -> None:
+async def test_failed_photo_can_be_reprocessed(fleet: Fleet, space: Space) -> None:
     api = await fleet.start_api()
     photo_id = await fleet.upload(api, PHOTO)
     (original,) = space.files()
@@ -209,13 +210,11 @@ async def _get(
     fleet: Fleet, url: str, method: str = "GET", **headers: str
 ) -> tuple[int, Mapping[str, str], bytes]:
     sent = {name.replace("_", "-"): value for name, value in headers.items()}
-    async with fleet.http.request(method, url, headers=sent) as answer:
-        return answer.status, answer.headers, await answer.read()
+    async with fleet.http.request(method, url, headers=sent) as response:
+        return response.status, response.headers, await response.read()
 
 
-async def test_a_url_with_its_version_may_be_kept_for_good(
-    fleet: Fleet, presets: dict[str, str]
-) -> None:
+async def test_versioned_url_is_immutable(fleet: Fleet, presets: dict[str, str]) -> None:
     api = await fleet.start_api("api,workers", environment=presets)
     photo_id = await fleet.upload(api, PHOTO)
     old = _urls(await fleet.outcome(api, photo_id))
@@ -236,7 +235,7 @@ async def test_a_url_with_its_version_may_be_kept_for_good(
     assert (await _get(fleet, api.url + old[name]))[2] == current
 
 
-async def test_parts_and_conditions(fleet: Fleet) -> None:
+async def test_range_and_conditional_requests(fleet: Fleet) -> None:
     api = await fleet.start_api()
     photo_id = await fleet.upload(api, PHOTO)
     url = f"{api.url}/photos/{photo_id}/original"

@@ -115,8 +115,8 @@ async def test_photos_that_are_older_than_the_database_are_named(
     missing = {v["photo_id"] for v in report["violations"] if v["rendition"] == "original"}
     assert missing == {late}
     async with _running(fleet) as api:  # renditions can be made again
-        async with fleet.http.post(f"{api.url}/photos/{early}/reprocess") as answer:
-            assert answer.status == 202
+        async with fleet.http.post(f"{api.url}/photos/{early}/reprocess") as response:
+            assert response.status == 202
         assert (await fleet.outcome(api, early))["status"] == "done"
     _, report = await _verify(space)
     assert {v["photo_id"] for v in report["violations"]} == {late}

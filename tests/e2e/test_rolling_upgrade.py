@@ -30,7 +30,7 @@ ROLES = ("api,resize,detect,notify,monitor", "api,watermark,archive,reconcile")
 
 @pytest.fixture(scope="module")
 def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The source folder of a release, from the history of the repository."""
+    """Return the source folder of a release, from the history of the repository."""
     folder = tmp_path_factory.mktemp("released")
     try:
         unpack(request.param.name, folder)
@@ -63,24 +63,24 @@ async def test_versions_work_side_by_side(
 
     # Each API changes a photo that the other one has accepted.
     for api, again, deleted in ((old, ids[3], ids[2]), (new, ids[0], ids[1])):
-        address = f"{api.url}/photos/{again}/reprocess"
-        async with fleet.http.post(address, json={"preset": "web"}) as answer:
-            assert answer.status == 202
+        url = f"{api.url}/photos/{again}/reprocess"
+        async with fleet.http.post(url, json={"preset": "web"}) as response:
+            assert response.status == 202
         photo = await fleet.outcome(api, again)
         assert (photo["status"], photo["preset"]) == ("done", "web")
-        async with fleet.http.delete(f"{api.url}/photos/{deleted}") as answer:
-            assert answer.status == 202
+        async with fleet.http.delete(f"{api.url}/photos/{deleted}") as response:
+            assert response.status == 202
     await until(lambda: asyncio.to_thread(_archived, archive, (ids[0], ids[3]), outcomes=2))
     for api in (old, new):
-        async with fleet.http.get(f"{api.url}/dead") as answer:
-            assert (await answer.json())["items"] == []
+        async with fleet.http.get(f"{api.url}/dead") as response:
+            assert (await response.json())["items"] == []
         assert await api.terminate() == 0
     assert await _verified(space) == len(ids) - 2
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("released", RELEASES[:1], indirect=True, ids=["68c151b"])
-async def test_the_way_back_mends_photos_whose_decision_was_withdrawn(
+async def test_downgrade_repairs_photos_whose_decision_was_withdrawn(
     fleet: Fleet, space: Space, released: Path, database: Database, tmp_path: Path
 ) -> None:
     presets = tmp_path / "presets.toml"
@@ -90,13 +90,13 @@ async def test_the_way_back_mends_photos_whose_decision_was_withdrawn(
     await fleet.outcome(new, photo_id)
     for verdict in ("reject", "undecided"):
         decision = {"verdict": verdict, "by": "ada"}
-        async with fleet.http.post(f"{new.url}/review/{photo_id}", json=decision) as answer:
-            assert answer.status == 200
+        async with fleet.http.post(f"{new.url}/review/{photo_id}", json=decision) as response:
+            assert response.status == 200
     await new.terminate()
 
     old = await fleet.start_api(source=released)
-    async with fleet.http.get(f"{old.url}/status/{photo_id}") as answer:
-        assert answer.status == 500
+    async with fleet.http.get(f"{old.url}/status/{photo_id}") as response:
+        assert response.status == 500
     page = (ROOT / "docs/upgrade.md").read_text()
     (command,) = re.findall(r"db\.photos\.updateMany\((.*?),\n\);", page, flags=re.DOTALL)
     wanted, change, options = yaml.safe_load(f"[{command}]")  # which reads keys without quotes
@@ -111,7 +111,7 @@ def _archived(archive: Path, ids: Sequence[str], *, outcomes: int) -> bool:
 
 
 async def _verified(space: Space) -> int:
-    """Return how many photos today's ``verify`` finds whole."""
+    """Return how many photos today's ``verify`` finds intact."""
     process = await asyncio.create_subprocess_exec(
         *(sys.executable, "-m", "photo_pipeline", "verify", "--json"),
         env={**os.environ, **space.environment, "PYTHONPATH": str(ROOT / "src")},

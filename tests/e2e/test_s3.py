@@ -39,7 +39,7 @@ async def test_a_hundred_megabytes_reach_s3_with_flat_memory(s3_fleet: Fleet) ->
     before = peak = process.memory_info().rss
 
     async def body() -> AsyncIterator[bytes]:
-        """Yield a photo with a film behind it, as telephones make them."""
+        """Yield a photo with a video appended, as phones write them."""
         yield b'--b\r\nContent-Disposition: form-data; name="file"; filename="a.jpg"\r\n\r\n'
         yield PHOTO.read_bytes()
         for _ in range(99):
@@ -55,13 +55,13 @@ async def test_a_hundred_megabytes_reach_s3_with_flat_memory(s3_fleet: Fleet) ->
     watching = asyncio.create_task(watch())
     headers = {"Content-Type": "multipart/form-data; boundary=b"}
     url = f"{api.url}/upload/"
-    async with s3_fleet.http.post(url, data=body(), headers=headers) as answer:
+    async with s3_fleet.http.post(url, data=body(), headers=headers) as response:
         watching.cancel()
-        document = await answer.json()
-        assert answer.status == 202, document
+        document = await response.json()
+        assert response.status == 202, document
     assert peak - before < 60 * MIB
-    async with s3_fleet.http.get(f"{api.url}/photos/{document['id']}/original") as answer:
-        assert len(await answer.read()) == PHOTO.stat().st_size + 99 * MIB
+    async with s3_fleet.http.get(f"{api.url}/photos/{document['id']}/original") as response:
+        assert len(await response.read()) == PHOTO.stat().st_size + 99 * MIB
 
 
 async def test_clients_fetch_pictures_from_s3(s3_fleet: Fleet, s3: S3Server) -> None:
@@ -70,28 +70,28 @@ async def test_clients_fetch_pictures_from_s3(s3_fleet: Fleet, s3: S3Server) -> 
     rendition = document["renditions"][0]
     url = f"{api.url}{rendition['url']}"
     http = s3_fleet.http
-    async with http.get(url, allow_redirects=False) as answer:
-        assert answer.status == 302
-        assert answer.headers["Location"].startswith(f"{s3.endpoint}/photos/")
-        assert answer.headers["Cache-Control"] == "public, max-age=300"
-        assert answer.headers["Access-Control-Allow-Origin"] == "*"
-    async with http.get(url, headers={"Authorization": "Bearer of-the-api"}) as answer:
-        assert str(answer.url).startswith(s3.endpoint)
-        assert answer.status == 200
-        assert hashlib.sha256(await answer.read()).hexdigest() == rendition["sha256"]
-        assert answer.headers["Content-Type"] == rendition["content_type"]
-        assert answer.headers["Cache-Control"] == "public, max-age=31536000, immutable"
-        assert answer.headers["Content-Disposition"].startswith('inline; filename="cat-small-')
-    async with http.get(url, headers={"Range": "bytes=2-5"}) as answer:
-        assert (answer.status, len(await answer.read())) == (206, 4)
-    async with http.get(url, headers={"If-None-Match": f'"{rendition["sha256"]}"'}) as answer:
-        assert answer.status == 304
-    async with http.head(url) as answer:
-        assert (answer.status, answer.content_length) == (200, rendition["bytes"])
-    async with http.get(f"{api.url}/photos/{document['id']}/original") as answer:
-        assert await answer.read() == PHOTO.read_bytes()
-    async with http.get(f"{api.url}/", headers={"Accept": "text/html"}) as answer:
-        assert s3.endpoint in answer.headers["Content-Security-Policy"]
+    async with http.get(url, allow_redirects=False) as response:
+        assert response.status == 302
+        assert response.headers["Location"].startswith(f"{s3.endpoint}/photos/")
+        assert response.headers["Cache-Control"] == "public, max-age=300"
+        assert response.headers["Access-Control-Allow-Origin"] == "*"
+    async with http.get(url, headers={"Authorization": "Bearer of-the-api"}) as response:
+        assert str(response.url).startswith(s3.endpoint)
+        assert response.status == 200
+        assert hashlib.sha256(await response.read()).hexdigest() == rendition["sha256"]
+        assert response.headers["Content-Type"] == rendition["content_type"]
+        assert response.headers["Cache-Control"] == "public, max-age=31536000, immutable"
+        assert response.headers["Content-Disposition"].startswith('inline; filename="cat-small-')
+    async with http.get(url, headers={"Range": "bytes=2-5"}) as response:
+        assert (response.status, len(await response.read())) == (206, 4)
+    async with http.get(url, headers={"If-None-Match": f'"{rendition["sha256"]}"'}) as response:
+        assert response.status == 304
+    async with http.head(url) as response:
+        assert (response.status, response.content_length) == (200, rendition["bytes"])
+    async with http.get(f"{api.url}/photos/{document['id']}/original") as response:
+        assert await response.read() == PHOTO.read_bytes()
+    async with http.get(f"{api.url}/", headers={"Accept": "text/html"}) as response:
+        assert s3.endpoint in response.headers["Content-Security-Policy"]
 
 
 async def test_pictures_in_files_cannot_be_fetched_from_elsewhere(fleet: Fleet) -> None:
@@ -113,10 +113,10 @@ async def test_a_folder_copied_to_s3_is_the_same_installation(
     async with Fleet(moved) as later:
         api = await later.start_api("api,workers")
         for rendition in document["renditions"]:
-            async with later.http.get(f"{api.url}{rendition['url']}") as answer:
-                assert hashlib.sha256(await answer.read()).hexdigest() == rendition["sha256"]
-        async with later.http.post(f"{api.url}/photos/{document['id']}/reprocess") as answer:
-            assert answer.status == 202
+            async with later.http.get(f"{api.url}{rendition['url']}") as response:
+                assert hashlib.sha256(await response.read()).hexdigest() == rendition["sha256"]
+        async with later.http.post(f"{api.url}/photos/{document['id']}/reprocess") as response:
+            assert response.status == 202
         assert (await later.outcome(api, document["id"]))["status"] == "done"
 
 
@@ -142,16 +142,16 @@ async def test_machines_share_only_rabbitmq_mongodb_and_s3(s3_fleet: Fleet, tmp_
     await _check_pictures(fleet, other, document)
 
     url = f"{other.url}/photos/{photo_id}"
-    async with fleet.http.post(f"{url}/reprocess", json={"preset": "web"}) as answer:
-        assert answer.status == 202, await answer.text()
+    async with fleet.http.post(f"{url}/reprocess", json={"preset": "web"}) as response:
+        assert response.status == 202, await response.text()
     again = await fleet.outcome(one, photo_id)
     assert again["status"] == "done", again["error"]
     await _check_pictures(fleet, one, again)
 
-    async with fleet.http.delete(url) as answer:
-        assert answer.status == 202
-    async with fleet.http.get(f"{one.url}{document['renditions'][0]['url']}") as answer:
-        assert answer.status == 410
+    async with fleet.http.delete(url) as response:
+        assert response.status == 202
+    async with fleet.http.get(f"{one.url}{document['renditions'][0]['url']}") as response:
+        assert response.status == 410
     assert [path for folder in machines.values() for path in folder.rglob("*")] == []
 
 
@@ -163,12 +163,12 @@ async def _follow(fleet: Fleet, api: RoleProcess, photo_id: str) -> list[dict[st
 
 async def _check_pictures(fleet: Fleet, api: RoleProcess, document: dict[str, Any]) -> None:
     """Compare the original and all renditions with their checksums."""
-    async with fleet.http.get(f"{api.url}/photos/{document['id']}/original") as answer:
-        assert await answer.read() == PHOTO.read_bytes()
+    async with fleet.http.get(f"{api.url}/photos/{document['id']}/original") as response:
+        assert await response.read() == PHOTO.read_bytes()
     assert document["renditions"]
     for rendition in document["renditions"]:
-        async with fleet.http.get(f"{api.url}{rendition['url']}") as answer:
-            assert hashlib.sha256(await answer.read()).hexdigest() == rendition["sha256"]
+        async with fleet.http.get(f"{api.url}{rendition['url']}") as response:
+            assert hashlib.sha256(await response.read()).hexdigest() == rendition["sha256"]
 
 
 async def test_sweeps_deletions_and_new_runs_leave_exactly_what_is_referenced(
@@ -194,13 +194,13 @@ async def test_sweeps_deletions_and_new_runs_leave_exactly_what_is_referenced(
         for preset in presets:
             await s3_fleet.outcome(api, photo_id)
             url = f"{api.url}/photos/{photo_id}/reprocess"
-            async with s3_fleet.http.post(url, json={"preset": preset}) as answer:
-                assert answer.status == 202
+            async with s3_fleet.http.post(url, json={"preset": preset}) as response:
+                assert response.status == 202
 
     async def delete_in_progress(photo_id: str) -> None:
         await run_again(photo_id, presets[:1])
-        async with s3_fleet.http.delete(f"{api.url}/photos/{photo_id}") as answer:
-            assert answer.status == 202
+        async with s3_fleet.http.delete(f"{api.url}/photos/{photo_id}") as response:
+            assert response.status == 202
 
     async with _sweeping(s3_space, blobs, ids):
         await asyncio.gather(
@@ -210,8 +210,8 @@ async def test_sweeps_deletions_and_new_runs_leave_exactly_what_is_referenced(
         for document in documents:
             assert document["status"] == "done", document["error"]
             for rendition in document["renditions"]:
-                async with s3_fleet.http.get(f"{api.url}{rendition['url']}") as answer:
-                    assert hashlib.sha256(await answer.read()).hexdigest() == rendition["sha256"]
+                async with s3_fleet.http.get(f"{api.url}{rendition['url']}") as response:
+                    assert hashlib.sha256(await response.read()).hexdigest() == rendition["sha256"]
         referenced = {d["id"]: 1 + len(d["renditions"]) for d in documents}
 
         async def nothing_else() -> bool:

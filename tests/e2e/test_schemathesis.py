@@ -1,7 +1,7 @@
-"""The API under requests that nobody thought of: no 5xx, and no answer that is not promised.
+"""Generated requests cause no 5xx and no undocumented response.
 
-Schemathesis makes them up from the OpenAPI document that the API itself serves, so that new
-operations are tried without a word here.
+Schemathesis derives them from the OpenAPI document that the API serves, so new operations are
+tested automatically.
 """
 
 import asyncio
@@ -33,7 +33,7 @@ CHECKS = (
 
 @pytest.mark.timeout(LIMIT_S + 60)
 @pytest.mark.parametrize("ids", ["made up", "of a photo"])  # the latter where there is an id
-async def test_no_request_leads_to_an_answer_that_is_not_promised(
+async def test_no_request_causes_an_undocumented_response(
     fleet: Fleet, tmp_path: Path, ids: str
 ) -> None:
     api = await fleet.start_api("api,workers,reconcile")
@@ -50,8 +50,8 @@ async def test_no_request_leads_to_an_answer_that_is_not_promised(
     if ids == "made up":
         status, report = await _run(api, tmp_path, "--include-path", PAUSE)
         assert status == 0, report
-    async with fleet.http.get(f"{api.url}/readyz") as answer:
-        assert answer.status == 200
+    async with fleet.http.get(f"{api.url}/readyz") as response:
+        assert response.status == 200
 
 
 async def _run(api: RoleProcess, folder: Path, *operations: str) -> tuple[int, str]:

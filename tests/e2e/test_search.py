@@ -15,9 +15,9 @@ COFFEE = SAMPLES / "coffee-gps.jpg"
 
 
 async def _json(fleet: Fleet, api: RoleProcess, path: str, status: int = 200) -> Any:
-    async with fleet.http.get(f"{api.url}{path}") as answer:
-        assert answer.status == status, path
-        return await answer.json()
+    async with fleet.http.get(f"{api.url}{path}") as response:
+        assert response.status == status, path
+        return await response.json()
 
 
 async def _found(fleet: Fleet, api: RoleProcess, query: str) -> set[str]:
@@ -35,11 +35,11 @@ def _smaller(path: Path, folder: Path) -> Path:
     return copy
 
 
-async def test_photos_are_found_and_told_apart(fleet: Fleet, tmp_path: Path) -> None:
+async def test_photos_and_their_duplicates_are_found(fleet: Fleet, tmp_path: Path) -> None:
     api = await fleet.start_api()
     early = await fleet.upload(api, CAT)
-    told = await _json(fleet, api, f"/photos/{early}/duplicates")
-    assert told == {"id": early, "exact": [], "near": None}, "nobody has looked yet"
+    duplicates = await _json(fleet, api, f"/photos/{early}/duplicates")
+    assert duplicates == {"id": early, "exact": [], "near": None}, "nobody has looked yet"
     await fleet.start("workers")
     again = await fleet.upload(api, CAT)
     small = await fleet.upload(api, _smaller(CAT, tmp_path))
@@ -47,15 +47,15 @@ async def test_photos_are_found_and_told_apart(fleet: Fleet, tmp_path: Path) -> 
     ids = (early, again, small, astronaut, coffee)
     documents = [await fleet.outcome(api, photo_id) for photo_id in ids]
     assert [document["status"] for document in documents] == ["done"] * len(ids)
-    told = await _json(fleet, api, documents[-1]["links"]["duplicates"])
-    assert (told["exact"], told["near"]) == ([], [])
-    told = await _json(fleet, api, f"/photos/{early}/duplicates")
-    assert [each["id"] for each in told["exact"]] == [again]
-    assert [each["id"] for each in told["near"]] == [small]
-    assert told["near"][0]["distance"] <= 6
-    told = await _json(fleet, api, f"/photos/{small}/duplicates")
-    assert told["exact"] == []
-    assert {each["id"] for each in told["near"]} == {early, again}
+    duplicates = await _json(fleet, api, documents[-1]["links"]["duplicates"])
+    assert (duplicates["exact"], duplicates["near"]) == ([], [])
+    duplicates = await _json(fleet, api, f"/photos/{early}/duplicates")
+    assert [each["id"] for each in duplicates["exact"]] == [again]
+    assert [each["id"] for each in duplicates["near"]] == [small]
+    assert duplicates["near"][0]["distance"] <= 6
+    duplicates = await _json(fleet, api, f"/photos/{small}/duplicates")
+    assert duplicates["exact"] == []
+    assert {each["id"] for each in duplicates["near"]} == {early, again}
     assert await _found(fleet, api, "label=Cat") == {early, again, small}
     assert await _found(fleet, api, "label=cat&limit=1") == {small}
     assert await _found(fleet, api, "label=espresso") == {coffee}
@@ -65,8 +65,8 @@ async def test_photos_are_found_and_told_apart(fleet: Fleet, tmp_path: Path) -> 
     assert await _found(fleet, api, "label=dog") == set()
     for wrong in ("label=", "faces=two", "color=colourful"):
         await _json(fleet, api, f"/photos?{wrong}", 400)
-    async with fleet.http.delete(f"{api.url}/photos/{again}") as answer:
-        assert answer.status == 202
+    async with fleet.http.delete(f"{api.url}/photos/{again}") as response:
+        assert response.status == 202
     assert await _found(fleet, api, "label=cat") == {early, small}
     assert (await _json(fleet, api, f"/photos/{early}/duplicates"))["exact"] == []
     await _json(fleet, api, f"/photos/{again}/duplicates", 410)

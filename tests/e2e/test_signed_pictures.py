@@ -29,18 +29,18 @@ def presets(tmp_path: Path) -> Mapping[str, str]:
     return {"PHOTO_PRESETS_FILE": str(path)}
 
 
-def unsigned(address: str) -> str:
-    return re.sub(r"&exp=\d+&sig=\w+", "", address)
+def unsigned(url: str) -> str:
+    return re.sub(r"&exp=\d+&sig=\w+", "", url)
 
 
-async def refusal(fleet: Fleet, address: str) -> str | None:
+async def refusal(fleet: Fleet, url: str) -> str | None:
     """Return the code with which the API refuses a picture, or None if it serves it."""
-    async with fleet.http.get(address) as answer:
-        if answer.status == 200:
-            assert answer.content_type == "image/jpeg"
+    async with fleet.http.get(url) as response:
+        if response.status == 200:
+            assert response.content_type == "image/jpeg"
             return None
-        assert answer.status == 403
-        return str((await answer.json())["code"])
+        assert response.status == 403
+        return str((await response.json())["code"])
 
 
 async def test_a_picture_is_served_with_a_valid_signature_only(
@@ -52,45 +52,45 @@ async def test_a_picture_is_served_with_a_valid_signature_only(
     document = await fleet.outcome(api, photo_id)
     large, small = (api.url + each["url"] for each in document["renditions"])
     assert large != unsigned(large)
-    for address in (
+    for target in (
         large,
         small,
         *(api.url + url for url in re.findall(r"/\S+", document["srcset"]["jpeg"])),
     ):
-        assert await refusal(fleet, address) is None
+        assert await refusal(fleet, target) is None
 
-    async with fleet.http.get(large) as answer:
-        data, etag = await answer.read(), answer.headers["ETag"]
+    async with fleet.http.get(large) as response:
+        data, etag = await response.read(), response.headers["ETag"]
         cached = re.fullmatch(
-            r"public, max-age=(\d+), must-revalidate", answer.headers["Cache-Control"]
+            r"public, max-age=(\d+), must-revalidate", response.headers["Cache-Control"]
         )
     assert cached
     expiry = int(re.findall(r"exp=(\d+)", large)[0])
     assert abs(int(cached[1]) - (expiry - time.time())) < 60
-    async with fleet.http.head(large) as answer:
-        assert (answer.status, answer.content_length) == (200, len(data))
-    async with fleet.http.get(large, headers={"Range": "bytes=10-19"}) as answer:
-        assert (answer.status, await answer.read()) == (206, data[10:20])
-    async with fleet.http.get(large, headers={"If-None-Match": etag}) as answer:
-        assert answer.status == 304
+    async with fleet.http.head(large) as response:
+        assert (response.status, response.content_length) == (200, len(data))
+    async with fleet.http.get(large, headers={"Range": "bytes=10-19"}) as response:
+        assert (response.status, await response.read()) == (206, data[10:20])
+    async with fleet.http.get(large, headers={"If-None-Match": etag}) as response:
+        assert response.status == 304
 
     past = f"/photos/{photo_id}/320?exp={int(time.time()) - 1}"
     signature = hmac.new(NEW.encode(), past.encode(), "sha256").hexdigest()
     assert await refusal(fleet, f"{api.url}{past}&sig={signature}") == "signature_expired"
-    for address in (
+    for target in (
         unsigned(large),
         large.replace("/320?", "/160?"),
         large.replace(f"exp={expiry}", f"exp={expiry + 1}"),
         f"{api.url}{past}&sig={'0' * 64}",
     ):
-        assert await refusal(fleet, address) == "invalid_signature", address
+        assert await refusal(fleet, target) == "invalid_signature", target
 
     public = await fleet.outcome(api, await fleet.upload(api, PHOTO))
     assert "sig=" not in json.dumps(public)
     assert await refusal(fleet, api.url + public["renditions"][0]["url"]) is None
 
 
-async def test_every_reader_gets_addresses_that_work(
+async def test_every_reader_gets_working_urls(
     fleet: Fleet, presets: Mapping[str, str], tmp_path: Path
 ) -> None:
     async with receiving() as receiver:
@@ -107,8 +107,8 @@ async def test_every_reader_gets_addresses_that_work(
         document = await fleet.outcome(api, photo_id)
         (call,) = await until(lambda: receiver.received("/hook"))
     found: dict[str, Any] = {"webhook": json.loads(call.body)["photo"]}
-    async with fleet.http.get(f"{api.url}/photos") as answer:
-        (found["list"],) = (await answer.json())["items"]
+    async with fleet.http.get(f"{api.url}/photos") as response:
+        (found["list"],) = (await response.json())["items"]
     async with fleet.http.ws_connect(f"{api.url}/ws/{photo_id}") as stream:
         found["stream"] = (await stream.receive_json())["photo"]
     async with fleet.http.ws_connect(f"{api.url}/ws") as stream:
@@ -118,8 +118,8 @@ async def test_every_reader_gets_addresses_that_work(
         while "photo" not in (frame := await stream.receive_json(timeout=30)):
             continue
         found["change"] = frame["photo"]
-    async with fleet.http.get(f"{api.url}/events/{photo_id}") as answer:
-        (data,) = re.findall(r"^data: (.*)$", await answer.text(), flags=re.MULTILINE)
+    async with fleet.http.get(f"{api.url}/events/{photo_id}") as response:
+        (data,) = re.findall(r"^data: (.*)$", await response.text(), flags=re.MULTILINE)
         found["events"] = json.loads(data)["photo"]
     for name, photo in found.items():
         for rendition in photo["renditions"]:
@@ -136,12 +136,12 @@ async def test_every_reader_gets_addresses_that_work(
     assert "sig=" not in path.read_text()
 
 
-async def test_secrets_are_replaced_one_replica_after_the_other(
+async def test_secrets_are_rotated_replica_by_replica(
     fleet: Fleet, presets: Mapping[str, str], tmp_path: Path
 ) -> None:
     """Only the last replica without the old secret refuses its signatures."""
     file = tmp_path / "secrets"
-    addresses = []
+    urls = []
     photo_id = ""
     for secrets in (OLD, f"{OLD}\n{NEW}", f"{NEW}\n{OLD}", NEW):
         file.write_text(f"{secrets}\n")
@@ -149,12 +149,12 @@ async def test_secrets_are_replaced_one_replica_after_the_other(
         api = await fleet.start_api("api,workers", environment=environment)
         photo_id = photo_id or await fleet.upload(api, PHOTO, preset="members")
         document = await fleet.outcome(api, photo_id)
-        addresses.append(document["renditions"][0]["url"])
-        refused = [await refusal(fleet, api.url + address) for address in addresses]
+        urls.append(document["renditions"][0]["url"])
+        refused = [await refusal(fleet, api.url + url) for url in urls]
         if secrets == NEW:
             assert refused == ["invalid_signature", "invalid_signature", None, None]
         else:
-            assert refused == [None] * len(addresses)
+            assert refused == [None] * len(urls)
         assert NEW not in api.log.read_text()
 
 
@@ -166,7 +166,7 @@ async def test_the_api_does_not_start_without_a_secret(
     assert "PHOTO_SIGNING_SECRETS is missing" in api.log.read_text()
 
 
-async def test_a_shop_sells_clean_pictures_as_the_page_says(fleet: Fleet, tmp_path: Path) -> None:
+async def test_documented_shop_example_works(fleet: Fleet, tmp_path: Path) -> None:
     page = (ROOT / "docs/access.md").read_text(encoding="utf-8")
     (preset,) = re.findall(r"```toml\n(\[agency\]\n.*?)```", page, flags=re.DOTALL)
     (source,) = re.findall(r"```python\n(import hmac.*?)```", page, flags=re.DOTALL)
@@ -182,13 +182,13 @@ async def test_a_shop_sells_clean_pictures_as_the_page_says(fleet: Fleet, tmp_pa
 
     previews = re.findall(r"/\S+", document["srcset"]["jpeg"])
     assert previews
-    for address in previews:
-        assert "-watermarked?v=" in address
-        assert await refusal(fleet, api.url + address) is None
+    for url in previews:
+        assert "-watermarked?v=" in url
+        assert await refusal(fleet, api.url + url) is None
     clean = f"/photos/{photo_id}/320"
     assert await refusal(fleet, api.url + clean) == "invalid_signature"
     assert await refusal(fleet, api.url + shop["sign"](clean, NEW, 3600)) is None
     original = f"/photos/{photo_id}/original"
-    async with fleet.http.get(api.url + shop["sign"](original, NEW, 3600)) as answer:
-        assert await answer.read() == PHOTO.read_bytes()
+    async with fleet.http.get(api.url + shop["sign"](original, NEW, 3600)) as response:
+        assert await response.read() == PHOTO.read_bytes()
     assert await refusal(fleet, api.url + shop["sign"](clean, NEW, -1)) == "signature_expired"

@@ -1,4 +1,4 @@
-"""Pictures in other sizes, made by real workers."""
+"""On-demand sizes, made by real workers."""
 
 import asyncio
 from io import BytesIO
@@ -15,17 +15,17 @@ SECRET = "the-secret-of-this-test"  # noqa: S105
 PRESETS = '[proof]\nwatermark = { renditions = ["1280"], unmarked = "withheld" }\n'
 
 
-async def test_any_size_by_address(fleet: Fleet, tmp_path: Path) -> None:
+async def test_on_demand_sizes_are_served_by_url(fleet: Fleet, tmp_path: Path) -> None:
     presets = tmp_path / "presets.toml"
     presets.write_text(PRESETS)
     environment = {"PHOTO_PRESETS_FILE": str(presets), "PHOTO_SIGNING_SECRETS": SECRET}
     api = await fleet.start_api("api,workers", environment=environment)
 
-    async def fetch(address: str, accept: str = "*/*") -> tuple[bytes, Image.Image]:
-        async with fleet.http.get(api.url + address, headers={"Accept": accept}) as answer:
-            assert answer.status == 200, await answer.text()
-            assert answer.headers["Cache-Control"] != "no-store"
-            data = await answer.read()
+    async def fetch(url: str, accept: str = "*/*") -> tuple[bytes, Image.Image]:
+        async with fleet.http.get(api.url + url, headers={"Accept": accept}) as response:
+            assert response.status == 200, await response.text()
+            assert response.headers["Cache-Control"] != "no-store"
+            data = await response.read()
             return data, Image.open(BytesIO(data))
 
     photo_id = await fleet.upload(api, PHOTO)
@@ -44,18 +44,18 @@ async def test_any_size_by_address(fleet: Fleet, tmp_path: Path) -> None:
     _, cropped = await fetch(signer.sign(f"/photos/{photo_id}/200x100", ""))
     assert cropped.size == (200, 100)
 
-    # Of a photo whose clean pictures are withheld, a size is made of the marked one.
+    # If the clean pictures are withheld, a size is made from the watermarked one.
     photo_id = await fleet.upload(api, PHOTO, preset="proof")
     document = await fleet.outcome(api, photo_id)
-    (marked,) = document["renditions"]
+    (watermarked,) = document["renditions"]
     _, found = await fetch(f"/photos/{photo_id}/w480.jpg")
-    _, with_mark = await fetch(marked["url"])
+    _, watermarked_image = await fetch(watermarked["url"])
     with Image.open(PHOTO) as without:
-        assert _difference(found, with_mark) * 3 < _difference(found, without)
+        assert _difference(found, watermarked_image) * 3 < _difference(found, without)
 
 
 def _difference(found: Image.Image, source: Image.Image) -> float:
-    """Return the mean difference where the mark is."""
+    """Return the mean difference where the watermark is."""
     width, height = found.size
     corner = (width * 3 // 4, height * 9 // 10, width, height)
     resized = source.convert("L").resize(found.size, Image.Resampling.LANCZOS)

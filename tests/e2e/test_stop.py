@@ -1,4 +1,4 @@
-"""SIGTERM under load: what is in work is finished and settled, and nothing of it comes again."""
+"""SIGTERM under load: work in progress is finished and acknowledged, and not redelivered."""
 
 import asyncio
 from collections import Counter
@@ -19,10 +19,10 @@ GRACE_S = 30
 async def test_a_loaded_fleet_that_is_stopped_leaves_nothing_half_done(
     fleet: Fleet, space: Space
 ) -> None:
-    """Every role at once, an upload in flight; then a second fleet does the rest.
+    """Stop every role at once, with an upload in flight; a second fleet does the rest.
 
-    Redeliveries are counted by what they cause: a stage that begins twice says so in the
-    timeline, an event that is handled twice calls its webhook twice.
+    Redeliveries are counted by their effects: a stage that starts twice shows in the timeline, and
+    an event that is handled twice calls its webhook twice.
     """
     async with receiving() as receiver, watching_outcomes(space) as watcher:
         environment = {
@@ -65,12 +65,12 @@ async def test_a_loaded_fleet_that_is_stopped_leaves_nothing_half_done(
         finishers = {s["worker"] for d in documents for s in d["stages"]}
         assert len(finishers) == 2, "nothing was left for the second fleet: there was no load"
 
-        async def all_told() -> bool:
+        async def all_notified() -> bool:
             return len({call.headers["webhook-id"] for call in receiver.calls}) > PHOTOS
 
-        await until(all_told)
-        heard = Counter(call.headers["webhook-id"] for call in receiver.calls)
-        assert set(heard.values()) == {1}
+        await until(all_notified)
+        received = Counter(call.headers["webhook-id"] for call in receiver.calls)
+        assert set(received.values()) == {1}
 
         async def nothing_left() -> bool:
             return await watcher.left() == {}
@@ -111,7 +111,7 @@ async def _upload_slowly(
         yield data[len(data) // 2 :] + b"\r\n--cut--\r\n"
 
     headers = {"Content-Type": "multipart/form-data; boundary=cut"}
-    async with fleet.http.post(f"{api.url}/upload/", data=body(), headers=headers) as answer:
-        told = await answer.json()
-        assert answer.status == 202, told
-        return str(told["id"])
+    async with fleet.http.post(f"{api.url}/upload/", data=body(), headers=headers) as response:
+        accepted = await response.json()
+        assert response.status == 202, accepted
+        return str(accepted["id"])

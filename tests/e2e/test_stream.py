@@ -33,7 +33,7 @@ async def _read(
 async def standing(
     servers: EmbeddedServers, tmp_path_factory: pytest.TempPathFactory
 ) -> AsyncIterator[Fleet]:
-    """A fleet for all tests that stop no process."""
+    """Run a fleet for all tests that stop no process."""
     async with Fleet(new_space(servers, tmp_path_factory.mktemp("stream"))) as fleet:
         yield fleet
 
@@ -82,9 +82,11 @@ async def test_a_bad_since_is_refused_before_the_upgrade(standing: Fleet, api: R
     photo_id = await standing.upload(api, PHOTO)
     revision = (await standing.outcome(api, photo_id))["revision"]
     for since in ("-1", "x", "", str(revision + 1), "9" * 5000):
-        async with standing.http.get(f"{api.url}/ws/{photo_id}", params={"since": since}) as answer:
-            assert answer.status == 400
-            assert (await answer.json())["code"] == "invalid_request"
+        async with standing.http.get(
+            f"{api.url}/ws/{photo_id}", params={"since": since}
+        ) as response:
+            assert response.status == 400
+            assert (await response.json())["code"] == "invalid_request"
 
 
 async def test_a_client_that_switches_replicas_gets_every_change_once(

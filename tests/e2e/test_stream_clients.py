@@ -30,12 +30,12 @@ GROWTH_BYTES = 32 * MIB  # of a process that has 40 MB for each of three clients
 async def _unread(api: RoleProcess, path: str) -> AsyncIterator[int]:
     """Open a stream that is never read; yield our port."""
     loop = asyncio.get_running_loop()
-    address = urlsplit(api.url)
+    url = urlsplit(api.url)
     with socket.socket() as peer:
         peer.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         peer.setblocking(False)
-        await loop.sock_connect(peer, (address.hostname, address.port))
-        lines = [f"GET {path} HTTP/1.1", f"Host: {address.netloc}"]
+        await loop.sock_connect(peer, (url.hostname, url.port))
+        lines = [f"GET {path} HTTP/1.1", f"Host: {url.netloc}"]
         if path.startswith("/ws"):
             lines += ["Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13"]
             lines += ["Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA=="]
@@ -84,16 +84,16 @@ async def test_clients_that_never_read_are_cut_off_and_do_not_delay_others(
 
             await until(all_connected)
             before = process.memory_info().rss
-            most = before
+            peak = before
             for first in range(2, HINTS, BATCH):
                 for revision in range(first, first + BATCH):
                     body = _long_hint(photo_id, revision)
                     await exchange.publish(aio_pika.Message(body), photo_id)
                 for revision in range(first, first + BATCH):
                     assert (await reader.receive_json())["revision"] == revision
-                most = max(most, process.memory_info().rss)
+                peak = max(peak, process.memory_info().rss)
             await until(all_cut_off)
-        assert most - before < GROWTH_BYTES
+        assert peak - before < GROWTH_BYTES
         assert not reader.closed
 
 

@@ -18,7 +18,7 @@ from support.servers.processes import Fleet, Space
 from support.waiting import until
 
 MAX_MEMORY = 200_000_000
-PATIENCE_S = 900
+TIMEOUT_S = 900
 
 
 def make_library(folder: Path, photos: int) -> None:
@@ -30,9 +30,9 @@ def make_library(folder: Path, photos: int) -> None:
         file.write_bytes(picture.getvalue())
 
 
-@pytest.mark.timeout(3 * PATIENCE_S)
+@pytest.mark.timeout(3 * TIMEOUT_S)
 @pytest.mark.parametrize("photos", [150, pytest.param(5000, marks=pytest.mark.long)])
-async def test_an_import_creates_each_photo_once_whatever_interrupts_it(
+async def test_interrupted_import_creates_each_photo_once(
     fleet: Fleet, space: Space, tmp_path: Path, photos: int
 ) -> None:
     library, journal = tmp_path / "library", tmp_path / "import.jsonl"
@@ -49,7 +49,7 @@ async def test_an_import_creates_each_photo_once_whatever_interrupts_it(
         async def enough() -> bool:
             return journal.exists() and journal.read_bytes().count(b"\n") >= part * photos
 
-        await until(enough, within_s=PATIENCE_S)
+        await until(enough, within_s=TIMEOUT_S)
 
     for part, interruption in ((0.2, signal.SIGINT), (0.4, signal.SIGKILL)):
         process = await start("--journal", str(journal))

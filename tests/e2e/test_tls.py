@@ -77,9 +77,9 @@ async def test_servers_of_an_unknown_ca_are_not_trusted(
             return reason in api.log.read_text()
 
         await until(refuses)
-        async with fleet.http.get(f"{api.url}/readyz") as answer:
-            assert answer.status == 503
-            checks = (await answer.json())["checks"]
+        async with fleet.http.get(f"{api.url}/readyz") as response:
+            assert response.status == 503
+            checks = (await response.json())["checks"]
         assert checks["mongodb"].endswith(reason)
         assert checks["rabbitmq"].endswith(reason)
 

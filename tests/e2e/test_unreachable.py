@@ -17,8 +17,8 @@ async def _reason(fleet: Fleet, role: RoleProcess, check: str) -> str:
 
     async def failed() -> str:
         with suppress(aiohttp.ClientError):  # it may not listen yet
-            async with fleet.http.get(f"{role.url}/readyz") as answer:
-                reason: str = (await answer.json())["checks"].get(check, "")
+            async with fleet.http.get(f"{role.url}/readyz") as response:
+                reason: str = (await response.json())["checks"].get(check, "")
                 return reason if ": " in reason else ""
         return ""
 
@@ -73,8 +73,8 @@ async def test_only_operators_learn_where_the_database_is(fleet: Fleet, closed_p
     api = await fleet.start_api(environment=environment, ready=False)
     reason = await _reason(fleet, api, "mongodb")
     assert reason == f"MongoDB: 127.0.0.1:{closed_port}: connection refused"
-    async with fleet.http.get(f"{api.url}/photos/any/640") as answer:
-        problem: dict[str, Any] = await answer.json()
+    async with fleet.http.get(f"{api.url}/photos/any/640") as response:
+        problem: dict[str, Any] = await response.json()
     assert problem["code"] == "store_unavailable"
     assert problem["detail"] == StoreUnavailableError.meaning()
     assert reason in api.log.read_text()

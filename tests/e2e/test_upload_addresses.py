@@ -1,4 +1,4 @@
-"""One-time upload addresses: from a real page, and at several replicas at once."""
+"""Upload URLs, used from a real web page and on several replicas at once."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -51,7 +51,7 @@ async function show(links) {
 
 @pytest.fixture
 async def http() -> AsyncIterator[aiohttp.ClientSession]:
-    """A client whose responses must be as the contract says."""
+    """Yield a client that checks responses against the contract."""
     contract = http_contract(with_keys=True)
     async with aiohttp.ClientSession(trace_configs=[checking(contract)]) as http:
         yield http
@@ -62,31 +62,33 @@ def environment() -> dict[str, str]:
     return {"PHOTO_API_KEYS": key_line("shop", [Scope.UPLOAD, Scope.READ], KEY)}
 
 
-async def new_address(http: aiohttp.ClientSession, api: RoleProcess, **body: Any) -> dict[str, Any]:
-    """Ask for an address, as the back end of a platform does."""
+async def new_upload_url(
+    http: aiohttp.ClientSession, api: RoleProcess, **body: Any
+) -> dict[str, Any]:
+    """Request an upload URL, as the back end of a platform does."""
     headers = {"Authorization": f"Bearer {KEY}"}
-    async with http.post(f"{api.url}/uploads", json=body, headers=headers) as answer:
-        document: dict[str, Any] = await answer.json()
-        assert answer.status == 201, document
+    async with http.post(f"{api.url}/uploads", json=body, headers=headers) as response:
+        document: dict[str, Any] = await response.json()
+        assert response.status == 201, document
         return document
 
 
 async def post(
-    http: aiohttp.ClientSession, address: str, photo: bytes = PHOTO, key: str | None = None
+    http: aiohttp.ClientSession, upload_url: str, photo: bytes = PHOTO, key: str | None = None
 ) -> tuple[int, str]:
     """Post a photo as a page does; return the status, and the photo's id or the problem's code."""
     form = aiohttp.FormData()
     form.add_field("file", photo, filename="photo.jpg")
     headers = {"Idempotency-Key": key} if key else {}
-    async with http.post(address, data=form, headers=headers) as answer:
-        body = await answer.json()
-        return answer.status, body.get("id") or body["code"]
+    async with http.post(upload_url, data=form, headers=headers) as response:
+        body = await response.json()
+        return response.status, body.get("id") or body["code"]
 
 
 async def photos(http: aiohttp.ClientSession, api: RoleProcess) -> list[str]:
     headers = {"Authorization": f"Bearer {KEY}"}
-    async with http.get(f"{api.url}/photos", headers=headers) as answer:
-        return [each["id"] for each in (await answer.json())["items"]]
+    async with http.get(f"{api.url}/photos", headers=headers) as response:
+        return [each["id"] for each in (await response.json())["items"]]
 
 
 async def test_a_page_uploads_and_follows_one_photo(
@@ -101,21 +103,21 @@ async def test_a_page_uploads_and_follows_one_photo(
     async with website(PAGE) as origin:
         environment["PHOTO_ALLOWED_ORIGINS"] = origin
         api = await fleet.start_api("api,workers", environment=environment)
-        address = await new_address(http, api, metadata={"order": 7}, max_bytes=len(PHOTO))
+        upload_url = await new_upload_url(http, api, metadata={"order": 7}, max_bytes=len(PHOTO))
         await page.goto(origin)
         await page.evaluate("address => { window.api = address; }", api.url)
         await page.set_input_files("input", photo)
-        answer = await page.evaluate("address => upload(address)", address["url"])
-        assert answer["status"] == 202, answer
-        assert answer["body"]["links"] == address["links"]
-        shown = await page.evaluate("links => show(links)", answer["body"]["links"])
+        response = await page.evaluate("address => upload(address)", upload_url["url"])
+        assert response["status"] == 202, response
+        assert response["body"]["links"] == upload_url["links"]
+        shown = await page.evaluate("links => show(links)", response["body"]["links"])
         assert [seen[0] for seen in shown["seen"]] == ["snapshot", "snapshot"]
         assert (shown["status"], shown["metadata"]) == ("done", {"order": 7})
         assert shown["width"] > 0
-        again = await page.evaluate("address => upload(address)", address["url"])
+        again = await page.evaluate("address => upload(address)", upload_url["url"])
         assert (again["status"], again["body"]["code"]) == (409, "upload_address_used")
-    assert await photos(http, api) == [address["id"]]
-    token = address["url"].partition("token=")[2]
+    assert await photos(http, api) == [upload_url["id"]]
+    token = upload_url["url"].partition("token=")[2]
     assert token not in api.log.read_text()
 
 
@@ -123,26 +125,26 @@ async def test_replicas_accept_one_photo_together(
     fleet: Fleet, http: aiohttp.ClientSession, environment: dict[str, str], space: Space
 ) -> None:
     apis = await asyncio.gather(*(fleet.start_api(environment=environment) for _ in range(2)))
-    addresses = [await new_address(http, apis[0]) for _ in range(5)]
-    for address in addresses:
-        urls = [api.url + address["url"] for api in apis]
-        answers = await asyncio.gather(
+    upload_urls = [await new_upload_url(http, apis[0]) for _ in range(5)]
+    for upload_url in upload_urls:
+        urls = [api.url + upload_url["url"] for api in apis]
+        responses = await asyncio.gather(
             *(post(http, url, photo) for url in urls for photo in (PHOTO, OTHER_PHOTO))
         )
         refused = (409, "upload_address_used")
-        assert sorted(answers) == [(202, address["id"]), refused, refused, refused]
+        assert sorted(responses) == [(202, upload_url["id"]), refused, refused, refused]
         for url in urls:
             assert await post(http, url) == refused
-    assert sorted(await photos(http, apis[1])) == sorted(each["id"] for each in addresses)
-    assert len(space.files()) == len(addresses)
+    assert sorted(await photos(http, apis[1])) == sorted(each["id"] for each in upload_urls)
+    assert len(space.files()) == len(upload_urls)
 
 
 async def test_an_interrupted_upload_is_repeated(
     fleet: Fleet, http: aiohttp.ClientSession, environment: dict[str, str], space: Space
 ) -> None:
     apis = await asyncio.gather(*(fleet.start_api(environment=environment) for _ in range(2)))
-    address = await new_address(http, apis[0])
-    first, second = (api.url + address["url"] for api in apis)
+    upload_url = await new_upload_url(http, apis[0])
+    first, second = (api.url + upload_url["url"] for api in apis)
 
     async def half() -> AsyncIterator[bytes]:
         yield b'--b\r\nContent-Disposition: form-data; name="file"; filename="photo.jpg"\r\n\r\n'
@@ -152,22 +154,22 @@ async def test_an_interrupted_upload_is_repeated(
     headers = {"Content-Type": "multipart/form-data; boundary=b", "Idempotency-Key": "k"}
     with pytest.raises((aiohttp.ClientError, ConnectionError)):
         await http.post(first, data=half(), headers=headers)
-    accepted = (202, address["id"])
+    accepted = (202, upload_url["id"])
     assert await post(http, second, key="k") == accepted
-    apis[1].kill()  # before the page has read the answer, say
+    apis[1].kill()  # for example, before the page has read the response
     assert await post(http, first, key="k") == accepted
     assert await post(http, first) == (409, "upload_address_used")
-    assert await photos(http, apis[0]) == [address["id"]]
+    assert await photos(http, apis[0]) == [upload_url["id"]]
     assert len(space.files()) == 1
 
 
-async def test_what_is_late_or_too_large_leaves_nothing(
+async def test_late_or_oversized_upload_leaves_nothing(
     fleet: Fleet, http: aiohttp.ClientSession, environment: dict[str, str], space: Space
 ) -> None:
     api = await fleet.start_api(environment=environment)
-    small = await new_address(http, api, max_bytes=1000)
+    small = await new_upload_url(http, api, max_bytes=1000)
     assert await post(http, api.url + small["url"]) == (413, "body_too_large")
-    short = await new_address(http, api, lifetime_s=1)
+    short = await new_upload_url(http, api, lifetime_s=1)
     await asyncio.sleep(1.1)  # its whole lifetime
     assert await post(http, api.url + short["url"]) == (410, "upload_address_expired")
     assert await photos(http, api) == []

@@ -1,4 +1,4 @@
-"""A preset that lets only marked pictures be served, by real role processes."""
+"""A preset that serves only watermarked pictures, on real role processes."""
 
 from pathlib import Path
 from typing import Any
@@ -19,26 +19,26 @@ detect = { rendition = "640" }
 [proof]
 watermark = { renditions = ["1280", { name = "640", tile = true }], unmarked = "withheld" }
 """
-MARKED = {"1280-watermarked", "640-watermarked"}
+WATERMARKED = {"1280-watermarked", "640-watermarked"}
 
 
 async def _refused(fleet: Fleet, api: RoleProcess, photo_id: str, name: str) -> None:
     url = f"{api.url}/photos/{photo_id}/{name}"
     for headers in ({}, {"Range": "bytes=0-9"}, {"If-None-Match": "*"}):
-        async with fleet.http.get(url, headers=headers) as answer:
-            problem = await answer.json()
-            assert (answer.status, problem["code"]) == (403, "withheld"), name
-            assert not {"ETag", "Content-Range", "Accept-Ranges"} & answer.headers.keys()
-    async with fleet.http.head(url) as answer:
-        assert answer.status == 403
-        assert "ETag" not in answer.headers
+        async with fleet.http.get(url, headers=headers) as response:
+            problem = await response.json()
+            assert (response.status, problem["code"]) == (403, "withheld"), name
+            assert not {"ETag", "Content-Range", "Accept-Ranges"} & response.headers.keys()
+    async with fleet.http.head(url) as response:
+        assert response.status == 403
+        assert "ETag" not in response.headers
 
 
 def _offers(document: dict[str, Any]) -> set[str]:
     return {rendition["name"] for rendition in document["renditions"]}
 
 
-async def test_only_marked_pictures_are_served_and_offered(
+async def test_only_watermarked_pictures_are_served_and_offered(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:
     presets = tmp_path / "presets.toml"
@@ -52,26 +52,28 @@ async def test_only_marked_pictures_are_served_and_offered(
         (event,) = await watcher.wait_for(1)
     assert document["status"] == "done", document["error"]
     assert document["detection"]
-    assert _offers(document) == MARKED == {rendition.name for rendition in event.photo.renditions}
+    assert (
+        _offers(document) == WATERMARKED == {rendition.name for rendition in event.photo.renditions}
+    )
     assert document["links"]["original"] is None
     for url in document["srcset"]["jpeg"].split(", "):
         assert "-watermarked?" in url
-    async with fleet.http.get(f"{api.url}/photos") as answer:
-        (summary,) = (await answer.json())["items"]
-    assert (_offers(summary), summary["links"]["original"]) == (MARKED, None)
+    async with fleet.http.get(f"{api.url}/photos") as response:
+        (summary,) = (await response.json())["items"]
+    assert (_offers(summary), summary["links"]["original"]) == (WATERMARKED, None)
     for name in ("original", "2048", "1280", "640", "320"):
         await _refused(fleet, api, photo_id, name)
     for rendition in document["renditions"]:
-        async with fleet.http.get(f"{api.url}{rendition['url']}") as answer:
-            assert answer.status == 200
-            assert len(await answer.read()) == rendition["bytes"]
+        async with fleet.http.get(f"{api.url}{rendition['url']}") as response:
+            assert response.status == 200
+            assert len(await response.read()) == rendition["bytes"]
 
     # The archive is private: it has everything.
     async def archived() -> bool:
         return any(root.rglob("status.json"))
 
     await until(archived)
-    names = {"2048", "1280", "640", "320", *MARKED}
+    names = {"2048", "1280", "640", "320", *WATERMARKED}
     files = {Path(path).name for path in stored(root)}
     assert files == {f"{name}.jpg" for name in names} | {PHOTO.name, "status.json"}
 
@@ -89,10 +91,10 @@ async def test_a_preset_that_withholds_hides_what_an_earlier_run_has_left(
     assert _offers(document) == {"800", "640", "500", "800-watermarked"}
     assert document["links"]["original"]
     assert await workers.terminate() == 0
-    # Nobody works on it: what there is comes from the run before.
+    # No worker runs: the renditions are those of the previous run.
     url = f"{api.url}/photos/{photo_id}/reprocess"
-    async with fleet.http.post(url, json={"preset": "proof"}) as answer:
-        assert (await answer.json())["links"]["original"] is None
+    async with fleet.http.post(url, json={"preset": "proof"}) as response:
+        assert (await response.json())["links"]["original"] is None
     assert _offers(await fleet.status(api, photo_id)) == {"800-watermarked"}
     for name in ("original", "2048", "800", "640", "500"):
         await _refused(fleet, api, photo_id, name)

@@ -20,8 +20,8 @@ PHOTO = SAMPLES / "cat-small.jpg"
 
 async def _checks(fleet: Fleet, role: RoleProcess) -> dict[str, Any]:
     with suppress(aiohttp.ClientError):  # it may not listen yet
-        async with fleet.http.get(f"{role.url}/readyz") as answer:
-            return (await answer.json())["checks"]
+        async with fleet.http.get(f"{role.url}/readyz") as response:
+            return (await response.json())["checks"]
     return {}
 
 
@@ -40,9 +40,11 @@ async def test_a_role_in_another_folder_waits_for_the_right_one(fleet: Fleet, sp
     assert elsewhere.as_uri() in reason
     assert space.storage.as_uri() in reason
     assert "PHOTO_STORAGE_URL" in reason
-    async with fleet.http.post(f"{others.url}/upload/", data={"file": PHOTO.open("rb")}) as answer:
-        problem = await answer.json()
-        assert (answer.status, problem["code"]) == (503, "storage_unavailable")
+    async with fleet.http.post(
+        f"{others.url}/upload/", data={"file": PHOTO.open("rb")}
+    ) as response:
+        problem = await response.json()
+        assert (response.status, problem["code"]) == (503, "storage_unavailable")
         assert problem["detail"] == WrongStorageError.meaning()
     assert (await fleet.status(api, waiting))["status"] == "queued"
 
@@ -78,15 +80,15 @@ async def test_a_volume_that_disappears_fails_no_photo(fleet: Fleet, space: Spac
     api = await fleet.start_api("all")
     photo = await fleet.upload(api, PHOTO)
     await fleet.outcome(api, photo)
-    away = space.storage.rename(space.storage.with_name("away"))
+    moved = space.storage.rename(space.storage.with_name("away"))
     # The roles have not noticed yet that the volume is missing.
     url = f"{api.url}/photos/{photo}/reprocess"
-    async with fleet.http.post(url, json={"preset": "web"}) as answer:
-        assert answer.status == 202
+    async with fleet.http.post(url, json={"preset": "web"}) as response:
+        assert response.status == 202
     await fleet.until_ready(api, ready=False)
     assert (await fleet.status(api, photo))["status"] in ("queued", "processing")
     shutil.rmtree(space.storage, ignore_errors=True)
-    away.rename(space.storage)
+    moved.rename(space.storage)
     document = await fleet.outcome(api, photo)
     types = [entry["type"] for entry in document["timeline"]]
     assert (document["status"], types.count("photo.done")) == ("done", 2)

@@ -9,7 +9,7 @@ from support.fakes.photos import FakePhotos
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Load the fixtures of real servers here only: what they import slows every other test down."""
+    """Load the server fixtures here only, because their imports slow down other tests."""
     config.pluginmanager.import_plugin("support.servers.fixtures")
 
 

@@ -52,7 +52,7 @@ async def test_the_setting_names_the_folder(tmp_path: Path, root: Path) -> None:
     assert document == json.loads(event.photo.model_dump_json())
 
 
-async def test_a_repeat_touches_no_file(service: Service, root: Path) -> None:
+async def test_repeated_event_touches_no_file(service: Service, root: Path) -> None:
     _, event = await service.finish()
     await service.subscriber()(event)
     before = stored(root)
@@ -61,7 +61,7 @@ async def test_a_repeat_touches_no_file(service: Service, root: Path) -> None:
     assert stored(root) == before
 
 
-async def test_two_at_once_agree(service: Service, root: Path) -> None:
+async def test_concurrent_writers_produce_the_same_archive(service: Service, root: Path) -> None:
     events = [(await service.finish())[1] for _ in range(5)]
     await asyncio.gather(*(service.subscriber()(event) for event in events * 4))
     files = stored(root)
@@ -80,10 +80,10 @@ def _no_file_larger_than(limit: int) -> Iterator[None]:
         resource.setrlimit(resource.RLIMIT_FSIZE, before)
 
 
-async def test_a_copy_cut_short_leaves_nothing_and_succeeds_later(
+async def test_interrupted_copy_leaves_nothing_and_succeeds_later(
     service: Service, root: Path
 ) -> None:
-    """The kernel refuses to write on in the middle of a file, as on a full disk."""
+    """The kernel refuses further writes in the middle of a file, as on a full disk."""
     photo, event = await service.finish(original=os.urandom(3 * MIB))
     with _no_file_larger_than(2 * MIB), pytest.raises(BlobUnavailableError, match="file too large"):
         await service.subscriber()(event)
@@ -93,9 +93,7 @@ async def test_a_copy_cut_short_leaves_nothing_and_succeeds_later(
     assert (root / folder(photo) / "original" / "photo.jpg").stat().st_size == 3 * MIB
 
 
-async def test_an_archive_that_is_no_folder_yet_is_tried_again(
-    service: Service, root: Path
-) -> None:
+async def test_archive_path_that_is_no_folder_is_retried(service: Service, root: Path) -> None:
     _, event = await service.finish()
     root.write_text("a file where a folder must be")
     with pytest.raises(BlobUnavailableError, match=r"archiving .*photo\.jpg: .*not a directory"):

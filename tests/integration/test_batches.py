@@ -23,7 +23,7 @@ async def batches(request: pytest.FixtureRequest, database: Database) -> Batches
     return FakeBatches() if request.param == "fake" else MongoBatches(database)
 
 
-async def test_a_batch_remembers_its_senders(batches: Batches) -> None:
+async def test_batch_records_its_senders(batches: Batches) -> None:
     await asyncio.gather(*(batches.add("first", sender) for sender in ("ada", "shop", "ada")))
     await batches.add("second", None)
     await batches.add("first", "ada")

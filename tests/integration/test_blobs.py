@@ -104,13 +104,13 @@ async def test_reading_a_missing_blob_fails(blobs: Blobs) -> None:
         await blobs.read(KEY)
 
 
-async def test_names_are_those_of_one_folder(blobs: Blobs) -> None:
+async def test_names_lists_only_one_folder(blobs: Blobs) -> None:
     await blobs.write_all(dict.fromkeys(("ids/a.txt", "ids/b.txt", "ids-2/c.txt"), b"abc"))
     assert sorted(await blobs.names("ids")) == ["a.txt", "b.txt"]
     assert await blobs.names("none") == []
 
 
-async def test_several_are_written_at_once(blobs: Blobs) -> None:
+async def test_several_blobs_are_written_at_once(blobs: Blobs) -> None:
     keys = [rendition_key("photo-ab", recipe, "640", "jpg") for recipe in ("r1", "r2")]
     await blobs.write_all(dict.fromkeys(keys, b"abc"))
     assert [await blobs.read(key) for key in keys] == [b"abc"] * 2
@@ -164,7 +164,7 @@ async def test_a_stream_from_a_failing_storage_fails(tmp_path: Path) -> None:
         await anext(FileBlobs(tmp_path).stream(KEY))
 
 
-async def test_deleting_is_final_and_may_repeat(blobs: Blobs) -> None:
+async def test_deletion_is_final_and_idempotent(blobs: Blobs) -> None:
     await blobs.write(KEY, b"bytes")
     await blobs.delete(KEY)
     await blobs.delete(KEY)
@@ -172,7 +172,7 @@ async def test_deleting_is_final_and_may_repeat(blobs: Blobs) -> None:
         await blobs.read(KEY)
 
 
-async def test_the_size_is_that_of_the_bytes(blobs: Blobs) -> None:
+async def test_size_equals_the_number_of_bytes(blobs: Blobs) -> None:
     assert await blobs.size(KEY) is None
     await blobs.write(KEY, b"bytes")
     assert await blobs.size(KEY) == 5
@@ -180,7 +180,7 @@ async def test_the_size_is_that_of_the_bytes(blobs: Blobs) -> None:
 
 async def test_deletion_removes_all_blobs_of_one_photo_only(blobs: Blobs) -> None:
     mine, other = "0192-aaff", "0192-bbff"  # in the same shard
-    longer = f"{mine}0"  # begins alike, but is no folder below
+    longer = f"{mine}0"  # same prefix, but not a subfolder
     keys = {
         photo_id: [
             original_key(photo_id, "a.jpg"),
@@ -403,10 +403,10 @@ async def test_a_write_to_a_full_or_read_only_storage_fails_and_leaves_nothing(
 
 
 @pytest.mark.parametrize("unnamed", [True, False])
-async def test_a_written_file_replaces_the_one_before_and_leaves_nothing_else(
+async def test_write_replaces_the_previous_file_and_leaves_nothing_else(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, unnamed: bool
 ) -> None:
-    """Also where file systems, such as NFS, cannot create a file without a name."""
+    """This also holds on file systems that cannot create unnamed files, such as NFS."""
     open_ = os.open
 
     def refuse(path: Path, flags: int, *more: Any, **others: Any) -> int:
@@ -427,7 +427,7 @@ async def test_a_written_file_replaces_the_one_before_and_leaves_nothing_else(
 async def test_new_folders_are_synced_also_after_a_failed_write(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The next try finds them, and no longer knows that their names may be lost."""
+    """The retry finds them, and cannot know that their directory entries are unsynced."""
     synced: set[Path] = set()
 
     def fail(*_: object) -> None:
@@ -447,7 +447,7 @@ def _umask() -> int:
     return current
 
 
-async def test_the_free_space_is_that_of_the_file_system(tmp_path: Path) -> None:
+async def test_free_space_matches_the_file_system(tmp_path: Path) -> None:
     free = await FileBlobs(tmp_path / "not" / "there" / "yet").free_bytes()
     assert free == pytest.approx(shutil.disk_usage(tmp_path).free, rel=0.1)
     (tmp_path / "file").touch()
@@ -463,7 +463,7 @@ async def test_a_read_only_folder_is_not_ready(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("key", ["../a", "a/../../b", "/etc/passwd", ""])
-async def test_no_key_leads_out_of_the_folder(tmp_path: Path, key: str) -> None:
+async def test_no_key_escapes_the_folder(tmp_path: Path, key: str) -> None:
     blobs = FileBlobs(tmp_path / "photos")
     with pytest.raises(ValueError, match="invalid key"):
         await blobs.write(key, b"bytes")
@@ -490,7 +490,7 @@ async def test_the_url_names_the_folder(tmp_path: Path) -> None:
         ("ünï\n\x00.png", "_n_.png"),
     ],
 )
-def test_file_names_become_harmless(filename: str, safe: str) -> None:
+def test_file_names_are_sanitized(filename: str, safe: str) -> None:
     assert safe_name(filename) == safe
 
 
@@ -509,7 +509,9 @@ def test_a_long_name_keeps_its_extension() -> None:
         ("InternalErrors.png", "png", "Internal_Errors.png"),
     ],
 )
-def test_stored_names_mislead_nobody(filename: str, format_: str, stored: str) -> None:
+def test_stored_names_have_no_misleading_characters(
+    filename: str, format_: str, stored: str
+) -> None:
     assert original_key("0192-f3", filename, format_) == f"originals/f3/0192-f3/{stored}"
     photo = make_photo(filename=filename, format=format_)
     new = photo.model_copy(update={"original": original_key(photo.id, filename, format_)})

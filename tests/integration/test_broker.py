@@ -57,7 +57,7 @@ async def test_work_arrives_persistent_with_ids_and_trace(broker: Broker) -> Non
     await received.ack()
 
 
-async def test_a_retry_comes_back_to_its_stage_after_its_delay(broker: Broker) -> None:
+async def test_retry_returns_to_its_stage_after_its_delay(broker: Broker) -> None:
     message = first_message(make_photo(STAGES)).model_copy(update={"stage": "second"})
     loop = asyncio.get_running_loop()
     started = loop.time()
@@ -68,10 +68,10 @@ async def test_a_retry_comes_back_to_its_stage_after_its_delay(broker: Broker) -
     assert await broker.bodies("first") == []
 
 
-async def test_a_retry_that_ends_before_its_exchange_exists_is_not_late(
+async def test_retry_due_before_its_exchange_exists_is_not_late(
     broker: Broker,
 ) -> None:
-    """As when the delay ends while RabbitMQ starts."""
+    """This happens when the delay expires while RabbitMQ starts."""
     names = Names(f"{broker.names.prefix}late.")
     whole = build_topology(names, stages=("one",), subscribers=(), retry_delays_s=(0.1,))
     retry = names.retry(0.1)
@@ -97,7 +97,7 @@ async def test_a_retry_that_ends_before_its_exchange_exists_is_not_late(
     await message.ack()
 
 
-async def test_the_dead_keep_body_and_reason(broker: Broker) -> None:
+async def test_dead_letters_keep_body_and_reason(broker: Broker) -> None:
     await broker.publisher.dead_letter(
         b"\xffnot json", key="first", message_id=None, photo_id=None, headers={"x-error-code": "c"}
     )
@@ -109,7 +109,7 @@ async def test_the_dead_keep_body_and_reason(broker: Broker) -> None:
 
 
 async def test_a_crash_loop_ends_in_the_dead_letters(broker: Broker) -> None:
-    """The broker's own guard: the consumer dies with the message again and again."""
+    """RabbitMQ's delivery limit stops a message that keeps killing its consumer."""
     await broker.publisher.work(first_message(make_photo(STAGES)), trace=Trace(TRACE))
     for _ in range(DELIVERY_LIMIT + 5):
         connection = await aio_pika.connect(broker.url)
@@ -150,7 +150,7 @@ async def test_an_outcome_reaches_every_subscriber_and_a_repeat_only_one(broker:
 async def test_events_of_an_unused_receiver_return_to_their_subscriber(
     broker: Broker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """As after a return to a release that knows no queues of receivers."""
+    """This happens after a downgrade to a release without per-receiver queues."""
     monkeypatch.setattr("photo_pipeline.broker.topology.RECEIVER_TURN_S", 0.2)
     names, subscriber = broker.names, "monitor"
     await declare(broker.channel, with_receivers(Topology((), ()), names, subscriber, ("unused",)))
@@ -167,16 +167,16 @@ async def test_events_of_an_unused_receiver_return_to_their_subscriber(
     await returned.ack()
 
 
-async def test_publishing_where_no_queue_is_bound_is_an_error(broker: Broker) -> None:
+async def test_unroutable_publish_raises(broker: Broker) -> None:
     message = first_message(make_photo(["elsewhere"]))
     with pytest.raises(UnroutableError, match="elsewhere"):
         await broker.publisher.work(message, trace=Trace(TRACE))
 
 
-async def test_what_a_full_queue_refuses_is_an_error_and_never_lost(
+async def test_publish_to_a_full_queue_raises(
     broker: Broker, servers: EmbeddedServers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A negative confirm, as a queue without room or without its quorum gives."""
+    """RabbitMQ sends a negative confirm when a queue is full or has no quorum."""
     monkeypatch.setattr("photo_pipeline.broker.publisher.PATIENCE_S", 0.5)
     prefix = broker.names.prefix
     pattern = f"^{prefix}first$".replace(".", r"\.")
@@ -216,7 +216,7 @@ def _has(broker: Broker, count: int) -> Callable[[], Awaitable[bool]]:
     return asked
 
 
-async def test_trouble_and_a_handler_that_raises_lead_to_another_try(
+async def test_outage_or_handler_exception_causes_a_retry(
     broker: Broker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("photo_pipeline.broker.deliveries.FIRST_PAUSE_S", 0.05)
@@ -236,7 +236,7 @@ async def test_trouble_and_a_handler_that_raises_lead_to_another_try(
     assert [d.redelivered for d in broker.seen] == [False, False, False]
 
 
-async def test_stopping_finishes_what_is_in_work_and_takes_nothing_new(broker: Broker) -> None:
+async def test_stopping_drains_deliveries_in_progress_and_takes_no_new_ones(broker: Broker) -> None:
     for _ in range(5):
         await broker.publisher.work(first_message(make_photo(STAGES)), trace=Trace(TRACE))
     finished = 0
@@ -254,7 +254,7 @@ async def test_stopping_finishes_what_is_in_work_and_takes_nothing_new(broker: B
     assert len(await until(lambda: broker.bodies("first"))) == 3
 
 
-async def test_a_connection_lost_while_draining_begins_nothing_new(
+async def test_connection_loss_while_draining_starts_no_new_work(
     broker: Broker, servers: EmbeddedServers
 ) -> None:
     for _ in range(5):
@@ -281,7 +281,7 @@ async def test_a_connection_lost_while_draining_begins_nothing_new(
     assert len(broker.seen) == 1
 
 
-async def test_under_an_alarm_nothing_is_written_again_and_again(
+async def test_publishes_are_not_repeated_during_an_alarm(
     broker: Broker, servers: EmbeddedServers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("photo_pipeline.broker.publisher.PATIENCE_S", 2.0)
@@ -308,7 +308,7 @@ async def test_under_an_alarm_nothing_is_written_again_and_again(
     assert 2 <= len(await broker.bodies("first")) <= 3
 
 
-async def test_a_consumer_whose_queue_was_deleted_comes_back(broker: Broker) -> None:
+async def test_consumer_recovers_after_its_queue_is_deleted(broker: Broker) -> None:
     async with consuming_first(broker, broker.collect) as link:
         await until(is_up(link))
         await broker.channel.queue_delete(f"{broker.names.prefix}first")
@@ -323,7 +323,7 @@ async def test_a_consumer_whose_queue_was_deleted_comes_back(broker: Broker) -> 
         await until(works_again)
 
 
-async def test_a_listener_hears_every_status_event(broker: Broker) -> None:
+async def test_listener_receives_every_status_event(broker: Broker) -> None:
     bodies: list[bytes] = []
     async with listening(
         broker.url, broker.names.status, bodies.append, name="test", topology=broker.topology
@@ -332,15 +332,15 @@ async def test_a_listener_hears_every_status_event(broker: Broker) -> None:
         event = latest_event(make_photo())
         await broker.publisher.status(event, trace=Trace(TRACE))
 
-        async def heard() -> bool:
+        async def received() -> bool:
             return bool(bodies)
 
-        await until(heard)
+        await until(received)
     assert bodies == [event.encode()]
 
 
-async def test_a_listener_to_one_photo_hears_hints_that_it_shares(broker: Broker) -> None:
-    """Those of a busy process name several photos, and RabbitMQ routes them by each."""
+async def test_listener_of_one_photo_receives_batched_hints(broker: Broker) -> None:
+    """Hints of a busy process name several photos, and RabbitMQ routes them by each."""
     queue = await broker.channel.declare_queue(exclusive=True)
     one, other, unrelated = (latest_event(make_photo()) for _ in range(3))
     await queue.bind(broker.names.status, one.photo_id)
@@ -348,16 +348,16 @@ async def test_a_listener_to_one_photo_hears_hints_that_it_shares(broker: Broker
         await broker.publisher.status(event, trace=Trace(TRACE))
     await broker.publisher.flush()
 
-    async def heard() -> AbstractIncomingMessage | None:
+    async def received() -> AbstractIncomingMessage | None:
         return await queue.get(fail=False, no_ack=True)
 
-    message = await until(heard)
+    message = await until(received)
     assert StatusHint.decode(message.body).events == (one, other)
-    assert await heard() is None
+    assert await received() is None
 
 
 @pytest.mark.parametrize("lost", ["connection", "queue"])
-async def test_a_listener_hears_again_after_it_lost_its(
+async def test_listener_recovers_after_losing_its(
     broker: Broker, servers: EmbeddedServers, lost: str
 ) -> None:
     bodies: list[bytes] = []
@@ -378,14 +378,14 @@ async def test_a_listener_hears_again_after_it_lost_its(
             await connection.close()
         event = latest_event(make_photo())
 
-        async def heard() -> bool:
+        async def received() -> bool:
             await broker.publisher.status(event, trace=Trace(TRACE))
             return bool(bodies)
 
-        await until(heard, every_s=0.2)
+        await until(received, every_s=0.2)
 
 
-async def test_many_may_declare_the_same_new_topology_at_once(settings: Settings) -> None:
+async def test_concurrent_topology_declarations_succeed(settings: Settings) -> None:
     names = Names(f"{settings.broker.topology_prefix}many.")
     topology = build_topology(names, stages=STAGES, subscribers=(), retry_delays_s=(1,))
     url = settings.broker.amqp_url
@@ -417,9 +417,7 @@ async def test_rabbitmq_accepts_the_longest_delays(settings: Settings) -> None:
             await channel.queue_delete(queue.name)
 
 
-async def test_of_several_hosts_the_one_that_answers_is_found(
-    settings: Settings, closed_port: int
-) -> None:
+async def test_reachable_host_is_chosen_among_several(settings: Settings, closed_port: int) -> None:
     url = settings.broker.amqp_url
     hosts = f"127.0.0.1:{closed_port},localhost:{closed_port}"
     several = url.replace("@", f"@{hosts},", 1)

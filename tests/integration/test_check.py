@@ -1,4 +1,4 @@
-"""``photo-pipeline check`` on real servers, right and wrong."""
+"""``photo-pipeline check`` on real servers, with correct and wrong settings."""
 
 import asyncio
 import json
@@ -44,7 +44,7 @@ async def _check(environment: Mapping[str, str], role: str) -> tuple[int, dict[s
     return status, document["checks"]
 
 
-async def test_everything_that_roles_need_is_checked(space: Space) -> None:
+async def test_check_covers_everything_that_roles_need(space: Space) -> None:
     status, checks = await _check(space.environment, "all")
     assert status == 0, checks
     subjects = ["RabbitMQ", "MongoDB", "storage", "presets", "access", "stages"]
@@ -53,7 +53,7 @@ async def test_everything_that_roles_need_is_checked(space: Space) -> None:
     assert "will declare the queues" in checks["RabbitMQ"]["text"]
 
 
-async def test_it_declares_no_queue_and_claims_no_storage(space: Space) -> None:
+async def test_check_declares_no_queue_and_claims_no_storage(space: Space) -> None:
     await _check(space.environment, "monitor")
     async with await aio_pika.connect(space.environment["PHOTO_AMQP_URL"]) as connection:
         channel = await connection.channel()
@@ -63,7 +63,7 @@ async def test_it_declares_no_queue_and_claims_no_storage(space: Space) -> None:
     assert not (space.storage / "storage-ids").exists()
 
 
-async def test_without_servers_each_line_says_what_to_do(space: Space, closed_port: int) -> None:
+async def test_each_line_has_a_remedy_without_servers(space: Space, closed_port: int) -> None:
     urls = {
         "PHOTO_AMQP_URL": f"amqp://me:{WORDS.replace(' ', '-')}@127.0.0.1:{closed_port}/",
         "PHOTO_MONGO_URL": f"mongodb://127.0.0.1:{closed_port}/photos?tlsCertificateKeyFilePassword=hush",
@@ -84,12 +84,12 @@ async def test_without_servers_each_line_says_what_to_do(space: Space, closed_po
 
 
 async def test_the_api_starts_without_rabbitmq(space: Space, closed_port: int) -> None:
-    away = {"PHOTO_AMQP_URL": f"amqp://127.0.0.1:{closed_port}/"}
-    status, checks = await _check(space.environment | away, "api")
+    unavailable = {"PHOTO_AMQP_URL": f"amqp://127.0.0.1:{closed_port}/"}
+    status, checks = await _check(space.environment | unavailable, "api")
     assert (status, checks["RabbitMQ"]["verdict"]) == (0, "warning")
 
 
-async def test_what_rabbitmq_refuses_is_explained(space: Space) -> None:
+async def test_rabbitmq_refusals_are_explained(space: Space) -> None:
     url = space.environment["PHOTO_AMQP_URL"]
     start, _, host = url.rpartition("@")
     wrong = {"PHOTO_AMQP_URL": f"{start.rpartition(':')[0]}:wrong@{host}"}
@@ -107,7 +107,7 @@ async def test_what_rabbitmq_refuses_is_explained(space: Space) -> None:
     assert "PHOTO_TOPOLOGY_PREFIX" in checks["RabbitMQ"]["remedy"]
 
 
-async def test_settings_have_their_source_and_no_secret(space: Space, tmp_path: Path) -> None:
+async def test_settings_show_their_source_and_hide_secrets(space: Space, tmp_path: Path) -> None:
     secret = tmp_path / "secret"
     secret.write_text(WORDS)
     async with receiving() as receiver:
@@ -133,8 +133,8 @@ async def test_settings_have_their_source_and_no_secret(space: Space, tmp_path: 
     assert "PHOTO_WEBHOOK_ALLOWED_NETWORKS" in checks["webhooks"]["remedy"]
 
 
-async def test_it_waits_for_what_is_not_there_yet(servers: EmbeddedServers, space: Space) -> None:
-    """Operators of Kubernetes create users after the server has started."""
+async def test_check_waits_for_transient_problems(servers: EmbeddedServers, space: Space) -> None:
+    """Kubernetes operators create users after the server has started."""
     space.storage.parent.mkdir(parents=True, exist_ok=True)
     space.storage.write_text("a file where the folder should be")
     user, password = space.name, "late"
@@ -156,7 +156,7 @@ async def test_it_waits_for_what_is_not_there_yet(servers: EmbeddedServers, spac
     assert len(reasons) == len(set(reasons))
 
 
-async def test_it_does_not_wait_for_what_cannot_change(
+async def test_check_does_not_wait_for_permanent_problems(
     space: Space, tmp_path: Path, closed_port: int
 ) -> None:
     presets = tmp_path / "presets.toml"

@@ -1,4 +1,4 @@
-"""Consumers that are lost in every way there is, at a real RabbitMQ."""
+"""Every kind of consumer loss, on a real RabbitMQ."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -54,7 +54,7 @@ def _is_down(consumer: Consumer) -> Callable[[], Awaitable[bool]]:
 
 
 async def _consumers(broker: Broker, queue: str) -> int:
-    """Ask as somebody else: the counts of the consumer's own connection are under test."""
+    """Use another connection, because the counts of the consumer's own are under test."""
     async with await aio_pika.connect(broker.url) as connection:
         channel = await connection.channel()
         declared = await channel.declare_queue(queue, passive=True)
@@ -67,10 +67,10 @@ def _channel_and_tag(consumer: Consumer) -> tuple[AbstractChannel, str]:
 
 
 @pytest.mark.parametrize("redeclared", ["at once", "later"])
-async def test_a_queue_deleted_and_declared_again_by_others_is_consumed_again(
+async def test_consumer_recovers_after_others_recreate_its_queue(
     broker: Broker, redeclared: str
 ) -> None:
-    """At once: RabbitMQ 3.10 may then tell nobody, and count the consumer as one of the new."""
+    """After a quick recreation, RabbitMQ 3.10 may send no cancel and still count the consumer."""
     async with consuming_first(broker, broker.collect) as consumer:
         await until(is_up(consumer))
         channel, _ = _channel_and_tag(consumer)
@@ -85,10 +85,10 @@ async def test_a_queue_deleted_and_declared_again_by_others_is_consumed_again(
     assert len({delivery.body for delivery in broker.seen}) == 2
 
 
-async def test_a_consumer_to_which_nothing_comes_begins_anew_now_and_then(
+async def test_idle_consumer_resubscribes_periodically(
     broker: Broker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Two of the messages are handed to it and get lost on the way; none waits in the queue."""
+    """Two messages are lost on their way to the consumer; none waits in the queue."""
     monkeypatch.setattr("photo_pipeline.broker.watchdog.MAX_IDLE_S", 0.5)
     async with consuming_first(broker, broker.collect, prefetch=3) as consumer:
         await until(is_up(consumer))
@@ -98,10 +98,10 @@ async def test_a_consumer_to_which_nothing_comes_begins_anew_now_and_then(
         await until(partial(_seen, broker, 2))
 
 
-async def test_a_channel_that_rabbitmq_closed_for_holding_too_long_is_opened_again(
+async def test_channel_reopens_after_consumer_timeout(
     broker: Broker, servers: EmbeddedServers
 ) -> None:
-    """The broker's own consumer_timeout: the handler hangs at first."""
+    """The handler hangs at first, so RabbitMQ's consumer_timeout closes the channel."""
     hung = asyncio.Event()
 
     async def handler(delivery: Delivery) -> Settlement:
@@ -131,10 +131,10 @@ async def _set_env(servers: EmbeddedServers, **values: str) -> None:
     await servers.rabbitmq.rabbitmqctl("eval", f"{', '.join(sets)}.")
 
 
-async def test_what_is_held_too_long_is_settled_before_rabbitmq_takes_it_away(
+async def test_held_delivery_is_settled_before_consumer_timeout(
     broker: Broker, servers: EmbeddedServers
 ) -> None:
-    """A handler that hangs, or that can do nothing now: both give back in their own time."""
+    """The consumer requeues in time, whether the handler hangs or is blocked by an outage."""
 
     async def hang(delivery: Delivery) -> Settlement:
         broker.seen.append(delivery)
@@ -149,13 +149,13 @@ async def test_what_is_held_too_long_is_settled_before_rabbitmq_takes_it_away(
             await _send(broker)
             await until(partial(_seen, broker, 5))
             assert not channel.is_closed
-        # Given back twice at least, by us and not by the broker.
+        # Requeued at least twice, by the consumer and not by the broker.
         assert any(delivery.headers.get("x-delivery-count") for delivery in broker.seen)
     finally:
         await _set_env(servers, consumer_timeout="1800000", channel_tick_interval="60000")
 
 
-async def test_a_consumer_that_silently_is_gone_is_noticed_and_rebuilt(broker: Broker) -> None:
+async def test_silently_lost_consumer_is_rebuilt(broker: Broker) -> None:
     queue = f"{broker.names.prefix}first"
     async with consuming_first(broker, broker.collect) as consumer:
         await until(is_up(consumer))
@@ -168,7 +168,7 @@ async def test_a_consumer_that_silently_is_gone_is_noticed_and_rebuilt(broker: B
 
 
 def _deafen(channel: Any, tag: str) -> None:
-    """Let deliveries arrive and nobody be called for them."""
+    """Let deliveries arrive without calling their callback."""
 
     async def swallow(_: object) -> None:
         return None
@@ -186,7 +186,7 @@ async def test_a_consumer_whose_callback_no_longer_runs_is_rebuilt(broker: Broke
     assert len({delivery.body for delivery in broker.seen}) == 3
 
 
-async def test_a_consumer_that_cannot_be_mended_ends_its_process(
+async def test_unrecoverable_consumer_ends_its_process(
     broker: Broker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("photo_pipeline.broker.watchdog.MAX_REBUILDS", 1)
@@ -201,7 +201,7 @@ async def test_a_consumer_that_cannot_be_mended_ends_its_process(
             await asyncio.Event().wait()
 
 
-async def test_a_listener_that_silently_is_gone_hears_again(broker: Broker) -> None:
+async def test_silently_lost_listener_recovers(broker: Broker) -> None:
     bodies: list[bytes] = []
     async with listening(
         broker.url, broker.names.status, bodies.append, name="test", topology=broker.topology
@@ -209,14 +209,14 @@ async def test_a_listener_that_silently_is_gone_hears_again(broker: Broker) -> N
         await until(is_up(link))
         channel = await link.channel(0)
         underlay = await channel.get_underlay_channel()
-        (tag,) = underlay.consumers  # type: ignore[attr-defined]  # of the real one
+        (tag,) = underlay.consumers
         await underlay.basic_cancel(tag)
 
-        async def heard() -> bool:
+        async def received() -> bool:
             await broker.publisher.status(latest_event(make_photo()), trace=Trace(TRACE))
             return bool(bodies)
 
-        await until(heard)
+        await until(received)
         assert channel.is_closed, "it never went deaf"
 
 
@@ -229,10 +229,10 @@ async def _alarm(servers: EmbeddedServers) -> AsyncIterator[None]:
         await servers.rabbitmq.rabbitmqctl("set_vm_memory_high_watermark", "0.4")
 
 
-async def test_a_long_alarm_does_not_use_up_the_deliveries_of_what_is_held(
+async def test_long_alarm_does_not_exhaust_the_delivery_limit(
     broker: Broker, servers: EmbeddedServers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """An alarm of hours, scaled down: hours stand for seconds."""
+    """The test scales an alarm of hours down to seconds."""
     monkeypatch.setattr("photo_pipeline.broker.publisher.PATIENCE_S", 0.2)
     monkeypatch.setattr("photo_pipeline.broker.publisher.CONFIRM_TIMEOUT_S", 0.3)
     monkeypatch.setattr("photo_pipeline.broker.consumer.PAUSE_AFTER_S", 0.3)

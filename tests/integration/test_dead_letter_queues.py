@@ -1,4 +1,4 @@
-"""Taking dead letters out of their queues, and asking workers, at a real RabbitMQ."""
+"""Removing dead letters from their queues, and dry runs, on a real RabbitMQ."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -30,7 +30,7 @@ NOBODY = "amqp://guest:guest@127.0.0.1:1/"
 
 @dataclass
 class Dead:
-    """The dead letters of one stage, their copies, and whoever deals with them."""
+    """The dead letters of one stage, their copies, and the client that handles them."""
 
     url: str
     names: Names
@@ -79,7 +79,7 @@ async def dead(settings: Settings) -> AsyncIterator[Dead]:
         yield dead
 
 
-async def test_the_broker_copies_each_to_the_files_and_only_what_is_named_is_taken_out(
+async def test_dead_letters_are_copied_and_only_named_ones_removed(
     dead: Dead,
 ) -> None:
     bodies = [f"body {number}".encode() for number in range(20)]
@@ -99,7 +99,9 @@ async def test_the_broker_copies_each_to_the_files_and_only_what_is_named_is_tak
     assert await dead.bodies(dead.names.dead_files) == bodies
 
 
-async def test_what_lies_too_deep_stays(dead: Dead, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_dead_letters_beyond_the_scan_depth_stay(
+    dead: Dead, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("photo_pipeline.broker.dead_letter_queues.MAX_MESSAGES", 2)
     ids = [await dead.bury(f"body {number}".encode()) for number in range(4)]
     assert await dead.queues.remove_dead_messages("first", ids[3:]) == 0
@@ -108,13 +110,13 @@ async def test_what_lies_too_deep_stays(dead: Dead, monkeypatch: pytest.MonkeyPa
     assert remaining == [b"body 2", b"body 3"]
 
 
-def _trial(seconds: float) -> DryRunMessage:
+def _dry_run(seconds: float) -> DryRunMessage:
     before = utc_now() + timedelta(seconds=seconds)
     return DryRunMessage(photo_id="p", stage="first", answer_before=before)
 
 
-async def test_a_worker_is_asked_and_its_answer_comes_back(dead: Dead) -> None:
-    answer = DryRunResponse(
+async def test_dry_run_returns_the_response_of_a_worker(dead: Dead) -> None:
+    response = DryRunResponse(
         photo_id="p", stage="first", worker="w", version="1", work_ms=3, error=None
     )
 
@@ -122,8 +124,8 @@ async def test_a_worker_is_asked_and_its_answer_comes_back(dead: Dead) -> None:
         assert DryRunMessage.decode(delivery.body).photo_id == delivery.correlation_id
         assert delivery.reply_to is not None
         for _ in range(2):  # a repeat changes nothing
-            await dead.publisher.reply(answer, to=delivery.reply_to, trace=Trace(TRACE))
-        await dead.publisher.reply(answer, to="somebody.who.has.gone", trace=Trace(TRACE))
+            await dead.publisher.reply(response, to=delivery.reply_to, trace=Trace(TRACE))
+        await dead.publisher.reply(response, to="somebody.who.has.gone", trace=Trace(TRACE))
         return Settlement.ACK
 
     async with consuming(
@@ -135,19 +137,19 @@ async def test_a_worker_is_asked_and_its_answer_comes_back(dead: Dead) -> None:
         limits=ConsumerLimits(prefetch=1, handling_s=10, grace_s=5),
         writable=dead.publisher.connected,
     ):
-        assert await ask_worker(dead.url, dead.names, _trial(30), Trace(TRACE)) == answer
+        assert await ask_worker(dead.url, dead.names, _dry_run(30), Trace(TRACE)) == response
 
 
-async def test_without_an_answer_in_time_that_is_told(dead: Dead) -> None:
+async def test_dry_run_without_a_response_times_out(dead: Dead) -> None:
     with pytest.raises(TrialUnansweredError, match="no worker for stage first answered"):
-        await ask_worker(dead.url, dead.names, _trial(0.3), Trace(TRACE))
+        await ask_worker(dead.url, dead.names, _dry_run(0.3), Trace(TRACE))
     await dead.channel.queue_delete(dead.names.stage_queue("first"))
     with pytest.raises(TrialUnansweredError, match="no worker is running for stage"):
-        await ask_worker(dead.url, dead.names, _trial(5), Trace(TRACE))
+        await ask_worker(dead.url, dead.names, _dry_run(5), Trace(TRACE))
 
 
-async def test_without_a_broker_that_is_told() -> None:
+async def test_broker_outage_raises() -> None:
     with pytest.raises(BrokerUnavailableError):
-        await ask_worker(NOBODY, Names(), _trial(5), Trace(TRACE))
+        await ask_worker(NOBODY, Names(), _dry_run(5), Trace(TRACE))
     with pytest.raises(BrokerUnavailableError):
         await DeadLetterQueues(NOBODY, Names()).remove_dead_messages("first", ["a"])

@@ -1,4 +1,4 @@
-"""One suite over the fake and the real store of case files, so that the fake cannot lie."""
+"""One suite over the fake and the real store of case files."""
 
 import asyncio
 from datetime import UTC, datetime, timedelta
@@ -66,7 +66,7 @@ async def _filed(store: DeadLetters, *cases: CaseFile) -> list[CaseFile]:
     return sorted(cases, key=lambda case: (case.filed_at, case.id), reverse=True)
 
 
-async def test_a_case_comes_back_as_it_was_filed(store: DeadLetters) -> None:
+async def test_filed_case_is_returned_unchanged(store: DeadLetters) -> None:
     odd = {"x.y": 1, "$set": {"a": [None, 2**70]}, "x-death": [{"time": BEGIN, "count": 1}]}
     case = make_case(stage="first", body=b"\xff\x00", headers=odd, message_id=None)
     await _filed(store, case)
@@ -76,7 +76,7 @@ async def test_a_case_comes_back_as_it_was_filed(store: DeadLetters) -> None:
         await store.get("nothing")
 
 
-async def test_filing_again_changes_nothing(store: DeadLetters) -> None:
+async def test_filing_is_idempotent(store: DeadLetters) -> None:
     case = _case(1)
     filed = await asyncio.gather(*(store.file(case) for _ in range(10)))
     assert sorted(filed) == [*[False] * 9, True]
@@ -85,7 +85,7 @@ async def test_filing_again_changes_nothing(store: DeadLetters) -> None:
     assert await store.get(case.id) == closed
 
 
-async def test_pages_go_through_all_without_gap_or_repeat(store: DeadLetters) -> None:
+async def test_pages_have_no_gap_or_repeat(store: DeadLetters) -> None:
     cases = await _filed(store, *(_case(number) for number in range(9)))
     found: list[CaseFile] = []
     before: tuple[datetime, str] | None = None
@@ -96,7 +96,7 @@ async def test_pages_go_through_all_without_gap_or_repeat(store: DeadLetters) ->
     assert [case async for case in store.oldest(ALL)] == cases[::-1]
 
 
-async def test_a_selection_is_by_state_stage_and_fingerprint(store: DeadLetters) -> None:
+async def test_cases_are_selected_by_state_stage_and_fingerprint(store: DeadLetters) -> None:
     one, two = _case(1), _case(2, stage="second")
     other = _case(3, code="bad")
     await _filed(store, one, two, other)
@@ -119,7 +119,7 @@ async def test_a_selection_is_by_state_stage_and_fingerprint(store: DeadLetters)
         assert {case.id async for case in store.oldest(selection)} == {c.id for c in expected}
 
 
-async def test_those_of_a_photo_are_found_among_many_by_an_index(database: Database) -> None:
+async def test_cases_of_a_photo_are_found_by_an_index(database: Database) -> None:
     store, letters = MongoDeadLetters(database), database["dead_letters"]
     await store.ensure_indexes()
     (case,) = await _filed(store, _case(1))
@@ -138,7 +138,7 @@ async def test_those_of_a_photo_are_found_among_many_by_an_index(database: Datab
     assert [plan["docsExamined"] for plan in plans] == [1] * 4, plans
 
 
-async def test_like_cases_form_a_group_with_the_latest_as_example(store: DeadLetters) -> None:
+async def test_similar_cases_are_grouped_with_the_latest_as_example(store: DeadLetters) -> None:
     alike = [_case(number, uploaded_by=by) for number, by in ((0, "ada"), (2, None), (4, "ada"))]
     other = _case(6, code="bad")
     newest = (await _filed(store, *alike, other))[1]
@@ -176,7 +176,7 @@ async def test_several_cases_are_closed_at_once(store: DeadLetters) -> None:
     assert (await store.get(replayed.id)).state is CaseState.REPLAYED
 
 
-async def test_closed_cases_are_forgotten_by_the_server_and_open_ones_kept(
+async def test_closed_cases_expire_and_open_ones_are_kept(
     database: Database,
 ) -> None:
     store = MongoDeadLetters(database)
@@ -190,7 +190,7 @@ async def test_closed_cases_are_forgotten_by_the_server_and_open_ones_kept(
     assert found[closed.id]["closed_at"].tzinfo is not None
 
 
-async def test_a_server_that_is_away_is_told_as_such(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_outage_raises_store_unavailable(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("photo_pipeline.storage.mongo.client.TIMEOUT_MS", 200)
     async with open_database("mongodb://127.0.0.1:1/none") as database:
         store = MongoDeadLetters(database)

@@ -1,4 +1,4 @@
-"""One suite over the fake and the real ledger of deliveries, so that the fake cannot lie."""
+"""One suite over the fake and the real delivery log."""
 
 import asyncio
 
@@ -20,7 +20,7 @@ async def deliveries(request: pytest.FixtureRequest, database: Database) -> Deli
     return ledger
 
 
-async def test_what_was_noted_is_made_and_nothing_else(deliveries: DeliveryLog) -> None:
+async def test_only_recorded_deliveries_count_as_made(deliveries: DeliveryLog) -> None:
     assert await deliveries.made(["a", "b"]) == set()
     await deliveries.note("a")
     assert await deliveries.made(["a", "b"]) == {"a"}
@@ -28,12 +28,12 @@ async def test_what_was_noted_is_made_and_nothing_else(deliveries: DeliveryLog) 
     assert await deliveries.made([]) == set()
 
 
-async def test_noting_again_is_harmless(deliveries: DeliveryLog) -> None:
+async def test_recording_is_idempotent(deliveries: DeliveryLog) -> None:
     await asyncio.gather(*(deliveries.note("a") for _ in range(10)))
     assert await deliveries.made(["a"]) == {"a"}
 
 
-def test_a_key_is_of_one_subscriber_one_event_and_one_target_which_it_does_not_tell() -> None:
+def test_keys_are_unique_and_hide_the_url() -> None:
     url = "https://hooks.example/?token=secret"
     keys = {
         delivery_key(subscriber, event_id, target)
@@ -46,7 +46,7 @@ def test_a_key_is_of_one_subscriber_one_event_and_one_target_which_it_does_not_t
     assert delivery_key("notify", "p:1", url) in keys
 
 
-async def test_entries_are_forgotten_by_the_server(database: Database) -> None:
+async def test_entries_expire(database: Database) -> None:
     ledger = MongoDeliveryLog(database)
     await ledger.ensure_indexes()
     await ledger.ensure_indexes()
@@ -58,7 +58,7 @@ async def test_entries_are_forgotten_by_the_server(database: Database) -> None:
     assert document["at"].tzinfo is not None
 
 
-async def test_a_server_that_is_away_is_told_as_such(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_outage_raises_store_unavailable(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("photo_pipeline.storage.mongo.client.TIMEOUT_MS", 200)
     async with open_database("mongodb://127.0.0.1:1/none") as database:
         ledger = MongoDeliveryLog(database)

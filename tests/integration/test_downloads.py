@@ -21,7 +21,7 @@ async def store(request: pytest.FixtureRequest, database: Database) -> Downloads
 
 
 async def test_a_download_is_found_until_it_expires(store: Downloads) -> None:
-    photos = tuple(new_photo_id() for _ in range(10_000))  # the most that there can be
+    photos = tuple(new_photo_id() for _ in range(10_000))  # the maximum
     known, old = (
         Download(id=name, photos=photos, picture="w1280", expires_at=utc_now() + lifetime)
         for name, lifetime in (("known", timedelta(hours=1)), ("old", timedelta()))

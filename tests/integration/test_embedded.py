@@ -1,4 +1,4 @@
-"""Test that private servers keep their data, stay private and leave no process behind."""
+"""Test that embedded servers keep their data, are closed to others and leave no process behind."""
 
 import asyncio
 import json
@@ -70,7 +70,7 @@ class Held:
 
 @pytest.fixture(scope="module")
 async def data(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder with a name that breaks careless shell scripts and Erlang."""
+    """Return a folder with a name that breaks careless shell scripts and Erlang."""
     return tmp_path_factory.mktemp("embedded") / "private dätä"
 
 
@@ -109,7 +109,9 @@ async def test_other_users_of_the_machine_can_read_nothing(
     stranger.close()
 
 
-async def test_rabbitmqctl_answers_and_leaves_no_epmd(running: EmbeddedServers, data: Path) -> None:
+async def test_rabbitmqctl_responds_and_leaves_no_epmd(
+    running: EmbeddedServers, data: Path
+) -> None:
     before = at_work_in(data)
     assert "photo_pipeline" in await running.rabbitmq.rabbitmqctl("list_users")
     with pytest.raises(EmbeddedServerError, match=r"rabbitmqctl nonsense: .*nonsense"):
@@ -120,7 +122,7 @@ async def test_rabbitmqctl_answers_and_leaves_no_epmd(running: EmbeddedServers, 
 @pytest.mark.long  # the soak test restarts them too
 async def test_servers_restart_in_place_with_their_data(running: EmbeddedServers) -> None:
     await put(running, "before")
-    # The clean stop comes first: it writes down the new queue, which a kill soon after its
+    # The clean stop comes first: it persists the new queue, which a kill soon after its
     # declaration would lose.
     await running.rabbitmq.stop()
     await running.mongod.stop()
@@ -220,11 +222,11 @@ async def test_a_cancelled_start_leaves_nothing_running(tmp_path: Path) -> None:
     async def none_runs() -> bool:
         return not at_work_in(tmp_path)
 
-    await until(none_runs)  # helpers of Erlang end a moment after it
+    await until(none_runs)  # Erlang's helper processes exit a moment later
 
 
 @pytest.mark.parametrize(("machine", "pinned"), [("x86_64", True), ("aarch64", False)])
-async def test_each_machine_gets_a_build_that_exists_for_it(
+async def test_each_platform_gets_an_existing_build(
     machine: str, pinned: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def install(_program: str, _package: str, build: str) -> Path:
@@ -270,11 +272,11 @@ async def test_missing_servers_are_named_in_one_line(
     with pytest.raises(EmbeddedServerError) as caught:
         async with embedded_servers(tmp_path / "data"):
             pytest.fail("nothing to run")
-    said = str(caught.value)
-    assert "apt-get install rabbitmq-server" in said
-    assert "pip install 'photo-pipeline[embedded]'" in said
-    assert "compose" in said
-    assert "\n" not in said
+    output = str(caught.value)
+    assert "apt-get install rabbitmq-server" in output
+    assert "pip install 'photo-pipeline[embedded]'" in output
+    assert "compose" in output
+    assert "\n" not in output
 
 
 async def test_the_error_of_a_binary_that_cannot_run_names_its_libraries(tmp_path: Path) -> None:
@@ -383,8 +385,8 @@ async def test_other_processes_find_the_servers(tmp_path: Path) -> None:
             stdout=PIPE,
             stderr=PIPE,
         )
-        _, said = await asyncio.wait_for(verify.communicate(), START_S)
-        assert (verify.returncode, said) == (
+        _, output = await asyncio.wait_for(verify.communicate(), START_S)
+        assert (verify.returncode, output) == (
             2,
             b"nothing was checked: there is no finished photo\n",
         )
@@ -492,7 +494,7 @@ async def held(
 
 @pytest.fixture
 def open_folder() -> Iterator[Path]:
-    """A folder of a normal user, outside of pytest's folder, which is closed to others."""
+    """Create a normal user's folder outside pytest's, which is closed to others."""
     folder = Path(tempfile.mkdtemp(prefix="embedded-"))
     if os.geteuid() == 0:
         shutil.chown(folder, "nobody")

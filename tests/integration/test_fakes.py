@@ -1,4 +1,4 @@
-"""What the unit tests fake, held to one suite with the real thing."""
+"""One suite over the fakes of the unit tests and their real counterparts."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import AsyncExitStack
@@ -98,7 +98,7 @@ async def test_work_and_retries_arrive_in_the_queue_of_their_stage(post: Post) -
     assert [b for b, _, _ in await until(lambda: post.read("first"))] == [again.encode()]
 
 
-async def test_the_dead_arrive_with_id_and_reason(post: Post) -> None:
+async def test_dead_letters_arrive_with_id_and_reason(post: Post) -> None:
     headers = {"x-error-code": "c", "x-attempt": 3}
     await post.publisher.dead_letter(
         b"body", key="first", message_id="m", photo_id="p", headers=headers

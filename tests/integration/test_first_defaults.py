@@ -1,4 +1,4 @@
-"""The database remembers with which defaults an installation began."""
+"""The database records the defaults with which an installation began."""
 
 import asyncio
 from pathlib import Path
@@ -16,7 +16,7 @@ from photo_pipeline.storage.mongo.sessions import MongoSessions
 from support.pipeline import make_photo
 
 
-async def test_a_new_installation_is_strict_from_its_first_start_on(
+async def test_new_installation_is_strict_from_its_first_start(
     database: Database, tmp_path: Path
 ) -> None:
     await inspect_database(database)  # `photo-pipeline check`, before the first start
@@ -40,7 +40,7 @@ async def test_a_new_installation_is_strict_from_its_first_start_on(
 
 
 @pytest.mark.parametrize("left", ["photo", "session", "storage record", "indexes"])
-async def test_what_an_earlier_release_has_left_keeps_its_defaults(
+async def test_installation_of_an_earlier_release_keeps_legacy_defaults(
     database: Database, left: str
 ) -> None:
     match left:
@@ -56,14 +56,14 @@ async def test_what_an_earlier_release_has_left_keeps_its_defaults(
     assert await asyncio.gather(*(began_strict(database) for _ in range(5))) == [False] * 5
 
 
-async def test_the_answer_comes_when_mongodb_does(
+async def test_defaults_are_decided_once_mongodb_is_available(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("photo_pipeline.storage.mongo.client.TIMEOUT_MS", 100)
     async with (
-        open_database("mongodb://127.0.0.1:1/none") as away,
-        reading_defaults(away, chosen=None) as unknown,
-        reading_defaults(away, chosen=False) as chosen,
+        open_database("mongodb://127.0.0.1:1/none") as unavailable,
+        reading_defaults(unavailable, chosen=None) as unknown,
+        reading_defaults(unavailable, chosen=False) as chosen,
         reading_defaults(database, chosen=None) as known,
     ):
         assert await unknown.known(0.3) is None
@@ -71,7 +71,7 @@ async def test_the_answer_comes_when_mongodb_does(
         assert await known.known() is True
 
 
-async def test_a_decision_wakes_who_waits_for_it() -> None:
+async def test_decision_wakes_waiting_tasks() -> None:
     defaults = Defaults()
     waiting = asyncio.create_task(defaults.known())
     await asyncio.sleep(0)

@@ -1,4 +1,4 @@
-"""Thousands of damaged files, each through the real sandbox: done, or refused with a code."""
+"""Fuzz the real sandbox with thousands of damaged files: each is done or refused with a code."""
 
 import asyncio
 import random
@@ -20,7 +20,7 @@ from support.pictures import gaussian_noise, save
 
 GOLDEN = Path(__file__).parents[1] / "golden"
 CASES = 2_100
-SEED = 20_261_124  # a run that finds something is repeated by its seed and number
+SEED = 20_261_124  # seed and case number reproduce a failure
 CHILDREN = 2
 LIMIT_S = 10.0
 SETTINGS = WorkSettings(
@@ -56,7 +56,7 @@ def seeds() -> dict[str, bytes]:
 
 
 def damaged(data: bytes, other: bytes, chance: random.Random) -> bytes:
-    """Return *data* cut, with flipped bits, other lengths, lost or foreign parts."""
+    """Return *data* truncated, or with flipped bits, wrong lengths, missing or foreign parts."""
     body = bytearray(data)
     for _ in range(chance.choice((1, 1, 2, 4, 16))):
         # Headers are where parsers decide: half of the damage is done there.
@@ -80,17 +80,17 @@ def damaged(data: bytes, other: bytes, chance: random.Random) -> bytes:
 
 
 def cases() -> Iterator[tuple[str, bytes]]:
-    """Yield *CASES* damaged files with names that tell how to make them again."""
+    """Yield *CASES* damaged files with names from which they can be reproduced."""
     files = seeds()
     names = list(files)
     for number in range(CASES):
-        chance = random.Random(f"{SEED} {number}")  # noqa: S311  # it is to repeat itself
+        chance = random.Random(f"{SEED} {number}")  # noqa: S311  # reproducible
         name = names[number % len(names)]
         yield f"{name} #{number}", damaged(files[name], files[chance.choice(names)], chance)
 
 
 async def one(pool: Sandbox, name: str, data: bytes) -> str:
-    """Return what became of a file: ``done`` or the code; fail for what must not happen."""
+    """Return the result of a file, ``done`` or the error code; fail on anything else."""
     try:
         await run_one(pool, {ORIGINAL: data}, Step("resize", PARAMETERS))
         ended = "done"
@@ -120,7 +120,7 @@ async def test_damaged_files_are_done_or_refused_and_no_worker_dies() -> None:
 
 
 async def test_memory_does_not_grow_with_the_photos() -> None:
-    # Each decoder has done its first photo before the first look.
+    # Each decoder has done its first photo before the first measurement.
     photos = [data for name, data in seeds().items() if "turn" not in name][::2]
     photos += [(SAMPLES / name).read_bytes() for name in ("astronaut.jpg", "galaxies.webp")]
     parameters = ResizeParameters().model_dump(mode="json")
@@ -137,7 +137,7 @@ async def test_memory_does_not_grow_with_the_photos() -> None:
     assert used[499] <= 1.2 * used[49], used
 
 
-async def test_a_photo_gets_the_memory_that_the_one_before_had() -> None:
+async def test_photo_reuses_the_memory_of_the_previous_one() -> None:
     grain = gaussian_noise((1200, 800), 50).convert("RGB")
     photo = save(grain.resize((6000, 4000)), "JPEG")
     settings = SETTINGS.model_copy(update={"concurrency": 1, "max_pixels": 24_000_000})
@@ -149,8 +149,8 @@ async def test_a_photo_gets_the_memory_that_the_one_before_had() -> None:
                 file.write(photo)
                 file.seek(0)
                 await run_one(pool, {ORIGINAL: file}, Step("resize", parameters))
-            told = Path(f"/proc/{child.pid}/stat").read_text(encoding="ascii")
-            faults.append(int(told.rpartition(")")[2].split()[7]))  # proc(5): minflt
+            stat = Path(f"/proc/{child.pid}/stat").read_text(encoding="ascii")
+            faults.append(int(stat.rpartition(")")[2].split()[7]))  # proc(5): minflt
     assert faults[-1] - faults[-2] < FEW_PAGES, faults
 
 

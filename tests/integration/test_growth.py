@@ -1,6 +1,6 @@
-"""Every question to the status documents costs what it finds, however many documents there are.
+"""The cost of each query depends on its results, not on the number of status documents.
 
-As MongoDB itself tells of what was really asked. Also by hand, with times:
+MongoDB's profiler reports the actual queries. To run it by hand, with timings:
 ``TEST_DOCUMENTS=1000000 pytest tests/integration/test_growth.py --timeout=0 --log-cli-level=info``.
 """
 
@@ -159,7 +159,7 @@ LOOKED_UP = {
         1,
     ),
 }
-"""How many beginnings of words or keys are looked up first, each in at most three steps."""
+"""The number of word or key prefixes that are looked up first, each in at most three steps."""
 
 ALLOWED = {
     # By chance, 12 of 1000 photos share a part of their hash with another, and are to be measured.
@@ -171,7 +171,7 @@ ALLOWED = {
 
 @dataclass(frozen=True, slots=True)
 class Crowd:
-    """A store of MANY photos, and one of the rare among them."""
+    """A store of MANY photos, and one of the rare photos among them."""
 
     photos: MongoPhotos
     database: Database
@@ -191,7 +191,7 @@ async def crowd(
         await database.client.drop_database(database.name)
 
 
-def test_every_question_is_asked() -> None:
+def test_every_query_is_covered() -> None:
     public = (method for name, method in vars(MongoPhotos).items() if not name.startswith("_"))
     methods = {method.__name__ for method in public}  # a former name counts as the present one
     methods |= {f"counts.{name}" for name in vars(MongoPhotoCounts) if not name.startswith("_")}
@@ -199,9 +199,9 @@ def test_every_question_is_asked() -> None:
 
 
 @pytest.mark.parametrize("question", QUESTIONS)
-async def test_no_question_costs_more_than_it_finds(question: str, crowd: Crowd) -> None:
+async def test_no_query_costs_more_than_it_finds(question: str, crowd: Crowd) -> None:
     method, arguments = QUESTIONS[question]
-    found = await _ask(crowd, method, arguments)  # the first time, what it needs is read from disk
+    found = await _ask(crowd, method, arguments)  # the first run reads from disk
     await crowd.database.command("profile", 2)
     begin = time.perf_counter()
     found = await _ask(crowd, method, arguments)
@@ -212,19 +212,19 @@ async def test_no_question_costs_more_than_it_finds(question: str, crowd: Crowd)
     log.info("%7.1f ms  %5d found %5d documents %5d keys", ms, found, documents, keys)
     assert plans
     for plan in plans:
-        told = (plan.get("planSummary"), plan["command"])
-        assert "COLLSCAN" not in plan.get("planSummary", ""), told
-        assert not (plan.get("hasSortStage") and plan.get("keysExamined")), told
+        details = (plan.get("planSummary"), plan["command"])
+        assert "COLLSCAN" not in plan.get("planSummary", ""), details
+        assert not (plan.get("hasSortStage") and plan.get("keysExamined")), details
     assert documents <= 2 * found + 1
     assert keys <= 2 * (found + len(NOT_DELETED)) + ALLOWED.get(question, 0)
 
 
 async def _ask(crowd: Crowd, method: str, arguments: Arguments) -> int:
     """Return how many photos were found, or changed."""
-    answer = attrgetter(method)(crowd.photos)(*arguments(crowd.rare))
-    if isasyncgen(answer):
-        return sum([len(each) if isinstance(each, list) else 1 async for each in answer])
-    match await answer:
+    response = attrgetter(method)(crowd.photos)(*arguments(crowd.rare))
+    if isasyncgen(response):
+        return sum([len(each) if isinstance(each, list) else 1 async for each in response])
+    match await response:
         case dict(counts):
             return sum(each if isinstance(each, int) else 1 for each in counts.values())
         case int(counted):

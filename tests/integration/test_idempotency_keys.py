@@ -30,12 +30,12 @@ async def test_the_first_claim_binds_the_key_to_its_photo(keys: IdempotencyKeys,
     assert await keys.claim("another", "f", "two") == "two"
 
 
-async def test_many_claims_at_a_time_get_one_photo(keys: IdempotencyKeys) -> None:
+async def test_concurrent_claims_get_one_photo(keys: IdempotencyKeys) -> None:
     ids = await asyncio.gather(*(keys.claim("k", "f", f"{n}") for n in range(20)))
     assert len(set(ids)) == 1
 
 
-async def test_of_different_uploads_at_a_time_one_gets_the_key(keys: IdempotencyKeys) -> None:
+async def test_one_of_several_concurrent_uploads_gets_the_key(keys: IdempotencyKeys) -> None:
     claims = (keys.claim("k", f"{n}", f"{n}") for n in range(20))
     results = await asyncio.gather(*claims, return_exceptions=True)
     assert sum(isinstance(result, KeyReusedError) for result in results) == 19
@@ -66,16 +66,16 @@ async def test_earlier_releases_and_this_one_share_the_keys_of_a_sender(database
     await records.insert_one(record)
     assert await keys.find("k", "f", "shop") == "one"
     assert await keys.claim("k", "f", "two", "shop") == "one"
-    # The upload of somebody else does not block this key, as it would have done.
+    # Another sender's upload no longer blocks this key.
     assert await keys.find("k", "g", "shop") is None
     assert await keys.claim("k", "g", "two", "shop") == "two"
     # An earlier release finds what this one has claimed first.
     await keys.claim("new", "f", "three", "shop")
-    assert (await records.find_one({"_id": "new"}))["photo_id"] == "three"  # type: ignore[index]
+    assert (await records.find_one({"_id": "new"}))["photo_id"] == "three"
 
 
 def _stored_before(fingerprint: str | None) -> dict[str, Any]:
-    """Return a record as the release before stored it, when a key had a lease."""
+    """Return a record as the previous release stored it, when a key had a lease."""
     now = utc_now()
     return {
         "_id": "k",
@@ -87,7 +87,7 @@ def _stored_before(fingerprint: str | None) -> dict[str, Any]:
     }
 
 
-async def test_a_key_of_the_release_before_is_remembered(database: Database) -> None:
+async def test_key_of_the_previous_release_is_remembered(database: Database) -> None:
     keys = MongoIdempotencyKeys(database)
     await database["idempotency_keys"].insert_one(_stored_before("f"))
     assert await keys.find("k", "f") == "one"
@@ -96,7 +96,7 @@ async def test_a_key_of_the_release_before_is_remembered(database: Database) -> 
         await keys.find("k", "g")
 
 
-async def test_an_upload_in_progress_in_the_release_before_shares_its_photo(
+async def test_upload_in_progress_in_the_previous_release_shares_its_photo(
     database: Database,
 ) -> None:
     keys = MongoIdempotencyKeys(database)

@@ -80,7 +80,7 @@ async def test_a_job_that_has_changed_is_not_saved(jobs: Jobs) -> None:
     assert await jobs.to_do() == []
 
 
-async def test_a_waiting_job_begins_once_its_time_has_come(jobs: Jobs) -> None:
+async def test_scheduled_job_starts_when_due(jobs: Jobs) -> None:
     due, later, paused, stopped = [await _add(jobs, in_s=in_s) for in_s in (0, 60, 0, 0)]
     for job, state in ((paused, JobState.PAUSED), (stopped, JobState.STOPPED)):
         assert await jobs.save(job.change_state(state, utc_now()))
@@ -102,7 +102,7 @@ async def test_an_earlier_version_cannot_begin_a_waiting_job(database: Database)
     jobs = MongoJobs(database)
     job = await _add(jobs, in_s=60)
     assert await database["jobs"].find_one({"needs_work": True}) is None
-    # Its API knows no waiting jobs: this is what it stores after a pause.
+    # Its API has no waiting jobs, and stores this after a pause.
     await database["jobs"].update_one({"_id": job.id}, {"$set": {"needs_work": True}})
     assert await jobs.to_do() == []
     lists = await database["job_photos"].find({"photos": {"$exists": True}}).to_list(None)
@@ -125,16 +125,16 @@ async def test_a_job_keeps_its_presets_whole(jobs: Jobs) -> None:
     assert await jobs.plan(job.id) == plan
 
 
-async def test_one_process_leads_until_its_time_is_over(database: Database) -> None:
+async def test_one_process_leads_until_its_lease_expires(database: Database) -> None:
     jobs = MongoJobs(database)
     assert await jobs.lead("one", 60)
     assert not await jobs.lead("two", 60)
-    assert await jobs.lead("one", -1)  # renewed, for a time that is over
+    assert await jobs.lead("one", -1)  # renewed with an expired lease
     assert await jobs.lead("two", 60)
     assert not await jobs.lead("one", 60)
 
 
-async def test_lists_go_once_no_job_needs_them(
+async def test_photo_lists_are_deleted_once_no_job_needs_them(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     jobs = MongoJobs(database)

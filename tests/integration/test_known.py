@@ -1,4 +1,4 @@
-"""One suite over the fake and the real list of known pictures."""
+"""One suite over the fake and the real blocklist."""
 
 import random
 from datetime import timedelta
@@ -17,7 +17,7 @@ NOW = utc_now()
 
 
 @pytest.fixture(params=["fake", "mongo"])
-async def known(request: pytest.FixtureRequest, database: Database) -> Blocklist:
+async def blocklist(request: pytest.FixtureRequest, database: Database) -> Blocklist:
     if request.param == "fake":
         return FakeBlocklist()
     store = MongoBlocklist(database)
@@ -30,47 +30,47 @@ def _picture(number: int, **fields: str) -> BlocklistEntry:
     return BlocklistEntry(**{**made, **fields}, at=NOW + timedelta(seconds=number // 2))
 
 
-async def test_ignored_picture_does_not_count(known: Blocklist) -> None:
+async def test_ignored_picture_does_not_count(blocklist: Blocklist) -> None:
     own, other = _picture(1), _picture(2, sha256=f"{1:064x}")
-    await known.put([own])
-    assert await known.label_of(own.likeness, ignore=own.id) is None
-    await known.put([other])
-    assert await known.label_of(own.likeness, ignore=own.id) == other.label
+    await blocklist.put([own])
+    assert await blocklist.label_of(own.likeness, ignore=own.id) is None
+    await blocklist.put([other])
+    assert await blocklist.label_of(own.likeness, ignore=own.id) == other.label
 
 
 async def test_pictures_are_listed_newest_first_until_they_are_removed(
-    known: Blocklist,
+    blocklist: Blocklist,
 ) -> None:
     pictures = [_picture(number) for number in range(5)]
-    assert await known.put(pictures[:3]) == 3
-    assert await known.put(pictures[2:]) == 2
-    first = await known.page(None, 3)
-    assert first + await known.page(first[-1].sort_key, 3) == pictures[::-1]
-    assert await known.remove(pictures[1].id)
-    assert not await known.remove(pictures[1].id)
+    assert await blocklist.put(pictures[:3]) == 3
+    assert await blocklist.put(pictures[2:]) == 2
+    first = await blocklist.page(None, 3)
+    assert first + await blocklist.page(first[-1].sort_key, 3) == pictures[::-1]
+    assert await blocklist.remove(pictures[1].id)
+    assert not await blocklist.remove(pictures[1].id)
     changed = _picture(3, label="other")
-    assert await known.put([changed]) == 0
-    assert await known.page(None, 9) == [changed, pictures[4], pictures[2], pictures[0]]
-    assert await known.page(None, 9, "other") == [changed]
-    assert await known.count() == 4
-    assert await known.put([_picture(number, label="other") for number in range(3, 9)]) == 4
-    assert await known.remove_labelled("other", 4) == 4
-    assert await known.remove_labelled("other", 4) == 2
-    assert await known.count() == 2
+    assert await blocklist.put([changed]) == 0
+    assert await blocklist.page(None, 9) == [changed, pictures[4], pictures[2], pictures[0]]
+    assert await blocklist.page(None, 9, "other") == [changed]
+    assert await blocklist.count() == 4
+    assert await blocklist.put([_picture(number, label="other") for number in range(3, 9)]) == 4
+    assert await blocklist.remove_labelled("other", 4) == 4
+    assert await blocklist.remove_labelled("other", 4) == 2
+    assert await blocklist.count() == 2
 
 
-async def test_every_hash_that_differs_in_few_bits_is_found(known: Blocklist) -> None:
-    """Whichever bits these are, at least one of the indexed keys is the same."""
+async def test_every_hash_that_differs_in_few_bits_is_found(blocklist: Blocklist) -> None:
+    """Whichever bits differ, at least one of the indexed keys is the same."""
     chance = random.Random(1)  # noqa: S311  # repeatable
-    look = chance.getrandbits(HASH_BITS)
-    await known.put([_picture(1, hash=f"{look:016x}"), _picture(2)])
+    phash = chance.getrandbits(HASH_BITS)
+    await blocklist.put([_picture(1, hash=f"{phash:016x}"), _picture(2)])
     for bits in (*range(NEAR + 2), *[NEAR] * 50):
-        other = look
+        other = phash
         for bit in chance.sample(range(HASH_BITS), bits):
             other ^= 1 << bit
-        found = await known.label_of(Likeness("f" * 64, f"{other:016x}"))
+        found = await blocklist.label_of(Likeness("f" * 64, f"{other:016x}"))
         assert found == ("list 1" if bits <= NEAR else None), bits
-    assert await known.label_of(Likeness("f" * 64)) is None
-    assert await known.label_of(Likeness(f"{2:064x}")) == "list 2"
-    # The same file comes before a picture that looks the same.
-    assert await known.label_of(Likeness(f"{2:064x}", f"{look:016x}")) == "list 2"
+    assert await blocklist.label_of(Likeness("f" * 64)) is None
+    assert await blocklist.label_of(Likeness(f"{2:064x}")) == "list 2"
+    # An identical file takes precedence over a similar picture.
+    assert await blocklist.label_of(Likeness(f"{2:064x}", f"{phash:016x}")) == "list 2"

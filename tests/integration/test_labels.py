@@ -68,11 +68,11 @@ def test_every_written_format_of_every_source_has_the_labels(
     labelled: bytes, tmp_path: Path
 ) -> None:
     output = resize({ORIGINAL: labelled}, parameters())
-    marked = watermark(
+    watermarked = watermark(
         {one.name: one.data for one in output.pictures}, WatermarkParameters(renditions=WRITTEN)
     )
     assert [one.format for one in output.pictures] == list(WRITTEN)
-    for picture in (*output.pictures, *marked.pictures):
+    for picture in (*output.pictures, *watermarked.pictures):
         assert xmp_of(picture, tmp_path) == LABELS
     assert output.facts["origin"] == {
         "source_type": "trainedAlgorithmicMedia",
@@ -103,8 +103,8 @@ def test_blurred_copies_have_labels_but_no_alt_text(tmp_path: Path) -> None:
         assert "alt_text" in picture.receipt.privacy.removed
 
 
-def test_a_marked_original_has_the_labels(tmp_path: Path) -> None:
+def test_watermarked_original_has_the_labels(tmp_path: Path) -> None:
     path = tmp_path / "photo.jpg"
     shutil.copy(SAMPLES / "cat-small.jpg", path)
-    marked = watermark({ORIGINAL: label(path)}, WatermarkParameters(renditions=(ORIGINAL,)))
-    assert xmp_of(marked.pictures[0], tmp_path) == LABELS
+    watermarked = watermark({ORIGINAL: label(path)}, WatermarkParameters(renditions=(ORIGINAL,)))
+    assert xmp_of(watermarked.pictures[0], tmp_path) == LABELS

@@ -1,4 +1,4 @@
-"""Whatever is planted in a photo, exiftool finds no trace of it in any rendition."""
+"""exiftool finds no trace of planted metadata in any rendition."""
 
 import io
 import json
@@ -41,7 +41,7 @@ TAGS = {
 }
 """Tags for exiftool to plant, and the group in which each must be found."""
 OF_NO_FILE = ("SourceFile", "ExifTool:", "System:", "File:", "Composite:")
-"""What exiftool says of the file or works out by itself."""
+"""Tags that describe the file itself, or that exiftool derives."""
 STRUCTURE = ("JFIF:", "PNG:", "RIFF:", "Meta:", "QuickTime:", "Track", "ICC")
 
 
@@ -69,9 +69,9 @@ def planted(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
 def metadata_of(data: bytes, folder: Path, format_: str) -> dict[str, Any]:
     path = folder / f"rendition.{FORMATS[format_].extension}"
     path.write_bytes(data)
-    told = {name: value for name, value in seen(path).items() if not name.startswith(OF_NO_FILE)}
-    assert "Warning" not in json.dumps(told)
-    return {name: value for name, value in told.items() if not name.startswith(STRUCTURE)}
+    tags = {name: value for name, value in seen(path).items() if not name.startswith(OF_NO_FILE)}
+    assert "Warning" not in json.dumps(tags)
+    return {name: value for name, value in tags.items() if not name.startswith(STRUCTURE)}
 
 
 def assert_clean(data: bytes, folder: Path, format_: str) -> None:
@@ -85,17 +85,17 @@ def assert_clean(data: bytes, folder: Path, format_: str) -> None:
 def test_both_stages_publish_no_trace(planted: bytes, tmp_path: Path) -> None:
     parameters = ResizeParameters(sizes=(640, 200))
     resized = resize({ORIGINAL: planted}, parameters).pictures
-    marked = watermark(
+    watermarked = watermark(
         {one.name: one.data for one in resized}, WatermarkParameters(renditions=("640",))
     ).pictures
-    assert len(resized + marked) == 3
-    for one in resized + marked:
+    assert len(resized + watermarked) == 3
+    for one in resized + watermarked:
         assert_clean(one.data, tmp_path, one.format)
         assert one.receipt is not None
         assert one.receipt.privacy.found == {}
         assert one.receipt.privacy.kept["copyright"] == COPYRIGHT
     assert {"gps", "serial_numbers", "maker_note", "person", "location"} <= removed(resized[0])
-    assert removed(marked[0]) == set(), "the rendition it was made of had nothing"
+    assert removed(watermarked[0]) == set(), "the rendition it was made of had nothing"
 
 
 def removed(one: Picture) -> set[str]:
@@ -104,7 +104,7 @@ def removed(one: Picture) -> set[str]:
 
 
 @pytest.mark.parametrize("format_", OUTPUTS)
-def test_every_format_carries_what_is_kept_and_nothing_else(
+def test_every_format_has_only_the_kept_fields(
     planted: bytes, format_: str, tmp_path: Path
 ) -> None:
     source = read_metadata(planted)

@@ -19,7 +19,7 @@ from photo_pipeline.storage.mongo.installation import MongoTopologyPrefixes
 from support.waiting import until
 
 
-async def test_events_left_behind_are_reported_by_queue(
+async def test_stranded_events_are_reported_by_queue(
     settings: Settings, database: Database
 ) -> None:
     url, new = settings.broker.amqp_url, settings.broker.topology_prefix

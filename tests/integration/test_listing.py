@@ -1,4 +1,4 @@
-"""What is asked of many photos at once: one suite over the fake and the real store."""
+"""Listing and counting photos: one suite over the fake and the real store."""
 
 from datetime import UTC, datetime, timedelta
 from itertools import pairwise
@@ -67,10 +67,10 @@ def _rerun(photo: Photo) -> changes.Change:
 
 
 async def _one_of_each(photos: Photos) -> dict[str, Photo]:
-    """Return photos that stand everywhere, oldest first."""
-    told = {"error": ERROR, "attempt": 1, "worker": "w"}
-    retrying = changes.stage_retrying("first", at=_at(2), **told)  # type: ignore[arg-type]
-    failed = changes.stage_failed("second", at=_at(4), **told)  # type: ignore[arg-type]
+    """Return a photo in each state, oldest first."""
+    details = {"error": ERROR, "attempt": 1, "worker": "w"}
+    retrying = changes.stage_retrying("first", at=_at(2), **details)
+    failed = changes.stage_failed("second", at=_at(4), **details)
     half = (started("first", 1), done("first", 2))
     whole = (*half, started("second", 3), done("second", 4), changes.photo_done(at=_at(5)))
     stone = await _insert(photos)
@@ -105,7 +105,7 @@ async def test_pages_are_newest_first_and_join_without_gap_or_repeat(photos: Pho
     assert await _page(photos, before=ids[0]) == []
 
 
-async def test_a_page_holds_what_was_selected(photos: Photos) -> None:
+async def test_page_contains_the_selected_photos(photos: Photos) -> None:
     by_name = await _one_of_each(photos)
 
     async def names(**selected: Any) -> set[str]:
@@ -145,7 +145,7 @@ async def test_failed_photos_are_found_by_error_and_cause(photos: Photos) -> Non
     assert await found(error="c") == []  # it has begun another run
 
 
-async def test_what_has_ended_is_counted_by_hour(photos: Photos) -> None:
+async def test_finished_photos_are_counted_by_hour(photos: Photos) -> None:
     hour, begin = timedelta(hours=1), START - timedelta(seconds=1)
     failed = changes.photo_failed(ERROR, "first", at=_at(3600))
     for seconds in (2, 4, 6):
@@ -155,14 +155,14 @@ async def test_what_has_ended_is_counted_by_hour(photos: Photos) -> None:
     for change in _whole(7300):
         assert (await photos.apply(again.id, 2, change)).applied
     await _bring(photos, started("first", 1), failed)
-    gone = await _bring(photos, *_whole(3))
-    await photos.apply(gone.id, 1, changes.photo_deleted(gone, at=_at(5)))
+    deleted = await _bring(photos, *_whole(3))
+    await photos.apply(deleted.id, 1, changes.photo_deleted(deleted, at=_at(5)))
     await _insert(photos)
     hours = [await photos.counts.ended(begin + n * hour, begin + (n + 1) * hour) for n in range(4)]
     assert hours == [Ended(3, 0, typical_s=4), Ended(0, 1), Ended(1, 0), Ended(0, 0)]
 
 
-async def test_standings_count_who_is_where_and_since_when_the_first_waits(photos: Photos) -> None:
+async def test_standings_have_counts_and_oldest_wait_per_stage(photos: Photos) -> None:
     assert (dict(await photos.standings()), await photos.oldest_waiting("first")) == ({}, None)
     by_name = await _one_of_each(photos)
     await _bring(photos, started("first", 9))
@@ -189,7 +189,7 @@ async def test_photos_are_counted_by_status(photos: Photos) -> None:
     assert await photos.counts.under_review() == 2
 
 
-async def test_what_has_changed_since_comes_in_the_order_of_the_changes(photos: Photos) -> None:
+async def test_changed_photos_are_listed_in_order_of_change(photos: Photos) -> None:
     late = await _bring(photos, started("first", 20))
     early = await _bring(photos, started("first", 10))
     await _bring(photos, started("first", 5))
@@ -199,7 +199,7 @@ async def test_what_has_changed_since_comes_in_the_order_of_the_changes(photos: 
     assert [p async for p in photos.changed_since(_at(21))] == []
 
 
-async def test_a_run_and_an_erasure_are_owed_until_they_are_paid(photos: Photos) -> None:
+async def test_runs_and_erasures_stay_pending_until_cleared(photos: Photos) -> None:
     photo = (await _one_of_each(photos))["done"]
 
     async def owed() -> bool:
@@ -213,7 +213,7 @@ async def test_a_run_and_an_erasure_are_owed_until_they_are_paid(photos: Photos)
     assert photo == await photos.get(photo.id)
     assert await owed()
     assert photo.id not in [p.id async for p in photos.pending_outbox(before=_at(7))]
-    await photos.clear_outbox(photo.id, 1)  # by whoever paid the run before, late
+    await photos.clear_outbox(photo.id, 1)  # late, by the process that cleared the previous run
     assert await owed()
     await photos.clear_outbox(photo.id, 2)
     assert not await owed()
@@ -232,12 +232,12 @@ async def _insert_late(photos: Photos, photo_id: str) -> Photo:
     return photo
 
 
-async def test_a_photo_that_came_late_to_its_address_is_the_newest(photos: Photos) -> None:
-    addresses = [new_photo_id() for _ in range(3)]
+async def test_direct_upload_sorts_by_upload_time(photos: Photos) -> None:
+    direct_ids = [new_photo_id() for _ in range(3)]
     first = await _insert(photos)
-    late = [await _insert_late(photos, addresses[n]) for n in (2, 0)]
+    late = [await _insert_late(photos, direct_ids[n]) for n in (2, 0)]
     second = await _insert(photos)
-    late.append(await _insert_late(photos, addresses[1]))
+    late.append(await _insert_late(photos, direct_ids[1]))
     expected = [late[2].id, second.id, late[1].id, late[0].id, first.id]
     assert await _page(photos) == expected
     for limit in (1, 2, 3, 4):
@@ -253,7 +253,7 @@ async def test_a_photo_that_came_late_to_its_address_is_the_newest(photos: Photo
     assert await photos.newest_id(late[0].sort_key) == first.id
 
 
-async def test_a_late_photo_counts_on_the_day_of_its_upload(photos: Photos) -> None:
+async def test_direct_upload_counts_on_the_day_of_its_upload(photos: Photos) -> None:
     days = [first_id(datetime(2026, 3, day, tzinfo=UTC)) for day in (1, 2, 3, 4)]
     ids = [first_id(datetime(2026, 3, day, 12, tzinfo=UTC)) for day in (1, 2, 3)]
     await photos.insert(make_photo(PIPELINE, id=ids[0], listed_as=ids[1]))
@@ -264,12 +264,12 @@ async def test_a_late_photo_counts_on_the_day_of_its_upload(photos: Photos) -> N
 
 async def test_lists_follow_the_ids_until_there_is_an_index(database: Database) -> None:
     store = MongoPhotos(database)
-    address = new_photo_id()
+    direct_id = new_photo_id()
     newer = await _insert(store)
-    await _insert_late(store, address)
-    assert await _page(store) == [newer.id, address]
+    await _insert_late(store, direct_id)
+    assert await _page(store) == [newer.id, direct_id]
     await store.ensure_indexes()
-    assert await _page(store) == [address, newer.id]
+    assert await _page(store) == [direct_id, newer.id]
 
 
 async def test_all_ids_of_a_selection_are_read_and_their_runs(photos: Photos) -> None:
@@ -285,7 +285,7 @@ async def test_all_ids_of_a_selection_are_read_and_their_runs(photos: Photos) ->
     }
 
 
-async def test_a_document_that_cannot_be_read_shortens_no_page(database: Database) -> None:
+async def test_unreadable_document_does_not_shorten_a_page(database: Database) -> None:
     store = MongoPhotos(database)
     ids = [(await _insert(store)).id for _ in range(6)]
     broken = {"_id": {"$in": [ids[1], ids[4], ids[5]]}}

@@ -1,4 +1,4 @@
-"""Manifests beside renditions are served like the renditions that they belong to."""
+"""Sidecar manifests are served like their renditions."""
 
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -52,21 +52,21 @@ async def test_the_picture_links_to_its_manifest(
     url = document.credentials.url
     assert url is not None
     assert url.startswith(f"/photos/{photo.id}/one.c2pa?v=")
-    async with client.get(document.url) as answer:
-        picture = await answer.read()
-        assert answer.headers["Link"] == f'<{url}>; rel="c2pa-manifest"'
-        assert "Link" in answer.headers["Access-Control-Expose-Headers"]
-    async with client.get(url) as answer:
-        assert answer.status == 200
-        assert answer.content_type == "application/c2pa"
-        assert answer.headers["Cache-Control"] == "public, max-age=31536000, immutable"
-        assert 'filename="photo-one.c2pa"' in answer.headers["Content-Disposition"]
-        assert is_unchanged(picture, await answer.read())
-    async with client.get(f"/photos/{photo.id}/none.c2pa") as answer:
-        assert answer.status == 404
+    async with client.get(document.url) as response:
+        picture = await response.read()
+        assert response.headers["Link"] == f'<{url}>; rel="c2pa-manifest"'
+        assert "Link" in response.headers["Access-Control-Expose-Headers"]
+    async with client.get(url) as response:
+        assert response.status == 200
+        assert response.content_type == "application/c2pa"
+        assert response.headers["Cache-Control"] == "public, max-age=31536000, immutable"
+        assert 'filename="photo-one.c2pa"' in response.headers["Content-Disposition"]
+        assert is_unchanged(picture, await response.read())
+    async with client.get(f"/photos/{photo.id}/none.c2pa") as response:
+        assert response.status == 404
 
 
-async def test_a_signed_address_is_needed_where_the_picture_needs_one(
+async def test_manifest_needs_a_signed_url_if_its_picture_does(
     client: TestClient[Any, Any], world: World
 ) -> None:
     photo = await done(world, serve=Serve.SIGNED)
@@ -76,22 +76,22 @@ async def test_a_signed_address_is_needed_where_the_picture_needs_one(
     assert signed is not None
     assert plain is not None
     for url, status in ((signed.url, 200), (plain.url, 403)):
-        async with client.get(url or "") as answer:
-            assert answer.status == status
+        async with client.get(url or "") as response:
+            assert response.status == status
 
 
 async def test_manifests_are_withheld_and_deleted_with_their_picture(
     client: TestClient[Any, Any], world: World
 ) -> None:
     photo = await done(world, withheld=("one",))
-    async with client.get(f"/photos/{photo.id}/one.c2pa") as answer:
-        assert answer.status == 403
-        assert (await answer.json())["code"] == "withheld"
-    async with client.delete(f"/photos/{photo.id}") as answer:
-        assert answer.status < 300
+    async with client.get(f"/photos/{photo.id}/one.c2pa") as response:
+        assert response.status == 403
+        assert (await response.json())["code"] == "withheld"
+    async with client.delete(f"/photos/{photo.id}") as response:
+        assert response.status < 300
     assert world.blobs.data == {}
-    async with client.get(f"/photos/{photo.id}/two.c2pa") as answer:
-        assert answer.status == 410
+    async with client.get(f"/photos/{photo.id}/two.c2pa") as response:
+        assert response.status == 410
 
 
 async def test_without_a_certificate_there_is_neither_link_nor_manifest(
@@ -101,8 +101,8 @@ async def test_without_a_certificate_there_is_neither_link_nor_manifest(
     photo = await done(world)
     document = status_document(photo).renditions[0]
     assert "credentials" not in document.model_dump()
-    async with client.get(document.url) as answer:
-        assert "Link" not in answer.headers
-    async with client.get(f"/photos/{photo.id}/one.c2pa") as answer:
-        assert answer.status == 404
-        assert (await answer.json())["code"] == "unknown_rendition"
+    async with client.get(document.url) as response:
+        assert "Link" not in response.headers
+    async with client.get(f"/photos/{photo.id}/one.c2pa") as response:
+        assert response.status == 404
+        assert (await response.json())["code"] == "unknown_rendition"

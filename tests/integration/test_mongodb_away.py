@@ -1,4 +1,4 @@
-"""A process can stop while MongoDB is away."""
+"""A process can stop while MongoDB is unavailable."""
 
 import time
 
@@ -6,7 +6,7 @@ from photo_pipeline.storage.mongo.client import check, open_database
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 
 
-async def test_a_client_closes_soon_without_its_server(servers: EmbeddedServers) -> None:
+async def test_client_closes_promptly_during_an_outage(servers: EmbeddedServers) -> None:
     try:
         async with open_database(servers.mongo_url) as database:
             await check(database)

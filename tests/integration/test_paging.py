@@ -38,7 +38,7 @@ async def test_no_cursor_outlives_a_page(database: Database) -> None:
     await photos.insert(photo)
     stored: Any = await database["photos"].find_one()
     copies = ({**stored, "_id": f"{photo.id[:-4]}x{n:04}"} for n in range(PHOTOS - 1))
-    await database["photos"].insert_many(copies)  # all with the same times and short place
+    await database["photos"].insert_many(copies)  # all with the same times and short sort key
     before, later = photo.created_at - timedelta(seconds=1), utc_now() + timedelta(seconds=1)
 
     async def count(found: AsyncIterator[Any]) -> int:

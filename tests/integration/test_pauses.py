@@ -13,9 +13,9 @@ async def pauses(request: pytest.FixtureRequest, database: Database) -> StagePau
     return FakeStagePauses() if request.param == "fake" else MongoStagePauses(database)
 
 
-async def test_a_stage_is_paused_until_it_goes_on(pauses: StagePauses) -> None:
+async def test_stage_is_paused_until_resumed(pauses: StagePauses) -> None:
     assert await pauses.paused() == set()
-    await pauses.resume("detect")  # which nobody has paused
+    await pauses.resume("detect")  # which is not paused
     assert await pauses.paused() == set()
     for stage in ("detect", "resize", "detect"):
         await pauses.pause(stage)

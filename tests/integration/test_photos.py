@@ -1,4 +1,4 @@
-"""One suite over the fake and the real store of status documents, so that the fake cannot lie."""
+"""One suite over the fake and the real store of status documents."""
 
 import asyncio
 from datetime import timedelta
@@ -196,7 +196,7 @@ async def test_a_photo_ends_once(photos: Photos, photo: Photo) -> None:
     assert refused.photo.finished_at is not None
 
 
-async def test_of_concurrent_changes_one_ends_the_stage_and_revisions_have_no_gap(
+async def test_one_concurrent_change_ends_the_stage_and_revisions_have_no_gap(
     photos: Photos, photo: Photo
 ) -> None:
     started = await asyncio.gather(*(photos.apply(photo.id, 1, _start()) for _ in range(20)))
@@ -255,7 +255,7 @@ async def _found(photos: Photos, status: StageStatus, *, seconds: float = 1) -> 
     return [p.id async for p in photos.waiting("first", status, before)]
 
 
-async def test_a_text_of_the_file_replaces_none_that_was_edited(photos: Photos) -> None:
+async def test_embedded_text_does_not_overwrite_an_edited_one(photos: Photos) -> None:
     photo = make_photo(["resize"])
     await photos.insert(photo)
     edited = changes.photo_edited(photo, {"caption": "Harbour", "alt_text": None}, at=utc_now())
@@ -273,7 +273,7 @@ async def test_a_text_of_the_file_replaces_none_that_was_edited(photos: Photos) 
         worker="w",
         at=utc_now(),
     )
-    result = await photos.apply(photo.id, 1, started, done)  # of a worker that knows no edit
+    result = await photos.apply(photo.id, 1, started, done)  # from a worker that predates edits
     now = result.photo
     assert result.applied
     assert (now.caption, now.alt_text, now.headline, now.revision) == ("Harbour", None, "h", 4)
@@ -362,7 +362,7 @@ async def test_begun_returns_when_running_and_recent_photos_were_queued(
     assert await photos.begun("second") == [], "it only waits"
 
 
-async def test_a_photo_with_everything_done_but_its_end_is_found(photos: Photos) -> None:
+async def test_photo_with_all_stages_done_but_no_outcome_is_found(photos: Photos) -> None:
     photo = make_photo(["first"])
     await photos.insert(photo)
     await photos.clear_outbox(photo.id, run=1)
@@ -401,7 +401,7 @@ async def test_changed_photos_are_found_in_the_order_of_their_change(photos: Pho
     assert [found async for found in photos.revisions_since(later)] == []
 
 
-async def test_a_removed_photo_is_forgotten(photos: Photos, photo: Photo) -> None:
+async def test_removed_photo_is_not_found(photos: Photos, photo: Photo) -> None:
     assert await photos.remove(photo.id)
     assert not await photos.remove(photo.id)
     with pytest.raises(UnknownPhotoError):

@@ -1,4 +1,4 @@
-"""Counting what waits in queues, at a real RabbitMQ."""
+"""Counting queued messages on a real RabbitMQ."""
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -20,7 +20,7 @@ from support.waiting import until
 
 @dataclass
 class Watched:
-    """The link of an API process, and a channel of somebody else."""
+    """The link of an API process, and an independent channel."""
 
     link: Link
     channel: AbstractChannel
@@ -65,7 +65,7 @@ async def _keep(_: AbstractIncomingMessage) -> None:
     """Settle nothing."""
 
 
-async def test_what_waits_is_counted_and_nothing_taken(settings: Settings) -> None:
+async def test_counting_consumes_no_messages(settings: Settings) -> None:
     async with _watching(settings) as watched:
         first, dead = await watched.counts()
         assert await watched.counts() == {first: QueueCount(0, 0), dead: QueueCount(0, 0)}
@@ -81,7 +81,7 @@ async def test_what_waits_is_counted_and_nothing_taken(settings: Settings) -> No
         await until(partial(watched.shows, 3, 0))
 
 
-async def test_a_missing_queue_is_told_and_declared_again(settings: Settings) -> None:
+async def test_missing_queue_is_reported_and_redeclared(settings: Settings) -> None:
     async with _watching(settings) as watched:
         with pytest.raises(BrokerUnavailableError):
             await count_messages(watched.link, ["no.such.queue"])
@@ -91,7 +91,7 @@ async def test_a_missing_queue_is_told_and_declared_again(settings: Settings) ->
         await until(watched.is_up)
 
 
-async def test_without_a_connection_that_is_told_at_once() -> None:
+async def test_missing_connection_is_reported_at_once() -> None:
     async with listening(
         "amqp://guest:guest@127.0.0.1:1/",
         "photo_events",

@@ -25,7 +25,7 @@ from support.stored_photos import finished_photo, small_photo
 async def stored(
     settings: Settings, database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> AsyncIterator[None]:
-    """A photo in the right database, old enough to count as unknown to another one."""
+    """Store a photo in the right database, old enough to count as unknown to another one."""
     monkeypatch.setattr(inventory, "MIN_AGE", -timedelta(minutes=1))
     url = settings.store.storage_url
     await storage_identity(url, PHOTOS, database).compare()
@@ -34,7 +34,7 @@ async def stored(
 
 @pytest.fixture
 async def mistyped(space: Space, database: Database) -> AsyncIterator[Settings]:
-    """The settings with another database, which does not exist yet."""
+    """Return settings with another database, which does not exist yet."""
     name = f"{database.name}-x"
     url = space.environment["PHOTO_MONGO_URL"].replace(database.name, name)
     yield read_settings({**space.environment, "PHOTO_MONGO_URL": url})
@@ -45,9 +45,9 @@ async def test_photos_of_another_database_are_not_taken_over(
     mistyped: Settings, database: Database, capsys: pytest.CaptureFixture[str]
 ) -> None:
     await verify(mistyped, photo_id=None, jobs=1, as_json=False, quick=True)
-    told = capsys.readouterr().err
-    assert f"another database: {database.name}, recorded by" in told
-    assert "recover" not in told
+    stderr = capsys.readouterr().err
+    assert f"another database: {database.name}, recorded by" in stderr
+    assert "recover" not in stderr
     with pytest.raises(WrongStorageError, match=database.name) as refusal:
         await recover(mistyped, preset="default")
     assert f"names {database.name}-x" in refusal.value.message
@@ -57,7 +57,7 @@ async def test_photos_of_another_database_are_not_taken_over(
     assert "status documents created: 1" in capsys.readouterr().out
 
 
-async def test_the_right_database_needs_no_question(
+async def test_right_database_needs_no_confirmation(
     settings: Settings, database: Database, capsys: pytest.CaptureFixture[str]
 ) -> None:
     await database["photos"].delete_many({})  # as after a restore of an older backup

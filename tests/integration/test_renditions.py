@@ -1,4 +1,4 @@
-"""Serving bytes that change, vanish or tear while they are served; over fakes, by real HTTP."""
+"""Serving files that change, vanish or fail mid-response; with fakes and real HTTP."""
 
 from collections.abc import AsyncGenerator, AsyncIterator
 
@@ -38,14 +38,14 @@ def _changed() -> Preset:
     return Preset(name="other", stages={name: {"suffix": "!"} for name in STAGES})
 
 
-async def test_every_answer_carries_its_request_id(client: Client, photo: Photo) -> None:
+async def test_every_response_has_its_request_id(client: Client, photo: Photo) -> None:
     for path in (f"/photos/{photo.id}/one", f"/status/{photo.id}", "/nothing"):
-        async with client.get(path, headers={"X-Request-ID": "mine"}) as answer:
-            assert answer.headers["X-Request-ID"] == "mine"
-            assert answer.headers["X-Content-Type-Options"] == "nosniff"
+        async with client.get(path, headers={"X-Request-ID": "mine"}) as response:
+            assert response.headers["X-Request-ID"] == "mine"
+            assert response.headers["X-Content-Type-Options"] == "nosniff"
 
 
-async def test_head_tells_what_get_would(client: Client, photo: Photo) -> None:
+async def test_head_matches_get(client: Client, photo: Photo) -> None:
     path = f"/photos/{photo.id}/original"
     async with client.get(path) as got, client.head(path) as head:
         assert await got.read() == b"photo"
@@ -54,7 +54,7 @@ async def test_head_tells_what_get_would(client: Client, photo: Photo) -> None:
             assert head.headers[name] == got.headers[name]
 
 
-async def test_bytes_that_another_run_replaces_meanwhile_are_served_anew(
+async def test_rendition_replaced_meanwhile_is_served_in_its_new_version(
     client: Client, photo: Photo, world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     size = FakeBlobs.size
@@ -68,13 +68,13 @@ async def test_bytes_that_another_run_replaces_meanwhile_are_served_anew(
         return await size(self, key)
 
     monkeypatch.setattr(FakeBlobs, "size", just_then)
-    async with client.get(f"/photos/{photo.id}/one", params={"v": old.sha256[:16]}) as answer:
-        assert answer.status == 200
-        assert await answer.read() == b"otohp!"
-        assert answer.headers["Cache-Control"] == "no-cache"
+    async with client.get(f"/photos/{photo.id}/one", params={"v": old.sha256[:16]}) as response:
+        assert response.status == 200
+        assert await response.read() == b"otohp!"
+        assert response.headers["Cache-Control"] == "no-cache"
 
 
-async def test_bytes_deleted_meanwhile_are_gone(
+async def test_rendition_deleted_meanwhile_is_gone(
     client: Client, photo: Photo, world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     size = FakeBlobs.size
@@ -86,38 +86,36 @@ async def test_bytes_deleted_meanwhile_are_gone(
         return found
 
     monkeypatch.setattr(FakeBlobs, "size", just_then)
-    async with client.get(f"/photos/{photo.id}/one") as answer:
-        assert answer.status == 410
-        assert (await answer.json())["code"] == "photo_deleted"
+    async with client.get(f"/photos/{photo.id}/one") as response:
+        assert response.status == 410
+        assert (await response.json())["code"] == "photo_deleted"
 
 
-async def test_bytes_that_are_lost_are_told_as_a_problem(
-    client: Client, photo: Photo, world: World
-) -> None:
+async def test_lost_rendition_returns_a_problem(client: Client, photo: Photo, world: World) -> None:
     world.blobs.data[photo.original] = b"torn!!"
-    async with client.get(f"/photos/{photo.id}/original") as answer:
-        assert answer.status == 404
-        assert (await answer.json())["code"] == "missing_blob"
-        assert "ETag" not in answer.headers
+    async with client.get(f"/photos/{photo.id}/original") as response:
+        assert response.status == 404
+        assert (await response.json())["code"] == "missing_blob"
+        assert "ETag" not in response.headers
 
 
-async def test_an_answer_that_tears_is_cut_and_nothing_put_in_its_place(
+async def test_failure_mid_response_aborts_the_connection(
     client: Client, photo: Photo, world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The text of a problem in the middle of a picture would be taken for the picture."""
+    """A problem document in the middle of a picture would be taken for picture data."""
 
     async def tears() -> AsyncGenerator[bytes, None]:
         yield b"ph"
         raise BlobUnavailableError("EIO")
 
     monkeypatch.setattr(FakeBlobs, "stream", lambda *_: tears())
-    async with client.get(f"/photos/{photo.id}/original") as answer:
-        assert answer.status == 200
+    async with client.get(f"/photos/{photo.id}/original") as response:
+        assert response.status == 200
         with pytest.raises(aiohttp.ClientPayloadError):
-            await answer.read()
+            await response.read()
     monkeypatch.undo()
-    async with client.get(f"/photos/{photo.id}/original") as answer:
-        assert await answer.read() == b"photo"
+    async with client.get(f"/photos/{photo.id}/original") as response:
+        assert await response.read() == b"photo"
 
 
 async def test_a_range_over_several_chunks(client: Client, photo: Photo, world: World) -> None:
@@ -126,7 +124,7 @@ async def test_a_range_over_several_chunks(client: Client, photo: Photo, world: 
     world.photos._documents[photo.id]["bytes"] = len(data)
     first, last = CHUNK_BYTES - 3, 2 * CHUNK_BYTES + 3
     path = f"/photos/{photo.id}/original"
-    async with client.get(path, headers={"Range": f"bytes={first}-{last}"}) as answer:
-        assert answer.status == 206
-        assert answer.headers["Content-Range"] == f"bytes {first}-{last}/{len(data)}"
-        assert await answer.read() == data[first : last + 1]
+    async with client.get(path, headers={"Range": f"bytes={first}-{last}"}) as response:
+        assert response.status == 206
+        assert response.headers["Content-Range"] == f"bytes {first}-{last}/{len(data)}"
+        assert await response.read() == data[first : last + 1]

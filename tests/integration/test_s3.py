@@ -1,4 +1,4 @@
-"""What only the blob store in S3 does; the rest is in test_blobs.py."""
+"""Behaviour specific to the S3 blob store; the rest is in test_blobs.py."""
 
 import asyncio
 import hashlib
@@ -60,10 +60,10 @@ async def test_a_large_original_is_sent_in_parts(s3_credentials: S3Server) -> No
         assert hashlib.file_digest(file, "sha256").hexdigest() == written.sha256
 
 
-async def test_names_that_the_client_takes_for_a_failure(s3_credentials: S3Server) -> None:
+async def test_names_that_the_client_mistakes_for_errors_work(s3_credentials: S3Server) -> None:
     """Earlier releases have stored such names."""
     blobs, key = open_blobs(s3_credentials.new_url()), "originals/ab/photo-1/SlowDown.jpg"
-    async with asyncio.timeout(15):  # it would try again for 20 s
+    async with asyncio.timeout(15):  # it would retry for 20 s
         async with blobs.upload() as upload:
             await upload.write(bytes(s3_blobs.PART_BYTES + 1))
             await upload.commit(key)
@@ -90,7 +90,7 @@ async def test_listings_continue_after_a_page(s3_credentials: S3Server) -> None:
         ("", "", "NoSuchBucket"),
     ],
 )
-async def test_refusals_that_concern_no_single_photo(
+async def test_bucket_wide_refusals_raise_unavailable(
     s3_credentials: S3Server,
     monkeypatch: pytest.MonkeyPatch,
     variable: str,
@@ -115,7 +115,7 @@ async def test_refusals_that_concern_no_single_photo(
                 await upload.commit(KEY)
 
 
-async def test_wrong_credentials_are_reported_without_them(
+async def test_wrong_credentials_are_reported_but_not_shown(
     s3_credentials: S3Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "quite-another")
@@ -136,9 +136,7 @@ async def test_check_names_the_variables_with_credentials(
     assert "AWS_SECRET_ACCESS_KEY" in finding.remedy
 
 
-async def test_a_server_that_is_away_is_reported_in_time(
-    s3_credentials: S3Server, closed_port: int
-) -> None:
+async def test_outage_is_reported_in_time(s3_credentials: S3Server, closed_port: int) -> None:
     blobs = open_blobs(f"s3://photos?endpoint=http://127.0.0.1:{closed_port}")
     async with asyncio.timeout(2):
         with pytest.raises(StorageDownError, match="Connection refused"):
@@ -229,7 +227,7 @@ async def test_a_refused_write_makes_the_next_check_write_too(
 ) -> None:
     may_write = True
 
-    async def answer(request: web.Request) -> web.Response:
+    async def response(request: web.Request) -> web.Response:
         if request.method == "PUT":
             return web.Response(status=200 if may_write else 403, headers={"ETag": "1"})
         return web.Response(text="<ListBucketResult></ListBucketResult>")
@@ -237,7 +235,7 @@ async def test_a_refused_write_makes_the_next_check_write_too(
     for name, value in CREDENTIALS.items():
         monkeypatch.setenv(name, value)
     app = web.Application()
-    app.router.add_route("*", "/{path:.*}", answer)
+    app.router.add_route("*", "/{path:.*}", response)
     server = await aiohttp_server(app)
     blobs = open_blobs(f"s3://photos?endpoint=http://127.0.0.1:{server.port}")
     await blobs.check()
@@ -259,9 +257,7 @@ async def test_an_abandoned_upload_leaves_nothing(s3_credentials: S3Server) -> N
 
 
 @pytest.mark.parametrize("alone", ["AWS_REGION", "AWS_CONTAINER_CREDENTIALS_FULL_URI"])
-def test_without_credentials_nothing_is_asked_for_them(
-    monkeypatch: pytest.MonkeyPatch, alone: str
-) -> None:
+def test_missing_credentials_cause_no_lookup(monkeypatch: pytest.MonkeyPatch, alone: str) -> None:
     for name in CREDENTIALS:
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv(alone, "http://127.0.0.1:1")
@@ -269,7 +265,7 @@ def test_without_credentials_nothing_is_asked_for_them(
         open_blobs("s3://photos?endpoint=http://127.0.0.1:1")
 
 
-def test_without_its_package_the_extra_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_package_names_the_extra(monkeypatch: pytest.MonkeyPatch) -> None:
     for module in [name for name in sys.modules if name.startswith("photo_pipeline.storage.s3")]:
         monkeypatch.delitem(sys.modules, module)
     monkeypatch.setitem(sys.modules, "obstore", None)
@@ -301,7 +297,7 @@ def test_without_its_package_the_extra_is_named(monkeypatch: pytest.MonkeyPatch)
         ),
     ],
 )
-def test_the_url_wins_over_the_variables(
+def test_url_overrides_the_variables(
     url: str, more: dict[str, str], address: str, region: str
 ) -> None:
     found = S3Folder.find(S3Url.parse(url), CREDENTIALS | more)
@@ -324,7 +320,7 @@ def test_an_endpoint_is_signed_as_browsers_send_it(typed: str, sent: str) -> Non
     assert in_variable.address == in_url.address == f"{sent}/photos"
 
 
-async def test_addresses_are_signed_as_the_client_signs_them() -> None:
+async def test_urls_are_signed_as_the_client_signs_them() -> None:
     variables = CREDENTIALS | {"AWS_SESSION_TOKEN": "temporary/="}
     folder = S3Folder.find(S3Url.parse("s3://photos/a b?endpoint=http://127.0.0.1:9"), variables)
     credentials = fixed_credentials(variables)

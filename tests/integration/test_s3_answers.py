@@ -1,4 +1,4 @@
-"""Answers that other makers of S3 give, and services for credentials."""
+"""Responses of other S3 implementations, and of credential services."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
@@ -24,19 +24,19 @@ from support.servers.s3 import CREDENTIALS
 CHECKSUM = "x-amz-checksum-sha256"
 KEY = "originals/ab/photo-1/a.jpg"
 
-Answer = Callable[[web.Request], Awaitable[web.Response]]
-Serve = Callable[[Answer], Awaitable[str]]
+Handler = Callable[[web.Request], Awaitable[web.Response]]
+Serve = Callable[[Handler], Awaitable[str]]
 
 
 @pytest.fixture
 def serve(aiohttp_server: AiohttpServer, monkeypatch: pytest.MonkeyPatch) -> Serve:
-    """Start a server that gives a certain answer, and return its address."""
+    """Start a server that sends a given response, and return its URL."""
     for name, value in CREDENTIALS.items():
         monkeypatch.setenv(name, value)
 
-    async def start(answer: Answer) -> str:
+    async def start(response: Handler) -> str:
         app = web.Application(client_max_size=2 * PART_BYTES)
-        app.router.add_route("*", "/{path:.*}", answer)
+        app.router.add_route("*", "/{path:.*}", response)
         return f"http://127.0.0.1:{(await aiohttp_server(app)).port}"
 
     return start
@@ -48,10 +48,10 @@ def _error(status: int, code: str, message: str = "") -> web.Response:
 
 
 @pytest.mark.parametrize("stored", [PART_BYTES + 1, PART_BYTES, None])
-async def test_an_upload_counts_if_only_its_last_answer_was_lost(
+async def test_upload_succeeds_if_only_its_last_response_was_lost(
     serve: Serve, stored: int | None
 ) -> None:
-    async def answer(request: web.Request) -> web.Response:
+    async def response(request: web.Request) -> web.Response:
         if "uploads" in request.query:
             return web.Response(
                 text="<InitiateMultipartUploadResult><UploadId>1</UploadId>"
@@ -64,7 +64,7 @@ async def test_an_upload_counts_if_only_its_last_answer_was_lost(
             return web.Response(headers=headers, body=bytes(stored))
         return _error(404, "NoSuchUpload")
 
-    async with open_blobs(f"s3://photos?endpoint={await serve(answer)}").upload() as upload:
+    async with open_blobs(f"s3://photos?endpoint={await serve(response)}").upload() as upload:
         await upload.write(bytes(PART_BYTES + 1))
         if stored == PART_BYTES + 1:
             await upload.commit(KEY)
@@ -76,7 +76,7 @@ async def test_an_upload_counts_if_only_its_last_answer_was_lost(
 async def test_a_bucket_with_object_lock_gets_checksums(serve: Serve) -> None:
     refused = 0
 
-    async def answer(request: web.Request) -> web.Response:
+    async def response(request: web.Request) -> web.Response:
         nonlocal refused
         if "uploads" in request.query:
             assert request.headers["x-amz-checksum-algorithm"] == "SHA256"
@@ -99,7 +99,7 @@ async def test_a_bucket_with_object_lock_gets_checksums(serve: Serve) -> None:
             )
         return web.Response(headers={"ETag": "1", CHECKSUM: request.headers[CHECKSUM]})
 
-    blobs = open_blobs(f"s3://photos?endpoint={await serve(answer)}")
+    blobs = open_blobs(f"s3://photos?endpoint={await serve(response)}")
     await blobs.write_all({f"renditions/ab/photo-1/{n}.jpg": b"bytes" for n in range(3)})
     assert refused
     refused = 0
@@ -110,7 +110,7 @@ async def test_a_bucket_with_object_lock_gets_checksums(serve: Serve) -> None:
 
 
 async def test_versions_that_may_not_be_deleted_are_reported(serve: Serve, space: Space) -> None:
-    async def answer(request: web.Request) -> web.Response:
+    async def response(request: web.Request) -> web.Response:
         if "versions" in request.query:
             return _error(403, "AccessDenied")
         if request.method == "GET":
@@ -119,7 +119,7 @@ async def test_versions_that_may_not_be_deleted_are_reported(serve: Serve, space
             return web.Response(status=404)
         return web.Response(headers={"ETag": "1", "x-amz-version-id": "2"})
 
-    url = f"s3://photos?endpoint={await serve(answer)}"
+    url = f"s3://photos?endpoint={await serve(response)}"
     with structlog.testing.capture_logs() as lines:
         await open_blobs(url).delete_under("originals/ab/photo-1")  # else no deletion would end
     assert [(line["event"], line["reason"]) for line in lines] == [
@@ -138,7 +138,7 @@ async def test_versions_that_may_not_be_deleted_are_reported(serve: Serve, space
 async def test_a_deletion_repeats_only_if_there_may_be_versions(
     serve: Serve, *, versions: bool
 ) -> None:
-    async def answer(request: web.Request) -> web.Response:
+    async def response(request: web.Request) -> web.Response:
         if "versions" in request.query:
             return _error(503, "SlowDown")
         if request.method == "PUT":
@@ -146,16 +146,16 @@ async def test_a_deletion_repeats_only_if_there_may_be_versions(
             return web.Response(headers=headers)
         return web.Response(text="<ListBucketResult></ListBucketResult>")
 
-    blobs = open_blobs(f"s3://photos?endpoint={await serve(answer)}")
+    blobs = open_blobs(f"s3://photos?endpoint={await serve(response)}")
     with pytest.raises(StorageDownError, match="SlowDown") if versions else nullcontext():
         await blobs.delete_under("originals/ab/photo-1")
 
 
 async def test_check_names_an_archive_without_a_bucket(serve: Serve, space: Space) -> None:
-    async def answer(request: web.Request) -> web.Response:
+    async def response(request: web.Request) -> web.Response:
         return _error(404, "NoSuchBucket") if request.method != "HEAD" else web.Response(status=404)
 
-    url = f"s3://elsewhere?endpoint={await serve(answer)}"
+    url = f"s3://elsewhere?endpoint={await serve(response)}"
     finding = await check_archive(read_settings({**space.environment, "PHOTO_ARCHIVE_URL": url}))
     assert finding.verdict is Verdict.FAILED
     assert "s3://elsewhere" in finding.text
@@ -177,10 +177,10 @@ async def test_check_names_an_archive_without_a_bucket(serve: Serve, space: Spac
         },
     ],
 )
-async def test_the_role_of_a_container_has_credentials(
+async def test_container_role_provides_credentials(
     serve: Serve, tmp_path: Path, variables: Mapping[str, str]
 ) -> None:
-    async def answer(request: web.Request) -> web.Response:
+    async def response(request: web.Request) -> web.Response:
         if request.path == "/role":
             assert request.headers["Authorization"] == "secret token"
             return web.json_response(
@@ -201,7 +201,7 @@ async def test_the_role_of_a_container_has_credentials(
             "</AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>"
         )
 
-    url, token = await serve(answer), tmp_path / "token"
+    url, token = await serve(response), tmp_path / "token"
     await asyncio.to_thread(token.write_text, "secret token\n")
     environment = {name: text.format(url=url, token=token) for name, text in variables.items()}
     async with aiohttp.ClientSession() as http:

@@ -28,19 +28,19 @@ VERSIONING = (
 
 
 async def _call(url: str, method: str, query: Mapping[str, str], body: bytes = b"") -> str:
-    """Send a request about the bucket of *url*, such as no S3 client of the pipeline sends."""
+    """Send a bucket request for *url* that the pipeline's S3 client cannot send."""
     folder, credentials = S3Folder.find(S3Url.parse(url)), fixed_credentials(os.environ)
     assert credentials is not None
     validity = Validity(signed_at=utc_now(), seconds=60)
     signed = URL(sign(folder, credentials, "", validity, query, method=method), encoded=True)
-    async with aiohttp.ClientSession() as http, http.request(method, signed, data=body) as answer:
-        assert answer.ok, await answer.text()
-        return await answer.text()
+    async with aiohttp.ClientSession() as http, http.request(method, signed, data=body) as response:
+        assert response.ok, await response.text()
+        return await response.text()
 
 
 @pytest.fixture
 async def versioned(s3_credentials: S3Server) -> str:
-    """The URL of a folder in a bucket that keeps versions."""
+    """Return the URL of a folder in a bucket that keeps versions."""
     bucket = f"versions-{uuid4().hex}"
     url = s3_credentials.url("a folder").replace("s3://photos", f"s3://{bucket}")
     await _call(url, "PUT", {})
@@ -56,7 +56,7 @@ async def _kept(url: str) -> int:
 
 async def test_a_deletion_leaves_no_version(versioned: str) -> None:
     blobs = open_blobs(versioned)
-    others = [f"{KEY}.c2pa", "originals/ab/photo-10/a.jpg"]  # which begin alike
+    others = [f"{KEY}.c2pa", "originals/ab/photo-10/a.jpg"]  # which have the same prefix
     for key in (KEY, KEY, *others):
         await blobs.write(key, b"bytes")
     assert await _kept(versioned) == 4
@@ -68,7 +68,7 @@ async def test_a_deletion_leaves_no_version(versioned: str) -> None:
     assert await blobs.read(others[1]) == b"bytes"
 
 
-async def test_versions_from_before_are_deleted_too(versioned: str) -> None:
+async def test_earlier_versions_are_deleted_too(versioned: str) -> None:
     """A bucket that has ever had versions can only suspend them."""
     blobs = open_blobs(versioned)
     await blobs.write(KEY, b"bytes")
@@ -80,12 +80,12 @@ async def test_versions_from_before_are_deleted_too(versioned: str) -> None:
 async def test_a_bulk_deletion_uses_a_bounded_number_of_connections(
     versioned: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    running = most = 0
+    running = peak = 0
 
     async def delete(_: Versions, path: str) -> None:
-        nonlocal running, most
+        nonlocal running, peak
         running += 1
-        most = max(most, running)
+        peak = max(peak, running)
         await asyncio.sleep(0)
         running -= 1
 
@@ -93,4 +93,4 @@ async def test_a_bulk_deletion_uses_a_bounded_number_of_connections(
     blobs = open_blobs(versioned)
     folders = (f"originals/ab/photo-{n}" for n in range(3 * CONCURRENT_DELETIONS))
     await asyncio.gather(*map(blobs.delete_under, folders))
-    assert 0 < most <= CONCURRENT_DELETIONS
+    assert 0 < peak <= CONCURRENT_DELETIONS

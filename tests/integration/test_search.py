@@ -49,18 +49,18 @@ COUPLE: dict[str, Any] = {
 
 
 async def detected(photos: Photos, found: dict[str, Any], sha256: str = "a" * 64) -> Photo:
-    """Keep a photo in which *found* was found by the stage ``detect``."""
+    """Store a photo in which *found* was found by the stage ``detect``."""
     photo = make_photo((DETECT,), sha256=sha256)
     await photos.insert(photo)
-    told = {"attempt": 1, "worker": "w", "at": utc_now()}
-    await photos.apply(photo.id, 1, changes.stage_started(DETECT, **told))  # type: ignore[arg-type]
+    details = {"attempt": 1, "worker": "w", "at": utc_now()}
+    await photos.apply(photo.id, 1, changes.stage_started(DETECT, **details))
     done = changes.stage_done(
         DETECT,
         recipe="r",
         renditions=(),
         facts=found,
         next_stage=None,
-        **told,  # type: ignore[arg-type]
+        **details,
     )
     return (await photos.apply(photo.id, 1, done)).photo
 
@@ -81,7 +81,7 @@ async def test_photos_are_found_by_tag_faces_and_colour(photos: Photos) -> None:
     assert await search(photos, tag="dog") == []
     assert await search(photos, tag=("tabby", "person", "dog")) == [couple, cat]
     assert await search(photos, faces=(0, 2), colour=("blue", "red")) == [couple]
-    # Where nobody looked, nobody knows that there are none.
+    # Without detection, a photo does not count as having none.
     assert await search(photos, tags=("cat", "person"), colours=("white", "blue")) == [couple]
     assert await search(photos, colours=("white", "black")) == []
     assert await search(photos, faces=0) == [cat]
@@ -102,7 +102,7 @@ async def test_photos_are_found_by_tag_faces_and_colour(photos: Photos) -> None:
 
 
 async def resized(photos: Photos, found: dict[str, Any], **fields: Any) -> str:
-    """Keep a photo in whose file *found* was found by the stage ``resize``."""
+    """Store a photo in whose file *found* was found by the stage ``resize``."""
     photo = make_photo((RESIZE,), **fields)
     await photos.insert(photo)
     common: dict[str, Any] = {"attempt": 1, "worker": "w", "at": utc_now()}
@@ -152,20 +152,20 @@ async def test_no_tags_are_counted_before_there_is_an_index(database: Database) 
     assert await store.counts.by_tag("ca") == {"cat": 1}
 
 
-async def test_exact_and_near_duplicates_are_told_apart(photos: Photos) -> None:
+async def test_exact_and_near_duplicates_are_distinguished(photos: Photos) -> None:
     mine = await detected(photos, facts(flipped(0)))
     again = await detected(photos, facts(flipped(0)))
     far = await detected(photos, facts(flipped(NEAR)), "b" * 64)
-    same_look = await detected(photos, facts(flipped(0)), "c" * 64)
+    same_hash = await detected(photos, facts(flipped(0)), "c" * 64)
     await detected(photos, facts(flipped(NEAR + 1)), "d" * 64)
-    gone = await detected(photos, facts(flipped(0)), "e" * 64)
-    late = make_photo((DETECT,), sha256="a" * 64)  # nobody has looked at it yet
+    deleted = await detected(photos, facts(flipped(0)), "e" * 64)
+    late = make_photo((DETECT,), sha256="a" * 64)  # not analysed yet
     await photos.insert(late)
-    await photos.apply(gone.id, 1, changes.photo_deleted(gone, at=utc_now()))
+    await photos.apply(deleted.id, 1, changes.photo_deleted(deleted, at=utc_now()))
     assert [p.id for p in await photos.exact_duplicates(mine, 10)] == [late.id, again.id]
     assert [p.id for p in await photos.exact_duplicates(mine, 1)] == [late.id]
-    assert [p.id for p in await photos.near_duplicates(mine, 10)] == [same_look.id, far.id]
-    assert [p.id for p in await photos.near_duplicates(mine, 1)] == [same_look.id]
+    assert [p.id for p in await photos.near_duplicates(mine, 10)] == [same_hash.id, far.id]
+    assert [p.id for p in await photos.near_duplicates(mine, 1)] == [same_hash.id]
     assert await photos.near_duplicates(late, 10) == []
 
 
@@ -177,12 +177,12 @@ async def test_subscribers_of_release_0_1_0_find_duplicates(database: Database) 
         assert [photo.id for photo in await store.same_upload(mine, 10)] == [other.id]
 
 
-async def test_blank_pictures_are_not_each_other_s_duplicates(photos: Photos) -> None:
+async def test_blank_pictures_are_not_duplicates(photos: Photos) -> None:
     blank, _ = [await detected(photos, facts(BLANK), each * 64) for each in "ab"]
     assert await photos.near_duplicates(blank, 10) == []
 
 
-async def test_near_ones_are_found_among_many_by_an_index(database: Database) -> None:
+async def test_near_duplicates_are_found_by_an_index(database: Database) -> None:
     chance = random.Random(7)  # noqa: S311  # not for secrets
     store = MongoPhotos(database)
     await store.ensure_indexes()
@@ -213,7 +213,7 @@ async def test_near_ones_are_found_among_many_by_an_index(database: Database) ->
     plans = await database["system.profile"].find({"ns": f"{database.name}.photos"}).to_list(99)
     assert len(plans) >= 8
     for plan in plans:
-        told = (plan["planSummary"], plan.get("docsExamined"), plan["command"].get("filter"))
-        assert "COLLSCAN" not in plan["planSummary"], told
-        assert not plan.get("hasSortStage"), told
-        assert plan.get("docsExamined", 0) < MANY / 20, told
+        details = (plan["planSummary"], plan.get("docsExamined"), plan["command"].get("filter"))
+        assert "COLLSCAN" not in plan["planSummary"], details
+        assert not plan.get("hasSortStage"), details
+        assert plan.get("docsExamined", 0) < MANY / 20, details

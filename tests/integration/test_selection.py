@@ -80,9 +80,11 @@ class Library:
         """Store keys as an earlier release did: at most 200, without any marks or a version."""
         async for document in self.database["photos"].find():
             old = {}
-            for place in map(SOURCES.index, sources):
-                keys = [key for key in document["found_by"][place]["keys"] if key != KEYS_VERSION]
-                old[f"found_by.{place}.keys"] = list(map(_without_marks, keys[:200]))
+            for position in map(SOURCES.index, sources):
+                keys = [
+                    key for key in document["found_by"][position]["keys"] if key != KEYS_VERSION
+                ]
+                old[f"found_by.{position}.keys"] = list(map(_without_marks, keys[:200]))
             await self.database["photos"].update_one({"_id": document["_id"]}, {"$set": old})
 
 
@@ -142,7 +144,7 @@ async def test_deletion_accepts_other_letter_case(library: Library) -> None:
     assert await library.to_delete({"folder": "été"}) == [photo.id]
 
 
-async def test_reconcile_indexes_photos_again_whenever_they_were_written(library: Library) -> None:
+async def test_reconcile_reindexes_photos_regardless_of_their_age(library: Library) -> None:
     old = (await library.add("old")).created_at.replace(year=2020)
     photo = await library.add("a.jpg", folder="कोमल", metadata=MUCH, updated_at=old)
     keys = MongoSearchKeys(library.database)

@@ -1,4 +1,4 @@
-"""How the server ends, and which connections it keeps."""
+"""Server shutdown, and which connections the server keeps."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -16,7 +16,7 @@ from support.waiting import until
 
 
 @pytest.mark.parametrize("grace_s", [0, 0.5])
-async def test_what_does_not_end_in_time_is_cut(grace_s: float) -> None:
+async def test_requests_are_aborted_after_the_grace_period(grace_s: float) -> None:
     never, taken = asyncio.Event(), asyncio.Event()
 
     async def hang(_: web.Request) -> web.Response:
@@ -31,8 +31,8 @@ async def test_what_does_not_end_in_time_is_cut(grace_s: float) -> None:
     app.router.add_get("/", hang)
     loop = asyncio.get_running_loop()
     async with ClientSession() as http:
-        async with serving(app, "127.0.0.1", 0, grace_s) as address:
-            asking = asyncio.create_task(http.get(address.replace("localhost", "127.0.0.1")))
+        async with serving(app, "127.0.0.1", 0, grace_s) as url:
+            asking = asyncio.create_task(http.get(url.replace("localhost", "127.0.0.1")))
             await taken.wait()
             app[SERVICES].background.spawn("left to be done", left_to_be_done())
             stopped = loop.time()
@@ -41,7 +41,7 @@ async def test_what_does_not_end_in_time_is_cut(grace_s: float) -> None:
     assert isinstance(error, Exception)
 
 
-async def test_a_request_whose_body_still_comes_is_answered() -> None:
+async def test_request_with_a_pending_body_gets_a_response() -> None:
     begun, go_on = asyncio.Event(), asyncio.Event()
 
     async def measure(request: web.Request) -> web.Response:
@@ -56,38 +56,38 @@ async def test_a_request_whose_body_still_comes_is_answered() -> None:
     app = partial_app(background=BackgroundTasks())
     app.router.add_post("/", measure)
     async with ClientSession() as http, AsyncExitStack() as stack:
-        address = await stack.enter_async_context(serving(app, "127.0.0.1", 0, 30))
-        url = address.replace("localhost", "127.0.0.1")
+        target = await stack.enter_async_context(serving(app, "127.0.0.1", 0, 30))
+        url = target.replace("localhost", "127.0.0.1")
         asking = asyncio.create_task(http.post(url, data=body()))
         await begun.wait()
         stopping = asyncio.create_task(stack.aclose())
         await until(lambda: _takes_no_connection(url))
         go_on.set()
-        answer = await asking
-        assert await answer.text() == "20"
+        response = await asking
+        assert await response.text() == "20"
         await stopping
 
 
-async def _connect(address: str) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    return await asyncio.open_connection("127.0.0.1", int(address.rsplit(":", 1)[1]))
+async def _connect(url: str) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    return await asyncio.open_connection("127.0.0.1", int(url.rsplit(":", 1)[1]))
 
 
 async def test_connections_without_a_request_are_closed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connections, "FIRST_REQUEST_S", 0.2)
     monkeypatch.setattr(connections, "CHECK_INTERVAL_S", 0.05)
 
-    async def answer(_: web.Request) -> web.Response:
+    async def response(_: web.Request) -> web.Response:
         return web.Response(text="ok")
 
     app = partial_app(background=BackgroundTasks())
-    app.router.add_get("/", answer)
+    app.router.add_get("/", response)
     request = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n"
-    async with serving(app, "127.0.0.1", 0, 1) as address:
-        used, using = await _connect(address)
+    async with serving(app, "127.0.0.1", 0, 1) as url:
+        used, using = await _connect(url)
         using.write(request)
         assert (await used.readuntil(b"ok")).startswith(b"HTTP/1.1 200")
         for beginning in (b"", request[:20]):
-            reader, writer = await _connect(address)
+            reader, writer = await _connect(url)
             writer.write(beginning)
             assert await asyncio.wait_for(reader.read(), 10) == b""
             writer.close()
@@ -97,7 +97,7 @@ async def test_connections_without_a_request_are_closed(monkeypatch: pytest.Monk
 
 
 @pytest.mark.parametrize("ends", ["by the client", "by bytes", "by time", "by a stop"])
-async def test_a_refused_body_is_drain_up_to_a_limit(
+async def test_refused_body_is_drained_up_to_a_limit(
     ends: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(connections, "DRAIN_S", 0.2 if ends == "by time" else 60)
@@ -109,15 +109,15 @@ async def test_a_refused_body_is_drain_up_to_a_limit(
     app = partial_app(background=BackgroundTasks())
     app.router.add_post("/", refuse)
     async with AsyncExitStack() as stack:
-        address = await stack.enter_async_context(serving(app, "127.0.0.1", 0, 30))
-        reader, writer = await _connect(address)
+        url = await stack.enter_async_context(serving(app, "127.0.0.1", 0, 30))
+        reader, writer = await _connect(url)
         size = 2**23
         writer.write(f"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: {size}\r\n\r\n".encode())
         if ends == "by the client":  # which sends everything before it reads
             writer.write(bytes(size))
             await writer.drain()
-        answer = await asyncio.wait_for(reader.readuntil(b"no film"), 10)
-        assert answer.startswith(b"HTTP/1.1 415")
+        response = await asyncio.wait_for(reader.readuntil(b"no film"), 10)
+        assert response.startswith(b"HTTP/1.1 415")
         if ends == "by the client":  # the connection can be used again
             writer.write(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n")
             assert (await reader.readline()).startswith(b"HTTP/1.1 405")

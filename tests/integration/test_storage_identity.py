@@ -52,7 +52,7 @@ async def _photo(database: Database, folder: Path) -> Photo:
 
 
 async def _unused(database: Database) -> None:
-    """Let the record look as if no role had run for a while."""
+    """Make the record look as if no role had run for a while."""
     old = utc_now() - comparison.UNUSED - timedelta(seconds=1)
     await database["installation"].update_one(
         {"storage": {"$exists": True}}, {"$set": {"used_at": old}}
@@ -71,7 +71,9 @@ async def test_roles_that_start_at_once_agree_on_one_folder(
     await _role(database, tmp_path).compare()
 
 
-async def test_of_two_folders_at_once_only_one_is_right(database: Database, tmp_path: Path) -> None:
+async def test_only_one_of_two_concurrent_folders_is_accepted(
+    database: Database, tmp_path: Path
+) -> None:
     folders = [tmp_path / "a", tmp_path / "b"]
     roles = [_role(database, folder) for folder in folders for _ in range(5)]
     results = await asyncio.gather(*(role.compare() for role in roles), return_exceptions=True)
@@ -124,7 +126,7 @@ async def test_an_older_installation_is_recorded_only_with_its_photos(
 
 
 @pytest.mark.parametrize("with_id", [True, False])
-async def test_a_copy_of_the_folder_is_right(
+async def test_copy_of_the_folder_is_accepted(
     database: Database, tmp_path: Path, *, with_id: bool
 ) -> None:
     await _photo(database, tmp_path / "old")
@@ -256,7 +258,7 @@ async def test_an_archive_of_an_earlier_release_is_adopted_and_a_new_url_begins_
     await compare(mounted)
 
 
-async def test_without_a_database_nothing_is_called_wrong(
+async def test_no_storage_is_rejected_without_a_database(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("photo_pipeline.storage.mongo.client.TIMEOUT_MS", 200)
@@ -268,7 +270,9 @@ async def test_without_a_database_nothing_is_called_wrong(
     assert not list(tmp_path.iterdir())
 
 
-async def test_folders_in_s3_are_told_apart(database: Database, s3_credentials: S3Server) -> None:
+async def test_folders_in_s3_are_distinguished(
+    database: Database, s3_credentials: S3Server
+) -> None:
     first, second = s3_credentials.new_url(), s3_credentials.new_url()
     await storage_identity(first, PHOTOS, database).compare()
     await storage_identity(first, PHOTOS, database).compare()

@@ -1,4 +1,4 @@
-"""One suite over the fake and the real store of upload addresses."""
+"""One suite over the fake and the real store of upload URLs."""
 
 from datetime import timedelta
 
@@ -16,8 +16,8 @@ async def store(request: pytest.FixtureRequest, database: Database) -> UploadUrl
     return FakeUploadUrls() if request.param == "fake" else MongoUploadUrls(database)
 
 
-def new_address(age: timedelta = timedelta()) -> UploadUrl:
-    """Return an address that expired *age* ago."""
+def new_upload_url(age: timedelta = timedelta()) -> UploadUrl:
+    """Return an upload URL that expired *age* ago."""
     return UploadUrl(
         photo_id=new_photo_id(),
         token="0" * 64,
@@ -28,16 +28,16 @@ def new_address(age: timedelta = timedelta()) -> UploadUrl:
     )
 
 
-async def test_an_address_is_found_until_its_photo_needs_it_no_more(store: UploadUrls) -> None:
-    known, old = new_address(), new_address(FOLLOWED)
-    for address in (known, old):
-        assert await store.find(address.photo_id) is None
-        await store.add(address)
-    assert await store.find(known.photo_id) == known
+async def test_upload_url_is_found_while_its_photo_needs_it(store: UploadUrls) -> None:
+    valid, old = new_upload_url(), new_upload_url(FOLLOWED)
+    for upload_url in (valid, old):
+        assert await store.find(upload_url.photo_id) is None
+        await store.add(upload_url)
+    assert await store.find(valid.photo_id) == valid
     assert await store.find(old.photo_id) is None
 
 
-async def test_mongodb_removes_old_addresses(database: Database) -> None:
+async def test_mongodb_expires_upload_urls(database: Database) -> None:
     await MongoUploadUrls(database).ensure_indexes()
     indexes = await database["upload_addresses"].index_information()
     assert indexes["expires_at_1"]["expireAfterSeconds"] == FOLLOWED.total_seconds()

@@ -26,7 +26,7 @@ async def test_concurrent_uploads_never_pass_the_limit(counts: UploadCounts) -> 
     assert [await counts.add("guests", 5), await counts.add("guests", 5)] == [True, False]
 
 
-async def test_a_day_begins_at_midnight(
+async def test_daily_count_resets_at_midnight(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     counts = MongoUploadCounts(database)

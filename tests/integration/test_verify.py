@@ -273,7 +273,7 @@ async def test_a_database_without_finished_photos_is_not_called_intact(
 async def test_an_older_version_may_have_read_other_texts_to_keep(
     space: Space, photos: Photos, blobs: Blobs, stored: list[Photo]
 ) -> None:
-    """As Latin-1, for example, where the original has Windows-1252."""
+    """It may have read Windows-1252 as Latin-1, for example."""
     photo, out = stored[0], io.BytesIO()
     image = Image.open(io.BytesIO(await bytes_of(photo, blobs, "80")))
     image.save(out, "JPEG", quality=90, **save_options("jpeg", {"copyright": "(c) E ample"}))
@@ -290,7 +290,7 @@ async def test_an_older_version_may_have_read_other_texts_to_keep(
     assert (status, report["older"]) == (0, 2)
 
 
-async def test_the_alt_text_of_an_upload_may_be_that_of_its_file(
+async def test_alt_text_of_an_upload_may_equal_the_embedded_one(
     space: Space, photos: Photos, blobs: Blobs, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     resize = {**stored_photos.PRESET["resize"], "metadata": {"keep": ["alt_text"]}}

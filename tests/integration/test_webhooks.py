@@ -37,7 +37,7 @@ HEADERS = {"webhook-id": "p:2", "Content-Type": "application/json"}
 
 @pytest.fixture(autouse=True)
 def stay_on_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Fail a connection to any other machine, in case the checks should ever let one pass."""
+    """Fail a connection to any other machine, in case the checks should ever let one through."""
     connect = socket.socket.connect
 
     def guarded(self: socket.socket, address: Any) -> None:
@@ -68,7 +68,7 @@ async def send() -> AsyncIterator[Send]:
 
 @pytest.fixture
 def self_signed(tmp_path: Path) -> ssl.SSLContext:
-    """A certificate with the right name, but without an authority."""
+    """Create a certificate with the right name, but without an authority."""
     key, certificate = tmp_path / "key.pem", tmp_path / "certificate.pem"
     subprocess.run(
         [
@@ -87,8 +87,8 @@ def self_signed(tmp_path: Path) -> ssl.SSLContext:
 class ScriptedResolver(AbstractResolver):
     """Returns the next list of addresses."""
 
-    def __init__(self, *answers: Sequence[str]) -> None:
-        self.answers = deque(answers)
+    def __init__(self, *results: Sequence[str]) -> None:
+        self.answers = deque(results)
 
     async def resolve(
         self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_INET
@@ -159,7 +159,7 @@ async def test_any_other_status_is_retryable_and_quoted_briefly(
     outside.answers["/"] = deque([web.Response(status=status, text=text)])
     with pytest.raises(WebhookFailedError) as caught:
         await send(outside.url, b"{}", HEADERS)
-    assert caught.value.retryable is (status != 410)  # which means: call no more
+    assert caught.value.retryable is (status != 410)  # which means: stop calling
     assert str(caught.value).startswith(f"{outside.url} answered {status}: no such")
     assert len(str(caught.value)) < 300
     assert str(caught.value).isprintable()
@@ -267,11 +267,11 @@ async def test_a_slow_receiver_hits_the_time_limit(outside: Receiver) -> None:
         assert 0.25 < time.monotonic() - started < 5
 
 
-@pytest.mark.parametrize("says", [b"", b"HTTP/1.1 200", b"not HTTP at all\r\n\r\n"])
+@pytest.mark.parametrize("raw_response", [b"", b"HTTP/1.1 200", b"not HTTP at all\r\n\r\n"])
 @pytest.mark.parametrize("then", ["hangs", "ends"])
-async def test_a_call_ends_for_any_malformed_response(says: bytes, then: str) -> None:
+async def test_a_call_ends_for_any_malformed_response(raw_response: bytes, then: str) -> None:
     async def talk(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        writer.write(says)
+        writer.write(raw_response)
         if then == "ends":
             writer.close()
 

@@ -26,7 +26,7 @@ from photo_pipeline.storage.photos import Photos, Selection
 from released.releases import RELEASES
 from support.pipeline import make_photo
 
-TOLD: dict[str, Any] = {"attempt": 1, "worker": "w"}
+DETAILS: dict[str, Any] = {"attempt": 1, "worker": "w"}
 
 
 async def find(photos: Photos, text: str = "", **more: Any) -> list[str]:
@@ -48,13 +48,13 @@ async def done(photos: Photos, photo: Photo, stage: str, facts: dict[str, Any]) 
     """Record that *stage* has found *facts*."""
     at = utc_now()
     end = changes.stage_done(
-        stage, recipe="r", renditions=(), facts=facts, next_stage=None, at=at, **TOLD
+        stage, recipe="r", renditions=(), facts=facts, next_stage=None, at=at, **DETAILS
     )
-    begin = changes.stage_started(stage, at=at, **TOLD)
+    begin = changes.stage_started(stage, at=at, **DETAILS)
     assert (await photos.apply(photo.id, photo.run, begin, end)).applied
 
 
-async def test_every_word_begins_a_part_of_a_text(photos: Photos) -> None:
+async def test_every_word_matches_a_prefix_in_a_text(photos: Photos) -> None:
     await insert(photos, "Harbour_IMG-2041.jpg", folder="Été/Day 1")
     await insert(photos, "DSC2041.JPG", metadata={"order": {"client": "Ørsted"}, "n": [1971]})
     for text, found in {
@@ -98,7 +98,7 @@ async def test_words_follow_every_later_change(photos: Photos) -> None:
     assert await photos.page(deleted, 10) == []
 
 
-async def test_more_words_with_the_same_beginning_than_are_looked_up(photos: Photos) -> None:
+async def test_prefix_with_more_words_than_the_lookup_limit(photos: Photos) -> None:
     names = [f"a{chr(97 + n)}.jpg" for n in range(26)]
     for name in names:
         await insert(photos, name)
@@ -130,7 +130,7 @@ async def test_words_of_other_languages_match_labels(photos: Photos) -> None:
     assert await find(photos, "gato", labels=many) == both
 
 
-async def test_exact_values(photos: Photos) -> None:
+async def test_photos_are_found_by_exact_values(photos: Photos) -> None:
     await insert(photos, "1.jpg", folder="1890", metadata={"order": 7, "by": "Doe, Jane"})
     await insert(photos, "2.jpg", folder="1890/Scans", metadata={"order": "7"})
     await insert(photos, "3.jpg", folder="18901", metadata={"order": 77, "a": {"order": 7}})
@@ -153,7 +153,7 @@ async def test_exact_values(photos: Photos) -> None:
     assert await having(metadata_key("note", long[1:])) == []
 
 
-async def test_photos_with_an_earlier_version_of_their_preset(photos: Photos) -> None:
+async def test_photos_are_found_by_outdated_preset(photos: Photos) -> None:
     now, before = (Preset(name="web", stages={RESIZE: {"quality": q}}) for q in (80, 70))
     removed = Preset(name="gone", stages={RESIZE: {}})
     for name, preset in (("now", now), ("before", before), ("removed", removed)):
@@ -164,7 +164,7 @@ async def test_photos_with_an_earlier_version_of_their_preset(photos: Photos) ->
     assert (await photos.page(Selection(statuses=NOT_DELETED), 1))[0].preset == removed
 
 
-async def test_days_and_order(photos: Photos) -> None:
+async def test_photos_are_filtered_by_day_and_sorted(photos: Photos) -> None:
     noon = datetime(2026, 3, 1, 12, tzinfo=UTC)
     days = [noon + timedelta(days=n) for n in range(5)]
     for n, day in enumerate(days):

@@ -1,4 +1,4 @@
-"""What the installed package shows of unusual stored photos, one line a promise."""
+"""Describe how the installed package shows unusual stored photos, one promise per line."""
 
 from collections.abc import Iterator
 from pathlib import Path

@@ -52,7 +52,7 @@ def find(path: str) -> tuple[Any, bool]:
 def function_lines(page: str, sources: Iterable[Path], earlier: Iterable[str]) -> Iterator[str]:
     """Yield all names of the modules that *page* promises, and what *sources* import.
 
-    What took the place of *earlier* promises belongs to them.
+    Replacements of *earlier* promises are included.
     """
     table = page.partition("## Which names you may rely on")[2]
     rows = re.findall(r"^\| (`.*?`) \|", table, flags=re.MULTILINE)
@@ -84,7 +84,7 @@ def _new_path(path: str) -> str:
 
 
 def _public_names(module: ModuleType) -> Iterator[str]:
-    """Yield functions, classes and constants that *module* defines, or says that it passes on."""
+    """Yield functions, classes and constants that *module* defines, or re-exports."""
     names = list(getattr(module, "__all__", ()))
     for node in ast.parse(inspect.getsource(module)).body:
         if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):

@@ -1,4 +1,4 @@
-"""What the installed package makes of a presets file."""
+"""Describe how the installed package reads a presets file."""
 
 from pathlib import Path
 from typing import Any

@@ -12,7 +12,7 @@ LATEST_FIRST = [
     pytest.param(release, id=release.name, marks=[pytest.mark.long] if earlier else [])
     for earlier, release in enumerate(reversed(RELEASES))
 ]
-"""For tests that take long: ``make test`` tries the latest release, ``make test-long`` the rest."""
+"""In slow tests, ``make test`` tries the latest release, ``make test-long`` the rest."""
 
 
 def lines_of(name: str) -> set[str]:

@@ -1,7 +1,7 @@
 """Store photos with the processes of a release, and write down everything that is left of them.
 
 ``pin.py`` calls ``store.py SOURCE FOLDER``. The package of the release is in SOURCE. FOLDER gets
-the files, the database, the messages that still wait, and what the release answered.
+the files, the database, the messages that still wait, and the release's responses.
 """
 
 import asyncio
@@ -39,7 +39,7 @@ async def store(source: Path, folder: Path) -> None:
         async with embedded_servers(home / "servers") as servers, receiving() as receiver:
             space = new_space(servers, home)
             async with Fleet(space) as fleet:
-                answers = await _use(fleet, source, receiver, home, folder / "presets.toml")
+                responses = await _use(fleet, source, receiver, home, folder / "presets.toml")
             messages = await _waiting_messages(servers, space)
             client: Any = AsyncIOMotorClient(space.environment["PHOTO_MONGO_URL"])
             database = client.get_default_database()
@@ -52,13 +52,13 @@ async def store(source: Path, folder: Path) -> None:
         shutil.copytree(space.storage, folder / "photos")
     _write(folder / "documents.json", documents)
     _write(folder / "messages.json", messages)
-    _write(folder / "answers.json", answers)
+    _write(folder / "answers.json", responses)
 
 
 async def _use(
     fleet: Fleet, source: Path, receiver: Receiver, home: Path, presets: Path
 ) -> dict[str, Any]:
-    """Have photos in every state, and return what the release says about them."""
+    """Create photos in every state, and return the release's responses about them."""
     key = _make_key(source)
     settings = {
         "PHOTO_API_KEYS": key["line"],
@@ -79,9 +79,9 @@ async def _use(
     api = await fleet.start_api("all", source=source, environment=environment)
 
     async def call(method: str, path: str, **more: Any) -> Any:
-        async with fleet.http.request(method, f"{api.url}{path}", **more) as answer:
-            assert answer.ok, await answer.text()
-            return await answer.json() if answer.content_type == "application/json" else None
+        async with fleet.http.request(method, f"{api.url}{path}", **more) as response:
+            assert response.ok, await response.text()
+            return await response.json() if response.content_type == "application/json" else None
 
     about = {"alt_text": "A cat looks up.", "focal_point": "0.4,0.3", "metadata": '{"order": 7}'}
     about |= {"folder": "pets/2024", "batch": "order-7", "caption": "Tom", "creator": "Ann Lee"}
@@ -116,8 +116,8 @@ async def _use(
 
     await until(job_is_done)
     await fleet.outcome(api, ids["reprocessed"])
-    async with fleet.http.post(f"{api.url}/session") as answer:
-        cookie = {name: morsel.value for name, morsel in answer.cookies.items()}
+    async with fleet.http.post(f"{api.url}/session") as response:
+        cookie = {name: morsel.value for name, morsel in response.cookies.items()}
 
     async def called(name: str, times: int) -> bool:
         photo = ids[name].encode()

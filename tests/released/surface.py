@@ -1,4 +1,4 @@
-"""What the installed package offers to its users, one line a promise.
+"""Describe the public surface of the installed package, one promise per line.
 
 Later versions may add lines and must keep these.
 """
@@ -62,10 +62,10 @@ def openapi_lines(document: Mapping[str, Any]) -> Iterator[str]:
             for media, body in operation.get("requestBody", {}).get("content", {}).items():
                 yield from (f"{call} takes {media}: {kind}" for kind in _kinds(body["schema"]))
                 yield from _properties(f"{call} takes", body["schema"])
-            for status, answer in operation["responses"].items():
-                headers = [name for name in answer.get("headers", ()) if name != "X-Request-ID"]
+            for status, response in operation["responses"].items():
+                headers = [name for name in response.get("headers", ()) if name != "X-Request-ID"]
                 yield from (f"{call} -> {status} {name}" for name in headers)
-                content = answer.get("content", {})
+                content = response.get("content", {})
                 for media, body in content.items():
                     codes = body["examples"] if media == PROBLEM else _kinds(body.get("schema", {}))
                     yield from (f"{call} -> {status} {code}" for code in codes)
@@ -74,7 +74,7 @@ def openapi_lines(document: Mapping[str, Any]) -> Iterator[str]:
 
 
 def needs_lines(document: Mapping[str, Any]) -> Iterator[str]:
-    """Yield what a client must send with each call: here a later version may only ask for less."""
+    """Yield what a client must send with each call: here a later version may only require less."""
     for path, item in document["paths"].items():
         for method, operation in item.items():
             needs = [

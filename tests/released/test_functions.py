@@ -49,7 +49,7 @@ def _import(module: str, name: str) -> None:
 
 
 def _call(line: str) -> None:
-    """Bind all parameters of *line*, by place and by name, and then the needed ones alone."""
+    """Bind all parameters of *line*, by position and by name, then only the required ones."""
     path, _, parameters = line.partition("(")
     found, is_method = find(path)
     if not parameters:
@@ -84,7 +84,7 @@ def test_quality_100_is_exact_as_before() -> None:
     assert Image.open(io.BytesIO(data)).convert("RGB").tobytes() == noise.tobytes()
 
 
-def test_scripts_can_watch_the_progress_of_uploads_as_before() -> None:
+def test_scripts_can_watch_upload_progress_as_before() -> None:
     stages = {"resize": StageStatus.DONE, "detect": StageStatus.RUNNING}
     progress = Progress(phase=Phase.RUNNING, stages=stages)
     assert (progress.stages_done, progress.finished, progress.over) == (1, False, False)

@@ -1,6 +1,6 @@
 """Presets of each release have the same parameters, value for value.
 
-Recipe hashes and preset versions are made of them: any difference would make every rendition anew.
+Recipe hashes and preset versions are made of them: any difference would regenerate every rendition.
 ``stored/effective_presets.json`` was written by that release.
 """
 
@@ -28,7 +28,9 @@ def test_released_presets_have_the_same_parameters_and_version(release: Path) ->
     presets = effective_presets(release / "stored/presets.toml")
     text = (release / "stored/effective_presets.json").read_text()
     for name, released in json.loads(text).items():
-        if name == "print-proof":  # its marks are closer since 0.2.0, so that they cover each face
+        if (
+            name == "print-proof"
+        ):  # its watermarks are closer since 0.2.0, so that they cover each face
             continue
         current = presets[name]
         for field, corrected in CORRECTED.get(name, {}).items():

@@ -1,4 +1,4 @@
-"""What any release accepted is accepted, and what all of them refused is refused."""
+"""Requests that any release accepted are accepted; those that all refused are refused."""
 
 from collections.abc import AsyncIterator
 

@@ -42,7 +42,7 @@ def _run(stage: Stage[Any], name: str, pictures: Mapping[str, bytes]) -> Output:
 
 @pytest.fixture(scope="module")
 def todays() -> dict[str, Output]:
-    """What today's stages make of a sample."""
+    """Return the output of the current stages for a sample."""
     pictures, outputs = {ORIGINAL: SAMPLE.read_bytes()}, {}
     for name in PIPELINE:
         outputs[name] = _run(stages.load(name), name, pictures)
@@ -53,7 +53,7 @@ def todays() -> dict[str, Output]:
 
 @pytest.mark.parametrize("release", LATEST_FIRST)
 @may_use_old_names
-def test_released_stages_make_what_todays_make(release: Path, todays: dict[str, Output]) -> None:
+def test_released_stages_match_the_current_ones(release: Path, todays: dict[str, Output]) -> None:
     pictures = {ORIGINAL: SAMPLE.read_bytes()}
     for name, output in todays.items():
         released = _load(release / f"sources/stages/{name}.py").STAGE
@@ -83,7 +83,7 @@ def test_the_stage_of_a_released_manual_makes_a_grey_picture() -> None:
         assert ImageStat.Stat(image.convert("HSV")).mean[1] < 1  # saturation
 
 
-def test_an_old_name_says_the_new_one() -> None:
+def test_old_name_warns_with_the_new_one() -> None:
     with pytest.warns(DeprecationWarning, match=r"imaging\.watermark\.style\.WatermarkStyle"):
         from photo_pipeline.imaging.look import Look  # noqa: PLC0415
     from photo_pipeline.imaging.watermark.style import WatermarkStyle  # noqa: PLC0415
@@ -97,7 +97,7 @@ def test_an_unknown_name_of_a_moved_module_is_an_import_error() -> None:
 
 
 def test_every_entry_of_the_table_is_promised() -> None:
-    """So that the table holds what was promised, and no more."""
+    """The table must hold only what was promised."""
     text = "".join(path.read_text() for path in FOLDER.glob("*/sources/*/*.py"))
     functions = "\n".join(lines_of("functions.txt"))
     for old in MOVED:

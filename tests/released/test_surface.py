@@ -1,4 +1,4 @@
-"""What a release offered is still there: HTTP, messages, queues, settings, commands, metrics."""
+"""The released surface still exists: HTTP, messages, queues, settings, commands, metrics."""
 
 from released.releases import lines_of
 from released.surface import promises
@@ -14,7 +14,7 @@ def _needs(lines: set[str]) -> list[tuple[str, set[str]]]:
     return [(call, {*names.split(", ")} - {"nothing"}) for call, _, names in parts]
 
 
-def test_what_was_released_is_still_there() -> None:
+def test_released_surface_still_exists() -> None:
     missing = {line for line in RELEASED - TODAY if not line.startswith("needs ")}
     assert not missing, "\n".join(sorted(missing))
 

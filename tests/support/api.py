@@ -69,7 +69,7 @@ async def _nothing_there(*_: object) -> int:
     return 0
 
 
-async def _no_answer(*_: object) -> DryRunResponse:
+async def _no_response(*_: object) -> DryRunResponse:
     raise TrialUnansweredError
 
 
@@ -98,7 +98,7 @@ def api_over(
             ),
             blobs=world.blobs,
             remove_dead_messages=_nothing_there,
-            ask_worker=_no_answer,
+            ask_worker=_no_response,
             stage_pauses=FakeStagePauses(),
             publisher=world.publisher,
             hint_router=HintRouter(),

@@ -150,7 +150,7 @@ class Fake:
     refusals: dict[str, list[web.Response]] = field(default_factory=dict)
     cuts: int = 0  # number of requests for the status without a response
     grows: bool = False  # each status document is one revision later
-    down: bool = False  # accepts uploads, but answers nothing else
+    down: bool = False  # accepts uploads, but responds to nothing else
     hasty: bool = False  # refuses an upload after its first bytes
     lost: int = 0  # number of responses to uploads that get lost
     closes: bool = False  # stops listening at the first upload

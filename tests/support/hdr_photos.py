@@ -122,14 +122,14 @@ def shown_light(data: bytes) -> np.ndarray[Any, np.dtype[np.float64]]:
         values = np.asarray(image.convert("L"), np.float64) / 255
         image.seek(1)
         stops = np.asarray(image.convert("L").resize(values.shape[::-1]), np.float64) / 255
-    (most,) = re.findall(rb'hdrgm:GainMapMax="([\d.]+)"', data)
+    (max_gain,) = re.findall(rb'hdrgm:GainMapMax="([\d.]+)"', data)
     linear = np.where(values <= 0.04045, values / 12.92, ((values + 0.055) / 1.055) ** 2.4)
-    light: np.ndarray[Any, np.dtype[np.float64]] = linear * 2 ** (stops * float(most))
+    light: np.ndarray[Any, np.dtype[np.float64]] = linear * 2 ** (stops * float(max_gain))
     return light
 
 
 def brightest(data: bytes) -> tuple[float, float]:
-    """Return the centre of the light that is brighter than white, in fractions."""
+    """Return the centre of the highlights that are brighter than white, in fractions."""
     light = shown_light(data)
     rows, columns = np.nonzero(light > 2)
     return float(columns.mean() / light.shape[1]), float(rows.mean() / light.shape[0])

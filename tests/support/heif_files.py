@@ -97,7 +97,8 @@ def rebuilt(
 def with_gain_map(photo: bytes, gain_map: bytes, numbers: bytes, *properties: bytes) -> bytes:
     """Return the HEIC *photo* with the HEIC *gain_map* as an auxiliary picture, as Samsung does.
 
-    *numbers* are those of ISO 21496-1. *properties*, such as a turn, are added to both pictures.
+    *numbers* are those of ISO 21496-1. *properties*, such as a rotation, are added to both
+    pictures.
     """
     pictures = [_coded(photo), _coded(gain_map)]
     kind = box(b"auxC", bytes(4), b"urn:com:samsung:photo:2024:aux:hdrgainmap\0")
@@ -107,7 +108,7 @@ def with_gain_map(photo: bytes, gain_map: bytes, numbers: bytes, *properties: by
         own += [*properties, *([kind] if number > 1 else [])]
         links += struct.pack(">HB", number, len(own))
         links += bytes(
-            at | (0x80 if each in properties else 0)  # turns are essential
+            at | (0x80 if each in properties else 0)  # rotations are essential
             for at, each in enumerate(own, start=len(known) + 1)
         )
         known += own
@@ -115,9 +116,9 @@ def with_gain_map(photo: bytes, gain_map: bytes, numbers: bytes, *properties: by
     head = photo[: int.from_bytes(photo[:4], "big")]
 
     def meta(offset: int) -> bytes:
-        places = b""
+        locations = b""
         for number, payload in enumerate(payloads, start=1):
-            places += struct.pack(">HHHII", number, 0, 1, offset, len(payload))
+            locations += struct.pack(">HHHII", number, 0, 1, offset, len(payload))
             offset += len(payload)
         entries = [item(1, pictures[0][0]), item(2, pictures[1][0]), item(3, b"tmap")]
         return box(
@@ -125,7 +126,7 @@ def with_gain_map(photo: bytes, gain_map: bytes, numbers: bytes, *properties: by
             bytes(4),
             box(b"hdlr", bytes(8), b"pict", bytes(13)),
             box(b"pitm", bytes(4), struct.pack(">H", 1)),
-            box(b"iloc", bytes(4), b"\x44\0", struct.pack(">H", 3), places),
+            box(b"iloc", bytes(4), b"\x44\0", struct.pack(">H", 3), locations),
             box(b"iinf", bytes(4), struct.pack(">H", 3), *entries),
             box(
                 b"iref",

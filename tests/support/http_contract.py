@@ -34,7 +34,7 @@ ENDLESS = ("text/event-stream",)  # such a body never ends
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class RecordedRequest:
     """A request in the form that openapi-core expects."""
 
     method: str
@@ -51,7 +51,7 @@ class Asked:
 
 
 @dataclass(frozen=True, slots=True)
-class Answered:
+class RecordedResponse:
     """A response in the form that openapi-core expects."""
 
     status_code: int
@@ -73,21 +73,21 @@ class HttpContract:
     openapi: OpenAPI
     seen: set[tuple[str, int]] = field(default_factory=set)
 
-    def check(self, method: str, path: str, answer: Answered) -> None:
+    def check(self, method: str, path: str, response: RecordedResponse) -> None:
         """Fail if the document does not describe the response; ignore undocumented paths."""
         # The response to HEAD is that to GET without a body.
-        asked = Asked("get" if method == "HEAD" else method.lower(), self._spelled(path))
+        asked = RecordedRequest("get" if method == "HEAD" else method.lower(), self._spelled(path))
         try:
             found = APICallPathFinder(self.openapi.spec).find(asked.method, asked.url)
-            self._check(found.operation.read_value(), asked, answer, bodiless=method == "HEAD")
+            self._check(found.operation.read_value(), asked, response, bodiless=method == "HEAD")
         except (PathNotFound, ServerNotFound):
             return
         except OperationNotFound:
-            assert answer.status_code == 405, (method, path, answer)
-            assert json.loads(answer.data or b"{}")["code"] == "method_not_allowed"
+            assert response.status_code == 405, (method, path, response)
+            assert json.loads(response.data or b"{}")["code"] == "method_not_allowed"
         except OpenAPIError as error:
             causes = "\n".join(_causes(error))
-            raise AssertionError(f"{method} {path} → {answer.status_code}:\n{causes}") from None
+            raise AssertionError(f"{method} {path} → {response.status_code}:\n{causes}") from None
 
     def _spelled(self, path: str) -> str:
         """Return *path* with or without trailing slash, as in the document; both are equivalent."""
@@ -95,22 +95,29 @@ class HttpContract:
         return f"{bare}/" if f"{bare}/" in self.document["paths"] else bare
 
     def _check(
-        self, operation: dict[str, Any], asked: Asked, answer: Answered, *, bodiless: bool
+        self,
+        operation: dict[str, Any],
+        asked: RecordedRequest,
+        response: RecordedResponse,
+        *,
+        bodiless: bool,
     ) -> None:
         name = operation["operationId"]
-        described = operation["responses"].get(str(answer.status_code))
-        assert described is not None, f"{name} does not describe {answer.status_code}: {answer}"
+        described = operation["responses"].get(str(response.status_code))
+        assert described is not None, f"{name} does not describe {response.status_code}: {response}"
         headers = described.get("headers", {})
-        missing = [h for h, each in headers.items() if each["required"] and h not in answer.headers]
-        assert not missing, f"{name} requires the headers {missing} with {answer.status_code}"
+        missing = [
+            h for h, each in headers.items() if each["required"] and h not in response.headers
+        ]
+        assert not missing, f"{name} requires the headers {missing} with {response.status_code}"
         if "content" not in described:
-            assert not answer.data, f"{name} describes no body for {answer.status_code}"
+            assert not response.data, f"{name} describes no body for {response.status_code}"
         else:
-            schema = _schema_for(described["content"], answer.mime)
-            assert schema is not None, f"{name} does not describe {answer.mime}"
-            if not bodiless and answer.mime not in ENDLESS and schema.get("format") != "binary":
-                self.openapi.validate_response(cast("Request", asked), answer)
-        self.seen.add((name, answer.status_code))
+            schema = _schema_for(described["content"], response.mime)
+            assert schema is not None, f"{name} does not describe {response.mime}"
+            if not bodiless and response.mime not in ENDLESS and schema.get("format") != "binary":
+                self.openapi.validate_response(cast("Request", asked), response)
+        self.seen.add((name, response.status_code))
 
 
 def _schema_for(content: dict[str, Any], mime: str) -> dict[str, Any] | None:
@@ -165,16 +172,16 @@ def checking(contract: HttpContract) -> aiohttp.TraceConfig:
     async def on_request_end(
         _: aiohttp.ClientSession, __: SimpleNamespace, params: aiohttp.TraceRequestEndParams
     ) -> None:
-        answer = params.response
-        upgraded = answer.status == SWITCHING or answer.content_type in ENDLESS
-        body: Any = None if upgraded else await answer.read()
+        response = params.response
+        upgraded = response.status == SWITCHING or response.content_type in ENDLESS
+        body: Any = None if upgraded else await response.read()
         contract.check(
             params.method,
-            urlsplit(str(answer.url)).path,
-            Answered(
-                answer.status,
-                answer.headers,
-                answer.headers.get("Content-Type", "").lower(),
+            urlsplit(str(response.url)).path,
+            RecordedResponse(
+                response.status,
+                response.headers,
+                response.headers.get("Content-Type", "").lower(),
                 body or None,
             ),
         )

@@ -101,14 +101,14 @@ def _documents(
     usual = search_fields(example)["found_by"]
     for n in range(len(kinds) + many):
         at = first + EVERY * n
-        look = f"{chance.getrandbits(64):016x}"
+        phash = f"{chance.getrandbits(64):016x}"
         own = kinds[n] if n < len(kinds) else {}
         found = {
             "tags": chance.sample(TAGS, 3),
             "faces": chance.randrange(4),
             "colours": chance.sample(COLOURS, 2),
-            "hash": look,
-            "bands": bands(look),
+            "hash": phash,
+            "bands": bands(phash),
         }
         document = {
             **example,
@@ -120,8 +120,8 @@ def _documents(
             "found": found,
             **own,
         }
-        place = short_place(document["_id"])
-        fields = search_fields(document) if own else {"found_by": usual, SHORT_PLACE: place}
+        sort_key = short_place(document["_id"])
+        fields = search_fields(document) if own else {"found_by": usual, SHORT_PLACE: sort_key}
         yield {**document, **fields}
 
 

@@ -11,7 +11,7 @@ from support.fake_service import PICTURE
 
 
 class OldSite:
-    """A web server with photos, and whatever else web servers answer."""
+    """A web server with photos, and other typical responses."""
 
     def __init__(self) -> None:
         self.requests: list[web.Request] = []
@@ -32,7 +32,7 @@ class OldSite:
             raise web.HTTPFound(f"{self.elsewhere}/photo?id=1")
         busy = {"status": 503, "headers": {hdrs.RETRY_AFTER: "0"}}
         name = "attachment; filename*=UTF-8''K%C3%BCche.jpg"
-        answers: dict[str, dict[str, Any]] = {
+        responses: dict[str, dict[str, Any]] = {
             "/gone.jpg": {"status": 404},
             "/page.jpg": {"text": "<html>", "content_type": "text/html"},
             "/nothing.jpg": {},
@@ -40,7 +40,9 @@ class OldSite:
             "/busy.jpg": {"body": PICTURE} if again else busy,
             "/named": {"body": PICTURE, "headers": {hdrs.CONTENT_DISPOSITION: name}},
         }
-        return web.Response(**answers.get(request.path, {"body": PICTURE, "headers": self.headers}))
+        return web.Response(
+            **responses.get(request.path, {"body": PICTURE, "headers": self.headers})
+        )
 
 
 @asynccontextmanager

@@ -1,4 +1,4 @@
-"""The page of operators over the whole API, with queues, failures and jobs that a test decides."""
+"""Serve the operations view over the whole API, with queues, failures and jobs set by a test."""
 
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
@@ -23,7 +23,7 @@ DAMAGED = "unreadable_image"
 
 @dataclass
 class Operations:
-    """The address of the page, and what the service has.
+    """The URL of the web UI, and the state of the service.
 
     ``waiting`` photos wait before the stage ``first``, for which so many ``workers`` run.
     """
@@ -72,7 +72,7 @@ class Operations:
 
 @asynccontextmanager
 async def operations() -> AsyncIterator[Operations]:
-    """Serve the page and the API with fake stores while the block runs."""
+    """Serve the web UI and the API with fake stores while the block runs."""
     world = World()
     app = api_over(world)
     running = Operations("", world, app[SERVICES])

@@ -1,4 +1,4 @@
-"""Subscribe to outcome events with an own queue on ``processed_images``."""
+"""Subscribe to outcome events with a separate queue on ``processed_images``."""
 
 from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager

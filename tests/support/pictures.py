@@ -1,4 +1,4 @@
-"""Encode pictures, and turn them."""
+"""Encode pictures, and rotate them."""
 
 import io
 from typing import Any, Final
@@ -15,7 +15,7 @@ _STORED: Final = {
     7: Image.Transpose.TRANSVERSE,
     8: Image.Transpose.ROTATE_270,
 }
-"""EXIF orientation → how an upright picture is turned before it is stored."""
+"""EXIF orientation → how an upright picture is rotated before it is stored."""
 
 
 def save(image: Image.Image, format_: str = "PNG", **options: Any) -> bytes:
@@ -32,5 +32,5 @@ def gaussian_noise(size: tuple[int, int], sigma: float, seed: int = 0) -> Image.
 
 
 def as_stored(image: Image.Image, orientation: int) -> Image.Image:
-    """Turn an upright picture as a camera stores it with this *orientation* in its EXIF."""
+    """Rotate an upright picture as a camera stores it with this *orientation* in its EXIF."""
     return image.transpose(_STORED[orientation]) if orientation in _STORED else image

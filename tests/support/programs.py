@@ -10,7 +10,7 @@ from photo_pipeline.tools.embedded.conda_forge import install_program
 
 @cache
 def kubectl() -> Path:
-    """Return the command line of Kubernetes, which has kustomize in it."""
+    """Return kubectl, which includes kustomize."""
     return _install("kubectl", "kubernetes-client=1.34")
 
 

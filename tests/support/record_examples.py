@@ -1,6 +1,6 @@
 """Record the examples of the API's documentation from a real run.
 
-``python tests/support/record_examples.py`` starts the whole pipeline on private servers, sends
+``python tests/support/record_examples.py`` starts the whole pipeline on embedded servers, sends
 the requests below, and writes the responses to ``examples.json`` in the package, by operation id
 and status.
 """
@@ -168,8 +168,8 @@ async def record_review(api: Recorder) -> None:
     await api.record("", "POST", f"/review/{flagged[1]}", json=other)
     await api.record("reviewPhoto", "POST", f"/review/{flagged[0]}", json=verdict)
     await api.record("listDecisions", "GET", "/review/decisions?limit=1")
-    known = {"label": "list-a", "pictures": [{"hash": "9c3a5f1e07d2b648"}]}
-    await api.record("addKnown", "POST", "/known", json=known)
+    blocked = {"label": "list-a", "pictures": [{"hash": "9c3a5f1e07d2b648"}]}
+    await api.record("addKnown", "POST", "/known", json=blocked)
     await api.record("", "POST", f"/review/{flagged[1]}", json={**other, "known": "spam"})
     await api.record("listKnown", "GET", "/known?limit=1")
     await api.record("removeKnown", "DELETE", f"/known/{flagged[1]}")
@@ -186,14 +186,14 @@ async def record_operation(api: Recorder) -> None:
     await api.record("getReadiness", "GET", "/readyz")
 
 
-async def record_upload_address(http: aiohttp.ClientSession) -> dict[str, Any]:
+async def record_upload_url(http: aiohttp.ClientSession) -> dict[str, Any]:
     """Upload a photo as a web page does."""
     api = Recorder(http)
-    address = await api.record("createUploadAddress", "POST", "/uploads")
+    upload_url = await api.record("createUploadAddress", "POST", "/uploads")
     form = aiohttp.FormData()
     form.add_field("file", (SAMPLES / "coffee-gps.jpg").read_bytes(), filename="coffee.jpg")
-    await api.record("uploadToAddress", "POST", address["url"], data=form)
-    await http.get(f"/status/{address['id']}?wait=60")
+    await api.record("uploadToAddress", "POST", upload_url["url"], data=form)
+    await http.get(f"/status/{upload_url['id']}?wait=60")
     return api.examples
 
 
@@ -203,7 +203,7 @@ def accepted_at(api: Recorder) -> str:
 
 
 async def main() -> None:
-    """Run the pipeline on private servers for as long as the requests take."""
+    """Run the pipeline on embedded servers for as long as the requests take."""
     socket.gethostname = lambda: "worker-a"  # examples name no machine
     with TemporaryDirectory() as folder:
         data = Path(folder)
@@ -225,7 +225,7 @@ async def main() -> None:
             try:
                 await asyncio.wait([ready, running], return_when=asyncio.FIRST_COMPLETED)
                 async with aiohttp.ClientSession(ready.result()) as http:
-                    examples = await record(http) | await record_upload_address(http)
+                    examples = await record(http) | await record_upload_url(http)
                     examples |= await record_jobs(http)
                     await servers.mongod.stop()
                     async with http.get("/readyz") as response:

@@ -27,13 +27,13 @@ class Bench:
     http: aiohttp.ClientSession
     urls: list[str]
     chance: random.Random
-    patience_s: float = 0.5
+    max_connection_s: float = 0.5
 
     def url(self) -> str:
         return self.chance.choice(self.urls)
 
-    def patience(self) -> float:
-        return self.chance.uniform(0, self.patience_s)
+    def connection_s(self) -> float:
+        return self.chance.uniform(0, self.max_connection_s)
 
 
 @dataclass
@@ -59,7 +59,7 @@ class Follower:
     async def follow(self, connect: Callable[["Follower"], Any]) -> None:
         while not self.ended:
             try:
-                async with asyncio.timeout(self.bench.patience()):
+                async with asyncio.timeout(self.bench.connection_s()):
                     await connect(self)
             except _NETWORK:
                 self.cuts += 1
@@ -94,15 +94,15 @@ async def over_events(follower: Follower) -> None:
     bench = follower.bench
     url = f"{bench.url()}/events/{follower.photo_id}"
     headers = {"Last-Event-ID": str(follower.since)}
-    async with bench.http.get(url, headers=headers) as answer:
-        if answer.status == 204:
+    async with bench.http.get(url, headers=headers) as response:
+        if response.status == 204:
             follower.ended = True
             return
-        assert answer.status in (200, 503), await answer.text()
+        assert response.status in (200, 503), await response.text()
         taken = 0
         identity = ""
         try:
-            async for line in answer.content:
+            async for line in response.content:
                 name, _, value = line.decode().rstrip("\n").partition(": ")
                 if name == "id":
                     identity = value
@@ -113,18 +113,18 @@ async def over_events(follower: Follower) -> None:
                 if taken == 2:
                     raise ConnectionError("cut")
         finally:
-            answer.close()
+            response.close()
 
 
 async def over_long_poll(follower: Follower) -> None:
     """Poll for the outcome; ``frames`` has the entries of the timeline."""
     bench = follower.bench
     url = f"{bench.url()}/status/{follower.photo_id}?wait=60"
-    async with bench.http.get(url) as answer:
-        if answer.status == 503:
+    async with bench.http.get(url) as response:
+        if response.status == 503:
             return
-        assert answer.status == 200, await answer.text()
-        document = await answer.json()
+        assert response.status == 200, await response.text()
+        document = await response.json()
     entries = [{**entry, "photo_id": follower.photo_id} for entry in document["timeline"]]
     assert entries[: len(follower.frames)] == follower.frames
     follower.frames = entries
@@ -144,7 +144,7 @@ class FollowerOfAll:
     async def follow(self) -> None:
         while True:
             with suppress(*_NETWORK):
-                async with asyncio.timeout(4 * self.bench.patience()):
+                async with asyncio.timeout(4 * self.bench.connection_s()):
                     await self._connect()
             self.cuts += 1
             await asyncio.sleep(0)

@@ -14,7 +14,7 @@ OFFLINE = {"remote_manifest_fetch": False, "ocsp_fetch": False}
 
 
 class Verdict(NamedTuple):
-    """What both say, and the newest manifest."""
+    """The verdicts of both validators, and the newest manifest."""
 
     c2pa_rs: str
     encypher: str
@@ -32,7 +32,7 @@ class Verdict(NamedTuple):
 
 
 def judge(data: bytes, content_type: str, roots: str, sidecar: bytes = b"") -> Verdict:
-    """Ask both about the file *data*, whose manifest may be a *sidecar*."""
+    """Validate the file *data* with both; its manifest may be a *sidecar*."""
     context = c2pa.Context.from_dict(
         {"verify": OFFLINE, "trust": {"trust_anchors": roots, "trust_config": PURPOSE}}
     )
@@ -86,4 +86,4 @@ PRIVATE: dict[str, Any] = {
         "Iptc4xmpExt:PersonInImage": ["SECRETPERSON"],
     },
 }
-"""A place, a camera and a person in a manifest."""
+"""A location, a camera and a person in a manifest."""

@@ -17,9 +17,9 @@ async def until(
     loop = asyncio.get_running_loop()
     deadline = loop.time() + within_s
     while True:
-        answer = await fact()
-        if answer:
-            return answer
+        response = await fact()
+        if response:
+            return response
         if loop.time() > deadline:
-            raise AssertionError(f"not true within {within_s} s: {fact}, last answer: {answer!r}")
+            raise AssertionError(f"not true within {within_s} s: {fact}, last answer: {response!r}")
         await asyncio.sleep(every_s)

@@ -44,8 +44,8 @@ class Receiver:
         self.calls.append(Call(request.path, request.headers, body, request.raw_path))
         if request.path.startswith("/slow"):
             await self.held.wait()
-        answers = self.answers.get(request.path)
-        return answers.popleft() if answers else web.Response(status=204)
+        responses = self.answers.get(request.path)
+        return responses.popleft() if responses else web.Response(status=204)
 
 
 @asynccontextmanager

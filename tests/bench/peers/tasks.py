@@ -65,9 +65,9 @@ def _resize(original: Path, folder: Path) -> None:
 
 
 def _watermark(_: Path, folder: Path) -> None:
-    known = {name: (folder / name).read_bytes() for name in rivals.MARKED}
-    marked = rivals.plain_watermark(known, LOGO)
-    write({f"{name}-watermarked": data for name, data in marked.items()}, folder)
+    inputs = {name: (folder / name).read_bytes() for name in rivals.WATERMARKED}
+    watermarked = rivals.plain_watermark(inputs, LOGO)
+    write({f"{name}-watermarked": data for name, data in watermarked.items()}, folder)
 
 
 def _detect(_: Path, folder: Path) -> None:

@@ -24,4 +24,4 @@ if "--role" in sys.orig_argv:
         later.add(task)
         task.add_done_callback(later.discard)
 
-    StageConsumer._forward = publish_later  # type: ignore[method-assign]
+    StageConsumer._forward = publish_later

@@ -27,4 +27,4 @@ if "--role" in sys.orig_argv:
             yield photo
 
     vars(runs)["dispatch"] = dispatch_later
-    MongoPhotos.pending_outbox = empty_outbox  # type: ignore[method-assign]
+    MongoPhotos.pending_outbox = empty_outbox

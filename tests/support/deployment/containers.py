@@ -17,16 +17,16 @@ CONTAINERFILE: Final = (ROOT / "Containerfile").read_text()
 def read_compose(*files: Path, **environment: str) -> dict[str, Any]:
     """Return the configuration that Compose reads from *files*, with this environment alone."""
     options = [part for file in files for part in ("--file", str(file))]
-    answer = subprocess.run(
+    response = subprocess.run(
         [docker_compose(), *options, "config", "--format", "json"],
         env={"HOME": "/nonexistent", **environment},
         check=False,
         capture_output=True,
         text=True,
     )
-    assert answer.returncode == 0, answer.stderr
-    assert not answer.stderr
-    result: dict[str, Any] = json.loads(answer.stdout)
+    assert response.returncode == 0, response.stderr
+    assert not response.stderr
+    result: dict[str, Any] = json.loads(response.stdout)
     return result
 
 

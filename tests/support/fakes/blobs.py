@@ -33,8 +33,8 @@ class FakeUpload:
     async def commit(self, key: str) -> None:
         await self._blobs.write(key, bytes(self._data))
 
-    async def examine(self, look: Callable[[BinaryIO], T]) -> T:
-        return look(BytesIO(bytes(self._data)))
+    async def examine(self, inspect: Callable[[BinaryIO], T]) -> T:
+        return inspect(BytesIO(bytes(self._data)))
 
 
 class FakeBlobs:

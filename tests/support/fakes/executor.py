@@ -30,17 +30,17 @@ class InlineExecutor:
     async def run_all(
         self, inputs: Mapping[str, Input], steps: Sequence[Step]
     ) -> AsyncGenerator[Output, None]:
-        known = {n: one if isinstance(one, bytes) else one.read() for n, one in inputs.items()}
-        known = {n: data if n == ORIGINAL else removed(data) for n, data in known.items()}
+        available = {n: one if isinstance(one, bytes) else one.read() for n, one in inputs.items()}
+        available = {n: data if n == ORIGINAL else removed(data) for n, data in available.items()}
         outcomes: list[Output | Exception] = []
         await self._pause()
         for step in steps:  # a child process may also run ahead
             try:
-                output = await self.run(step, known)
+                output = await self.run(step, available)
             except Exception as error:  # noqa: BLE001  # raised when the caller asks for this output
                 outcomes.append(error)
                 break
-            known |= {picture.name: picture.data for picture in output.pictures}
+            available |= {picture.name: picture.data for picture in output.pictures}
             outcomes.append(output)
         for outcome in outcomes:
             if isinstance(outcome, Exception):

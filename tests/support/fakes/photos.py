@@ -186,7 +186,7 @@ class FakePhotos:
 
     async def newest_id(self, before: str | None) -> str | None:
         kept = [p.sort_key for p in await self._all() if p.status is not PhotoStatus.DELETED]
-        return next((place for place in kept if before is None or place < before), None)
+        return next((sort_key for sort_key in kept if before is None or sort_key < before), None)
 
     async def oldest_waiting(self, stage: str) -> datetime | None:
         at = [photo.position for photo in await self._all() if photo.position]

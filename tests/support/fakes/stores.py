@@ -58,7 +58,7 @@ class FakeSessions:
 
 
 class FakeUploadUrls:
-    """One-time upload addresses in memory."""
+    """Upload URLs in memory."""
 
     def __init__(self) -> None:
         self.addresses: dict[str, UploadUrl] = {}
@@ -70,8 +70,8 @@ class FakeUploadUrls:
         self.addresses[address.photo_id] = address
 
     async def find(self, photo_id: str) -> UploadUrl | None:
-        address = self.addresses.get(photo_id)
-        return address if address and address.expires_at > utc_now() - FOLLOWED else None
+        upload_url = self.addresses.get(photo_id)
+        return upload_url if upload_url and upload_url.expires_at > utc_now() - FOLLOWED else None
 
 
 class FakeDownloads:
@@ -171,7 +171,7 @@ class FakeStagePauses:
 
 
 class FakeBlocklist:
-    """The list of known pictures in memory."""
+    """The blocklist in memory."""
 
     def __init__(self) -> None:
         self.pictures: dict[str, BlocklistEntry] = {}

@@ -10,7 +10,7 @@ from support.servers.template import fork_command
 
 
 class Ended(NamedTuple):
-    """What a command leaves."""
+    """The result of a command."""
 
     status: int
     output: str

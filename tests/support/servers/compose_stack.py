@@ -34,9 +34,9 @@ class Stack:
     def up(
         self, *arguments: str, within_s: float, files: tuple[str, ...] = ("compose.yml",)
     ) -> None:
-        """Start what is not running and wait until all is well.
+        """Start what is not running and wait until all is healthy.
 
-        Not by `--wait`, which gives up at a role that is unready for long, as on a busy machine.
+        `--wait` would give up on a role that is unready for long, as on a busy machine.
         """
         self.compose("up", "--detach", *arguments, files=files)
         deadline = time.monotonic() + within_s
@@ -64,7 +64,7 @@ class Stack:
 
 def run(*command: str, environment: Mapping[str, str] | None = None) -> str:
     """Run *command* and return its output; fail with the output if it fails."""
-    answer = subprocess.run(
+    response = subprocess.run(
         command,
         env=environment,
         cwd=ROOT,
@@ -73,8 +73,8 @@ def run(*command: str, environment: Mapping[str, str] | None = None) -> str:
         text=True,
         timeout=COMMAND_S,
     )
-    assert answer.returncode == 0, f"{shlex.join(command)}\n{answer.stdout}\n{answer.stderr}"
-    return answer.stdout
+    assert response.returncode == 0, f"{shlex.join(command)}\n{response.stdout}\n{response.stderr}"
+    return response.stdout
 
 
 def show(text: str) -> None:

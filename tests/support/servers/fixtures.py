@@ -19,7 +19,7 @@ RARE_TICKS = "[{rabbit, [{quorum_tick_interval, 120000}]}].\n"
 
 @pytest.fixture(scope="session")
 async def servers(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[EmbeddedServers]:
-    """A private RabbitMQ and MongoDB for all tests of this process.
+    """Run an embedded RabbitMQ and MongoDB for all tests of this process.
 
     If a server is missing, the tests fail instead of being skipped.
     """
@@ -34,14 +34,14 @@ async def servers(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Emb
 
 @pytest.fixture(scope="session")
 async def s3(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[S3Server]:
-    """A private S3 server for all tests of this process that use it."""
+    """Run a local S3 server for all tests of this process that use it."""
     async with s3_server(tmp_path_factory.mktemp("s3")) as server:
         yield server
 
 
 @pytest.fixture
 def s3_credentials(s3: S3Server, monkeypatch: pytest.MonkeyPatch) -> S3Server:
-    """The same server, with its credentials in the variables of this process."""
+    """Return the same server, with its credentials in the variables of this process."""
     for name, value in s3.environment.items():
         monkeypatch.setenv(name, value)
     return s3
@@ -49,7 +49,7 @@ def s3_credentials(s3: S3Server, monkeypatch: pytest.MonkeyPatch) -> S3Server:
 
 @pytest.fixture
 def space(servers: EmbeddedServers, tmp_path: Path, request: pytest.FixtureRequest) -> Space:
-    """Queues, a database and a storage for one test alone; with TEST_STORAGE=s3 it is in S3."""
+    """Create queues, a database and a storage for one test; with TEST_STORAGE=s3 it is in S3."""
     space = new_space(servers, tmp_path)
     if os.environ.get("TEST_STORAGE") == "s3":
         return request.getfixturevalue("s3").space(space)
@@ -77,19 +77,19 @@ async def database(settings: Settings) -> AsyncIterator[Database]:
 
 @pytest.fixture
 def s3_space(space: Space, s3: S3Server) -> Space:
-    """The same with photos in S3."""
+    """Return a space with photos in S3."""
     return s3.space(space)
 
 
 @pytest.fixture
 async def s3_fleet(s3_space: Space) -> AsyncIterator[Fleet]:
-    """Role processes with photos in S3."""
+    """Run role processes with photos in S3."""
     async with Fleet(s3_space) as fleet:
         yield fleet
 
 
 @pytest.fixture
 async def fleet(space: Space) -> AsyncIterator[Fleet]:
-    """Role processes that end with the test."""
+    """Run role processes that end with the test."""
     async with Fleet(space) as fleet:
         yield fleet

@@ -37,8 +37,8 @@ class Service:
         while True:
             status: Any = None
             with suppress(aiohttp.ClientError, TimeoutError):
-                async with http.get(f"{url}{self._path}", timeout=self._timeout) as answer:
-                    status = answer.status
+                async with http.get(f"{url}{self._path}", timeout=self._timeout) as response:
+                    status = response.status
             self.probes += 1
             failures = 0 if status == 200 else failures + 1
             if failures >= self._failures:

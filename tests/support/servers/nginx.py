@@ -1,4 +1,4 @@
-"""Run a private nginx with a given location, and its defaults otherwise."""
+"""Run a local nginx with a given location, and its defaults otherwise."""
 
 import asyncio
 from collections.abc import AsyncIterator

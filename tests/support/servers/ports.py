@@ -8,7 +8,7 @@ from itertools import cycle
 
 from photo_pipeline.tools.embedded.ports import is_free
 
-# Above port 10080, which browsers refuse; below those of private servers and outgoing connections.
+# Above port 10080, which browsers refuse; below those of embedded servers and outgoing connections.
 FIRST_PORT = 11_000
 PORTS = 1000  # per test process, so that no two choose the same
 PROCESSES = 9

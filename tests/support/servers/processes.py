@@ -42,8 +42,8 @@ class Space:
 
     @classmethod
     def on(cls, servers: EmbeddedServers | EmbeddedCluster, *, name: str, storage: Path) -> "Space":
-        address, _, query = servers.mongo_url.partition("?")
-        database = f"{address.rsplit('/', 1)[0]}/{name}"
+        base_url, _, query = servers.mongo_url.partition("?")
+        database = f"{base_url.rsplit('/', 1)[0]}/{name}"
         return cls(
             name=name,
             storage=storage,
@@ -100,7 +100,7 @@ class RoleProcess:
 
 
 class Served(Protocol):
-    """Anything with the address of an API."""
+    """Anything with the URL of an API."""
 
     @property
     def url(self) -> str: ...
@@ -204,8 +204,8 @@ class Fleet:
                     f"ended with {role.process.returncode}: {role.log.read_text()}"
                 )
             with suppress(aiohttp.ClientError):
-                async with self.http.get(f"{role.url}/readyz") as answer:
-                    return (answer.status == 200) is ready
+                async with self.http.get(f"{role.url}/readyz") as response:
+                    return (response.status == 200) is ready
             return not ready
 
         await until(asked)
@@ -216,8 +216,8 @@ class Fleet:
         """Wait until the process has, or has lost, all its connections to RabbitMQ."""
 
         async def asked() -> bool:
-            async with self.http.get(f"{role.url}/readyz") as answer:
-                checks = (await answer.json())["checks"]
+            async with self.http.get(f"{role.url}/readyz") as response:
+                checks = (await response.json())["checks"]
             others = {"start-up", "mongodb", "storage", "uploads"}
             found = {result == "ok" for name, result in checks.items() if name not in others}
             return found == {connected}
@@ -230,16 +230,18 @@ class Fleet:
         form.add_field("file", io.BytesIO(path.read_bytes()), filename=path.name)
         for name, value in fields.items():
             form.add_field(name, value)
-        async with self.http.post(f"{api.url}/upload/", data=form) as answer:
-            body = await answer.json()
-            assert answer.status == 202, body
+        async with self.http.post(f"{api.url}/upload/", data=form) as response:
+            body = await response.json()
+            assert response.status == 202, body
             return str(body["id"])
 
     async def status(self, api: Served, photo_id: str, wait_s: float = 0) -> dict[str, Any]:
         """Return the status document."""
-        async with self.http.get(f"{api.url}/status/{photo_id}", params={"wait": wait_s}) as answer:
-            document: dict[str, Any] = await answer.json()
-            assert answer.status == 200, document
+        async with self.http.get(
+            f"{api.url}/status/{photo_id}", params={"wait": wait_s}
+        ) as response:
+            document: dict[str, Any] = await response.json()
+            assert response.status == 200, document
             return document
 
     async def outcome(self, api: Served, photo_id: str, within_s: float = 60) -> dict[str, Any]:

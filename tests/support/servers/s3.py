@@ -1,4 +1,4 @@
-"""Run a private S3 server, and look at what it has stored."""
+"""Run a local S3 server, and inspect what it has stored."""
 
 import json
 from collections.abc import AsyncIterator, Sequence
@@ -56,7 +56,7 @@ class S3Server:
         return self.url(uuid4().hex)
 
     def store(self, prefix: str = "") -> S3Store:
-        """Return a client of its own, to look at what the pipeline has stored."""
+        """Return a separate client, to inspect what the pipeline has stored."""
         return S3Store(
             BUCKET,
             prefix=prefix or None,
