@@ -9,13 +9,13 @@
 # Both are published on 127.0.0.1. Docker before 28.3.3 may let the local network reach them all the
 # same, so make-env then gives the API a key: docs/containers.md#older-docker.
 #
-# To let others call the API, first give it keys and then an address, in .env; docs/access.md says how
+# To let others call the API, first give it keys and then a bind address in .env. docs/access.md shows how
 # to make a key:
 #
 #   PHOTO_API_KEYS=website upload,read 5e88…; staff upload,read,review,operate 9f86…
 #   API_ADDRESS=0.0.0.0
 #
-# With an address but without keys the API refuses to start, unless PHOTO_OPEN_TO_EVERYBODY=yes is
+# With a bind address but without keys the API refuses to start, unless PHOTO_OPEN_TO_EVERYBODY=yes is
 # set there too.
 #
 # Scale a stage with: docker compose up --detach --scale resize=5
@@ -66,7 +66,7 @@ x-role: &role
     # docs/proxy.md: set them, for example in .env, behind a proxy and for pages of other websites.
     PHOTO_PUBLIC_URL: ${PHOTO_PUBLIC_URL:-}
     PHOTO_ALLOWED_ORIGINS: ${PHOTO_ALLOWED_ORIGINS:-}
-    # docs/access.md: the defaults of new installations, for one that began with an earlier release.
+    # docs/access.md: opts an installation from an earlier release into the strict defaults.
     PHOTO_STRICT_DEFAULTS: ${PHOTO_STRICT_DEFAULTS:-}
     # docs/access.md: for presets with signed pictures.
     PHOTO_SIGNING_SECRETS: ${PHOTO_SIGNING_SECRETS:-}
@@ -112,7 +112,7 @@ services:
     environment:
       <<: *environment
       PHOTO_API_KEYS: ${PHOTO_API_KEYS:-}
-      # docs/http-api.md#data-mining: the page with your conditions.
+      # docs/http-api.md#data-mining: the web page with your terms.
       PHOTO_TDM_POLICY_URL: ${PHOTO_TDM_POLICY_URL:-}
     ports: ["${API_ADDRESS:-127.0.0.1}:${API_PORT:-8000}:8000"]
     networks: [inside, outside]
@@ -244,7 +244,7 @@ services:
     tmpfs: ["/tmp:size=64m,mode=1777", "/data/db:size=1m,mode=1777", "/data/configdb:size=1m,mode=1777"]
     networks: [inside]
     depends_on: [mongo]
-    healthcheck: {disable: true} # its exit status says whether it worked
+    healthcheck: {disable: true} # its exit status shows whether it worked
     mem_limit: 512m
     pids_limit: 256
 
@@ -254,7 +254,7 @@ services:
     profiles: [s3]
     image: docker.io/chrislusf/seaweedfs:4.47
     user: "1000:1000"
-    # By its own address, because that of the container may change. No statistics for its makers.
+    # Use a fixed address, because the container's may change. No telemetry.
     command: [mini, -ip=127.0.0.1, -master.telemetry=false, -webdav=false, -admin.ui=false]
     environment:
       S3_BUCKET: photos

@@ -21,7 +21,7 @@ spec:
           podSelector:
             matchExpressions:
               - {key: k8s-app, operator: In, values: [kube-dns, coredns, node-local-dns]}
-        # Where the node itself answers, no label selects it: NodeLocal DNSCache, Cloud DNS of GKE, LocalDNS of AKS, Auto
+        # Where the node itself serves DNS, no label selects it: NodeLocal DNSCache, Cloud DNS of GKE, LocalDNS of AKS, Auto
         # Mode of EKS. It listens on a link-local address or on that of the DNS Service, which is in one of these ranges.
         - ipBlock: {cidr: 169.254.0.0/16}
         - ipBlock: {cidr: 10.0.0.0/8}

@@ -54,12 +54,12 @@ spec:
           env:
             - {name: PHOTO_AMQP_URL_FILE, value: /run/secrets/photo-pipeline/amqp-url}
             - {name: PHOTO_MONGO_URL_FILE, value: /run/secrets/photo-pipeline/mongo-url}
-            # Only presets with signed addresses need it.
+            # Only presets with signed URLs need it.
             - name: PHOTO_SIGNING_SECRETS
               valueFrom: {secretKeyRef: {name: photo-signing, key: secrets, optional: true}}
           ports:
             - {name: health, containerPort: 9000}
-          # The port answers one or two seconds after the start, later on a busy node. Startup and liveness probes do
+          # The port opens one or two seconds after the start, later on a busy node. Startup and liveness probes do
           # not check RabbitMQ or MongoDB, because a restart would not help when these are unavailable.
           startupProbe:
             httpGet: {path: /healthz, port: health}

@@ -1,4 +1,4 @@
-# Replicas follow the work: the API its CPU, each stage the length of its queue. Needs metrics-server and KEDA.
+# Scale the API by CPU, and each stage by the length of its queue. Needs metrics-server and KEDA.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -12,8 +12,8 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $value }} dead letters in {{ $labels.queue }}"
-            description: Photos or events have failed for good; each message carries its reason.
-            action: See what they died of with photo-pipeline dead list; mend the cause, then replay or discard them.
+            description: Photos or events have failed permanently; each message carries its reason.
+            action: List their errors with photo-pipeline dead list; fix the cause, then replay or discard them.
         - alert: PhotoRetryStorm
           expr: |
             sum by (stage) (rate(photo_stage_attempts_total{result=~"retrying|postponed|returned"}[10m]))
@@ -21,8 +21,8 @@ spec:
           for: 10m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $value | humanizePercentage }} of the attempts of {{ $labels.stage }} are put off"
-            description: Attempts fail in a way that may pass, as with storage, database or sandbox; photos end as dead letters when it does not.
+            summary: "{{ $value | humanizePercentage }} of the attempts of {{ $labels.stage }} end in a retry"
+            description: Attempts fail with transient errors of storage, database or sandbox; if these persist, photos become dead letters.
             action: Look at `error` in the stage's log lines, then at what it names - the volume, MongoDB, RabbitMQ, or the memory of the pods.
         - alert: PhotoEventRetries
           expr: |
@@ -31,7 +31,7 @@ spec:
           for: 15m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $value | humanizePercentage }} of the attempts of {{ $labels.subscriber }} are put off"
+            summary: "{{ $value | humanizePercentage }} of the attempts of {{ $labels.subscriber }} end in a retry"
             description: A webhook's receiver or the archive fails. Webhooks are retried for three days; then their events are dead letters.
             action: Look at `error` in the log lines `event.retrying` of this role, which name the receiver.
         - alert: PhotoSlow
@@ -51,9 +51,9 @@ spec:
           for: 10m
           labels: {severity: critical}
           annotations:
-            summary: Photos are accepted, but neither queued nor worked on
-            description: Nobody pays the debts of the outbox - neither the API after its answer nor reconcile later.
-            action: Look at the logs of reconcile for `reconcile.not_dispatched`, and whether RabbitMQ takes messages (alarms, quorum). No photo is lost; all go out when it does.
+            summary: Photos are accepted, but neither queued nor processed
+            description: The outbox is not being published, neither by the API after its response nor by reconcile later.
+            action: Look at the logs of reconcile for `reconcile.not_dispatched`, and whether RabbitMQ accepts messages (alarms, quorum). No photo is lost; all are published when it does.
         - alert: PhotoReconcileAway
           expr: absent(up{role="reconcile"} == 1)
           for: 10m
@@ -74,7 +74,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "The queue {{ $labels.queue }} needs {{ $value | humanizeDuration }} to become empty"
-            description: At the rate of the last ten minutes. What is uploaded now waits as long.
+            description: At the rate of the last ten minutes. New uploads wait as long.
             action: See whether the stage's replicas are at maxReplicaCount, and whether there are nodes for more; see docs/capacity.md.
         - alert: PhotoQueueStands
           expr: |
@@ -84,9 +84,9 @@ spec:
           for: 5m
           labels: {severity: critical}
           annotations:
-            summary: "Photos wait in {{ $labels.queue }} and none is worked on"
-            description: Nothing moves - the oldest photo has waited for 15 minutes at least.
-            action: Read the stage's log; a held delivery says `delivery.handler_failed`. Restart with kubectl rollout restart if it says nothing.
+            summary: "Photos wait in {{ $labels.queue }} and none is being processed"
+            description: The oldest photo has waited for at least 15 minutes.
+            action: Read the stage's log; a held delivery logs `delivery.handler_failed`. Restart with kubectl rollout restart if the log shows nothing.
         - alert: PhotoNoConsumers
           expr: |
             max by (queue) (rabbitmq_detailed_queue_consumers{queue=~"resize|watermark|detect|processed_images\\..+", queue!~".+\\.dead"}) == 0
@@ -94,9 +94,9 @@ spec:
           for: 5m
           labels: {severity: critical}
           annotations:
-            summary: "Nobody consumes {{ $labels.queue }}"
+            summary: "The queue {{ $labels.queue }} has no consumer"
             description: Its messages are safe and wait.
-            action: See whether the role's pods run and are ready; their /readyz names what they miss.
+            action: See whether the role's pods run and are ready; their /readyz names what is unavailable.
         - alert: PhotoBrokerNearAlarm
           expr: |
             rabbitmq_process_resident_memory_bytes / rabbitmq_resident_memory_limit_bytes > 0.85
@@ -104,8 +104,8 @@ spec:
           for: 10m
           labels: {severity: warning}
           annotations:
-            summary: "RabbitMQ on {{ $labels.pod }} comes near its memory or disk alarm"
-            description: Under an alarm it takes no message; uploads are still accepted, and nothing is processed.
+            summary: "RabbitMQ on {{ $labels.pod }} is close to its memory or disk alarm"
+            description: Under an alarm it blocks publishers; uploads are still accepted, and nothing is processed.
             action: Give it memory or disk; find the queue that grows.
     - name: photo-pipeline.service
       rules:
@@ -116,9 +116,9 @@ spec:
           for: 5m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $value | humanizePercentage }} of the API's answers are errors of its own"
+            summary: "{{ $value | humanizePercentage }} of the API's responses are server errors"
             description: 5xx over the last five minutes, probes not counted.
-            action: Each is a log line `http.request` with request_id and status; 503 names the server that is away in its `code`.
+            action: Each is a log line `http.request` with request_id and status; 503 names the unavailable server in its `code`.
         - alert: PhotoUploadsRefused
           expr: |
             sum by (result) (rate(photo_uploads_total{result=~"store_unavailable|storage_unavailable|storage_full|overloaded"}[5m])) > 0
@@ -126,7 +126,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: "Uploads are refused with 503: {{ $labels.result }}"
-            description: store_unavailable is MongoDB, storage_unavailable the volume for photos, storage_full the room on it, overloaded more uploads at a time than PHOTO_MAX_UPLOADS.
+            description: store_unavailable is MongoDB, storage_unavailable the volume for photos, storage_full its free space, overloaded more concurrent uploads than PHOTO_MAX_UPLOADS.
             action: Look at MongoDB's members and primary, or at the free space of the claim `photos`; against overload, more replicas of api.
         - alert: PhotoUploadSlow
           expr: |
@@ -135,7 +135,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "The slowest 5 % of uploads take more than {{ $value | humanizeDuration }}"
-            description: Until the answer; the client's own line counts.
+            description: Measured until the response, including the client's transfer time.
             action: If CPU of the API is not the limit, look at the latency of the volume (each upload is fsynced) and of MongoDB.
         - alert: PhotoEventLoopLate
           expr: |
@@ -143,8 +143,8 @@ spec:
           for: 10m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.pod }} ({{ $labels.role }}) stands still for {{ $value | humanizeDuration }} at a time"
-            description: Its event loop comes late to everything - answers, acknowledgements, heartbeats to RabbitMQ.
+            summary: "{{ $labels.pod }} ({{ $labels.role }}) blocks for {{ $value | humanizeDuration }} at a time"
+            description: Event loop lag delays everything - responses, acknowledgements, heartbeats to RabbitMQ.
             action: Compare its CPU on the dashboard with its limit; give it more CPU, or the role more replicas.
         - alert: PhotoBrokerAway
           expr: count(photo_broker_connected == 0) > 0
@@ -153,7 +153,7 @@ spec:
           annotations:
             summary: "{{ $value }} pods have no connection to RabbitMQ"
             description: Photos wait. The API still accepts uploads and serves photos, so its pods stay ready.
-            action: The /readyz of a worker's pod, and its log, have the reason. What waits is processed once RabbitMQ is back.
+            action: The /readyz of a worker's pod, and its log, have the reason. Waiting photos are processed once RabbitMQ is available.
         - alert: PhotoCertificateExpires
           expr: min by (certificate) (photo_certificate_expiration_timestamp_seconds) - time() < 30 * 86400
           for: 60m
@@ -169,13 +169,13 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.pod }} ({{ $labels.role }}) is not ready"
-            description: One of the servers that it needs does not answer it.
-            action: Its /readyz says which - kubectl -n photo-pipeline port-forward the pod's port 9000.
+            description: One of the servers that it needs is unavailable.
+            action: Its /readyz names the server - kubectl -n photo-pipeline port-forward the pod's port 9000.
         - alert: PhotoRoleDown
           expr: up{role=~".+"} == 0
           for: 5m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.pod }} ({{ $labels.role }}) does not answer on its probe port"
+            summary: "{{ $labels.pod }} ({{ $labels.role }}) does not respond on its probe port"
             description: Prometheus cannot read its metrics.
             action: kubectl -n photo-pipeline describe the pod; see also whether a NetworkPolicy lets Prometheus in.

@@ -13,7 +13,7 @@ spec:
       ports:
         - {protocol: TCP, port: 443}
     # The agent of EKS Pod Identity, on the pod's node, which has the credentials of a role. Cilium needs a policy of its own
-    # for it, because it takes the node for no address: toEntities [host].
+    # for it, because its ipBlock rules never match the node: toEntities [host].
     - to:
         - ipBlock: {cidr: 169.254.170.23/32}
         - ipBlock: {cidr: "fd00:ec2::23/128"}

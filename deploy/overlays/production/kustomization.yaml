@@ -1,4 +1,4 @@
-# Several nodes: three RabbitMQ nodes and three MongoDB members, run by their operators; replicas that follow the work;
+# Several nodes: three RabbitMQ nodes and three MongoDB members, run by their operators; autoscaling;
 # metrics and alerts. What to install first, and what to change here: docs/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

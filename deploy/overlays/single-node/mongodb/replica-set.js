@@ -1,5 +1,5 @@
 // Initiate a replica set of one and wait for its primary. The startup probe repeats this until it exits with 0: while the
-// image creates its users, a server without replication answers.
+// image creates its users, a server without replication responds.
 try {
   db.getSiblingDB("admin").auth(process.env.MONGO_INITDB_ROOT_USERNAME, process.env.MONGO_INITDB_ROOT_PASSWORD);
   if (!db.hello().setName) {
