@@ -17,13 +17,13 @@ def main() -> int:
     from photo_pipeline.running.garbage import collect_seldom
 
     collect_seldom()
-    from photo_pipeline.cli import commands  # noqa: F401  # which adds them to the app
+    from photo_pipeline.cli import commands  # noqa: F401  # which registers them
     from photo_pipeline.cli.arguments import WRONG_USE, app
     from photo_pipeline.errors import PhotoPipelineError, SetupError
 
     try:
         return app(sys.argv[1:], result_action="return_value") or 0
-    except BrokenPipeError:  # the reader of the output has ended early, as `head` does
+    except BrokenPipeError:  # the reader closed the pipe early, as `head` does
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # for buffered output
         return FAILED
     except (PhotoPipelineError, OSError) as error:

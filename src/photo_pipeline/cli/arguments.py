@@ -1,4 +1,4 @@
-"""Parse the arguments of all commands, and report wrong ones."""
+"""Parse the arguments of all commands, and report usage errors."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -23,28 +23,26 @@ Flag = Annotated[bool, Parameter(negative=(), show_default=False)]
 Json = Annotated[Flag, Parameter(help="Print JSON instead of text.")]
 Url = Annotated[
     str | None,
-    Parameter(
-        help="Address of the service. Default: PHOTO_URL, or this machine with PHOTO_HTTP_PORT."
-    ),
+    Parameter(help="URL of the service. Default: PHOTO_URL, or localhost with PHOTO_HTTP_PORT."),
 ]
 
 
 def _format_error(error: CycloptsError) -> Text:
-    """Report wrong arguments without a frame, like all other errors."""
+    """Format a usage error without a frame, like all other errors."""
     from photo_pipeline.tools.client.console import printable  # slow to import
 
     message = str(error)
     if isinstance(error, UnusedCliTokensError):
-        words = error.unused_tokens or [""]
+        arguments = error.unused_tokens or [""]
         if error.command_chain:
-            message = f"unexpected argument {words[0]!r}; see --help"
-        else:  # the default command takes no words, so this is a misspelt command
-            message = str(UnknownCommandError(app=app, unused_tokens=words, verbose=False))
+            message = f"unexpected argument {arguments[0]!r}; see --help"
+        else:  # the default command takes no positional arguments, so this is a misspelt command
+            message = str(UnknownCommandError(app=app, unused_tokens=arguments, verbose=False))
     return Text("\n".join(map(printable, f"photo-pipeline: {message}".splitlines())))
 
 
 def _convert(kind: type, tokens: Sequence[Token]) -> Any:
-    """Convert an argument, but refuse an empty one: a variable of the shell is not set."""
+    """Convert an argument, but reject an empty one: it suggests an unset shell variable."""
     if not all(token.value.strip() for token in tokens):
         what = "an empty path" if kind is Path else "an empty value"
         raise ValueError(f"{what}; is a variable not set?")

@@ -1,4 +1,4 @@
-"""The commands below ``photo-pipeline known``."""
+"""The ``photo-pipeline known`` commands, which manage the blocklist."""
 
 from pathlib import Path
 from typing import Annotated
@@ -8,7 +8,7 @@ from cyclopts import App, Parameter, validators
 from photo_pipeline.cli.arguments import Json, Url
 from photo_pipeline.cli.environment import run_async, service
 
-known = App(name="known", help="List the pictures that are kept out, add or remove some.")
+known = App(name="known", help="List, add or remove the pictures on the blocklist.")
 
 _Files = Annotated[
     Path, Parameter(name="FILE", help="A picture, or a text file with hashes of pictures.")
@@ -24,7 +24,7 @@ def known_list(
     url: Url = None,
     json: Json = False,
 ) -> int:
-    """List the pictures that are kept out, newest first.
+    """List the pictures on the blocklist, newest first.
 
     Parameters
     ----------
@@ -40,27 +40,27 @@ def known_list(
 
 @known.command(name="add")
 def known_add(*files: _Files, label: str, url: Url = None, json: Json = False) -> int:
-    """Keep pictures out: photos with them are held when they come.
+    """Add pictures to the blocklist: matching uploads are held.
 
     A picture is decoded on this machine, in a sandbox, and only its hashes are sent.
 
     Parameters
     ----------
     label
-        Word for the pictures, such as spam, or the name of the list. Moderators read it.
+        Label that moderators see, such as spam, or the name of the list.
     """
     from photo_pipeline.running.log import set_up_logging
     from photo_pipeline.settings import ProcessSettings
     from photo_pipeline.tools.client.blocklist.commands import add_known
 
-    set_up_logging(ProcessSettings(log_level="warning"))  # of the sandbox
+    set_up_logging(ProcessSettings(log_level="warning"))  # for the sandbox
 
     return run_async(add_known(files, **service(url), label=label, as_json=json))
 
 
 @known.command(name="remove")
 def known_remove(*ids: _Ids, label: str | None = None, url: Url = None) -> int:
-    """Let pictures in again.
+    """Remove pictures from the blocklist.
 
     Parameters
     ----------

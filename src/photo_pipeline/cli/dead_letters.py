@@ -1,4 +1,4 @@
-"""The commands below ``photo-pipeline dead``."""
+"""The ``photo-pipeline dead`` commands."""
 
 from typing import Annotated, Literal
 
@@ -54,7 +54,7 @@ def dead_list(
 
 
 @dead.command(name="show")
-def dead_show(id: str, *, url: Url = None, json: Json = False) -> int:  # noqa: A002  # shown
+def dead_show(id: str, *, url: Url = None, json: Json = False) -> int:  # noqa: A002  # in --help
     """Show the error, message, photo and history of a dead letter.
 
     Parameters

@@ -21,21 +21,21 @@ def run_async(work: Coroutine[Any, Any, T]) -> T:
 
 
 def run_service(work: Coroutine[Any, Any, None]) -> None:
-    """Run *work* in libuv's event loop, which takes fewer steps than asyncio's own."""
+    """Run *work* in uvloop, which has less overhead than asyncio's event loop."""
     import uvloop
 
     uvloop.run(work)
 
 
 class Service(TypedDict):
-    """Where the service is, and the headers that every request needs."""
+    """The URL of the service, and the headers that every request needs."""
 
     url: str
     headers: Mapping[str, str]
 
 
 def service(url: str | None) -> Service:
-    """Return the service at *url*, at PHOTO_URL, or where this machine serves."""
+    """Return the service at *url*, else at PHOTO_URL, else on this machine."""
     from photo_pipeline.http.addresses import local_url
     from photo_pipeline.settings import read_settings
 

@@ -1,4 +1,4 @@
-"""The commands that work on many photos, and those below ``photo-pipeline jobs``."""
+"""The commands that start bulk jobs, and the ``photo-pipeline jobs`` commands."""
 
 from typing import Annotated
 
@@ -29,7 +29,7 @@ def reprocess(
 ) -> int:
     """Process photos again, without delaying new uploads.
 
-    Shows the progress; ^C ends only the display.
+    Shows the progress; ^C stops the display, not the job.
 
     Parameters
     ----------
@@ -46,7 +46,7 @@ def reprocess(
 def delete(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = False) -> int:
     """Delete photos with all their files, after a confirmation.
 
-    The words of --q also match what labels are called in Spanish: --q pie has stone walls (piedra).
+    --q also matches the Spanish names of labels: --q pie finds stone walls (piedra).
 
     Parameters
     ----------
@@ -59,7 +59,7 @@ def delete(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = Fals
 
 
 def archive(*terms: _Terms, missing: Flag = False, url: Url = None, json: Json = False) -> int:
-    """Complete an archive that was switched on later.
+    """Backfill an archive that was enabled later.
 
     Parameters
     ----------
@@ -73,7 +73,7 @@ def archive(*terms: _Terms, missing: Flag = False, url: Url = None, json: Json =
     return run_job("archive", terms, **service(url), as_json=json)
 
 
-jobs = App(name="jobs", help="List the work on many photos, or pause, resume and stop it.")
+jobs = App(name="jobs", help="List, pause, resume or stop bulk jobs.")
 
 
 @jobs.default
@@ -91,18 +91,18 @@ def _change(job_id: str, state: str, url: str | None) -> int:
 
 
 @jobs.command(name="pause")
-def jobs_pause(id: _Id, *, url: Url = None) -> int:  # noqa: A002  # shown
-    """Begin no more photos of a job until it is resumed."""
+def jobs_pause(id: _Id, *, url: Url = None) -> int:  # noqa: A002  # in --help
+    """Pause a job: it starts no more photos until it is resumed."""
     return _change(id, "paused", url)
 
 
 @jobs.command(name="resume")
-def jobs_resume(id: _Id, *, url: Url = None) -> int:  # noqa: A002  # shown
-    """Let a paused job go on, or one that has stopped by itself."""
+def jobs_resume(id: _Id, *, url: Url = None) -> int:  # noqa: A002  # in --help
+    """Resume a job that was paused or has stopped by itself."""
     return _change(id, "running", url)
 
 
 @jobs.command(name="stop")
-def jobs_stop(id: _Id, *, url: Url = None) -> int:  # noqa: A002  # shown
-    """End a job for good; photos that it has not begun stay as they are."""
+def jobs_stop(id: _Id, *, url: Url = None) -> int:  # noqa: A002  # in --help
+    """Stop a job permanently; photos that it has not started are left unchanged."""
     return _change(id, "stopped", url)

@@ -1,1 +1,1 @@
-"""The larger commands, for people who run the service."""
+"""The implementation of the larger commands."""

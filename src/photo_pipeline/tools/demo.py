@@ -1,4 +1,4 @@
-"""Run the whole pipeline in one process, with private servers."""
+"""Run the whole pipeline in one process, with embedded servers."""
 
 import asyncio
 import shlex
@@ -19,20 +19,20 @@ from photo_pipeline.tools.client.submit import submit
 from photo_pipeline.tools.embedded.servers import embedded_servers
 
 SAMPLES: Final = Path(__file__).parents[1] / "samples"
-ADDRESSES: Final = "servers.env"
-"""A file in the data folder, for other processes that want to use the private servers."""
+ENV_FILE: Final = "servers.env"
+"""A file in the data folder with the URLs of the embedded servers, for other processes."""
 
 
 async def run_embedded(roles: Sequence[str], settings: Settings, data: Path) -> None:
-    """Run *roles* with private servers until a signal."""
+    """Run *roles* with embedded servers until a signal."""
     with stop_on_signals() as stop:
-        async with _private_servers(settings, data) as private:
+        async with _with_embedded_servers(settings, data) as embedded:
 
             def on_ready(url: str | None) -> None:
-                _write_addresses(private, data, url)
+                _write_env_file(embedded, data, url)
                 _print(f"ready: {url}" if url else "ready")
 
-            await run_roles(roles, private, stop, on_ready=on_ready)
+            await run_roles(roles, embedded, stop, on_ready=on_ready)
 
 
 async def run_demo(
@@ -50,10 +50,10 @@ async def run_demo(
     roles = expand_roles("all", installed_subscribers(settings.broker))
     print("starting RabbitMQ, MongoDB and the pipeline", file=sys.stderr)  # noqa: T201
     with stop_on_signals() as stop:
-        async with _private_servers(settings, data) as private:
+        async with _with_embedded_servers(settings, data) as embedded:
             ready: asyncio.Future[str | None] = asyncio.get_running_loop().create_future()
             running = asyncio.create_task(
-                run_roles(roles, private, stop, on_ready=ready.set_result)
+                run_roles(roles, embedded, stop, on_ready=ready.set_result)
             )
             try:
                 running.add_done_callback(lambda _: ready.cancel())
@@ -64,7 +64,7 @@ async def run_demo(
                     headers = settings.access.key_headers
                     status = await submit(paths, url=url, again=again, headers=headers)
                     if keep_serving and not stop.is_set():
-                        _write_addresses(private, data, url)
+                        _write_env_file(embedded, data, url)
                         _print(f"serving on {url}, API documentation on {url}/docs; stop with ^C")
                         _print(f"see the photos in a browser: {url}")
                         await stop.wait()
@@ -82,8 +82,8 @@ def _check_paths(paths: Sequence[Path]) -> None:
 
 
 @asynccontextmanager
-async def _private_servers(settings: Settings, data: Path) -> AsyncIterator[Settings]:
-    """Run private servers; yield *settings* with them and with a photo folder below *data*."""
+async def _with_embedded_servers(settings: Settings, data: Path) -> AsyncIterator[Settings]:
+    """Run embedded servers; yield *settings* with their URLs and a photo folder in *data*."""
     async with embedded_servers(data, settings.process.embedded_port) as servers:
         photos = (data.resolve() / "photos").as_uri()  # noqa: ASYNC240  # once, at the start
         urls = {"mongo_url": servers.mongo_url, "storage_url": photos}
@@ -94,10 +94,10 @@ async def _private_servers(settings: Settings, data: Path) -> AsyncIterator[Sett
                 store=settings.store.model_copy(update=urls),
             )
         finally:
-            (data / ADDRESSES).unlink(missing_ok=True)  # likewise
+            (data / ENV_FILE).unlink(missing_ok=True)  # likewise
 
 
-def _write_addresses(settings: Settings, data: Path, url: str | None) -> None:
+def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:
     """Write the settings with which other processes find the servers, and print where."""
     values = {
         "PHOTO_AMQP_URL": settings.broker.amqp_url,
@@ -106,7 +106,7 @@ def _write_addresses(settings: Settings, data: Path, url: str | None) -> None:
         "PHOTO_TOPOLOGY_PREFIX": settings.broker.topology_prefix,
         "PHOTO_URL": url,
     }
-    file = data / ADDRESSES
+    file = data / ENV_FILE
     file.unlink(missing_ok=True)
     file.touch(mode=0o600)  # the URL of RabbitMQ contains its password
     file.write_text(

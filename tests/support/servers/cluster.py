@@ -115,7 +115,7 @@ def _node(scripts: Path, folder: Path, ports: Sequence[int], host: str, secret: 
             "RABBITMQ_NODE_IP_ADDRESS": host,
             key: arguments.replace(LOOPBACK.replace(".", ","), host.replace(".", ",")),
         },
-        answers=functools.partial(rabbitmq_node.speaks_amqp, host, ports[0]),
+        probe=functools.partial(rabbitmq_node.speaks_amqp, host, ports[0]),
     )
 
 

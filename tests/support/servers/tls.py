@@ -104,7 +104,7 @@ ssl_options.keyfile = {certificates.folder}/tls.key
     return replace(
         launch,
         url=launch.url.replace("amqp://", "amqps://"),
-        answers=functools.partial(_accepts_connections, ports[0]),
+        probe=functools.partial(_accepts_connections, ports[0]),
     )
 
 

@@ -50,7 +50,7 @@ async def check_probes(settings: Settings) -> Finding:
 
 
 async def _defaults(settings: Settings, database: Database) -> Defaults:
-    """Return the defaults that hold, without a record of it in *database*."""
+    """Return the effective defaults, without recording them in *database*."""
     strict = settings.access.strict_defaults
     if strict is None:
         with suppress(StoreUnavailableError), mongo_errors():

@@ -1,4 +1,4 @@
-"""What a check has found."""
+"""The result of a check."""
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -6,7 +6,7 @@ from enum import StrEnum
 
 
 class Verdict(StrEnum):
-    """OK; a WARNING, with which roles become ready all the same; or FAILED."""
+    """The severity of a finding; a WARNING does not keep roles from becoming ready."""
 
     OK = "ok"
     WARNING = "warning"
@@ -17,7 +17,7 @@ class Verdict(StrEnum):
 class Finding:
     """The result of a check in one line, and how to correct it.
 
-    ``lasting`` says that waiting does not help.
+    ``lasting`` means that waiting does not help.
     """
 
     verdict: Verdict
@@ -27,17 +27,17 @@ class Finding:
 
 
 def ok(text: str) -> Finding:
-    """Return that something works."""
+    """Return a finding for something that works."""
     return Finding(Verdict.OK, text)
 
 
 def warning(text: str, remedy: str) -> Finding:
-    """Return what works, but not as it should."""
+    """Return a finding for something that works, but needs attention."""
     return Finding(Verdict.WARNING, text, remedy)
 
 
 def failed(text: str, remedy: str, *, lasting: bool = False) -> Finding:
-    """Return why a role would not become ready."""
+    """Return a finding that keeps a role from becoming ready."""
     return Finding(Verdict.FAILED, text, remedy, lasting)
 
 

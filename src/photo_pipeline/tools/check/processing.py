@@ -18,7 +18,7 @@ from photo_pipeline.worker.sandbox.executor import sandbox
 
 
 async def check_presets(settings: Settings) -> Finding:
-    """Read all presets, and find those that need a missing detector or blur in vain."""
+    """Read all presets; warn of a missing detector, or a blurred copy that is withheld."""
     plans = read_plans(settings)
     names = [preset.name for preset in plans.presets]
     for preset in plans.presets:
@@ -36,7 +36,7 @@ async def check_presets(settings: Settings) -> Finding:
 
 
 async def check_formats(settings: HttpSettings) -> Finding:
-    """Name the formats that uploads must not have."""
+    """List the formats that the API refuses."""
     titles = (FORMATS[name].title for name in sorted(refused_formats(settings)))
     return ok(f"uploads are refused in {', '.join(titles)}")
 
@@ -60,7 +60,7 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
 
 
 async def check_certificate(settings: SigningSettings) -> Finding:
-    """Read certificate and key as a worker does, and see how long they are valid."""
+    """Load certificate and key as a worker does, and check the expiry date."""
     try:
         signer = open_signer(settings.c2pa_chain_file, settings.c2pa_key_file)
     except SettingsError as error:

@@ -1,4 +1,4 @@
-"""Print settings and findings for people, or as JSON."""
+"""Print settings and findings as text or JSON."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict
@@ -45,7 +45,7 @@ class Report:
             print_parts(self._console, table, Text())
 
     def waiting(self, subject: str, finding: Finding) -> None:
-        """Say at once, on standard error, what the command waits for."""
+        """Print at once, on standard error, what the command waits for."""
         print_message(standard_error(), f"waiting for {subject}: {finding.text}")
 
     def finding(self, subject: str, finding: Finding) -> None:

@@ -102,7 +102,7 @@ async def _find(check: Check, stop: asyncio.Event, on_wait: Callable[[Finding], 
 async def _try(check: Check) -> Finding:
     try:
         return await check()
-    except SetupError as error:  # which says what to change
+    except SetupError as error:  # its message includes the remedy
         return failed("; ".join(error.message.splitlines()), "", lasting=True)
-    except Exception as error:  # noqa: BLE001  # the other checks go on
+    except Exception as error:  # noqa: BLE001  # the other checks continue
         return failed(f"{type(error).__name__}: {error}", "report this as a bug")

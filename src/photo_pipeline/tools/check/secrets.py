@@ -24,6 +24,6 @@ def _hide_parameter(found: re.Match[str]) -> str:
     return f"{name}={HIDDEN if is_secret else value}"
 
 
-def place(url: str) -> str:
+def hosts_of(url: str) -> str:
     """Return only the hosts of *url*."""
     return url.partition("://")[2].partition("/")[0].rpartition("@")[2]

@@ -12,9 +12,9 @@ from photo_pipeline.settings import BrokerSettings, StoreSettings, each_host
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.inspection import inspect_database
 from photo_pipeline.tools.check.finding import Finding, failed, ok, warning
-from photo_pipeline.tools.check.secrets import place
+from photo_pipeline.tools.check.secrets import hosts_of
 
-# Each series gets corrections only until the next one is released.
+# Each release series gets fixes only until the next one is released.
 SUPPORTED_RABBITMQ: Final = (4, 2)
 SUPPORTED_MONGODB: Final = (7, 0)
 
@@ -70,7 +70,7 @@ def _connection(server: str, variable: str) -> Sequence[_Remedy]:
 
 
 async def check_rabbitmq(settings: BrokerSettings, *, optional: bool = False) -> Finding:
-    """Try every node of PHOTO_AMQP_URL; one that answers is sufficient.
+    """Try every node of PHOTO_AMQP_URL; one that responds is sufficient.
 
     *optional*: the roles become ready without RabbitMQ.
     """
@@ -86,7 +86,7 @@ async def check_rabbitmq(settings: BrokerSettings, *, optional: bool = False) ->
         try:
             states.append(await inspect_broker(url, topology))
         except BrokerUnavailableError as error:
-            errors[f"{place(url)}: {error.message}"] = _find(remedies, error.message)
+            errors[f"{hosts_of(url)}: {error.message}"] = _find(remedies, error.message)
     remedy = next((remedy.text for remedy in errors.values()), "")
     if not states and optional:
         return warning(f"{'; '.join(errors)}; photos are accepted, but wait", remedy)
@@ -94,7 +94,7 @@ async def check_rabbitmq(settings: BrokerSettings, *, optional: bool = False) ->
         lasting = all(remedy.lasting for remedy in errors.values())
         return failed("; ".join(errors), remedy, lasting=lasting)
     state = states[0]
-    text = f"{state.version} at {place(settings.amqp_url)}"
+    text = f"{state.version} at {hosts_of(settings.amqp_url)}"
     text += "; the roles will declare the queues" if state.missing else "; the queues are there"
     if errors:
         return warning(f"{text}; but {'; '.join(errors)}", remedy)
@@ -105,7 +105,7 @@ async def check_rabbitmq(settings: BrokerSettings, *, optional: bool = False) ->
 
 async def check_mongodb(settings: StoreSettings) -> Finding:
     """Read and write as a role does, and report the replica set."""
-    where = place(settings.mongo_url)
+    where = hosts_of(settings.mongo_url)
     try:
         async with open_database(settings.mongo_url) as database:
             state = await inspect_database(database)

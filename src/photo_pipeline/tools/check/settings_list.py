@@ -1,4 +1,4 @@
-"""List the settings in force, and where each came from."""
+"""List the effective settings and their sources."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -7,19 +7,19 @@ from typing import Any, Final
 from pydantic import SecretStr
 
 from photo_pipeline.settings import PREFIX, SECTIONS, Settings
-from photo_pipeline.tools.check.secrets import HIDDEN, hide_secrets, place
+from photo_pipeline.tools.check.secrets import HIDDEN, hide_secrets, hosts_of
 
 DEFAULT: Final = "default"
 
-_HASHES: Final = "api_keys"  # of keys: no secrets, but of no use to a reader either
-_WEB_ADDRESSES: Final = "webhook_urls"  # their paths may be secrets
+_HASHES: Final = "api_keys"  # key hashes: not secret, but of no use to a reader
+_WEBHOOK_URLS: Final = "webhook_urls"  # their paths may be secrets
 
-_WORDS: Final = {"None": "not set", "()": "not set", "True": "yes", "False": "no"}
+_DISPLAY_VALUES: Final = {"None": "not set", "()": "not set", "True": "yes", "False": "no"}
 
 
 @dataclass(frozen=True, slots=True)
 class Setting:
-    """A setting as text for people."""
+    """A setting, formatted for display."""
 
     variable: str
     value: str
@@ -27,7 +27,7 @@ class Setting:
 
 
 def list_settings(settings: Settings, sources: Mapping[str, str]) -> Iterator[Setting]:
-    """Yield every setting, without secrets; *sources* are those that are no defaults."""
+    """Yield every setting, without secrets; *sources* covers those that are not defaults."""
     for section in SECTIONS:
         for name, value in getattr(settings, section):
             yield Setting(
@@ -40,17 +40,17 @@ def _describe(name: str, value: Any) -> str:
         return ", ".join(_describe(name, each) for each in value)
     if isinstance(value, SecretStr) or (value and name == _HASHES):
         return HIDDEN
-    if name == _WEB_ADDRESSES and value:
-        return f"{value.partition(':')[0]}://{place(value)}/{HIDDEN}"
+    if name == _WEBHOOK_URLS and value:
+        return f"{value.partition(':')[0]}://{hosts_of(value)}/{HIDDEN}"
     if isinstance(value, float):
         return f"{value:g}"
     if name.endswith("_bytes"):
         return _in_units(value)
-    return _WORDS.get(repr(value)) or hide_secrets(str(value)) or "empty"
+    return _DISPLAY_VALUES.get(repr(value)) or hide_secrets(str(value)) or "empty"
 
 
 def _in_units(count: int) -> str:
-    """Return bytes as people type them, ``100MiB``, if no digit is lost."""
+    """Format *count* bytes with a unit, such as ``100MiB``, if that is exact."""
     for unit, size in (("GiB", 1024**3), ("MiB", 1024**2)):
         if count and count % size == 0:
             return f"{count // size}{unit}"

@@ -24,7 +24,7 @@ from photo_pipeline.tools.check.finding import Finding, Verdict, failed, ok, war
 
 GB: Final = 10**9
 COMPARED: Final = 20  # photos
-SETTLED: Final = timedelta(minutes=10)  # after which a new photo is in the archive as a rule
+SETTLED: Final = timedelta(minutes=10)  # a photo of this age is normally archived
 UNLIMITED: Final = 10**18  # bytes; S3 reports more
 
 
@@ -114,8 +114,8 @@ async def _try_to_write(blobs: Blobs) -> int:
 
 
 def _writable(url: str, free_bytes: int) -> str:
-    room = "" if free_bytes > UNLIMITED else f", {free_bytes / GB:,.0f} GB free"
-    return f"{url}: writable{room}"
+    free = "" if free_bytes > UNLIMITED else f", {free_bytes / GB:,.0f} GB free"
+    return f"{url}: writable{free}"
 
 
 def _remedy(variable: str, url: str) -> str:

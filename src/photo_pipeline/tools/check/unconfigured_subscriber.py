@@ -1,4 +1,4 @@
-"""Find a subscriber's setting that is missing here, but not elsewhere."""
+"""Detect a subscriber's setting that other processes have but this one lacks."""
 
 from contextlib import suppress
 

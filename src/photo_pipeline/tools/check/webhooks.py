@@ -1,4 +1,4 @@
-"""Check the addresses of webhooks, without connecting to their receivers."""
+"""Check the webhook URLs, without connecting to their receivers."""
 
 import asyncio
 import socket
@@ -6,13 +6,13 @@ from urllib.parse import urlsplit
 
 from photo_pipeline.settings import NotifySettings
 from photo_pipeline.tools.check.finding import Finding, failed, ok, warning
-from photo_pipeline.tools.check.secrets import place
+from photo_pipeline.tools.check.secrets import hosts_of
 from photo_pipeline.webhooks.addresses import may_be_reached
 from photo_pipeline.webhooks.signing import KEY_PREFIX, RECIPE, is_plain, signing_keys
 
 
 async def check_webhooks(settings: NotifySettings) -> Finding:
-    """Look up every receiver, and compare its addresses with what webhooks may reach."""
+    """Resolve every receiver, and check that webhooks may reach its IP addresses."""
     if not settings.webhook_urls or settings.webhook_secret is None:
         return ok("off, because PHOTO_WEBHOOK_URLS is not set")
     secret = settings.webhook_secret.get_secret_value()
@@ -22,27 +22,27 @@ async def check_webhooks(settings: NotifySettings) -> Finding:
         return failed(f"PHOTO_WEBHOOK_SECRET: {error}", _NEW_SECRET, lasting=True)
     for url in settings.webhook_urls:
         try:
-            addresses = await _look_up(url)
+            addresses = await _resolve(url)
         except OSError as error:
             return warning(
-                f"{place(url)}: {error.strerror}", "correct PHOTO_WEBHOOK_URLS, or the DNS"
+                f"{hosts_of(url)}: {error.strerror}", "correct PHOTO_WEBHOOK_URLS, or the DNS"
             )
         for address in addresses:
             if not may_be_reached(address, settings.webhook_allowed_networks):
                 return warning(
-                    f"{place(url)} leads to {address}, which is not a public address",
+                    f"{hosts_of(url)} leads to {address}, which is not a public address",
                     "allow it with PHOTO_WEBHOOK_ALLOWED_NETWORKS",
                 )
     if is_plain(secret):
         return warning("libraries of Standard Webhooks refuse a secret in plain text", _NEW_SECRET)
-    places = ", ".join(dict.fromkeys(map(place, settings.webhook_urls)))
-    return ok(f"{places}: allowed addresses; receivers are not called")
+    hosts = ", ".join(dict.fromkeys(map(hosts_of, settings.webhook_urls)))
+    return ok(f"{hosts}: allowed addresses; receivers are not called")
 
 
 _NEW_SECRET = f'PHOTO_WEBHOOK_SECRET="{KEY_PREFIX}$({RECIPE})"'
 
 
-async def _look_up(url: str) -> list[str]:
+async def _resolve(url: str) -> list[str]:
     """Return the IP addresses of the receiver at *url*."""
     parts = urlsplit(url)
     found = await asyncio.get_running_loop().getaddrinfo(

@@ -13,7 +13,7 @@ from photo_pipeline.tools.client.errors import BusyError, RefusedError, Unexpect
 from photo_pipeline.tools.client.service import Service
 from photo_pipeline.tools.client.sources import Source, short_hash
 
-_MAX_ITEMS: Final = "200"  # photos with the same bytes, the longest page
+_MAX_ITEMS: Final = "200"  # photos with the same bytes; the API's maximum page size
 
 
 class UploadedPhotos:
@@ -47,18 +47,18 @@ class UploadedPhotos:
         if not self._can_search:
             return None
         try:
-            answer = await service.call(
+            page = await service.call(
                 "GET", "photos", query={"sha256": sha256, "limit": _MAX_ITEMS}
             )
         except BusyError:
             raise
-        except (RefusedError, UnexpectedAnswerError):  # earlier releases do not know this search
+        except (RefusedError, UnexpectedAnswerError):  # earlier releases lack this filter
             self._can_search = False
             return None
         folder = plain_folder(given.get("folder", ""))
         same_folder = _overlap if source.derived_folder or not folder else operator.eq
         stored_names = {plain_name(decode_file_name(printable(name))) for name in names}
-        for photo in answer.get("items", ()):
+        for photo in page.get("items", ()):
             if (
                 photo["filename"] in stored_names
                 and find_word(given["preset"], [photo["preset"]])
@@ -72,7 +72,7 @@ class UploadedPhotos:
 
 
 def _overlap(one: str | None, other: str | None) -> bool:
-    """Return whether two paths can be the same folder, if they begin at different ones."""
+    """Return whether two relative paths with different roots can name the same folder."""
     short, long = sorted((f"/{one or ''}", f"/{other or ''}"), key=len)
     return short == "/" or long.endswith(short)
 

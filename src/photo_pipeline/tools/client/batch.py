@@ -1,4 +1,4 @@
-"""Upload many photos concurrently and follow them, with as much memory for a million as for one."""
+"""Upload many photos concurrently and follow them, in constant memory."""
 
 import asyncio
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
@@ -26,9 +26,9 @@ from photo_pipeline.tools.client.upload import (
     upload,
 )
 
-CONCURRENCY: Final = 4  # concurrent uploads: they fill a line and do not overload a small service
-FOLLOWED: Final = 50  # photos at a time; the others can wait, because their outcomes stay
-MAX_ACCEPTED: Final = 10_000  # photos without an outcome; before more are uploaded, some must end
+CONCURRENCY: Final = 4  # enough uploads to saturate a link without overloading a small service
+FOLLOWED: Final = 50  # photos polled at a time; the others can wait, because outcomes are stored
+MAX_ACCEPTED: Final = 10_000  # accepted photos without an outcome; at this limit uploads pause
 
 _LOST: Final = "this service does not have some photos of earlier commands: they are uploaded again"
 
@@ -76,7 +76,7 @@ async def submit_all(
 
 
 def new_series() -> str:
-    """Return a name that no other series of uploads has."""
+    """Return a unique name for a series of uploads."""
     return uuid4().hex
 
 
@@ -93,11 +93,11 @@ async def submit_each(
 ) -> int:
     """Submit *sources* as they come, and pass each result to *emit* as soon as it is known.
 
-    When *stop* is set, the photos in progress are INTERRUPTED. Return the number of sources that
-    were begun until then. Raises UnreachableError when the service does not respond at all, and
-    JournalError when the journal cannot be written.
+    When *stop* is set, the photos in progress are INTERRUPTED. Return the number of sources started
+    until then. Raises UnreachableError when the service does not respond at all, and JournalError
+    when the journal cannot be written.
     """
-    begun = _Begun(iter(sources))
+    started = _Started(iter(sources))
 
     async def work() -> None:
         async with connected(url, headers) as service, open_fetcher() as fetcher:
@@ -105,7 +105,7 @@ async def submit_each(
                 service=service,
                 fetcher=fetcher,
                 order=await _with_preset(service, order),
-                begun=begun,
+                started=started,
                 emit=emit,
                 watch=watch,
                 uploads=asyncio.Semaphore(max(1, concurrency)),
@@ -114,14 +114,14 @@ async def submit_each(
             await batch.run(max(1, concurrency))
 
     await _run_until(stop or asyncio.Event(), work())
-    for index, result in begun.results.items():
+    for index, result in started.results.items():
         emit(index, result)
-    return begun.count
+    return started.count
 
 
 @dataclass(slots=True)
-class _Begun:
-    """The sources that were begun; ``results`` has those in progress."""
+class _Started:
+    """The sources started so far; ``results`` has those in progress."""
 
     sources: Iterator[Source]
     count: int = 0
@@ -129,7 +129,7 @@ class _Begun:
     _reading: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     async def next(self) -> tuple[int, Source] | None:
-        """Begin the next source; return None if there is no other."""
+        """Start the next source; return None if there is none."""
         async with self._reading:
             # In a thread, because it may read folders, a pipe or the list of a bucket.
             source = await asyncio.to_thread(next, self.sources, None)
@@ -145,7 +145,7 @@ class _Batch:
     service: Service
     fetcher: Fetcher
     order: Order
-    begun: _Begun
+    started: _Started
     emit: Emit
     watch: Watch | None
     uploads: asyncio.Semaphore
@@ -153,8 +153,8 @@ class _Batch:
     accepted: asyncio.Queue[tuple[int, Source, Uploaded] | None] = field(
         default_factory=lambda: asyncio.Queue(MAX_ACCEPTED)
     )
-    uploaders: int = 0  # that are at work
-    outage: UnreachableError | None = None  # set when the service has gone and not come back
+    uploaders: int = 0  # still running
+    outage: UnreachableError | None = None  # set when the service stays unavailable
 
     async def run(self, concurrency: int) -> None:
         self.uploaders = concurrency
@@ -168,9 +168,9 @@ class _Batch:
             await asyncio.gather(*tasks, return_exceptions=True)
 
     async def _upload_all(self) -> None:
-        """Upload one source after another; at the end, let those who follow photos end too."""
-        while begun := await self.begun.next():
-            index, source = begun
+        """Upload one source after another; the last uploader to finish stops the followers."""
+        while started := await self.started.next():
+            index, source = started
             uploaded = await self._upload(index, source)
             if isinstance(uploaded, SubmitResult):
                 self._end(index, uploaded)
@@ -193,7 +193,7 @@ class _Batch:
             self._end(index, await self._follow(index, source, uploaded))
 
     def _end(self, index: int, result: SubmitResult) -> None:
-        del self.begun.results[index]
+        del self.started.results[index]
         self.emit(index, result)
 
     def _report(self, index: int, progress: Progress) -> None:
@@ -214,7 +214,7 @@ class _Batch:
                 break
             if is_lost:
                 report(Progress(notice=_LOST))
-            elif self.order.journal is not None:  # what was deleted since stays deleted
+            elif self.order.journal is not None:  # a photo that was deleted since stays deleted
                 return replace(result, status=Ending.KNOWN, error=None)
             again = await self._upload(index, source, deleted=uploaded.photo_id)
             if isinstance(again, SubmitResult):
@@ -238,7 +238,7 @@ class _Batch:
             )
             if isinstance(uploaded, Uploaded):
                 accepted = SubmitResult(file=source.shown, photo_id=uploaded.photo_id)
-                self.begun.results[index] = accepted
+                self.started.results[index] = accepted
             else:
                 await self._detect_outage(uploaded)
         return uploaded
@@ -253,14 +253,14 @@ class _Batch:
 
 
 async def _with_preset(service: Service, order: Order) -> Order:
-    """Add the version of the preset, and write its name as the service does.
+    """Add the preset's version to *order*, and spell its name as the service does.
 
-    The default preset gets no name. So a repeated command finds its photos, however it names the
-    preset. An unknown preset stays as it is, because the uploads will say what is wrong.
+    The default preset is left unnamed, so that a repeated command finds its photos however it names
+    the preset. An unknown preset is left unchanged: the uploads will report the error.
     """
     try:
-        answer = await service.call("GET", "presets")
-        presets = {each["name"]: each for each in answer["presets"]}
+        response = await service.call("GET", "presets")
+        presets = {each["name"]: each for each in response["presets"]}
     except (RefusedError, UnexpectedAnswerError, KeyError):
         return order
     fields = dict(order.fields)

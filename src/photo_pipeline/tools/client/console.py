@@ -15,7 +15,7 @@ from rich.table import Table
 from rich.text import Text
 
 _UNLIMITED: Final = 10_000  # columns; only a terminal has a right margin
-_ID_WIDTH: Final = 36  # of a UUID, which is never folded
+_ID_WIDTH: Final = 36  # a UUID, which is never folded
 _OTHER_WIDTH: Final = 52  # preferred width of all but the first column of a stacked table
 
 Line = Sequence[Sequence[Text]]
@@ -80,13 +80,13 @@ def stacked_table(console: Console, lines: Sequence[Line]) -> Table:
 
 
 def print_table(console: Console, *rows: Sequence[Sequence[str]]) -> None:
-    """Print rows of groups of cells, that of the titles first."""
+    """Print rows of cell groups; the first row is the header."""
     lines = [[[Text(printable(cell)) for cell in group] for group in row] for row in rows]
     print_parts(console, stacked_table(console, lines))
 
 
 def minute(time: str) -> str:
-    """Return a time of the API as tables show it, such as ``2026-12-24 18:30``, in UTC."""
+    """Format an API timestamp for a table, such as ``2026-12-24 18:30``, in UTC."""
     return datetime.fromisoformat(time).strftime("%Y-%m-%d %H:%M")
 
 

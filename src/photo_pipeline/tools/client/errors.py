@@ -36,8 +36,8 @@ class UnreachableError(RetryableError):
         return f"cannot reach {url}: {self.message}; start the service, or set PHOTO_URL"
 
 
-class WrongAddressError(UnreachableError):
-    """There can be no service at this address."""
+class InvalidUrlError(UnreachableError):
+    """The URL cannot lead to a service."""
 
     def explained(self, url: str) -> str:
         """Return the message without the advice to start the service."""
@@ -45,13 +45,13 @@ class WrongAddressError(UnreachableError):
 
 
 class JournalError(PermanentError):
-    """The journal cannot be written, so that no later command could go on."""
+    """The journal cannot be written, so a later command could not resume."""
 
     code = "unwritable_journal"
 
 
 class UnexpectedAnswerError(PermanentError):
-    """The response does not come from this kind of service."""
+    """The response does not come from a photo pipeline."""
 
     code = "unexpected_answer"
 
@@ -67,7 +67,7 @@ class RefusedError(PermanentError):
 
 
 class BusyError(RefusedError):
-    """The service asks for another try later, after ``retry_after_s`` if known."""
+    """The service asks the client to retry, after ``retry_after_s`` if known."""
 
     code = "busy"
     retryable = True
@@ -83,7 +83,7 @@ def refusal(
     """Return the error for an unsuccessful response (problem details: RFC 9457)."""
     location = headers.get(hdrs.LOCATION)
     if location is not None and status in REDIRECTS:
-        return UnexpectedAnswerError(f"redirected to {location}: use that address")
+        return UnexpectedAnswerError(f"redirected to {location}: use that URL")
     code, message = _problem(status, body)
     if status == HTTPStatus.UNAUTHORIZED:
         message += "; check PHOTO_API_KEY"
@@ -112,11 +112,11 @@ def connection_error(error: Exception) -> UnreachableError:  # noqa: PLR0911  # 
         case TimeoutError():
             return UnreachableError("no response in time")
         case aiohttp.ClientConnectorDNSError():
-            return WrongAddressError(f"unknown host {error.host}")
+            return InvalidUrlError(f"unknown host {error.host}")
         case aiohttp.ClientSSLError():
-            return WrongAddressError(plain_reason(str(error)))
+            return InvalidUrlError(plain_reason(str(error)))
         case aiohttp.InvalidURL():
-            return WrongAddressError(str(error))
+            return InvalidUrlError(str(error))
         case aiohttp.ClientOSError(errno=int(number)) if number > 0:
             return UnreachableError(os.strerror(number).lower())
         case aiohttp.ClientConnectorError():

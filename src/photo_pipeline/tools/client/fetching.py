@@ -1,4 +1,4 @@
-"""Fetch photos from their addresses, so that the service itself never calls foreign ones."""
+"""Download photos from their URLs, so that the service itself never requests foreign URLs."""
 
 import asyncio
 import re
@@ -31,18 +31,18 @@ from photo_pipeline.tools.client.sources import Source
 if TYPE_CHECKING:
     from photo_pipeline.storage.backends import Bucket
 
-MAX_BYTES: Final = 100 * MIB  # as the service takes by default
+MAX_BYTES: Final = 100 * MIB  # the service's default limit
 PAUSE_S: Final = 2.0
 MAX_PAUSES: Final = 8  # for one URL; other downloads may use up the host's limit first
 MAX_REDIRECTS: Final = 10
 MAX_HEADER_BYTES: Final = 128 * 1024  # cookies and security policies exceed aiohttp's 8190
 _SERVER_ERRORS: Final = 500
-_PAGES: Final = ("text/html", "application/xhtml+xml")
+_HTML_TYPES: Final = ("text/html", "application/xhtml+xml")
 _FILE_NAME: Final = re.compile(r'\bfilename\s*=\s*"?([^";]+)', re.IGNORECASE)
 
 
 class FetchError(PermanentError):
-    """There is no photo at the address. After ``wait_s`` there may be one."""
+    """The URL has no photo. With ``wait_s``, a retry after that delay may succeed."""
 
     code = "no_photo_at_address"
 
@@ -52,7 +52,7 @@ class FetchError(PermanentError):
 
 
 class LocalFile(NamedTuple):
-    """A file of this machine, and the file name of its photo.
+    """A local file, and the file name of its photo.
 
     Earlier releases may have given the photo one of the ``other_names``.
     """
@@ -74,36 +74,36 @@ class Fetcher:
     async def fetched(
         self, source: Source, report: Report = lambda _: None
     ) -> AsyncIterator[LocalFile]:
-        """Yield the file of *source*, a temporary one if it has an address, and its name.
+        """Yield the file of *source* and its name; for a URL, a temporary file.
 
         Raises FetchError.
         """
-        if isinstance(source.place, Path):
-            yield LocalFile(source.place, source.filename or source.place.name)
+        if isinstance(source.location, Path):
+            yield LocalFile(source.location, source.filename or source.location.name)
             return
-        is_object = source.place.startswith("s3:")
-        fetch = self._fetch_object if is_object else partial(self._fetch_page, report=report)
+        is_object = source.location.startswith("s3:")
+        fetch = self._fetch_object if is_object else partial(self._fetch_http, report=report)
         with tempfile.NamedTemporaryFile(prefix="photo-pipeline-") as file:
             try:
-                names = await fetch(source.place, file)
+                names = await fetch(source.location, file)
             except FetchError as error:
                 if error.wait_s is None:
                     raise
                 await asyncio.sleep(error.wait_s)
                 file.truncate(file.seek(0))
-                names = await fetch(source.place, file)  # the second and last try
+                names = await fetch(source.location, file)  # the second and last try
             file.flush()
             name, *others = [source.filename] if source.filename else names
             yield LocalFile(Path(file.name), name, others)
 
-    async def _fetch_page(self, address: str, file: IO[bytes], report: Report) -> Sequence[str]:
+    async def _fetch_http(self, url: str, file: IO[bytes], report: Report) -> Sequence[str]:
         """Write the response of a web server to *file*; return the names of the photo."""
         try:
-            async with await self._follow_redirects(request_url(address), report) as response:
+            async with await self._follow_redirects(request_url(url), report) as response:
                 if response.status != HTTPStatus.OK:
                     wait_s = PAUSE_S if _is_temporary(response) else None
                     raise FetchError(f"{response.status} {response.reason}", wait_s)
-                if response.content_type in _PAGES:
+                if response.content_type in _HTML_TYPES:
                     raise FetchError("a web page, no photo")
                 await _write(response.content.iter_chunked(CHUNK_BYTES), file)
                 return _names(response)
@@ -143,11 +143,11 @@ class Fetcher:
             report(Progress(phase=Phase.THROTTLED, notice=notice))
         raise FetchError(f"{host} has asked for a pause {MAX_PAUSES} times")
 
-    async def _fetch_object(self, address: str, file: IO[bytes]) -> Sequence[str]:
+    async def _fetch_object(self, source_url: str, file: IO[bytes]) -> Sequence[str]:
         """Write an object in S3 to *file*; return its name."""
         try:
             missing = []
-            for url in S3Url.parse_source(address):
+            for url in S3Url.parse_source(source_url):
                 try:
                     await _write(self.bucket(url).stream(url.folder), file)
                 except MissingBlobError as error:
@@ -155,14 +155,14 @@ class Fetcher:
                 else:
                     return [PurePosixPath(url.folder).name]
         except ValueError as error:
-            raise FetchError(f"the address {error}") from error
+            raise FetchError(f"the URL {error}") from error
         except PhotoPipelineError as error:
             raise FetchError(error.message, PAUSE_S if error.retryable else None) from error
         raise FetchError(missing[0].message)
 
     def bucket(self, url: S3Url) -> "Bucket":
         """Return the bucket of *url*. Raises SettingsError if there are no credentials."""
-        from photo_pipeline.storage.backends import open_bucket  # noqa: PLC0415  # others do without
+        from photo_pipeline.storage.backends import open_bucket  # noqa: PLC0415  # only S3 needs it
 
         own = replace(url, folder="")
         if own not in self.buckets:
@@ -201,12 +201,12 @@ async def _write(chunks: AsyncIterator[bytes], file: IO[bytes]) -> None:
             raise FetchError(f"larger than {MAX_BYTES // MIB} MiB")
         await asyncio.to_thread(file.write, chunk)
     if not size:
-        raise FetchError("an empty answer", PAUSE_S)
+        raise FetchError("an empty response", PAUSE_S)
 
 
 @asynccontextmanager
 async def open_fetcher() -> AsyncIterator[Fetcher]:
-    """Yield a fetcher. It uses the proxy of the environment, and no key of the service."""
+    """Yield a fetcher. It uses the environment's proxy, and never sends the API key."""
     timeout = aiohttp.ClientTimeout(total=None, sock_connect=CONNECT_S, sock_read=RESPONSE_S)
     async with aiohttp.ClientSession(
         timeout=timeout,

@@ -16,14 +16,14 @@ from photo_pipeline.errors import reading_setting
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.tools.client.console import printable
 from photo_pipeline.tools.client.lists import SUFFIXES as LISTS
-from photo_pipeline.tools.client.lists import place_of, read_list
+from photo_pipeline.tools.client.lists import location_of, read_list
 from photo_pipeline.tools.client.saved import saved_files
 from photo_pipeline.tools.client.sidecars import SUFFIX as SIDECAR
 from photo_pipeline.tools.client.sidecars import without_sidecars
 from photo_pipeline.tools.client.sources import Source, short_hash
 
 SUFFIXES: Final = frozenset(f".{suffix}" for each in FORMATS.values() for suffix in each.suffixes)
-"""Suffixes of photos in a folder; the service itself looks at the bytes."""
+"""The extensions of photos in a folder; the service itself checks the bytes."""
 
 SYSTEM_NAMES: Final = frozenset(
     {
@@ -33,7 +33,7 @@ SYSTEM_NAMES: Final = frozenset(
 )
 """Files and folders of operating systems and network drives; some contain small pictures."""
 
-MAX_NAMED: Final = 3  # of the files of one kind that are passed over; more are counted
+MAX_NAMED: Final = 3  # skipped files of one kind to name; more are only counted
 
 STORES: Final = "folders in which the service stores photos"
 """Their files are copies of photos, and each upload would add more of them."""
@@ -47,57 +47,61 @@ class _Folder(NamedTuple):
 
     path: Path
     name: str
-    saved: AbstractSet[Path]  # the renditions that the folders above it have recorded
+    saved: AbstractSet[Path]  # the renditions that its parent folders have recorded
 
 
 class PhotoFiles(Iterable[Source]):
-    """The photos at the given places, found while they are uploaded, each once.
+    """The photos at the given paths and URLs, found lazily and yielded once each.
 
-    Of a folder these are the photos below it, sorted; links to folders are not followed. A list
+    A folder yields the photos below it, sorted; links to folders are not followed. A list
     (``lists.py``) names photos. Any other path is taken as it is, even if the file is missing, so
     that its error is reported. ``base`` is the folder that contains all paths.
     """
 
-    def __init__(self, places: Iterable[Path | str], listed: Path | None = None) -> None:
-        """Look for photos at *places*, and in the list *listed*, a copy of standard input."""
+    def __init__(self, locations: Iterable[Path | str], listed: Path | None = None) -> None:
+        """Look for photos at *locations*, and in the list *listed*, a copy of standard input."""
         with reading_setting("s3://…"):
-            self._given = [place_of(each) if isinstance(each, str) else each for each in places]
+            self._given = [
+                location_of(each) if isinstance(each, str) else each for each in locations
+            ]
         self._listed = listed
         paths = [path for path in self._given if isinstance(path, Path)]
         folders = [_absolute(path if _is_folder(path) else path.parent) for path in paths]
         self.base = Path(os.path.commonpath(folders or [Path.cwd()]))
-        self.passed_over: dict[str, list[Path]] = {}
-        """The first files of each kind; MAX_NAMED are described by their number only."""
+        self.skipped: dict[str, list[Path]] = {}
+        """The first skipped files of each kind; beyond MAX_NAMED only their number is printed."""
         self._count: Counter[str] = Counter()
 
     @property
-    def are_near(self) -> bool:
-        """Whether they are found without requests, so that they can be counted."""
-        return not any(isinstance(place, str) and place.startswith("s3:") for place in self._given)
+    def are_countable(self) -> bool:
+        """Whether the photos can be listed, and so counted, without requests."""
+        return not any(
+            isinstance(location, str) and location.startswith("s3:") for location in self._given
+        )
 
     def __iter__(self) -> Iterator[Source]:
         """Search from the beginning."""
-        self.passed_over.clear()
+        self.skipped.clear()
         self._count.clear()
         photos = chain.from_iterable(map(self._photos_at, self._given))
         if self._listed is not None:
             photos = chain(photos, read_list(self._listed, Path(), "standard input"))
         found: set[bytes] = set()
         for photo in photos:
-            if (known := short_hash(photo.name)) not in found:
-                found.add(known)
+            if (digest := short_hash(photo.name)) not in found:
+                found.add(digest)
                 yield photo
 
-    def _photos_at(self, place: Path | str) -> Iterator[Source]:
-        if isinstance(place, str):
-            return _photos_at_address(place)
-        if _is_folder(place):
-            start = _absolute(place)
+    def _photos_at(self, location: Path | str) -> Iterator[Source]:
+        if isinstance(location, str):
+            return _photos_at_url(location)
+        if _is_folder(location):
+            start = _absolute(location)
             saved = {file for folder in start.parents for file in saved_files(folder)}
-            return self._below(_Folder(place, start.name, saved))
-        if place.suffix.lower() in LISTS:
-            return read_list(place, place.parent, str(place))
-        return iter((Source(place),))
+            return self._below(_Folder(location, start.name, saved))
+        if location.suffix.lower() in LISTS:
+            return read_list(location, location.parent, str(location))
+        return iter((Source(location),))
 
     def _below(self, top: _Folder) -> Iterator[Source]:
         """Yield the photos in *top* and below, without recursion: there may be many levels."""
@@ -122,7 +126,7 @@ class PhotoFiles(Iterable[Source]):
             return
         here = _absolute(folder)
         if _is_store(here, folders):
-            self._pass_over(STORES, here)
+            self._skip(STORES, here)
             return
         saved = saved | saved_files(here)
         if any(name.lower().endswith(SIDECAR) for name in files):
@@ -132,37 +136,37 @@ class PhotoFiles(Iterable[Source]):
         for each in sorted((*files, *folders)):
             if each in folders:
                 if _is_hidden(each):
-                    self._pass_over("hidden or system files", here / each)
+                    self._skip("hidden or system files", here / each)
                 else:
                     yield _Folder(folder / each, f"{name}/{each}".strip("/"), saved)
             elif kind := "saved renditions" if here / each in saved else _file_kind(each):
-                self._pass_over(kind, here / each)
+                self._skip(kind, here / each)
             else:
                 yield Source(folder / each, fields, derived_folder=True)
 
-    def _pass_over(self, kind: str, path: Path) -> None:
+    def _skip(self, kind: str, path: Path) -> None:
         self._count[kind] += 1
         if self._count[kind] <= MAX_NAMED:
-            self.passed_over.setdefault(kind, []).append(path)
+            self.skipped.setdefault(kind, []).append(path)
 
-    def describe_passed_over(self) -> str:
-        """Return what was passed over in one line; empty if nothing was."""
+    def describe_skipped(self) -> str:
+        """Describe the skipped files in one line; empty if there are none."""
         parts: list[str] = []
-        for kind, paths in sorted(self.passed_over.items()):
+        for kind, paths in sorted(self.skipped.items()):
             if self._count[kind] > MAX_NAMED:
                 parts.append(f"{self._count[kind]} {kind}")
             else:
                 parts += (os.path.relpath(path, self.base) for path in paths)
                 if kind == STORES:
                     parts[-1] += " (where the service stores photos)"
-        return printable(f"passed over: {', '.join(parts)}") if parts else ""
+        return printable(f"skipped: {', '.join(parts)}") if parts else ""
 
 
-def _photos_at_address(address: str) -> Iterator[Source]:
-    """Yield the photo at *address*, or those below a folder in S3."""
-    urls = S3Url.parse_source(address) if address.startswith("s3:") else ()
+def _photos_at_url(source_url: str) -> Iterator[Source]:
+    """Yield the photo at *source_url*, or those below a folder in S3."""
+    urls = S3Url.parse_source(source_url) if source_url.startswith("s3:") else ()
     if not urls or Path(urls[0].folder).suffix.lower() in SUFFIXES:
-        yield Source(address)
+        yield Source(source_url)
         return
     for url in urls:
         photos = _photos_in_bucket(url)
@@ -172,7 +176,7 @@ def _photos_at_address(address: str) -> Iterator[Source]:
 
 
 def _photos_in_bucket(url: S3Url) -> Iterator[Source]:
-    from photo_pipeline.storage.backends import open_bucket  # noqa: PLC0415  # others do without
+    from photo_pipeline.storage.backends import open_bucket  # noqa: PLC0415  # only S3 needs it
 
     above = url.folder.rpartition("/")[0]
     for key in open_bucket(url).keys(url.folder):
@@ -212,13 +216,13 @@ def _is_hidden(name: str) -> bool:
 
 
 def _file_kind(name: str) -> str | None:
-    """Return the kind of a file that is no photo, or None."""
+    """Return the kind of a file that is not a photo, or None."""
     if _is_hidden(name):
         return "hidden or system files"
     suffix = Path(name).suffix
     if suffix.lower() in SUFFIXES:
         return None
-    return f"{suffix[1:].upper()} files" if suffix else "files without a suffix"
+    return f"{suffix[1:].upper()} files" if suffix else "files without an extension"
 
 
 def _is_store(folder: Path, folders: Collection[str]) -> bool:
@@ -234,7 +238,7 @@ def _is_store(folder: Path, folders: Collection[str]) -> bool:
 def labels(files: Sequence[Path | str], base: Path | None = None) -> list[str]:
     """Name each file by its path, below *base* or the common folder if shorter.
 
-    Addresses stay as they are.
+    URLs stay as they are.
     """
     paths = {file: _absolute(file) for file in files if isinstance(file, Path)}
     common = base or os.path.commonpath([path.parent for path in paths.values()] or [Path("/")])

@@ -11,10 +11,10 @@ from photo_pipeline.tools.client.errors import BusyError, UnreachableError
 from photo_pipeline.tools.client.progress import Phase, Progress, Report, progress_of
 from photo_pipeline.tools.client.service import Service
 
-TRIES: Final = 12  # in a row without a response: about 40 s with the pauses, longer than a restart
+TRIES: Final = 12  # failures in a row: about 40 s with the pauses, longer than a restart
 FIRST_WAIT_S: Final = 0.5  # and after each change, so that longer stages are reported
 MAX_WAIT_S: Final = 20.0  # shorter than the idle timeouts of usual proxies
-POLL_PAUSE_S: Final = 0.5  # from request to request, in case the service answers at once
+POLL_PAUSE_S: Final = 0.5  # between requests, in case the service responds at once
 
 
 async def follow(service: Service, photo_id: str, report: Report) -> StatusDocument:

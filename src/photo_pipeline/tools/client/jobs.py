@@ -1,4 +1,4 @@
-"""Begin jobs, follow, list and change them: ``photo-pipeline reprocess``, ``delete``, ``jobs``."""
+"""Start, follow, list and change jobs: ``photo-pipeline reprocess``, ``delete``, ``jobs``."""
 
 import asyncio
 import sys
@@ -28,8 +28,8 @@ from photo_pipeline.tools.client.service import Service, explained
 POLL_INTERVAL_S: Final = 1.0
 FAILED: Final = 1
 INTERRUPTED: Final = 130
-_ABOUT_TERMS: Final = "invalid request body: photos: "
-_WRONG_CALL: Final = ("unknown_preset", "unknown_stage")
+_TERMS_ERROR_PREFIX: Final = "invalid request body: photos: "
+_USAGE_ERRORS: Final = ("unknown_preset", "unknown_stage")
 _HOUR: Final = 3600
 _DAY: Final = 24 * _HOUR
 
@@ -47,7 +47,7 @@ def run_job(
     ask: bool = False,
     **fields: str | None,
 ) -> int:
-    """Begin a job for the photos that *terms* find, and show its progress; return the exit status.
+    """Start a job for the photos that match *terms*, and show its progress; return the exit status.
 
     With *ask*, the user confirms the number of photos first. ^C only ends the display.
     """
@@ -56,7 +56,7 @@ def run_job(
     if ask and not sys.stdin.isatty():
         raise SettingsError("--yes is missing: there is no terminal to ask for a confirmation")
     out, err = standard_output(), standard_error()
-    job = asyncio.run(_begin(url, headers, body | ({"state": "paused"} if ask else {})))
+    job = asyncio.run(_start(url, headers, body | ({"state": "paused"} if ask else {})))
     if ask and job["total"]:
         state = "running" if _confirms(err, action, job["total"]) else "stopped"
         job = asyncio.run(_change(url, headers, job["id"], state))
@@ -64,11 +64,13 @@ def run_job(
             print_message(err, "nothing was changed")
             return FAILED
     if not as_json:
-        print_message(err, _begun(job))
+        print_message(err, _start_message(job))
     try:
         job = asyncio.run(_follow(url, headers, job, err))
     except KeyboardInterrupt:
-        print_message(err, f"job {job['id']} goes on; photo-pipeline jobs stop {job['id']} ends it")
+        print_message(
+            err, f"job {job['id']} continues; end it: photo-pipeline jobs stop {job['id']}"
+        )
         return INTERRUPTED
     if as_json:
         print_json(out, job)
@@ -85,14 +87,14 @@ def _confirms(console: Console, action: str, total: int) -> bool:
         return False
 
 
-async def _begin(url: str, headers: Headers, body: Json) -> Json:
+async def _start(url: str, headers: Headers, body: Json) -> Json:
     try:
         async with explained(url, headers) as service:
             return await service.call("POST", "jobs", body=body)
     except RefusedError as error:
-        if text := error.message.partition(_ABOUT_TERMS)[2]:
+        if text := error.message.partition(_TERMS_ERROR_PREFIX)[2]:
             raise SettingsError(f"--{text}") from None
-        if error.problem_code in _WRONG_CALL:
+        if error.problem_code in _USAGE_ERRORS:
             raise SettingsError(error.message) from None
         raise
 
@@ -116,14 +118,14 @@ async def _follow(url: str, headers: Headers, job: Json, console: Console) -> Js
             task = line.add_task("", total=job["total"])
             while not job["finished_at"]:
                 await asyncio.sleep(POLL_INTERVAL_S)
-                job = await _look(service, job["id"])
+                job = await _get_job(service, job["id"])
                 ended = job["total"] - job["left"]
                 line.update(task, completed=ended, description=_facts(job))
     return job
 
 
-async def _look(service: Service, job_id: str) -> Json:
-    """Return the job, after some tries if the service restarts."""
+async def _get_job(service: Service, job_id: str) -> Json:
+    """Return the job; retry while the service restarts."""
     for failures in range(1, TRIES + 1):
         try:
             return await service.call("GET", "jobs", job_id)
@@ -148,7 +150,7 @@ async def list_jobs(url: str, headers: Headers, *, as_json: bool) -> int:
 
 
 async def change_job(url: str, headers: Headers, job_id: str, state: str) -> int:
-    """Bring a job into *state* and print it; return the exit status."""
+    """Set the *state* of a job and print it; return the exit status."""
     job = await _change(url, headers, job_id, state)
     print_message(standard_output(), f"job {job['id']} is {job['state']}: {_result(job)}")
     return 0
@@ -175,7 +177,7 @@ def _photos(number: int) -> str:
     return f"{number:,} photo{'' if number == 1 else 's'}"
 
 
-def _begun(job: Json) -> str:
+def _start_message(job: Json) -> str:
     text = f"job {job['id']}: {_photos(job['total'])}"
     if job["total"] and job["action"] == "reprocess":
         text += "; new uploads go first; each photo gets an outcome event again"
@@ -183,7 +185,7 @@ def _begun(job: Json) -> str:
 
 
 def _facts(job: Json) -> str:
-    """Return what is worth knowing beside the numbers."""
+    """Describe the failures, a pause and the remaining time."""
     facts = [f"{job['failed']:,} failed"] if job["failed"] else []
     if job["state"] == "paused":
         facts.append("paused")

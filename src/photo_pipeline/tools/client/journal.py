@@ -1,4 +1,4 @@
-"""The journal of an import: which photo each file or address has become."""
+"""The journal of an import: it maps each file or URL to its photo."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -28,14 +28,14 @@ class Journal:
     def photo_id(self, source: Source) -> str | None:
         """Return the photo of *source*. Raises OSError if its file cannot be read.
 
-        A file is the same while its size and time of change are, or else its bytes.
+        A file counts as unchanged if its size and mtime match, or else its SHA-256.
         """
         record = self.records.get(source.name)
         if record is None or not record.get("id"):
             return None
-        if isinstance(source.place, Path):
-            is_same = record.items() >= file_state(source.place).items()
-            if not is_same and checksum(source.place) != record.get("sha256"):
+        if isinstance(source.location, Path):
+            is_same = record.items() >= file_state(source.location).items()
+            if not is_same and checksum(source.location) != record.get("sha256"):
                 return None
         return str(record["id"])
 
@@ -45,16 +45,13 @@ class Journal:
         return None if service == self.service else str(service)
 
     def add_photo(self, source: Source, photo_id: str, sha256: str, state: Record) -> None:
-        """Write down the photo of *source*, whose file had the *state* then.
-
-        Raises JournalError, as the next method.
-        """
-        own = state if isinstance(source.place, Path) else {}  # that of a temporary file
+        """Record the photo of *source* and the *state* of its file. Raises JournalError."""
+        own = state if isinstance(source.location, Path) else {}  # a URL has only a temporary file
         photo = {"id": photo_id, "sha256": sha256, "service": self.service}
         self._add({SOURCE: source.name, **photo, **own})
 
     def add_failure(self, source: Source, error: PhotoError) -> None:
-        """Write down why *source* is no photo."""
+        """Record why *source* has no photo. Raises JournalError."""
         self._add({SOURCE: source.name, "id": None, "error": error.model_dump(exclude_none=True)})
 
     def _add(self, record: Record) -> None:
@@ -65,7 +62,7 @@ class Journal:
 
 
 @contextmanager
-def open_journal(path: Path, known: UploadedPhotos, service: str) -> Iterator[Journal]:
+def open_journal(path: Path, uploaded: UploadedPhotos, service: str) -> Iterator[Journal]:
     """Open the journal at *path*, and assign its photos to their sources.
 
     Raises SettingsError if that fails, or if another command uses it.
@@ -78,7 +75,7 @@ def open_journal(path: Path, known: UploadedPhotos, service: str) -> Iterator[Jo
         records.lock()
         for record in records.read():
             if record.get("id"):
-                known.assign(str(record["id"]), record[SOURCE])
+                uploaded.assign(str(record["id"]), record[SOURCE])
         if not len(records) and path.stat().st_size:
             raise SettingsError(f"--journal: {path} is another file: choose a new name")
         yield Journal(path, records, service)
@@ -89,6 +86,6 @@ def open_journal(path: Path, known: UploadedPhotos, service: str) -> Iterator[Jo
 
 
 def file_state(file: Path) -> Record:
-    """Return what changes when *file* is replaced."""
+    """Return the size and mtime of *file*."""
     stat = file.stat()
     return {"bytes": stat.st_size, "modified": stat.st_mtime}

@@ -12,7 +12,7 @@ class JsonList:
 
     def __init__(self) -> None:
         self._file = tempfile.TemporaryFile()  # noqa: SIM115  # closed by close()
-        self._places: dict[int, int] = {}
+        self._offsets: dict[int, int] = {}
 
     def close(self) -> None:
         """Delete the file."""
@@ -20,16 +20,16 @@ class JsonList:
 
     def add(self, index: int, value: object) -> None:
         """Add a value."""
-        self._places[index] = self._file.tell()
+        self._offsets[index] = self._file.tell()
         self._file.write(json.dumps(value).encode() + b"\n")
 
     def print(self, console: Console) -> None:
         """Print all values as one list."""
         separator = "[\n"
-        for _, place in sorted(self._places.items()):
-            self._file.seek(place)
+        for _, offset in sorted(self._offsets.items()):
+            self._file.seek(offset)
             value = json.dumps(json.loads(self._file.readline()), indent=2)
             console.file.write(f"{separator}{indent(value, '  ')}")
             separator = ",\n"
-        console.file.write("\n]\n" if self._places else "[]\n")
+        console.file.write("\n]\n" if self._offsets else "[]\n")
         console.file.flush()

@@ -1,4 +1,4 @@
-"""Read lists of photos: tables, JSON, and plain paths or addresses."""
+"""Read lists of photos: CSV, JSON, and plain paths or URLs."""
 
 import codecs
 import csv
@@ -21,36 +21,36 @@ from photo_pipeline.tools.client.sources import Source, normalize_s3_url
 
 SUFFIXES: Final = frozenset({".csv", ".json", ".jsonl", ".ndjson", ".tsv"})
 
-_PLACES: Final = ("url", "path", "file")
-"""Columns with the address of a photo, or the path of its file."""
+_LOCATIONS: Final = ("url", "path", "file")
+"""Columns with the URL or path of a photo."""
 _FIELDS: Final = ("preset", "focal_point", "metadata", "alt_text", *SENT, "folder")
 """Columns with fields of the upload form."""
-_COLUMNS: Final = (*_PLACES, "filename", *_FIELDS)
+_COLUMNS: Final = (*_LOCATIONS, "filename", *_FIELDS)
 _METADATA: Final = "metadata."
-"""Begins the names of columns with single values of it."""
+"""The prefix of columns that each hold one metadata value."""
 
-_ADDRESS: Final = re.compile(r"(?:https?|s3)://", re.IGNORECASE)
+_SCHEME: Final = re.compile(r"(?:https?|s3)://", re.IGNORECASE)
 _SEPARATORS: Final = (";", "\t", ",")  # spreadsheets of many countries write semicolons
 _EMPTY: Final[Sequence[object]] = (None, "", [])
-_MARK: Final = "\ufeff"
+_BOM: Final = "\ufeff"
 _UTF_16: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 
 
-def place_of(text: str, folder: Path = Path()) -> Path | str:
-    """Return the address *text*, or the path of a file, which may begin at *folder*.
+def location_of(text: str, folder: Path = Path()) -> Path | str:
+    """Return *text* as a URL, or as a path relative to *folder*.
 
-    Raises ValueError for an invalid URL in S3.
+    Raises ValueError for an invalid S3 URL.
     """
-    address = _ADDRESS.match(text.strip())
-    if address is None:
+    scheme = _SCHEME.match(text.strip())
+    if scheme is None:
         path = folder / text
         if "\\" in text and not _exists(path):  # a list from Windows
             other = folder / text.replace("\\", "/")
             return other if _exists(other) else path
         return path
-    if address[0].lower() != "s3://":
+    if scheme[0].lower() != "s3://":
         return text.strip()
-    url = f"s3://{text.strip()[address.end() :]}"
+    url = f"s3://{text.strip()[scheme.end() :]}"
     normalize_s3_url(url)  # only to check it: the key may be meant literally
     return url
 
@@ -63,11 +63,11 @@ def _exists(path: Path) -> bool:
 
 
 def read_list(path: Path, folder: Path, name: str) -> Iterator[Source]:
-    """Yield the photos in the list at *path*, called *name*; paths in it may begin at *folder*.
+    """Yield the photos in the list at *path*, called *name*; paths are relative to *folder*.
 
-    A list is JSON, or a table whose first line names the columns, or it has one path or address a
-    line, or separated by NUL. An invalid entry is a source with a ``problem``. Raises SettingsError
-    if the list as a whole cannot be used.
+    A list is JSON, a table with a header, or paths and URLs separated by newlines or NUL. An
+    invalid entry is a source with a ``problem``. Raises SettingsError if the whole list is
+    unusable.
     """
     try:
         with path.open("rb") as binary:
@@ -86,8 +86,8 @@ def read_list(path: Path, folder: Path, name: str) -> Iterator[Source]:
 
 
 def _rows(file: TextIO) -> Iterator[Mapping[str, Any] | str]:
-    """Yield each entry: a string is a path or an address, or JSON."""
-    first = next(filter(str.strip, file), "").removeprefix(_MARK)
+    """Yield each entry: a string is a path, a URL or JSON."""
+    first = next(filter(str.strip, file), "").removeprefix(_BOM)
     lines = chain([first], file)
     if "\0" in first:
         return filter(None, _split(lines))
@@ -117,10 +117,10 @@ def _split(lines: Iterable[str]) -> Iterator[str]:
 
 
 def _table(first: str, lines: Iterable[str]) -> Iterator[Mapping[str, Any]] | None:
-    """Return the rows of a table whose header is the line *first*, or None if that is none."""
+    """Return the rows of a table, or None if the line *first* is not a header."""
     separator = max(_SEPARATORS, key=first.count)
     names = next(csv.reader([_readable(first)], delimiter=separator), [])
-    if not any(find_word(name, _PLACES) for name in names):
+    if not any(find_word(name, _LOCATIONS) for name in names):
         return None
     columns = [name.strip() and _column(name) for name in names]
     rows = csv.reader(map(_readable, lines), delimiter=separator)
@@ -129,7 +129,7 @@ def _table(first: str, lines: Iterable[str]) -> Iterator[Mapping[str, Any]] | No
 
 
 def _column(name: str) -> str:
-    """Return the name of a column as it is written here, or raise ValueError."""
+    """Return the canonical name of a column, or raise ValueError."""
     if column := find_word(name, _COLUMNS):
         return column
     if name.strip().lower().startswith(_METADATA):
@@ -143,14 +143,14 @@ def _source(row: Mapping[str, Any] | str, folder: Path) -> Source:
     """Return the photo that *row* describes, or raise ValueError."""
     if isinstance(row, str):
         if not row.lstrip().startswith("{"):
-            return Source(place_of(row, folder))
+            return Source(location_of(row, folder))
         row = json.loads(_readable(row))
     if not isinstance(row, Mapping):
         return _source(str(row), folder)
     given = {_column(name): value for name, value in row.items() if name and value not in _EMPTY}
-    places = [str(given[name]) for name in _PLACES if name in given]
-    if len(places) != 1:
-        raise ValueError(f"needs one of: {', '.join(_PLACES)}")
+    locations = [str(given[name]) for name in _LOCATIONS if name in given]
+    if len(locations) != 1:
+        raise ValueError(f"needs one of: {', '.join(_LOCATIONS)}")
     metadata = given.pop("metadata", {})
     if isinstance(metadata, str):
         with suppress(ValueError):
@@ -165,7 +165,7 @@ def _source(row: Mapping[str, Any] | str, folder: Path) -> Source:
     fields: dict[str, str] = {column: _text(given[column]) for column in _FIELDS if column in given}
     if metadata:
         fields["metadata"] = json.dumps(metadata)
-    return Source(place_of(places[0], folder), fields, str(given.get("filename", "")))
+    return Source(location_of(locations[0], folder), fields, str(given.get("filename", "")))
 
 
 def _text(value: object) -> str:

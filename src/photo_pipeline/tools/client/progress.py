@@ -16,7 +16,7 @@ class Phase(StrEnum):
     WAITING = "waiting"
     THROTTLED = "throttled"  #: the host of its URL asked for a pause
     UPLOADING = "uploading"
-    BUSY = "busy"  #: the service asked for another try later
+    BUSY = "busy"  #: the service asked the client to retry
     ACCEPTED = "accepted"
     QUEUED = "queued"  #: the next stage has not begun
     RUNNING = "running"
@@ -30,8 +30,8 @@ class Phase(StrEnum):
 class Progress:
     """The progress of a file, its current stage and last error code.
 
-    ``hindrance`` says what somebody has to repair before the service accepts the file. A ``notice``
-    is printed once, however many files report it.
+    ``hindrance`` is what an operator has to repair before the service accepts the file. A
+    ``notice`` is printed once, however many files report it.
     """
 
     phase: Phase | Ending = Phase.WAITING

@@ -1,4 +1,4 @@
-"""Remember what became of each source, in a file with one JSON object a line."""
+"""Record the result of each source in a JSON Lines file."""
 
 import errno
 import fcntl
@@ -21,24 +21,24 @@ Record = Mapping[str, Any]
 class Records:
     """The records in the file at *path*, which is created if necessary.
 
-    A later record of a source replaces the earlier ones. Memory holds only where each begins. A
-    record is written with one call, so that a process that is killed leaves whole lines.
+    A later record of a source replaces the earlier ones. Only their offsets are kept in memory. A
+    record is written with one call, so that a killed process leaves whole lines.
     """
 
     def __init__(self, path: Path) -> None:
         self._file = os.open(path, os.O_RDWR | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o666)
-        self._places: dict[bytes, int] = {}
+        self._offsets: dict[bytes, int] = {}
 
     def __len__(self) -> int:
         """Return the number of sources."""
-        return len(self._places)
+        return len(self._offsets)
 
     def close(self) -> None:
         """Close the file."""
         os.close(self._file)
 
     def lock(self) -> None:
-        """Keep other commands from using the file; raise BlockingIOError if one does."""
+        """Lock the file; raise BlockingIOError if another command holds the lock."""
         fcntl.flock(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
     def read(self) -> Iterator[Record]:
@@ -46,27 +46,27 @@ class Records:
 
         The last line may have been cut off by a full disk or a power failure. It is removed.
         """
-        place, line = 0, b"\n"
+        offset, line = 0, b"\n"
         with os.fdopen(os.dup(self._file), "rb") as lines:
             lines.seek(0)
             for line in lines:
                 if record := _parse(line):
-                    self._places[short_hash(record[SOURCE])] = place
+                    self._offsets[short_hash(record[SOURCE])] = offset
                     yield record
-                place += len(line)
+                offset += len(line)
         # Without any record this may be another file, which must not be changed.
-        is_first = place == len(line) and _START.startswith(line.rstrip(b"\0")[: len(_START)])
-        if not line.endswith(b"\n") and (self._places or is_first):
-            os.ftruncate(self._file, place - len(line))
+        is_first = offset == len(line) and _START.startswith(line.rstrip(b"\0")[: len(_START)])
+        if not line.endswith(b"\n") and (self._offsets or is_first):
+            os.ftruncate(self._file, offset - len(line))
 
     def get(self, source: str) -> Record | None:
         """Return the latest record of *source*."""
-        place = self._places.get(short_hash(source))
-        if place is None:
+        offset = self._offsets.get(short_hash(source))
+        if offset is None:
             return None
         line = b""
         while b"\n" not in line:
-            if not (more := os.pread(self._file, _READ_BYTES, place + len(line))):
+            if not (more := os.pread(self._file, _READ_BYTES, offset + len(line))):
                 break
             line += more
         return _parse(b"".join(line.partition(b"\n")[:2]))
@@ -77,11 +77,11 @@ class Records:
             return
         line = f"{json.dumps(record)}\n".encode("ascii")
         written = os.write(self._file, line)
-        place = os.lseek(self._file, 0, os.SEEK_CUR) - written
+        offset = os.lseek(self._file, 0, os.SEEK_CUR) - written
         if written < len(line):
-            os.ftruncate(self._file, place)
+            os.ftruncate(self._file, offset)
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
-        self._places[short_hash(record[SOURCE])] = place
+        self._offsets[short_hash(record[SOURCE])] = offset
 
 
 def read_records(path: Path) -> Iterator[Record]:

@@ -21,7 +21,7 @@ class Ending(StrEnum):
     UNSAVED = "unsaved"  #: done, but its renditions could not be saved
     UNREACHABLE = "unreachable"  #: the service did not respond to the upload
     UNKNOWN = "unknown"  #: accepted, but the service stopped responding before the outcome
-    INTERRUPTED = "interrupted"  #: the user did not wait; the service goes on if it accepted it
+    INTERRUPTED = "interrupted"  #: the user did not wait; the service continues if it accepted it
     UPLOADED = "uploaded"  #: accepted; this command does not wait for the outcome
     KNOWN = "known"  #: an earlier command has uploaded it; the photo may be deleted since
 
@@ -31,7 +31,7 @@ GOOD: Final = frozenset({Ending.DONE, Ending.UPLOADED, Ending.KNOWN})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SubmitResult:
-    """A file or address, its result, and the seconds from upload to outcome."""
+    """A file or URL, its result, and the seconds from upload to outcome."""
 
     file: Path | str
     status: Ending = Ending.INTERRUPTED

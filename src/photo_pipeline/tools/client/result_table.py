@@ -84,7 +84,7 @@ def _stage_cell(stage: StageDocument | None) -> Text:
 
 
 def _errors(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
-    """Yield one line per error, with the names of all files that it concerns."""
+    """Yield one line per error, with the names of the affected files."""
     by_first_file = sorted(tally.errors.items(), key=lambda item: min(item[1].first))
     for (status, error), group in by_first_file:
         stage = f" (in {error.stage})" if error.stage else ""

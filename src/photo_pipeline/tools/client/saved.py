@@ -1,4 +1,4 @@
-"""Save renditions in a folder that mirrors the input, and remember whose they are."""
+"""Save renditions in a folder that mirrors the input, and record the photo of each."""
 
 import asyncio
 import errno
@@ -48,8 +48,8 @@ class SaveFolder:
         return record["photo_id"] if record and record["key"] == key else None
 
     def remember(self, source: Source, key: str, photo_id: str, files: Sequence[str] = ()) -> None:
-        """Write down the photo of *source*, and that its renditions are called *files*."""
-        # Keep the names of renditions that another preset made: they are still no photos to upload.
+        """Record the photo of *source*, and *files* as the names of its renditions."""
+        # Keep the names of another preset's renditions: they must still be skipped in uploads.
         before = self.records.get(source.name) or {}
         self.records.add(
             {
@@ -80,8 +80,8 @@ class SaveFolder:
     def _stem(self, source: Source) -> str:
         stem = _plain_stem(source, self.base)
         is_shared = _folded(stem) in self.shared
-        if isinstance(source.place, Path):
-            return f"{stem}-{source.place.suffix[1:]}" if is_shared else stem
+        if isinstance(source.location, Path):
+            return f"{stem}-{source.location.suffix[1:]}" if is_shared else stem
         return f"{stem}-{_tag(source.name)}" if is_shared or "?" in source.name else stem
 
 
@@ -105,7 +105,7 @@ def _plain_stem(source: Source, base: Path) -> str:
     For a file it is the path below *base*, or else the absolute one, without the suffix. For a URL
     it is host and path: user and query may be secrets.
     """
-    if isinstance(source.place, str):
+    if isinstance(source.location, str):
         return _UNSAFE.sub("_", source.name.partition("://")[2].partition("?")[0]).strip("._")
     path = Path(source.name)
     root = base if path.is_relative_to(base) else path.anchor
@@ -128,10 +128,7 @@ def saved_files(folder: Path) -> set[Path]:
 
 
 def _folded(stem: str) -> bytes:
-    """Return what stands for *stem* in any letter case.
-
-    Some file systems do not distinguish a.jpg from A.jpg.
-    """
+    """Hash *stem* in lower case: some file systems do not distinguish a.jpg from A.jpg."""
     return short_hash(stem.lower())
 
 
@@ -140,8 +137,8 @@ def _tag(text: str) -> str:
 
 
 def _name(stem: str, rendition: RenditionDocument) -> str:
-    known = FORMATS.get(rendition.format)
-    suffix = known.extension if known else rendition.format
+    file_format = FORMATS.get(rendition.format)
+    suffix = file_format.extension if file_format else rendition.format
     end = f"-{_UNSAFE.sub('_', f'{rendition.name}.{suffix}')}"
     folder, slash, start = stem.rpartition("/")
     if len(os.fsencode(start + end)) > MAX_NAME_BYTES:

@@ -1,4 +1,4 @@
-"""Read the terms of a search from the command line, as options that are named like them."""
+"""Parse search terms given as command line options."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -7,14 +7,14 @@ from typing import Final
 from photo_pipeline.errors import SettingsError
 
 _SWITCHES: Final = frozenset({"outdated"})
-"""Terms that are either true or left out."""
+"""Terms that take no value."""
 
 
 def parse_terms(words: Sequence[str]) -> dict[str, list[str]]:
     """Return the values of each term in *words*.
 
-    A term is ``--label dog``, ``--label=dog`` or ``label=dog``. The service knows which there are.
-    Raises SettingsError for a word that is none, and for a term without a value.
+    A term is ``--label dog``, ``--label=dog`` or ``label=dog``; the service validates the names.
+    Raises SettingsError for any other argument, and for a term without a value.
     """
     terms = defaultdict[str, list[str]](list)
     rest = iter(words)

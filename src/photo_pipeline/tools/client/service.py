@@ -23,10 +23,10 @@ from yarl import URL
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.tools.client.console import printable
 from photo_pipeline.tools.client.errors import (
+    InvalidUrlError,
     RefusedError,
     UnexpectedAnswerError,
     UnreachableError,
-    WrongAddressError,
     connection_error,
     refusal,
 )
@@ -59,7 +59,7 @@ class Service:
     """A service and one pool of connections to it.
 
     Every method raises UnreachableError when the service does not respond, BusyError when it asks
-    for another try later, RefusedError when it refuses the request, and UnexpectedAnswerError when
+    for a retry, RefusedError when it refuses the request, and UnexpectedAnswerError when
     the response makes no sense.
     """
 
@@ -141,9 +141,9 @@ class Service:
 
     def _reachable(self, url: str) -> URL:
         """Return *url* on the host of this service; its public one may be out of reach."""
-        address = URL(url)
-        if address.absolute:
-            return self.base.join(address.relative())
+        parsed = URL(url)
+        if parsed.absolute:
+            return self.base.join(parsed.relative())
         return URL(f"{self.base}".rstrip("/") + url)
 
     async def status(self, photo_id: str, *, wait_s: float = 0) -> StatusDocument:
@@ -210,14 +210,14 @@ async def explained(url: str, headers: Mapping[str, str] | None = None) -> Async
 
 
 def base_url(url: str) -> URL:
-    """Parse the address of a service; the scheme defaults to http."""
+    """Parse the URL of a service; the scheme defaults to http."""
     text = url if "://" in url else f"http://{url}"
     try:
         parsed = URL(text.rstrip("/"))
     except ValueError as error:
-        raise WrongAddressError(f"not a web address ({error})") from error
+        raise InvalidUrlError(f"not an HTTP URL ({error})") from error
     if parsed.scheme not in {"http", "https"} or not parsed.host:
-        raise WrongAddressError("not a web address")
+        raise InvalidUrlError("not an HTTP URL")
     return parsed.with_query(None).with_fragment(None)
 
 
@@ -235,8 +235,8 @@ def parse_document(content: object) -> StatusDocument:
         return StatusDocument.model_validate(content)
     except ValidationError as error:
         first = error.errors(include_url=False)[0]
-        place = ".".join(map(str, first["loc"]))
-        raise UnexpectedAnswerError(f"status document, {place}: {first['msg']}") from error
+        location = ".".join(map(str, first["loc"]))
+        raise UnexpectedAnswerError(f"status document, {location}: {first['msg']}") from error
 
 
 def checksum(path: Path) -> str:

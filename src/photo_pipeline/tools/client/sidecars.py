@@ -1,4 +1,4 @@
-"""Read the XMP files beside photos, in which Lightroom, darktable and digiKam keep their texts."""
+"""Read XMP sidecar files, in which Lightroom, darktable and digiKam store their metadata."""
 
 import os
 from collections.abc import Iterable, Mapping
@@ -30,7 +30,7 @@ def sidecar_texts(file: Path) -> dict[str, str]:
 
 
 def sidecar_names(name: str) -> tuple[str, str]:
-    """Return how the sidecar of the photo *name* may be called, in lower case; the best first."""
+    """Return the possible sidecar names of the photo *name*, in lower case, best first."""
     return f"{name}{SUFFIX}".lower(), f"{Path(name).stem}{SUFFIX}".lower()
 
 

@@ -1,4 +1,4 @@
-"""What to upload: a file or an address, and what belongs to it alone."""
+"""The source of an upload: a file or URL, with its own form fields."""
 
 import os
 from collections.abc import Mapping
@@ -13,14 +13,14 @@ from photo_pipeline.settings.s3_url import S3Url
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """The file of a photo, or its address, which is a string.
+    """The path of a photo, or its URL as a string.
 
-    It brings form fields of its own, and possibly the file name of its photo. A ``problem`` says
-    why the entry of a list is no photo. With ``derived_folder``, the field ``folder`` comes from
-    its path, and begins wherever the command began.
+    It may have its own form fields and file name. ``problem`` explains an invalid list entry. With
+    ``derived_folder``, the field ``folder`` comes from the path, relative to the command's
+    argument.
     """
 
-    place: Path | str
+    location: Path | str
     fields: Mapping[str, str] = field(default_factory=dict)
     filename: str = ""
     problem: str = ""
@@ -28,22 +28,22 @@ class Source:
 
     @property
     def shown(self) -> Path | str:
-        """The place as results have it: an address without its password."""
-        return self.place if isinstance(self.place, Path) else self.name
+        """The location as shown in results: a URL loses its credentials."""
+        return self.location if isinstance(self.location, Path) else self.name
 
     @property
     def name(self) -> str:
-        """The same text whenever the photo is submitted, also from another folder."""
-        if isinstance(self.place, Path):
-            return os.path.abspath(self.place)  # noqa: PTH100  # resolve() would follow links
-        if self.place.startswith("s3://"):
-            return normalize_s3_url(self.place)
-        if "@" not in self.place:
-            return self.place
+        """A stable name for the source, independent of the working directory."""
+        if isinstance(self.location, Path):
+            return os.path.abspath(self.location)  # noqa: PTH100  # resolve() would follow links
+        if self.location.startswith("s3://"):
+            return normalize_s3_url(self.location)
+        if "@" not in self.location:
+            return self.location
         try:
-            return str(URL(self.place, encoded=True).with_user(None))
+            return str(URL(self.location, encoded=True).with_user(None))
         except ValueError:
-            return self.place
+            return self.location
 
 
 def normalize_s3_url(url: str) -> str:
@@ -52,5 +52,5 @@ def normalize_s3_url(url: str) -> str:
 
 
 def short_hash(name: str) -> bytes:
-    """Return what stands for *name* in memory, of which there may be a million."""
+    """Return a short hash of *name*, to save memory: there may be a million names."""
     return blake2b(os.fsencode(name), digest_size=12).digest()

@@ -56,7 +56,7 @@ async def submit(
 ) -> int:
     """Upload photos to *url*, and print progress and results.
 
-    *paths* are files, folders, addresses and lists of these; *listed*: so is standard input.
+    *paths* are files, folders, URLs and lists of these; *listed*: so is standard input.
 
     Send the form *fields* with every photo, and *headers* with every request. Save the renditions
     in the folder *save*, and write each photo into the *journal*. Files that were uploaded before
@@ -67,17 +67,17 @@ async def submit(
     upload, 128 + signal if interrupted.
     """
     out, err = standard_output(), standard_error()
-    address = shown_url(url)
+    service_url = shown_url(url)
     with ExitStack() as stack:
         photos = PhotoFiles(paths, stack.enter_context(standard_input()) if listed else None)
         json_list = stack.enter_context(closing(JsonList())) if as_json else None
-        results = _Results(json_list, photos.base, address)
+        results = _Results(json_list, photos.base, service_url)
         if not await asyncio.to_thread(_any_exists, photos):
             missing = [photo.shown for photo in islice(photos, MAX_NAMED)] or paths
-            places = f"no photos found at {', '.join(map(str, missing))}"
-            print_message(err, places if missing else "no files or folders given")
-            if passed_over := photos.describe_passed_over():
-                print_message(err, passed_over)
+            not_found = f"no photos found at {', '.join(map(str, missing))}"
+            print_message(err, not_found if missing else "no files or folders given")
+            if skipped := photos.describe_skipped():
+                print_message(err, skipped)
             results.print(out)
             return NOTHING_TO_UPLOAD
         _check_alt_text(fields or {}, photos)
@@ -85,17 +85,19 @@ async def submit(
         order = Order(
             {**(fields or {}), **({"background": "true"} if background else {})},
             save=stack.enter_context(open_save_folder(save, photos, photos.base)) if save else None,
-            journal=stack.enter_context(open_journal(journal, known, address)) if journal else None,
+            journal=stack.enter_context(open_journal(journal, known, service_url))
+            if journal
+            else None,
             known=known,
             series=new_series() if again else "",
             waits=not background,
         )
-        counted = err.is_terminal and photos.are_near
+        counted = err.is_terminal and photos.are_countable
         total = await asyncio.to_thread(_count, photos) if counted else None
         stop = stack.enter_context(stopping_on_signals())
         try:
             with showing_progress(err, total) if err.is_terminal else nullcontext() as show:
-                begun = await submit_each(
+                started = await submit_each(
                     photos,
                     order,
                     results.add,
@@ -106,20 +108,20 @@ async def submit(
                     stop=stop.event,
                 )
         except UnreachableError as error:
-            print_message(err, error.explained(address))
+            print_message(err, error.explained(service_url))
             if as_json:
                 for index, source in enumerate(photos):
                     results.add(index, unreachable(source.shown, error))
                 results.print(out)
             return 1
-        if stop.reason is not None and photos.are_near:
-            for index, source in islice(enumerate(photos), begun, None):
+        if stop.reason is not None and photos.are_countable:
+            for index, source in islice(enumerate(photos), started, None):
                 results.add(index, SubmitResult(file=source.shown))
         results.print(out)
-    if passed_over := photos.describe_passed_over():
-        print_message(err if as_json else out, passed_over)
+    if skipped := photos.describe_skipped():
+        print_message(err if as_json else out, skipped)
     if stop.reason is not None:
-        hint = "" if again else ": the same command again continues here"
+        hint = "" if again else ": repeat the command to resume"
         print_message(err, f"interrupted{hint}")
         return _SIGNAL_EXIT_BASE + stop.reason
     return results.tally.exit_status
@@ -127,17 +129,17 @@ async def submit(
 
 @dataclass(slots=True)
 class _Results:
-    """The results, for people or as JSON."""
+    """The results, as a table or as JSON."""
 
     json: JsonList | None
     base: Path
-    address: str
+    service_url: str
     tally: Tally = field(default_factory=Tally)
 
     def add(self, index: int, result: SubmitResult) -> None:
         self.tally.add(index, result)
         if self.json is not None:
-            self.json.add(index, result_object(result, self.address))
+            self.json.add(index, result_object(result, self.service_url))
 
     def print(self, console: Console) -> None:
         if self.json is not None:
@@ -147,7 +149,7 @@ class _Results:
 
 
 def _with_messages(console: Console, watch: Watch | None) -> Watch:
-    """Return *watch* that also prints each notice, and each kind of hindrance, once."""
+    """Wrap *watch* to print each notice, and each kind of hindrance, once."""
     printed = set()
 
     def watch_and_print(index: int, progress: Progress) -> None:
@@ -202,10 +204,10 @@ def _count(photos: Iterable[Source]) -> int:
 
 def _any_exists(photos: Iterable[Source]) -> bool:
     for photo in photos:
-        if isinstance(photo.place, str):
+        if isinstance(photo.location, str):
             return True
         try:
-            photo.place.stat()
+            photo.location.stat()
         except FileNotFoundError:
             continue
         except OSError:  # the file exists but is unreadable, which becomes its result

@@ -11,7 +11,7 @@ from photo_pipeline.tools.client.result import GOOD, Ending, SubmitResult
 
 MAX_ROWS: Final = 24  # a screenful; more photos are only counted, and JSON lists them all
 MAX_ERRORS: Final = 24
-MAX_NAMES: Final = 10  # in front of an error that several files share
+MAX_NAMES: Final = 10  # file names to print for an error that several files share
 
 
 @dataclass(slots=True)

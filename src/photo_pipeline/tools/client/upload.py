@@ -38,24 +38,24 @@ from photo_pipeline.tools.client.sidecars import sidecar_texts
 from photo_pipeline.tools.client.sources import Source
 
 UPLOAD_TRIES: Final = 12  # as for the outcome: long enough for a restart of the service
-BACKGROUND_TRIES: Final = 150  # some ten minutes: an import at night has time for an upgrade
+BACKGROUND_TRIES: Final = 150  # about ten minutes, so that an overnight import survives an upgrade
 MAX_RETRY_AFTER_S: Final = 300.0  # report a longer outage instead of waiting
 REPAIR_S: Final = 30.0  # the service asks for shorter pauses when it is only busy or restarting
 
 IDENTIFYING: Final = ("preset", "folder", "metadata")
 """Fields of a source that identify its photo. The others, such as a caption, only describe it."""
 
-_UNCHECKED: Final = "known photos are not checked, because the key lacks the scope read"
+_UNCHECKED: Final = "earlier uploads are not checked, because the key lacks the scope read"
 _T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """What all uploads have in common.
+    """The settings that all uploads of a command share.
 
-    The form fields, the preset and its version; the folder for renditions, the journal, and what is
-    known from earlier commands. Uploads of another ``series`` create other photos. ``waits`` says
-    whether the command waits for the outcomes. The service lists them together as a ``batch``.
+    These are the form fields, the preset and its version, the folder for renditions, the journal,
+    and the photos of earlier commands. Uploads of another ``series`` create new photos. With
+    ``waits`` the command waits for the outcomes. The service groups the uploads as a ``batch``.
     """
 
     fields: Mapping[str, str]
@@ -69,8 +69,8 @@ class Order:
     batch: str = field(default_factory=lambda: uuid4().hex)
 
     def form(self, source: Source) -> dict[str, str]:
-        """Return the form fields for *source*: its own come first, those of its sidecar last."""
-        texts = sidecar_texts(source.place) if isinstance(source.place, Path) else {}
+        """Return the form fields for *source*: its own override the common ones and its sidecar."""
+        texts = sidecar_texts(source.location) if isinstance(source.location, Path) else {}
         fields = {**texts, **self.fields, **source.fields}
         if "metadata" in self.fields and "metadata" in source.fields:
             common, own = map(json.loads, (self.fields["metadata"], source.fields["metadata"]))
@@ -78,7 +78,7 @@ class Order:
         return fields
 
     def identity(self, source: Source, form: Mapping[str, str]) -> dict[str, str]:
-        """Return the fields of *form* that an existing photo needs to be that of *source*."""
+        """Return the fields of *form* that an existing photo must have to match *source*."""
         common = self.fields.keys() - source.fields.keys()
         fields = {name: form[name] for name in form if name in IDENTIFYING or name in common}
         return {"preset": self.preset, **fields}
@@ -104,7 +104,7 @@ async def upload(
     *,
     deleted: str = "",
 ) -> Uploaded | SubmitResult:
-    """Upload *source* unless it is known; retry while the service is busy or unreachable.
+    """Upload *source* unless it has a photo; retry while the service is busy or unreachable.
 
     Raises JournalError if the journal cannot be written.
     """
@@ -181,7 +181,7 @@ async def _upload_file(
 
 
 async def _with_retries(
-    attempt: Callable[[], Awaitable[_T]], report: Report, most_tries: int
+    attempt: Callable[[], Awaitable[_T]], report: Report, max_tries: int
 ) -> tuple[_T, float]:
     """Return the result of the first *attempt* that succeeds, and its duration in seconds."""
     tries = 0
@@ -201,7 +201,7 @@ async def _with_retries(
         tries += 1
         if wait_s is None:
             wait_s = backoff_s(tries)
-        if tries >= most_tries or wait_s > MAX_RETRY_AFTER_S:
+        if tries >= max_tries or wait_s > MAX_RETRY_AFTER_S:
             raise problem
         is_long = wait_s >= REPAIR_S or tries >= UPLOAD_TRIES
         hindrance = problem.message if is_long else None
@@ -273,7 +273,7 @@ async def _process_again(
 
 
 def _may_succeed_now(document: StatusDocument) -> bool:
-    """Return whether a photo failed for a reason that may have passed."""
+    """Return whether a photo failed with a retryable error."""
     return document.status is PhotoStatus.FAILED and any(
         stage.error is not None and stage.error.retryable for stage in document.stages
     )
@@ -282,7 +282,7 @@ def _may_succeed_now(document: StatusDocument) -> bool:
 def _is_outdated(document: StatusDocument, order: Order) -> bool:
     """Return whether the preset of an earlier upload has changed since.
 
-    An import that goes on leaves its photos alone.
+    A resumed import does not reprocess its photos.
     """
     same = document.preset != order.preset or document.preset_version == order.preset_version
     return document.status in (PhotoStatus.DONE, PhotoStatus.FAILED) and not (same or order.journal)

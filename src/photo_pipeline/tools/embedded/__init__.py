@@ -1,1 +1,1 @@
-"""Run private RabbitMQ and MongoDB servers with all data in one folder."""
+"""Run embedded RabbitMQ and MongoDB servers with all data in one folder."""

@@ -12,10 +12,10 @@ from photo_pipeline.running.cache_folder import cache_folder
 
 
 async def install_program(program: str, package: str, build: str = "") -> Path | None:
-    """Return *program* of this user, which the first call downloads; None without the extra.
+    """Return the path of *program* in the user's cache; None without the extra ``embedded``.
 
-    *package* names its series, such as ``mongodb=7.0``; *build* a certain package of it, with its
-    checksum. Raises EmbeddedServerError if it cannot be installed.
+    The first call downloads it. *package* names its series, such as ``mongodb=7.0``; *build* pins
+    an exact package with its checksum. Raises EmbeddedServerError if it cannot be installed.
     """
     if importlib.util.find_spec("rattler") is None:  # it comes with the extra "embedded"
         return None
@@ -45,6 +45,6 @@ async def _install(program: str, package: str, folder: Path) -> None:
     try:
         packages = await solve(["conda-forge"], [package], virtual_packages=VirtualPackage.detect())
         await install(packages, folder)  # shows its progress on a terminal
-    except Exception as error:  # its errors have no class in common
+    except Exception as error:  # its errors have no common base class
         reason = " ".join(str(error).split())
         raise EmbeddedServerError(f"cannot install {program} from conda-forge: {reason}") from error

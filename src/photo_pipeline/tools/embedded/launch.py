@@ -1,4 +1,4 @@
-"""Describe how a private server is started, and spawn its process."""
+"""Describe how an embedded server is started, and spawn its process."""
 
 import asyncio
 import os
@@ -25,7 +25,7 @@ class Launch:
 
     ``folder``, an absolute path, is its working directory and contains ``database``. ``needs``
     names what the program requires of the machine. The server is ready when it listens on the first
-    of its ``ports`` and, if given, ``answers`` returns True.
+    of its ``ports`` and, if given, ``probe`` returns True.
     """
 
     name: str
@@ -37,7 +37,7 @@ class Launch:
     log: Path
     needs: str
     ports: Sequence[int]
-    answers: Callable[[], Awaitable[bool]] | None = None
+    probe: Callable[[], Awaitable[bool]] | None = None
 
     @property
     def output(self) -> Path:
@@ -73,7 +73,7 @@ def base_environment(*search: Path) -> dict[str, str]:
     """Return the few variables that a server gets from this process.
 
     Variables for another broker (``RABBITMQ_*``, ``ERL_*``) would change ours, and our own
-    settings hold passwords. *search* comes first in PATH.
+    settings hold passwords. *search* is prepended to PATH.
     """
     kept = {name: os.environ[name] for name in ("LD_LIBRARY_PATH", "TZ") if name in os.environ}
     path = ":".join([*map(str, search), os.environ.get("PATH", os.defpath), SYSTEM_PATH])

@@ -1,4 +1,4 @@
-"""Start a private, standalone mongod."""
+"""Start an embedded, standalone mongod."""
 
 import functools
 import platform
@@ -43,10 +43,10 @@ async def start_mongod(binary: Path, folder: Path, first_port: int = 0) -> Serve
     """Start *binary* with all its files in *folder*, and with a password in its URL.
 
     Raises EmbeddedServerError when it does not start, and StoreUnavailableError when it does not
-    answer.
+    respond.
     """
     server = await start_on_free_ports(
-        Server, 1, functools.partial(_private, binary, folder), first_port
+        Server, 1, functools.partial(_plan_with_password, binary, folder), first_port
     )
     try:
         await create_first_user(server.url)
@@ -56,7 +56,7 @@ async def start_mongod(binary: Path, folder: Path, first_port: int = 0) -> Serve
     return server
 
 
-def _private(binary: Path, folder: Path, ports: Sequence[int]) -> Launch:
+def _plan_with_password(binary: Path, folder: Path, ports: Sequence[int]) -> Launch:
     """Return how to start a server that other users of the machine cannot read or change."""
     launch = plan(binary, folder, ports)
     password = stored_text(folder / "password", lambda: secrets.token_hex(16))

@@ -10,10 +10,10 @@ LOOPBACK: Final = "127.0.0.1"
 
 # Outgoing connections take their local ports from the ephemeral range (32768 and up on Linux), at
 # any moment, also one that was just found free. Below it only other servers compete.
-USUAL: Final = range(20_000, 32_000)
+DEFAULT_RANGE: Final = range(20_000, 32_000)
 
 CHOICE: Final = 10
-"""So many ports a server may choose from when the first is given."""
+"""The number of ports that a server may choose from when the first is given."""
 
 
 def free_ports(count: int, first: int = 0) -> Sequence[int]:
@@ -22,11 +22,11 @@ def free_ports(count: int, first: int = 0) -> Sequence[int]:
     They are drawn at random, so that servers started at the same time rarely collide. Those that
     do try other ports (``start_on_free_ports``). Raises OSError when too few are free.
     """
-    among = range(first, first + CHOICE) if first else USUAL
-    drawn = secrets.SystemRandom().sample(among, k=len(among))
+    candidates = range(first, first + CHOICE) if first else DEFAULT_RANGE
+    drawn = secrets.SystemRandom().sample(candidates, k=len(candidates))
     free = list(islice(filter(is_free, drawn), count))
     if len(free) < count:
-        raise OSError(f"no {count} free ports between {among[0]} and {among[-1]}")
+        raise OSError(f"no {count} free ports between {candidates[0]} and {candidates[-1]}")
     return free
 
 

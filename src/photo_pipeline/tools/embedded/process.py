@@ -1,4 +1,4 @@
-"""Run one private server as a child process."""
+"""Run one embedded server as a child process."""
 
 import asyncio
 import signal
@@ -128,7 +128,7 @@ async def start_on_free_ports(
         try:
             launch = plan(ports.free_ports(count, first_port))
         except OSError as error:
-            raise EmbeddedServerError(f"cannot prepare a private server: {error}") from error
+            raise EmbeddedServerError(f"cannot prepare an embedded server: {error}") from error
         server = kind(launch)
         try:
             await server.start()
@@ -143,9 +143,9 @@ async def start_on_free_ports(
 async def _wait_until_ready(launch: Launch, process: asyncio.subprocess.Process) -> None:
     """Wait until the server accepts connections or has ended."""
     while process.returncode is None:
-        answers = launch.answers is None or await launch.answers()
-        # Another process that took the port first could answer instead.
-        if answers and is_listening(process.pid, launch.ports[0]):
+        responds = launch.probe is None or await launch.probe()
+        # Another process that took the port first could respond instead.
+        if responds and is_listening(process.pid, launch.ports[0]):
             return
         await asyncio.sleep(POLL_S)
 

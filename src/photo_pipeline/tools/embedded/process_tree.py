@@ -1,4 +1,4 @@
-"""Find and end the processes of a private server."""
+"""Find and end the processes of an embedded server."""
 
 import asyncio
 import os

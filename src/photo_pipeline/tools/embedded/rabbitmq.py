@@ -1,4 +1,4 @@
-"""Find, start, stop and inspect a private RabbitMQ."""
+"""Find, start, stop and inspect an embedded RabbitMQ."""
 
 import asyncio
 import functools
@@ -23,7 +23,7 @@ ELSEWHERE = (
 
 
 class RabbitMQ(Server):
-    """A private broker.
+    """An embedded broker.
 
     ``stop`` keeps durable queues and persistent messages. ``kill`` may lose quorum queues that were
     declared within the last second.
@@ -59,7 +59,7 @@ class RabbitMQ(Server):
 def find_rabbitmq() -> Path | None:
     """Return the folder of RabbitMQ's own scripts.
 
-    Search the folder of the Linux packages, $RABBITMQ_HOME, PATH and other usual places.
+    Search the folder of the Linux packages, $RABBITMQ_HOME, PATH and other usual folders.
     """
     folders = [PACKAGED]
     if home := os.environ.get("RABBITMQ_HOME"):

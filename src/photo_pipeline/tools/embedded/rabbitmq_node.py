@@ -15,7 +15,7 @@ PORTS = 3  # AMQP, Erlang distribution, and one for epmd where nothing listens
 USER = "photo_pipeline"
 FOLDERS = ("home", "log", "conf", "schema")
 AMQP_HEADER = b"AMQP\x00\x00\x09\x01"
-METHOD_FRAME = b"\x01"  # the broker answers the header with the method connection.start
+METHOD_FRAME = b"\x01"  # the broker responds to the header with connection.start
 PROBE_TIMEOUT_S = 2.0  # longer than a busy broker needs for one frame
 # A string or a list of code points, as Erlang writes text with characters beyond Latin-1.
 QUEUE_FOLDER = re.compile(rb'(data_dir =>\s*)(?:"(?:[^"\\]|\\.)*"|\[[\d,\s]*\])')
@@ -46,7 +46,7 @@ def plan(scripts: Path, folder: Path, ports: Sequence[int]) -> Launch:
         log=folder / "log/rabbitmq.log",
         needs="Erlang",
         ports=ports,
-        answers=functools.partial(speaks_amqp, LOOPBACK, amqp),
+        probe=functools.partial(speaks_amqp, LOOPBACK, amqp),
     )
 
 
@@ -73,9 +73,9 @@ def _write_configuration(conf: Path, amqp: int, password: str) -> None:
 
 
 def _update_queue_folders(database: Path) -> None:
-    """Write the current place of *database* into the settings of each quorum queue.
+    """Write the current path of *database* into the settings of each quorum queue.
 
-    RabbitMQ 3.10 stores the absolute path there, and looks for the queue at its old place after
+    RabbitMQ 3.10 stores the absolute path there, and looks for the queue at its old path after
     somebody has moved the data folder.
     """
     for file in database.glob("*/quorum/*/*/config"):
@@ -115,7 +115,7 @@ def _environment(scripts: Path, folder: Path, node: str, ports: Sequence[int]) -
     ]
     return {
         **base_environment(scripts),
-        # The cookie lies in HOME.
+        # The Erlang cookie is in HOME.
         "HOME": str(folder / "home"),
         "RABBITMQ_CONF_ENV_FILE": str(folder / "conf/rabbitmq-env.conf"),
         "RABBITMQ_CONFIG_FILE": str(folder / "conf/rabbitmq"),

@@ -1,4 +1,4 @@
-"""Start a private S3 server (SeaweedFS)."""
+"""Start an embedded S3 server (SeaweedFS)."""
 
 import functools
 import json
@@ -34,7 +34,7 @@ async def find_weed() -> Path | None:
 async def start_seaweedfs(folder: Path) -> Server:
     """Start a server with all its files in *folder*.
 
-    After every start it takes no blobs for 15 s, in which it looks for its volumes. End it with
+    After every start it accepts no blobs for 15 s, while it looks for its volumes. End it with
     ``kill``, because ``stop`` takes half a minute. Raises EmbeddedServerError when it is missing or
     does not start.
     """
@@ -67,7 +67,7 @@ def plan(binary: Path, folder: Path, ports: Sequence[int]) -> Launch:
         # In the working directory. The default is /tmp, where a killed server leaves them.
         "filer.localSocket": "filer.sock",
         "s3.localSocket": "s3.sock",
-        # The port for gRPC is otherwise 10000 higher, where outgoing connections have theirs.
+        # By default the gRPC port is 10000 higher, which is in the ephemeral range.
         **{f"{part}.port": str(port) for part, port in zip(_PARTS, ports, strict=False)},
         **{f"{part}.port.grpc": str(port) for part, port in zip(_PARTS, ports[4:], strict=True)},
     }

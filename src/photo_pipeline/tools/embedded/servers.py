@@ -1,4 +1,4 @@
-"""Run a private RabbitMQ and a private MongoDB in one data folder."""
+"""Run embedded RabbitMQ and MongoDB servers in one data folder."""
 
 import asyncio
 import fcntl

@@ -1,6 +1,6 @@
-"""Create the status documents of stored photos again.
+"""Recreate the status documents of stored photos.
 
-The photos keep their ids, and so their addresses. The role ``reconcile`` then starts their runs.
+The photos keep their ids, and so their URLs. The role ``reconcile`` then starts their runs.
 """
 
 import asyncio

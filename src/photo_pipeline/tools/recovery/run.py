@@ -19,7 +19,7 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
     """Replace missing files and documents, print the result and return the exit status.
 
     Documents are created with *preset*; without one they are only counted. Raises WrongStorageError
-    if the photos may be those of another database, unless the operator says *yes*.
+    if the photos may be those of another database, unless *yes* is set.
     """
     async with open_database(settings.store.mongo_url) as database:
         photos, blobs = MongoPhotos(database), await open_right_blobs(settings.store, database)

@@ -1,4 +1,4 @@
-"""Disturb servers and role processes as planned, and restore them."""
+"""Inject the planned faults into servers and role processes, and restore them."""
 
 import asyncio
 from collections import defaultdict
@@ -27,7 +27,7 @@ POLL_S: Final = 0.5
 
 
 async def disturb(pipeline: RunningPipeline, faults: Sequence[Fault]) -> list[dict[str, Any]]:
-    """Carry out each fault when it is due; return them with the times when they began and ended.
+    """Inject each fault when it is due; return the faults with their start and end times.
 
     Raises EmbeddedServerError when a server does not start again.
     """
@@ -37,7 +37,7 @@ async def disturb(pipeline: RunningPipeline, faults: Sequence[Fault]) -> list[di
     # One fault per target at a time, so that a server is not killed while it still starts.
     locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
-    async def carry_out(fault: Fault) -> None:
+    async def inject(fault: Fault) -> None:
         async with locks[fault.target]:
             began_s = loop.time() - start
             print_message(standard_error(), f"{began_s:7.1f} s  {fault}")
@@ -51,7 +51,7 @@ async def disturb(pipeline: RunningPipeline, faults: Sequence[Fault]) -> list[di
     async with asyncio.TaskGroup() as group:
         for fault in faults:
             await asyncio.sleep(start + fault.at_s - loop.time())
-            group.create_task(carry_out(fault))
+            group.create_task(inject(fault))
     return past
 
 

@@ -51,7 +51,7 @@ class RoleProcess:
         return self._process.pid
 
     async def keep_running(self) -> None:
-        """Start the process again and again until ``stop``; cancelling kills it."""
+        """Restart the process whenever it exits, until ``stop``; cancelling kills it."""
         while not self._stopping:
             self._killed = False
             self._process = await self._spawn()

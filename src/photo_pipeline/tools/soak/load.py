@@ -72,7 +72,7 @@ async def upload_all(plan: Plan, folder: Path, services: Sequence[Service], load
 
 
 async def reprocess_all(plan: Plan, services: Sequence[Service]) -> None:
-    """Begin a job over all photos that there are when half of them are uploaded."""
+    """Start a job that reprocesses all existing photos once half of them are uploaded."""
     await asyncio.sleep(plan.duration_s / 2)
     body = {"action": "reprocess", "photos": {}}
     for tries, service in enumerate(cycle(services), 1):

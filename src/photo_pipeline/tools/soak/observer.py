@@ -18,10 +18,8 @@ from photo_pipeline.tools.soak.stored_files import scan
 from photo_pipeline.tools.soak.verdict import Evidence
 
 POLL_S: Final = 1.0
-MAX_DURATION_S: Final = (
-    3600.0  # a pipeline that makes progress for ever does not pass the test either
-)
-MAX_JOBS: Final = 100  # a request without a response may have begun one too
+MAX_DURATION_S: Final = 3600.0  # a pipeline that makes progress for ever fails too
+MAX_JOBS: Final = 100  # a request without a response may have started one too
 READ_TRIES: Final = 30  # enough for a server that has just been restarted
 
 
@@ -58,7 +56,7 @@ async def _messages(pipeline: RunningPipeline) -> dict[str, int]:
 async def read_evidence(pipeline: RunningPipeline, load: Load, planned: int) -> Evidence:
     """Read everything that is stored; call it after all roles have stopped.
 
-    Raises a RetryableError if a server does not answer.
+    Raises a RetryableError if a server does not respond.
     """
     for _ in range(READ_TRIES):  # until our own queue is empty
         with suppress(RetryableError):

@@ -1,4 +1,4 @@
-"""Start the pipeline that a soak test disturbs."""
+"""Start the pipeline for a soak test."""
 
 import asyncio
 import os
@@ -37,7 +37,7 @@ SETTLING_S: Final = 2.5
 good, because it saves its table of raft members every 0.5 s. No operator would do that."""
 
 WRITABLE: Final = "tmp/soak"
-"""A blob whose write waits until the S3 server takes photos, 15 s after its start."""
+"""A blob whose write waits until the S3 server accepts data, 15 s after its start."""
 
 RETRY_DELAYS_S: Final = "0.5,1,2,4"  # grow as the defaults do, but keep the test short
 READY_POLL_S: Final = 0.5
@@ -45,7 +45,7 @@ READY_POLL_S: Final = 0.5
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RunningPipeline:
-    """The processes to disturb, and connections to upload and observe.
+    """The targets of faults, and connections to upload and observe.
 
     ``services`` has a client for each replica of the API.
     """
@@ -65,15 +65,15 @@ class RunningPipeline:
 async def running_pipeline(
     crew: Mapping[str, str], folder: Path, *, s3: bool
 ) -> AsyncIterator[RunningPipeline]:
-    """Run private servers, the processes of *crew* and subscribers, and wait until all are ready.
+    """Run embedded servers, the processes of *crew* and subscribers; wait until all are ready.
 
     All files are below *folder*; with *s3*, the photos are in an S3 server. May raise
     EmbeddedServerError and UnreachableError.
     """
     async with AsyncExitStack() as stack:
-        servers, addresses = await _start_servers(stack, folder, s3=s3)
+        servers, urls = await _start_servers(stack, folder, s3=s3)
         environment = {
-            **addresses,
+            **urls,
             "PHOTO_RETRY_DELAYS_S": RETRY_DELAYS_S,
             "PHOTO_SHUTDOWN_GRACE_S": str(GRACE_S),
             "PHOTO_LOG_FORMAT": "json",
@@ -87,8 +87,8 @@ async def running_pipeline(
         await link.channel(START_TIMEOUT_S)  # all queues are declared now
         settled = asyncio.create_task(asyncio.sleep(SETTLING_S))
         ports = free_ports(REPLICAS)
-        everybody = {**crew, "subscribers": "subscribers"}
-        running = running_fleet(everybody, environment, ports, folder / "logs")
+        processes = {**crew, "subscribers": "subscribers"}
+        running = running_fleet(processes, environment, ports, folder / "logs")
         fleet = await stack.enter_async_context(running)
         services = await connect_all([f"http://127.0.0.1:{port}" for port in ports], stack)
         await _wait_for_consumers(link)

@@ -12,11 +12,9 @@ from photo_pipeline.text.typed_text import split_list
 PHOTOS_PER_S: Final = 2.0
 """Upload rate: about what two cores can process while everything is restarted again and again, so
 that photos are in progress at every fault."""
-SHORTEST_S: Final = 15.0  # for the uploads: enough for every kind of fault and its recovery
+MIN_DURATION_S: Final = 15.0  # for the uploads: enough for every kind of fault and its recovery
 
-WORKER_FAULT_INTERVAL_S: Final = (
-    2.5  # a role takes about as long to restart, so some are always missing
-)
+WORKER_FAULT_INTERVAL_S: Final = 2.5  # about the restart time of a role, so some are always down
 SERVER_FAULT_INTERVAL_S: Final = 20.0  # RabbitMQ takes 3 to 15 s to restart, and photos must follow
 EARLY: Final = 0.6  # a fault begins within this part of its time slot
 
@@ -37,8 +35,8 @@ class Action(StrEnum):
 
 _WORKER_ACTIONS: Final = (Action.KILL, Action.KILL, Action.KILL, Action.STALL)
 _WORKER_STALLS_S: Final = (1.0, 3.0, 8.0, 40.0)
-"""In the longest, RabbitMQ misses three heartbeats of 10 s and redelivers the photo to another
-worker, before this one resumes the same photo."""
+"""During the longest stall, RabbitMQ misses three heartbeats of 10 s and redelivers the photo to
+another worker, before this one resumes the same photo."""
 _SERVER_FAULTS_S: Final[Mapping[str, Mapping[Action, Sequence[float]]]] = {
     BROKER: {
         Action.KILL: (0.0, 2.0, 20.0),  # the last exceeds the timeout of publishers
@@ -122,41 +120,41 @@ def make_plan(*, photos: int, kinds: Collection[str], seed: int, workers: Sequen
 
     It kills every chosen kind at least once, and every fault ends before the uploads do.
     """
-    duration_s = max(SHORTEST_S, photos / PHOTOS_PER_S)
+    duration_s = max(MIN_DURATION_S, photos / PHOTOS_PER_S)
     faults: list[Fault] = []
     for kind in kinds:
         # Each has its own random numbers, so that leaving one out does not change the others.
-        chance = random.Random(f"{seed} {kind}")  # noqa: S311  # repeatable
+        rng = random.Random(f"{seed} {kind}")  # noqa: S311  # repeatable
         if kind == WORKERS:
-            faults += _worker_faults(chance, duration_s, workers)
+            faults += _worker_faults(rng, duration_s, workers)
         else:
-            faults += _server_faults(chance, duration_s, kind)
+            faults += _server_faults(rng, duration_s, kind)
     return Plan(seed, tuple(sorted(kinds)), photos, duration_s, tuple(sorted(faults)))
 
 
 def _worker_faults(
-    chance: random.Random, duration_s: float, workers: Sequence[str]
+    rng: random.Random, duration_s: float, workers: Sequence[str]
 ) -> Iterator[Fault]:
-    for at_s in _times(chance, duration_s, WORKER_FAULT_INTERVAL_S):
-        target, action = chance.choice(workers), chance.choice(_WORKER_ACTIONS)
-        for_s = _choose(chance, _WORKER_STALLS_S, duration_s - at_s)
+    for at_s in _times(rng, duration_s, WORKER_FAULT_INTERVAL_S):
+        target, action = rng.choice(workers), rng.choice(_WORKER_ACTIONS)
+        for_s = _choose(rng, _WORKER_STALLS_S, duration_s - at_s)
         yield Fault(at_s, target, action, for_s if action is Action.STALL else 0.0)
 
 
-def _server_faults(chance: random.Random, duration_s: float, server: str) -> Iterator[Fault]:
+def _server_faults(rng: random.Random, duration_s: float, server: str) -> Iterator[Fault]:
     durations_s = _SERVER_FAULTS_S[server]
-    for number, at_s in enumerate(_times(chance, duration_s, SERVER_FAULT_INTERVAL_S)):
+    for number, at_s in enumerate(_times(rng, duration_s, SERVER_FAULT_INTERVAL_S)):
         # Kill it first, and later twice as often as anything else.
-        action = chance.choice((Action.KILL, *durations_s)) if number else Action.KILL
-        yield Fault(at_s, server, action, _choose(chance, durations_s[action], duration_s - at_s))
+        action = rng.choice((Action.KILL, *durations_s)) if number else Action.KILL
+        yield Fault(at_s, server, action, _choose(rng, durations_s[action], duration_s - at_s))
 
 
-def _times(chance: random.Random, duration_s: float, every_s: float) -> Iterator[float]:
-    count = max(1, int(duration_s / every_s))
+def _times(rng: random.Random, duration_s: float, interval_s: float) -> Iterator[float]:
+    count = max(1, int(duration_s / interval_s))
     slot_s = duration_s / count
     for number in range(count):
-        yield round((number + chance.uniform(0, EARLY)) * slot_s, 1)
+        yield round((number + rng.uniform(0, EARLY)) * slot_s, 1)
 
 
-def _choose(chance: random.Random, durations_s: Sequence[float], max_s: float) -> float:
-    return chance.choice([each for each in durations_s if each <= max_s] or [durations_s[0]])
+def _choose(rng: random.Random, durations_s: Sequence[float], max_s: float) -> float:
+    return rng.choice([each for each in durations_s if each <= max_s] or [durations_s[0]])

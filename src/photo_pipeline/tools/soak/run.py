@@ -94,7 +94,7 @@ async def _test(
     s3: bool,
     reprocess: bool,
 ) -> tuple[SoakResult, dict[str, Any]]:
-    """Start the pipeline and carry out *plan*; return the result, and as JSON how the test went."""
+    """Start the pipeline and run *plan*; return the result and the JSON report."""
     load, err = Load(), standard_error()
     began = [time.monotonic()]  # each part of the test
     print_message(err, "starting the servers and the pipeline")

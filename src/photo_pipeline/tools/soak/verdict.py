@@ -17,7 +17,7 @@ class Evidence:
     """Everything that is stored after the test.
 
     ``planned`` is the number of photos to upload. ``accepted`` maps the ids of photos whose upload
-    was answered with 202 to the SHA-256 of the file. ``events`` has the number of deliveries per
+    got a 202 response to the SHA-256 of the file. ``events`` has the number of deliveries per
     photo and event id. ``messages`` has the number of messages left in each queue. ``jobs`` have
     processed photos again.
     """

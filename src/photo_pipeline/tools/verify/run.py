@@ -30,7 +30,7 @@ from photo_pipeline.tools.verify.report import Checked, VerificationReport
 from photo_pipeline.worker.sandbox.executor import sandbox
 
 SIZE_JOBS: Final = 32
-"""Photos whose sizes are compared at a time: S3 takes 20 ms to answer, but answers many at once."""
+"""Photos whose sizes are compared at a time: S3 has 20 ms of latency, but high concurrency."""
 NOTHING_TO_CHECK: Final = 2
 
 
@@ -136,7 +136,7 @@ async def _check_one(
 
 
 def _progress(report: VerificationReport) -> Progress:
-    """Return what shows the progress on standard error, so that the result can be piped."""
+    """Return a progress display on standard error, so that the result can be piped."""
     columns = SpinnerColumn(), TextColumn("{task.fields[report].summary}"), TimeElapsedColumn()
     console, hidden = Console(stderr=True), not sys.stderr.isatty()
     progress = Progress(*columns, console=console, transient=True, disable=hidden)

@@ -24,7 +24,7 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     [
         ("/gone.jpg", "404 Not Found", 1),
         ("/page.jpg", "a web page, no photo", 1),
-        ("/nothing.jpg", "an empty answer", 2),
+        ("/nothing.jpg", "an empty response", 2),
         ("/large.jpg", "larger than 0 MiB", 1),
     ],
 )

@@ -158,7 +158,7 @@ async def test_an_invalid_address_is_reported(
     files_in(tmp_path, "a.jpg")
     assert await run([tmp_path], "ftp://here") == 1
     said = capsys.readouterr().err
-    assert "cannot reach ftp://here: not a web address" in said
+    assert "cannot reach ftp://here: not an HTTP URL" in said
     assert "running?" not in said
     assert str(base_url("localhost:8000/")) == "http://localhost:8000"
     assert str(base_url("https://host/photos/") / "ws") == "https://host/photos/ws"

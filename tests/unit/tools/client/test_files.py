@@ -13,7 +13,7 @@ from support.fake_service import FIRST_ID, PICTURE, Fake, files_in, run, serving
 
 
 def places(*paths: Path) -> list[Path]:
-    return [Path(photo.place) for photo in PhotoFiles(paths)]
+    return [Path(photo.location) for photo in PhotoFiles(paths)]
 
 
 async def test_an_alt_text_for_several_photos_is_refused(tmp_path: Path) -> None:
@@ -56,10 +56,10 @@ def test_all_formats_are_taken_and_the_rest_is_named(tmp_path: Path) -> None:
     movies = [f"sub/{n}.MP4" for n in range(4)]
     files_in(tmp_path, *taken, *left, *movies)
     found = PhotoFiles([tmp_path])
-    assert [photo.place for photo in found] == [tmp_path / name for name in taken]
-    said = found.describe_passed_over()
-    assert said.startswith("passed over: ")
-    assert {*said.removeprefix("passed over: ").split(", ")} == {
+    assert [photo.location for photo in found] == [tmp_path / name for name in taken]
+    said = found.describe_skipped()
+    assert said.startswith("skipped: ")
+    assert {*said.removeprefix("skipped: ").split(", ")} == {
         *("a.DNG", "b.MOV", "._1.HEIC", "Thumbs.db", "@eaDir", "4 MP4 files")
     }
 
@@ -72,11 +72,11 @@ def test_what_the_service_has_stored_is_left_out(tmp_path: Path) -> None:
         f"archive/2026/03/09/{FIRST_ID}/original/d.jpg",
     )
     found = PhotoFiles([tmp_path])
-    assert [photo.place for photo in found] == [tmp_path / "a.jpg", tmp_path / "originals/b.jpg"]
+    assert [photo.location for photo in found] == [tmp_path / "a.jpg", tmp_path / "originals/b.jpg"]
     alone = PhotoFiles([tmp_path / "data"])
     assert [*alone] == []
-    assert alone.describe_passed_over() == "passed over: . (where the service stores photos)"
-    assert found.describe_passed_over() == f"passed over: 4 {STORES}"
+    assert alone.describe_skipped() == "skipped: . (where the service stores photos)"
+    assert found.describe_skipped() == f"skipped: 4 {STORES}"
 
 
 def test_labels_are_short_and_printable() -> None:

@@ -139,9 +139,9 @@ async def test_an_interrupt_ends_only_the_display(
     async def interrupted(*_: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(commands, "_look", interrupted)
+    monkeypatch.setattr(commands, "_get_job", interrupted)
     assert await _run(url) == 130
-    assert "job 1 goes on" in capsys.readouterr().err
+    assert "job 1 continues" in capsys.readouterr().err
 
 
 async def test_an_archive_that_is_not_set_up_is_named(url: str) -> None:

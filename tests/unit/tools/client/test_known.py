@@ -37,11 +37,11 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     capsys: pytest.CaptureFixture[str],
     tmp_path: Path,
 ) -> None:
-    monkeypatch.setattr(commands, "AT_ONCE", 2)
-    monkeypatch.setattr(commands, "_PAGE", 2)
+    monkeypatch.setattr(commands, "MAX_PICTURES_PER_REQUEST", 2)
+    monkeypatch.setattr(commands, "_PAGE_SIZE", 2)
     path = tmp_path / "hashes.txt"
     path.write_text("\r\n".join(["phash", *LOOKS]))
-    for told in ("5 added", "0 added, 5 known before"):
+    for told in ("5 added", "0 added, 5 already listed"):
         assert await add_known([path], url, None, label="list-a", as_json=False) == 0
         assert capsys.readouterr().out == f"{told}\n"
     assert await list_known(url, None, label=None, limit=3, as_json=False) == 0
@@ -57,7 +57,7 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     assert await remove_known([], url, None, label="list-a") == 0
     assert capsys.readouterr().out == "3 removed\n"
     assert await list_known(url, None, label=None, limit=3, as_json=False) == 0
-    assert capsys.readouterr().out == "no known pictures\n"
+    assert capsys.readouterr().out == "the blocklist is empty\n"
 
 
 async def test_a_picture_is_known_by_the_hash_that_detection_finds(
@@ -66,12 +66,12 @@ async def test_a_picture_is_known_by_the_hash_that_detection_finds(
     picture = tmp_path / "without-suffix"
     shutil.copy(PHOTO, picture)
     assert await add_known([picture], url, None, label="spam", as_json=True) == 0
-    (known,) = world.known.pictures.values()
+    (known,) = world.blocklist.pictures.values()
     made = resize.resize({"original": PHOTO.read_bytes()}, resize.ResizeParameters())
     sizes = {rendition.name: rendition.data for rendition in made.pictures}
     facts = detect.detect(sizes, detect.DetectParameters(detectors=())).facts
     assert known.hash == facts["dct_hash"]["value"]
-    assert await world.known.label_of(Likeness(known.sha256)) == "spam"
+    assert await world.blocklist.label_of(Likeness(known.sha256)) == "spam"
 
 
 async def test_wrong_files_add_nothing(url: str, world: World, tmp_path: Path) -> None:
@@ -90,7 +90,7 @@ async def test_wrong_files_add_nothing(url: str, world: World, tmp_path: Path) -
     ):
         with pytest.raises(SettingsError, match=told):
             await add_known(files, url, None, label="a", as_json=False)
-    assert world.known.pictures == {}
+    assert world.blocklist.pictures == {}
 
 
 async def test_a_removal_needs_ids_or_a_label(url: str) -> None:

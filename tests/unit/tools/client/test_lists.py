@@ -30,7 +30,7 @@ def test_paths_are_read_from_standard_input(
     with standard_input() as copy:
         photos = PhotoFiles([], copy)
         for _ in range(2):
-            assert [photo.place for photo in photos] == [*map(Path, names[:3]), names[3]]
+            assert [photo.location for photo in photos] == [*map(Path, names[:3]), names[3]]
 
 
 TABLE = (
@@ -93,7 +93,7 @@ def test_a_list_from_windows_names_files_of_another_system(tmp_path: Path) -> No
     photo.touch()
     file = tmp_path / "list.csv"
     file.write_text("path\n1890\\harbour.jpg\nC:\\harbour.jpg\n")
-    assert [each.place for each in listed(file)] == [photo, tmp_path / "C:\\harbour.jpg"]
+    assert [each.location for each in listed(file)] == [photo, tmp_path / "C:\\harbour.jpg"]
 
 
 @pytest.mark.parametrize(

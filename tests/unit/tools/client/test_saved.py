@@ -48,7 +48,7 @@ async def test_saved_renditions_are_not_uploaded(tmp_path: Path) -> None:
         for _ in range(2):
             assert await submit([tmp_path], url=fake.url, save=tmp_path) == 0
     assert set(fake.names.values()) == {"a.jpg", "b.jpg"}
-    assert [photo.place for photo in PhotoFiles([tmp_path / "sub"])] == [tmp_path / "sub/b.jpg"]
+    assert [photo.location for photo in PhotoFiles([tmp_path / "sub"])] == [tmp_path / "sub/b.jpg"]
 
 
 async def test_a_file_of_somebody_else_is_not_replaced(

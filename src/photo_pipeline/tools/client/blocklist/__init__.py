@@ -1,1 +1,1 @@
-"""Keep pictures out: ``photo-pipeline known``."""
+"""Manage the blocklist: ``photo-pipeline known``."""

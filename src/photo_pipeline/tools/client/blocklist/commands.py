@@ -1,4 +1,4 @@
-"""List, add and remove known pictures: ``photo-pipeline known``."""
+"""List, add and remove blocklist entries: ``photo-pipeline known``."""
 
 from collections.abc import Mapping, Sequence
 from itertools import islice
@@ -21,8 +21,8 @@ from photo_pipeline.tools.client.errors import RefusedError
 from photo_pipeline.tools.client.service import explained
 
 FAILED: Final = 1
-AT_ONCE: Final = 5000  # pictures in a request; the service accepts no more
-_PAGE: Final = 200  # entries; likewise
+MAX_PICTURES_PER_REQUEST: Final = 5000  # the API's limit
+_PAGE_SIZE: Final = 200  # the API's maximum
 
 Headers = Mapping[str, str] | None
 
@@ -30,9 +30,9 @@ Headers = Mapping[str, str] | None
 async def list_known(
     url: str, headers: Headers, *, label: str | None, limit: int, as_json: bool
 ) -> int:
-    """Print the newest *limit* known pictures; return the exit status."""
+    """Print the newest *limit* blocklist entries; return the exit status."""
     items: list[dict[str, Any]] = []
-    query = {"limit": str(min(limit, _PAGE)), **({"label": label} if label else {})}
+    query = {"limit": str(min(limit, _PAGE_SIZE)), **({"label": label} if label else {})}
     async with explained(url, headers) as service:
         while len(items) < limit:
             page = await service.call("GET", "known", query=query)
@@ -47,7 +47,7 @@ async def list_known(
         titles = (("ID", "Label"), ("Kind", "By"), ("Added",))
         print_table(out, titles, *map(_row, items[:limit]))
     else:
-        print_message(out, "no known pictures")
+        print_message(out, "the blocklist is empty")
     return 0
 
 
@@ -59,20 +59,20 @@ def _row(item: Mapping[str, Any]) -> Sequence[Sequence[str]]:
 async def add_known(
     files: Sequence[Path], url: str, headers: Headers, *, label: str, as_json: bool
 ) -> int:
-    """Keep the pictures in *files* out, which are pictures or lists of hashes."""
+    """Add *files*, which are pictures or hash lists, to the blocklist."""
     pictures = await _read(files)
     waiting, counts = iter(pictures), {"added": 0, "changed": 0}
     async with explained(url, headers) as service:
-        while some := list(islice(waiting, AT_ONCE)):
-            body = {"label": label, "pictures": some}
-            answer = await service.call("POST", "known", body=body)
-            counts = {name: number + answer[name] for name, number in counts.items()}
+        while chunk := list(islice(waiting, MAX_PICTURES_PER_REQUEST)):
+            body = {"label": label, "pictures": chunk}
+            response = await service.call("POST", "known", body=body)
+            counts = {name: number + response[name] for name, number in counts.items()}
     if as_json:
         print_json(standard_output(), counts)
         return 0
     text = f"{counts['added']:,} added"
     if counts["changed"]:
-        text += f", {counts['changed']:,} known before"
+        text += f", {counts['changed']:,} already listed"
     print_message(standard_output(), text)
     return 0
 
@@ -98,7 +98,7 @@ async def _read(files: Sequence[Path]) -> list[Hashes]:
             raise SettingsError(f"{path}: {error.message}") from error
         photos.append(path)
     if photos:
-        # Only now, because it loads the libraries that decode pictures.
+        # Import it only now, because it loads the image decoders.
         from photo_pipeline.tools.client.blocklist.picture import hashing  # noqa: PLC0415
 
         async with hashing() as hashes_of:
@@ -113,7 +113,7 @@ async def _read(files: Sequence[Path]) -> list[Hashes]:
 
 
 async def remove_known(ids: Sequence[str], url: str, headers: Headers, *, label: str | None) -> int:
-    """Let pictures in again, by their *ids* or by *label*; return the exit status."""
+    """Remove blocklist entries by *ids* or by *label*; return the exit status."""
     if bool(ids) is bool(label):
         raise SettingsError("select pictures by their ids, or all of a list by --label")
     out, status = standard_output(), 0
@@ -121,8 +121,8 @@ async def remove_known(ids: Sequence[str], url: str, headers: Headers, *, label:
         if label:
             removed, more = 0, True
             while more:
-                answer = await service.call("DELETE", "known", query={"label": label})
-                removed, more = removed + answer["removed"], answer["more"]
+                response = await service.call("DELETE", "known", query={"label": label})
+                removed, more = removed + response["removed"], response["more"]
             print_message(out, f"{removed:,} removed")
             return 0 if removed else FAILED
         for picture_id in ids:

@@ -10,14 +10,16 @@ from typing import Final
 from photo_pipeline.domain.blocklist import MAX_KNOWN, Likeness
 from photo_pipeline.errors import SettingsError
 
-MAX_LINE: Final = 1_000_000  # characters; a longer line is no list, and would fill the memory
-MAX_NAMED: Final = 5  # of the wrong lines; more are counted
+MAX_LINE_LENGTH: Final = (
+    1_000_000  # characters; a longer line cannot be part of a list, and would fill the memory
+)
+MAX_NAMED: Final = 5  # invalid lines to report; the rest are only counted
 
-_BETWEEN: Final = re.compile(r"[\s,;|=:*\"'`\\()\[\]{}<>]+")
-"""What separates or surrounds values in tables, in JSON, and in the output of ``sha256sum``."""
+_DELIMITERS: Final = re.compile(r"[\s,;|=:*\"'`\\()\[\]{}<>]+")
+"""Characters that separate or surround values in tables, JSON and the output of ``sha256sum``."""
 _HASH: Final = re.compile(r"(?:0x)?([0-9a-f]{64}|[0-9a-f]{16})")
-_ATTEMPT: Final = re.compile(r"(?=.*[0-9])[0-9a-z]{12,}")
-"""A word like this in the first line is a wrong hash; others name columns."""
+_HASH_LIKE: Final = re.compile(r"(?=.*[0-9])[0-9a-z]{12,}")
+"""In the first line, a word like this is a malformed hash; other words are column names."""
 _COMMENT: Final = ("#", "//", ";")
 
 _WRONG_COLUMNS: Final = ("perceptual_hash", "dhash", "dhash64", "pdq", "md5", "sha1", "photodna")
@@ -39,7 +41,7 @@ def read_hash_list(path: Path) -> list[Hashes]:
     problems: list[str] = []
     first = True
     for number, line in _lines(path):
-        words = [word for word in _BETWEEN.split(line.lower()) if word]
+        words = [word for word in _DELIMITERS.split(line.lower()) if word]
         if not words or line.lstrip().startswith(_COMMENT):
             continue
         hashes = [match[1] for word in words if (match := _HASH.fullmatch(word))]
@@ -63,21 +65,23 @@ def _lines(path: Path) -> Iterator[tuple[int, str]]:
     encoding = "utf-16" if is_utf_16 else "utf-8-sig"
     with path.open(encoding=encoding, errors="replace") as file:
         number = 0
-        while line := file.readline(MAX_LINE):
+        while line := file.readline(MAX_LINE_LENGTH):
             number += 1
-            if len(line) == MAX_LINE or "\0" in line:
+            if len(line) == MAX_LINE_LENGTH or "\0" in line:
                 raise SettingsError(f"{path.name} is neither a picture nor a list of hashes")
             yield number, line
 
 
 def _pictures(hashes: list[str]) -> Iterator[Hashes]:
-    """Yield the pictures of a line; a SHA-256 and another hash in it are of the same one."""
+    """Yield the pictures of a line; a SHA-256 and a perceptual hash describe the same one."""
     files = [value for value in hashes if len(value) == 64]  # noqa: PLR2004  # digits of SHA-256
-    looks = [value for value in hashes if value not in files]
+    dct_hashes = [value for value in hashes if value not in files]
     # A number of 16 digits beside a hash is an id.
-    looks = [value for value in looks if not value.isdecimal()] or ([] if files else looks)
-    for sha256, look in zip_longest(files, looks):
-        distinct = look if Likeness(None, look).is_distinct else None
+    dct_hashes = [value for value in dct_hashes if not value.isdecimal()] or (
+        [] if files else dct_hashes
+    )
+    for sha256, dct_hash in zip_longest(files, dct_hashes):
+        distinct = dct_hash if Likeness(None, dct_hash).is_distinct else None
         if sha256 or distinct:
             fields = {"sha256": sha256, "hash": distinct}
             yield {name: value for name, value in fields.items() if value}
@@ -85,7 +89,7 @@ def _pictures(hashes: list[str]) -> Iterator[Hashes]:
 
 def _problem(words: list[str], line: str, *, first: bool) -> str | None:
     """Return what is wrong with a line without a hash, None if it is the header."""
-    if first and not any(_ATTEMPT.fullmatch(word) for word in words):
+    if first and not any(_HASH_LIKE.fullmatch(word) for word in words):
         wrong = next((word for word in words if word in _WRONG_COLUMNS), None)
         if wrong is None or any(word in _RIGHT_COLUMNS for word in words):
             return None

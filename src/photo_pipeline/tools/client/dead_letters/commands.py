@@ -17,7 +17,7 @@ from photo_pipeline.tools.client.service import Service, explained
 
 FAILED: Final = 1
 WRONG_USE: Final = 2
-_PAGE: Final = 200  # the service's maximum
+_PAGE_SIZE: Final = 200  # the service's maximum
 
 Json = dict[str, Any]
 Headers = Mapping[str, str] | None
@@ -34,7 +34,7 @@ class Selection:
 
     @property
     def problem(self) -> str | None:
-        """The error in the selection unless exactly one field is set."""
+        """The error message, unless exactly one field is set."""
         if sum((bool(self.ids), self.fingerprint is not None, self.everything)) != 1:
             return "select dead letters by their ids, by --fingerprint or with --all"
         return None
@@ -85,7 +85,7 @@ async def show_dead(case_id: str, *, url: str, as_json: bool, headers: Headers =
 async def replay_dead(
     selection: Selection, *, dry_run: bool, url: str, as_json: bool, headers: Headers = None
 ) -> int:
-    """Replay dead letters, or try one; return the exit status."""
+    """Replay dead letters, or do a dry run with one; return the exit status."""
     output = _Output(as_json)
     problem = selection.problem
     if problem is None and dry_run and selection.ids:
@@ -103,13 +103,13 @@ async def replay_dead(
 
 
 async def _dry_run(service: Service, output: _Output, body: Json) -> int:
-    answer = await service.call("POST", "dead", "replay", body={**body, "dry_run": True})
-    trial: Json = answer["trial"]
+    response = await service.call("POST", "dead", "replay", body={**body, "dry_run": True})
+    dry_run: Json = response["trial"]
     if output.as_json:
-        print_json(output.out, trial)
+        print_json(output.out, dry_run)
     else:
-        print_dry_run(output.out, trial, body.get("fingerprint"))
-    return FAILED if trial["error"] else 0
+        print_dry_run(output.out, dry_run, body.get("fingerprint"))
+    return FAILED if dry_run["error"] else 0
 
 
 async def _replay_group(service: Service, output: _Output, body: Json) -> int:
@@ -117,10 +117,10 @@ async def _replay_group(service: Service, output: _Output, body: Json) -> int:
     refused: dict[str, Json] = {}
     more = True
     while more:  # the service limits how many it replays per request
-        answer = await service.call("POST", "dead", "replay", body=body)
-        replayed += answer["replayed"]
-        refused |= {each["id"]: each for each in answer["refused"]}
-        more = answer["more"]
+        response = await service.call("POST", "dead", "replay", body=body)
+        replayed += response["replayed"]
+        refused |= {each["id"]: each for each in response["refused"]}
+        more = response["more"]
     if output.as_json:
         print_json(output.out, {"replayed": replayed, "refused": [*refused.values()]})
     else:
@@ -145,7 +145,7 @@ async def discard_dead(
 
 async def _open_ids(service: Service, fingerprint: str | None) -> list[str]:
     ids: list[str] = []
-    query = {"limit": str(_PAGE)} | ({"fingerprint": fingerprint} if fingerprint else {})
+    query = {"limit": str(_PAGE_SIZE)} | ({"fingerprint": fingerprint} if fingerprint else {})
     while True:
         page = await service.call("GET", "dead", query=query)
         ids += [each["id"] for each in page["items"]]

@@ -58,16 +58,16 @@ def print_case_file(console: Console, file: Json) -> None:
     print_parts(console, *lines)
 
 
-def print_dry_run(console: Console, trial: Json, fingerprint: str | None) -> None:
+def print_dry_run(console: Console, dry_run: Json, fingerprint: str | None) -> None:
     """Print the result of a dry run of the group *fingerprint*."""
-    photo = f"photo {trial['photo_id']} in stage {trial['stage']}"
-    worker = f"worker {trial['worker']}, version {trial['version']}"
-    if (error := trial["error"]) is None:
-        result = f"succeeded: {photo}, {trial['work_ms']} ms ({worker})"
+    photo = f"photo {dry_run['photo_id']} in stage {dry_run['stage']}"
+    worker = f"worker {dry_run['worker']}, version {dry_run['version']}"
+    if (error := dry_run["error"]) is None:
+        result = f"succeeded: {photo}, {dry_run['work_ms']} ms ({worker})"
     else:
         how = "with the same error" if error["fingerprint"] == fingerprint else "with another error"
         how = how if fingerprint else f"with fingerprint {error['fingerprint']}"
-        result = f"failed {how}: {photo} ({worker}): {_error(trial)}"
+        result = f"failed {how}: {photo} ({worker}): {_error(dry_run)}"
     print_message(console, result)
 
 
@@ -87,7 +87,7 @@ def _facts(file: Json) -> Iterator[tuple[str, str]]:
         size = f"{photo['width']}x{photo['height']}, {photo['bytes']} bytes"
         yield "", f"{photo['filename']}: {photo['content_type']}, {size}, {photo['status']}"
         yield "", f"sha256 {photo['sha256']}"
-        if name := photo.get("uploaded_by"):  # earlier releases do not say it
+        if name := photo.get("uploaded_by"):  # earlier releases omit it
             yield "", f"uploaded by {name}"
     body = message["body"]
     text = body if isinstance(body, str) else json.dumps(body, ensure_ascii=False)
