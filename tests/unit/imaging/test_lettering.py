@@ -44,9 +44,9 @@ def characters(font: str) -> set[int]:
 
 
 def test_the_readme_lists_the_font_files() -> None:
-    told = dict(re.findall(r"^\| `(\S+)` \| [\d,]+ \| `(\w+)` \|$", README, re.MULTILINE))
+    listed = dict(re.findall(r"^\| `(\S+)` \| [\d,]+ \| `(\w+)` \|$", README, re.MULTILINE))
     found = {name: FOLDER.joinpath(name).read_bytes() for name in FONTS}
-    assert told == {name: hashlib.sha256(data).hexdigest() for name, data in found.items()}
+    assert listed == {name: hashlib.sha256(data).hexdigest() for name, data in found.items()}
     for name in FONTS:
         assert FOLDER.joinpath(f"LICENSE-{name.removesuffix('.ttf')}.txt").read_text()
 
@@ -56,26 +56,26 @@ def test_the_readme_lists_the_characters() -> None:
         r"^\| .+ \| `(\w+)-(\w+)` \| (\d*) ?\| (\d*) ?\|$", README.split("\n## ")[1], re.MULTILINE
     )
     assert len(rows) > 80
-    for place, font in enumerate(FONTS):
+    for column, font in enumerate(FONTS):
         has = characters(font)
         seen = set()
         for row in rows:
             block = has & set(range(int(row[0], 16), int(row[1], 16) + 1))
-            assert len(block) == int(row[2 + place] or 0), (font, row)
+            assert len(block) == int(row[2 + column] or 0), (font, row)
             seen |= block
         assert all(unicodedata.category(chr(code)) == "Co" for code in has - seen)
 
 
 @pytest.mark.parametrize("font", FONTS)
 def test_ranges_list_exactly_the_drawable_characters(font: str) -> None:
-    """Against what FreeType draws for the noncharacter that no font has."""
+    """Compare with what FreeType draws for a noncharacter, which no font has."""
     data = io.BytesIO(FOLDER.joinpath(font).read_bytes())
-    font = ImageFont.truetype(data, 20, layout_engine=ImageFont.Layout.BASIC)
-    nothing = bytes(font.getmask("\uffff"))
+    face = ImageFont.truetype(data, 20, layout_engine=ImageFont.Layout.BASIC)
+    nothing = bytes(face.getmask("\uffff"))
     has = characters(font)
     for code in range(0x21, 0x3000, 7):
         if chr(code).isprintable() and unicodedata.category(chr(code))[0] in "LNS":
-            drawn = bytes(font.getmask(chr(code)))
+            drawn = bytes(face.getmask(chr(code)))
             assert (drawn != nothing) == (code in has), hex(code)
 
 
