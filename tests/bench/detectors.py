@@ -51,11 +51,11 @@ def serve() -> None:
     for line in sys.stdin:
         data = Path(line.rstrip("\n")).read_bytes()
         spent, picture = timed(lambda data=data: on_grey(open_upright(data, MAX_SIDE)))
-        answer = {"decoding": (spent, picture.size)}
+        costs = {"decoding": (spent, picture.size)}
         for name, thresholds in THRESHOLDS.items():
-            answer[name] = timed(lambda: detectors[name].detect(picture, thresholds))  # noqa: B023
-        answer["faces to blur"] = timed(lambda: faces_to_hide(picture, BLUR_SCORE).faces)  # noqa: B023
-        print(json.dumps(answer), flush=True)
+            costs[name] = timed(lambda: detectors[name].detect(picture, thresholds))  # noqa: B023
+        costs["faces to blur"] = timed(lambda: faces_to_hide(picture, BLUR_SCORE).faces)  # noqa: B023
+        print(json.dumps(costs), flush=True)
 
 
 @contextmanager

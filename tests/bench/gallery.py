@@ -18,7 +18,7 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from playwright.async_api import Browser, Page
 
-from bench.page import SCROLL
+from bench.web_ui import SCROLL
 from support.browser import chromium
 from support.gallery import gallery
 

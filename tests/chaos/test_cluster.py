@@ -54,7 +54,7 @@ async def _resumed_after_s(fleet: Fleet, api: Served, ids: Sequence[str], done: 
     async def moved() -> bool:
         return await _done(fleet, api, ids) >= done + 2
 
-    await until(moved, within_s=90, every_s=0.5)
+    await until(moved, within_s=90, interval_s=0.5)
     return time.monotonic() - began
 
 

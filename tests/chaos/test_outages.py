@@ -96,7 +96,7 @@ async def test_api_serves_during_a_broker_outage(fleet: Fleet, servers: Embedded
     assert [d["status"] for d in documents] == ["done"] * len(ids)
     assert {s["attempts"] for d in documents for s in d["stages"]} == {1}
     show(
-        f"away for {OUTAGE_S:g} s, {api.probes} probes, {len(ids)} photos uploaded meanwhile "
+        f"down for {OUTAGE_S:g} s, {api.probes} probes, {len(ids)} photos uploaded meanwhile "
         f"and done {loop.time() - started:.1f} s later"
     )
     for process in (*replicas, *others):

@@ -33,4 +33,4 @@ async def test_photos_go_through_s3_and_survive_its_restart(
                 assert len(await response.read()) == rendition["bytes"]
         return True
 
-    await until(served, within_s=SLOW_S, every_s=1)
+    await until(served, within_s=SLOW_S, interval_s=1)

@@ -72,7 +72,7 @@ async def _check(fleet: Fleet, api: RoleProcess, root: Path, document: dict[str,
     pairs = {document["links"]["original"]: original}
     found = {path.stem: path for path in (entry / "renditions").glob("*")}
     pairs |= {r["url"]: found.pop(r["name"]) for r in document["renditions"]}
-    assert not found, "there is more than the status document tells of"
+    assert not found, "files that the status document does not list"
     sums = {r["url"]: r["sha256"] for r in document["renditions"]}
     sums[document["links"]["original"]] = document["sha256"]
     for url, path in pairs.items():

@@ -26,7 +26,7 @@ watermark = { unmarked = "withheld" }
 [gated]
 gate = "hold"
 """
-NOBODY = "mongodb://127.0.0.1:1/none"
+UNREACHABLE = "mongodb://127.0.0.1:1/none"
 
 UNPROVOKED = {
     ("uploadPhoto", 408): "takes a minute of silence",
@@ -316,7 +316,7 @@ async def _truncated(fleet: Fleet, api: RoleProcess) -> str:
 
 
 async def _without_the_database(fleet: Fleet) -> None:
-    api = await fleet.start_api(environment={"PHOTO_MONGO_URL": NOBODY}, ready=False)
+    api = await fleet.start_api(environment={"PHOTO_MONGO_URL": UNREACHABLE}, ready=False)
 
     async def listening() -> bool:
         try:

@@ -155,5 +155,5 @@ async def test_pages_of_the_api_may_change_photos_without_the_setting(
     location = _location(await fleet.start_api()).replace("/photos-api/", "/")
     async with running_nginx(tmp_path / "nginx", port, location, ZONES):
         await page.goto(f"https://localhost:{port}/healthz")
-        deletion = "fetch('/photos/nothing', {method: 'DELETE'}).then(answer => answer.status)"
+        deletion = "fetch('/photos/nothing', {method: 'DELETE'}).then(response => response.status)"
         assert await page.evaluate(deletion) == 404

@@ -250,7 +250,7 @@ async def test_a_client_that_hangs_up_leaves_nothing(api: RoleProcess, space: Sp
     )
     writer.write(PHOTO.read_bytes() + bytes(2 * MIB))  # the first of it is on the disk by now
     await writer.drain()
-    await until(begun, every_s=0.01)
+    await until(begun, interval_s=0.01)
     writer.transport.abort()
     await until(clean)
 

@@ -249,7 +249,7 @@ async def test_stopping_drains_deliveries_in_progress_and_takes_no_new_ones(brok
         return Settlement.ACK
 
     async with consuming_first(broker, handler, prefetch=2):
-        await until(_has(broker, 2), every_s=0.001)
+        await until(_has(broker, 2), interval_s=0.001)
     assert finished == 2
     assert len(await until(lambda: broker.bodies("first"))) == 3
 
@@ -382,7 +382,7 @@ async def test_listener_recovers_after_losing_its(
             await broker.publisher.status(event, trace=Trace(TRACE))
             return bool(bodies)
 
-        await until(received, every_s=0.2)
+        await until(received, interval_s=0.2)
 
 
 async def test_concurrent_topology_declarations_succeed(settings: Settings) -> None:

@@ -76,7 +76,7 @@ async def test_consumer_recovers_after_others_recreate_its_queue(
         channel, _ = _channel_and_tag(consumer)
         await broker.channel.queue_delete(f"{broker.names.prefix}first")
         if redeclared == "later":
-            await until(_is_down(consumer), every_s=0.005)
+            await until(_is_down(consumer), interval_s=0.005)
         await declare(broker.channel, broker.topology)
         await _send(broker, 2)
         await until(partial(_seen, broker, 2))
@@ -116,7 +116,7 @@ async def test_channel_reopens_after_consumer_timeout(
             await until(is_up(consumer))
             await _send(broker)
             await until(partial(_seen, broker, 1))
-            await until(_is_down(consumer), every_s=0.005)
+            await until(_is_down(consumer), interval_s=0.005)
             await until(partial(_seen, broker, 2))
             await until(is_up(consumer))
             hung.set()

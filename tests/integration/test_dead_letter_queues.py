@@ -25,7 +25,7 @@ from photo_pipeline.settings import Settings
 from support.pipeline import TRACE
 from support.waiting import until
 
-NOBODY = "amqp://guest:guest@127.0.0.1:1/"
+UNREACHABLE = "amqp://guest:guest@127.0.0.1:1/"
 
 
 @dataclass
@@ -150,6 +150,6 @@ async def test_dry_run_without_a_response_times_out(dead: Dead) -> None:
 
 async def test_broker_outage_raises() -> None:
     with pytest.raises(BrokerUnavailableError):
-        await ask_worker(NOBODY, Names(), _dry_run(5), Trace(TRACE))
+        await ask_worker(UNREACHABLE, Names(), _dry_run(5), Trace(TRACE))
     with pytest.raises(BrokerUnavailableError):
-        await DeadLetterQueues(NOBODY, Names()).remove_dead_messages("first", ["a"])
+        await DeadLetterQueues(UNREACHABLE, Names()).remove_dead_messages("first", ["a"])

@@ -214,7 +214,7 @@ async def test_a_cancelled_start_leaves_nothing_running(tmp_path: Path) -> None:
         return {"beam.smp", "mongod"} <= names
 
     start = asyncio.create_task(run())
-    await until(both_run, within_s=START_S, every_s=0)
+    await until(both_run, within_s=START_S, interval_s=0)
     start.cancel()
     with pytest.raises(asyncio.CancelledError):
         await start

@@ -75,7 +75,7 @@ def gain_map(orientation: int = 1, **options: Any) -> bytes:
 def phone_photo(second: bytes | None = None, orientation: int = 1, **options: Any) -> bytes:
     """Return a photo with *second* (default: its gain map) behind it.
 
-    It is stored as a phone does that was held as *orientation* says.
+    It is stored as by a phone held in *orientation*.
     """
     exif = Image.Exif()
     exif[0x0112] = orientation

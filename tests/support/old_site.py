@@ -21,7 +21,7 @@ class OldSite:
         self.now_s = 0.0  # simulated
         self.limited_until_s = 0.0
 
-    async def answer(self, request: web.Request) -> web.Response:
+    async def respond(self, request: web.Request) -> web.Response:
         again = any(each.path == request.path for each in self.requests)
         self.requests.append(request)
         if (left_s := self.limited_until_s - self.now_s) > 0:
@@ -48,6 +48,6 @@ class OldSite:
 @asynccontextmanager
 async def old_site() -> AsyncIterator[tuple[OldSite, str]]:
     site, app = OldSite(), web.Application()
-    app.router.add_get("/{path:.*}", site.answer)
+    app.router.add_get("/{path:.*}", site.respond)
     async with TestServer(app) as server:
         yield site, str(server.make_url("")).rstrip("/")

@@ -11,15 +11,15 @@ DEADLINE_S = 60.0
 
 
 async def until(
-    fact: Callable[[], Awaitable[T]], *, within_s: float = DEADLINE_S, every_s: float = 0.05
+    fact: Callable[[], Awaitable[T]], *, within_s: float = DEADLINE_S, interval_s: float = 0.05
 ) -> T:
     """Return the first true result of *fact*; fail when there is none in time."""
     loop = asyncio.get_running_loop()
     deadline = loop.time() + within_s
     while True:
-        response = await fact()
-        if response:
-            return response
+        result = await fact()
+        if result:
+            return result
         if loop.time() > deadline:
-            raise AssertionError(f"not true within {within_s} s: {fact}, last answer: {response!r}")
-        await asyncio.sleep(every_s)
+            raise AssertionError(f"not true within {within_s} s: {fact}, last result: {result!r}")
+        await asyncio.sleep(interval_s)

@@ -66,8 +66,8 @@ class FakeUploadUrls:
     async def ensure_indexes(self) -> None:
         return None
 
-    async def add(self, address: UploadUrl) -> None:
-        self.addresses[address.photo_id] = address
+    async def add(self, upload_url: UploadUrl) -> None:
+        self.addresses[upload_url.photo_id] = upload_url
 
     async def find(self, photo_id: str) -> UploadUrl | None:
         upload_url = self.addresses.get(photo_id)

@@ -19,7 +19,7 @@ class _ForeignBroker:
     """Skip tests that stop or disturb the broker, because it is not ours."""
 
     def __getattr__(self, name: str) -> Never:
-        pytest.skip(f"uses {name}() of a private RabbitMQ, but {BROKER_VARIABLE} names another")
+        pytest.skip(f"uses {name}() of the embedded RabbitMQ, but {BROKER_VARIABLE} names another")
 
 
 @asynccontextmanager

@@ -1,6 +1,6 @@
 """Measure on-demand sizes: what one costs, and what a crawler does to new uploads.
 
-    python tests/bench/sizes.py [--photos 500] [--seconds 60]
+    python tests/bench/on_demand_sizes.py [--photos 500] [--seconds 60]
 
 The crawler asks for all widths of all photos, eight at a time, while new photos are uploaded one
 after another.

@@ -1,6 +1,6 @@
 """Measure the duration of a blocklist lookup by the size of the blocklist.
 
-``python tests/bench/known_lookups.py 100000 1000000`` starts an embedded MongoDB.
+``python tests/bench/blocklist_lookups.py 100000 1000000`` starts an embedded MongoDB.
 """
 
 import asyncio

@@ -1,6 +1,6 @@
 """Measure the web UI in a browser: the first picture, 10,000 photos, and 1000 uploads at once.
 
-Run ``python tests/bench/page.py`` on an idle machine with Chromium. Frames are times between two
+Run ``python tests/bench/web_ui.py`` on an idle machine with Chromium. Frames are times between two
 repaints in milliseconds.
 """
 

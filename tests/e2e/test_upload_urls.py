@@ -23,18 +23,18 @@ KEY = make_key()
 PAGE = """
 <input type="file">
 <script>
-function follow(Source, address) {
+function follow(Source, url) {
   return new Promise(resolve => {
-    const seen = [], source = new Source(api + address);
+    const seen = [], source = new Source(api + url);
     source.onmessage = event => seen.push(JSON.parse(event.data).type);
     source.onerror = source.onclose = () => { source.close(); resolve(seen); };
   });
 }
-async function upload(address) {
+async function upload(url) {
   const form = new FormData();
   form.append("file", document.querySelector("input").files[0]);
-  const answer = await fetch(api + address, {method: "POST", body: form});
-  return {status: answer.status, body: await answer.json()};
+  const response = await fetch(api + url, {method: "POST", body: form});
+  return {status: response.status, body: await response.json()};
 }
 async function show(links) {
   const streams = [follow(EventSource, links.events), follow(WebSocket, links.stream)];
@@ -105,16 +105,16 @@ async def test_a_page_uploads_and_follows_one_photo(
         api = await fleet.start_api("api,workers", environment=environment)
         upload_url = await new_upload_url(http, api, metadata={"order": 7}, max_bytes=len(PHOTO))
         await page.goto(origin)
-        await page.evaluate("address => { window.api = address; }", api.url)
+        await page.evaluate("url => { window.api = url; }", api.url)
         await page.set_input_files("input", photo)
-        response = await page.evaluate("address => upload(address)", upload_url["url"])
+        response = await page.evaluate("url => upload(url)", upload_url["url"])
         assert response["status"] == 202, response
         assert response["body"]["links"] == upload_url["links"]
         shown = await page.evaluate("links => show(links)", response["body"]["links"])
         assert [seen[0] for seen in shown["seen"]] == ["snapshot", "snapshot"]
         assert (shown["status"], shown["metadata"]) == ("done", {"order": 7})
         assert shown["width"] > 0
-        again = await page.evaluate("address => upload(address)", upload_url["url"])
+        again = await page.evaluate("url => upload(url)", upload_url["url"])
         assert (again["status"], again["body"]["code"]) == (409, "upload_address_used")
     assert await photos(http, api) == [upload_url["id"]]
     token = upload_url["url"].partition("token=")[2]
