@@ -1,6 +1,7 @@
 """Measure how many blocked pictures are recognized after typical edits.
 
-``python tests/bench/blocklist_recall.py PHOTO…`` computes all hashes as ``photo-pipeline known add`` does.
+``python tests/bench/blocklist_recall.py PHOTO…`` computes all hashes as ``photo-pipeline known
+add`` does.
 """
 
 import asyncio
