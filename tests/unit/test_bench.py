@@ -1,4 +1,4 @@
-"""What the benchmarks publish is what they found, and their idle stages still fit the pipeline."""
+"""The published benchmark figures match the results, and the no-op stages fit the pipeline."""
 
 import json
 import os
@@ -13,12 +13,12 @@ from support.paths import ROOT
 BENCH = ROOT / "tests" / "bench"
 
 
-def test_the_page_has_the_numbers_of_the_last_run() -> None:
+def test_docs_show_the_last_results() -> None:
     found = json.loads((BENCH / "results.json").read_text())
     assert tables_in(PAGE.read_text()) == table(found)
 
 
-def test_a_busy_machine_is_judged_by_cpu_times_a_quiet_one_by_the_clock() -> None:
+def test_busy_machine_is_compared_by_cpu_time_and_idle_by_wall_time() -> None:
     turns = {
         "floor, fused": [Turn(10, 100), Turn(20, 100), Turn(40, 100)],
         "ours, fused": [Turn(5, 125), Turn(16, 125), Turn(8, 125)],
@@ -46,5 +46,5 @@ for name in PIPELINE:
 """
     environment = {**os.environ, "PYTHONPATH": f"{BENCH / 'noop'}:{ROOT / 'src'}"}
     command = [sys.executable, "-c", program]
-    said = subprocess.run(command, env=environment, capture_output=True, text=True, check=True)
-    assert said.stdout.splitlines() == ["('original',) ()"] * 3
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=True)
+    assert result.stdout.splitlines() == ["('original',) ()"] * 3

@@ -1,4 +1,4 @@
-"""Test what the command line says about arguments, before anything starts."""
+"""Errors that the command line reports before anything starts."""
 
 import os
 import re
@@ -51,7 +51,7 @@ def test_an_empty_value_selects_nothing(
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "message"),
     [
         (("sumbit", "x"), 'Unknown command "sumbit". Did you mean "submit"?'),
         (("Verify",), 'Unknown command "Verify". Did you mean "verify"?'),
@@ -63,16 +63,16 @@ def test_an_empty_value_selects_nothing(
         (("submit", "a", "--metadata", "client=Smith"), "must be a JSON object"),
     ],
 )
-def test_a_mistake_is_named_with_the_right_form(
+def test_usage_error_has_a_hint(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
     arguments: tuple[str, ...],
-    said: str,
+    message: str,
 ) -> None:
     assert run(monkeypatch, *arguments) == 2
     printed = " ".join(capsys.readouterr().err.split())
     assert printed.startswith("photo-pipeline: ")
-    assert said in printed
+    assert message in printed
 
 
 @pytest.mark.parametrize("setting", ["PHOTO_HTTP_PORT", "PHOTO_HEALTH_PORT"])
@@ -95,7 +95,7 @@ def test_a_port_in_use_is_reported_before_servers_start(
 
 @pytest.mark.parametrize("start", [("--role", "api", "--embedded"), ("demo",)])
 @pytest.mark.parametrize(
-    ("setting", "value", "said"),
+    ("setting", "value", "message"),
     [
         ("PHOTO_PRESETS_FILE", "missing.toml", "cannot read"),
         ("PHOTO_PRESETS_FILE", "signed.toml", "PHOTO_SIGNING_SECRETS is missing"),
@@ -108,7 +108,7 @@ def test_a_wrong_file_is_reported_once_before_servers_start(
     tmp_path: Path,
     setting: str,
     value: str,
-    said: str,
+    message: str,
     start: tuple[str, ...],
 ) -> None:
     (tmp_path / "signed.toml").write_text('[members]\nserve = "signed"\n')
@@ -116,7 +116,7 @@ def test_a_wrong_file_is_reported_once_before_servers_start(
     monkeypatch.setenv(setting, str(tmp_path / value))
     assert run(monkeypatch, *start, "--data", str(tmp_path / "data")) == 2
     (line,) = capsys.readouterr().err.splitlines()
-    assert said in line
+    assert message in line
     assert not (tmp_path / "data").exists()
 
 
@@ -130,7 +130,7 @@ def test_a_wrong_file_is_reported_once_before_servers_start(
         ({"PHOTO_URL": "127.0.0.1:9", "PHOTO_WORNG": "1"}, "http://127.0.0.1:9"),
     ],
 )
-def test_clients_find_the_service_where_the_settings_say(
+def test_service_url_follows_the_settings(
     monkeypatch: pytest.MonkeyPatch, settings: dict[str, str], url: str
 ) -> None:
     for name in [name for name in os.environ if name.startswith("PHOTO_")]:
@@ -171,7 +171,7 @@ def test_one_dash_reads_the_list_of_paths(tmp_path: Path) -> None:
     assert listed.stderr == f"no photos found at {tmp_path}/one.jpg, {tmp_path}/two.jpg\n"
 
 
-def test_the_first_process_of_a_container_can_be_stopped_while_it_starts(
+def test_pid_1_handles_sigterm_during_startup(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     statuses: list[int] = []

@@ -1,4 +1,4 @@
-"""The pages say what the code does: names, tables, links and examples."""
+"""The docs match the code: names, tables, links and examples."""
 
 import json
 import re
@@ -87,7 +87,7 @@ def links() -> Iterator[tuple[str, str]]:
 
 
 @pytest.mark.parametrize(("name", "target"), [*links()])
-def test_the_link_leads_somewhere(name: str, target: str) -> None:
+def test_link_target_exists(name: str, target: str) -> None:
     path, _, anchor = target.partition("#")
     found = (ROOT / name).parent / path if path else ROOT / name
     assert found.exists()
@@ -115,7 +115,7 @@ def test_the_files_of_the_architecture_exist() -> None:
 
 
 def first_files(text: str) -> set[str]:
-    """The files that the page tells its reader to create."""
+    """The files that the reader of the page creates."""
     return set(re.findall(r"Create `([^`]+)`", text))
 
 
@@ -124,8 +124,8 @@ def first_files(text: str) -> set[str]:
 
 def test_every_setting_is_in_the_tables_and_no_other() -> None:
     fields = [f"PHOTO_{name.upper()}" for each in SECTIONS.values() for name in each.model_fields]
-    told = re.findall(r"^\| `(PHOTO_\w+)` \|", page("settings"), flags=re.MULTILINE)
-    assert sorted(told) == sorted(fields)
+    documented = re.findall(r"^\| `(PHOTO_\w+)` \|", page("settings"), flags=re.MULTILINE)
+    assert sorted(documented) == sorted(fields)
     named = set(re.findall(r"(?<!\.)\bPHOTO_[A-Z_]+\b", ALL))
     assert {name.removesuffix("_FILE") for name in named - set(fields)} <= set(fields)
 
@@ -173,7 +173,7 @@ def problem_codes() -> set[tuple[str, str]]:
         json.loads(openapi_document(all_endpoints(), with_keys=with_keys))
         for with_keys in (True, False)
     ]
-    answers = [
+    responses = [
         (status, json.dumps(response))
         for document in documents
         for item in document["paths"].values()
@@ -182,14 +182,18 @@ def problem_codes() -> set[tuple[str, str]]:
         if int(status) >= 400
     ]
     return {
-        (status, code) for status, text in answers for code in re.findall(r'"code": "(\w+)"', text)
+        (status, code)
+        for status, text in responses
+        for code in re.findall(r'"code": "(\w+)"', text)
     } | {("404", "not_found"), ("405", "method_not_allowed")}
 
 
 def test_every_problem_code_is_in_the_table_with_its_status() -> None:
     rows = re.findall(r"^\| (\d{3}) \| (.*?) \|", page("http-api"), flags=re.MULTILINE)
-    told = {(status, code) for status, codes in rows for code in re.findall(r"`(\w+)`", codes)}
-    assert told == problem_codes()
+    documented = {
+        (status, code) for status, codes in rows for code in re.findall(r"`(\w+)`", codes)
+    }
+    assert documented == problem_codes()
 
 
 def every_error(kind: type[errors.PhotoPipelineError]) -> Iterator[str]:
@@ -203,11 +207,11 @@ def every_error(kind: type[errors.PhotoPipelineError]) -> Iterator[str]:
 
 def test_every_error_code_is_in_one_of_the_tables() -> None:
     ends_the_process = {"setup", "settings", "embedded_server", "consumer_stuck"}
-    answered = {code for _, code in problem_codes()}
+    in_responses = {code for _, code in problem_codes()}
     failures = set(first_cells(page("dead-letters"), "code"))
     known = set(every_error(errors.PhotoPipelineError))
     assert failures <= known
-    assert known - ends_the_process == failures | (answered & known)
+    assert known - ends_the_process == failures | (in_responses & known)
 
 
 def test_every_event_of_a_photo_that_a_page_names_exists() -> None:
@@ -217,7 +221,7 @@ def test_every_event_of_a_photo_that_a_page_names_exists() -> None:
 def test_every_parameter_of_a_preset_is_in_its_table() -> None:
     fields = {name: set(load(name).parameters.model_fields) for name in PIPELINE}
     presets, detection = page("presets"), page("detection")
-    # What the photo brings along is no matter of a preset.
+    # These come from the photo, not from a preset.
     metadata = set(MetadataParameters.model_fields) - {"alt_text", "texts"}
     resize = fields["resize"] - {"focal_point", "faces", "metadata"}
     resize |= {f"metadata.{name}" for name in metadata}
@@ -293,7 +297,7 @@ def test_the_example_of_blurred_faces_works_by_itself() -> None:
     assert len(preset.stages["detect"]["blur_faces"]) == 2
 
 
-def test_the_example_of_a_soak_is_what_its_seed_gives() -> None:
+def test_soak_example_matches_its_seed() -> None:
     (example,) = re.findall(
         r"^(# seed 1: .*?)^#     …$", page("reliability"), flags=re.DOTALL | re.MULTILINE
     )
@@ -334,7 +338,7 @@ async def test_the_subscriber_of_the_page_handles_an_outcome() -> None:
     assert found == [{"filename": "a.jpg", "colours": ["red"]}]
 
 
-def test_the_picture_of_the_presets_is_what_its_script_draws(
+def test_overview_picture_matches_its_script(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     shown, drawn = DOCS / "pictures" / "overview.jpg", tmp_path / "overview.jpg"

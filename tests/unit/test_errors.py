@@ -71,7 +71,7 @@ EmbeddedServerError        SetupError           embedded_server        500 no  -
 
 
 @pytest.mark.parametrize("row", RELEASED.strip().splitlines(), ids=lambda row: row.split()[0])
-def test_an_error_keeps_what_others_rely_on(row: str) -> None:
+def test_released_error_attributes_are_unchanged(row: str) -> None:
     name, parent, code, http_status, retryable, retry_after_s = row.split()
     error = getattr(errors, name)
     assert parent == "Exception" or issubclass(error, getattr(errors, parent))

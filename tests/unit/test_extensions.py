@@ -1,4 +1,4 @@
-"""Stages and subscribers of installed packages: found, placed, and named if something is wrong."""
+"""Stages and subscribers of installed packages: discovery, order and errors."""
 
 import sys
 from collections.abc import Callable, Iterator
@@ -86,7 +86,7 @@ def test_a_stage_of_a_package_has_a_role_and_queues(install: Install) -> None:
     assert {"x.sepia", "x.sepia.dead"} <= {queue.name for queue in topology.queues}
 
 
-def test_stages_stand_where_they_say(install: Install) -> None:
+def test_stages_are_ordered_by_after(install: Install) -> None:
     install("print", more='after="detect"')
     install("frame", more='after="sepia"')
     install("sepia")
@@ -95,7 +95,7 @@ def test_stages_stand_where_they_say(install: Install) -> None:
     assert list(stages.load_all()) == order
 
 
-def test_a_stage_without_a_place_is_named(install: Install) -> None:
+def test_cyclic_stage_order_is_reported(install: Install) -> None:
     install("one", more='after="two"')
     install("two", more='after="one"')
     with pytest.raises(SetupError, match="one after 'two', two after 'one'; stages: resize"):
@@ -124,7 +124,7 @@ def test_a_stage_can_run_for_every_preset(install: Install) -> None:
     assert plans.stages_of(preset) == PIPELINE
 
 
-def test_a_preset_with_a_stage_that_is_not_installed_says_so() -> None:
+def test_preset_with_a_missing_stage_is_refused() -> None:
     with pytest.raises(InvalidPresetError) as caught:
         _preset(monochrome=True)
     assert str(caught.value) == (
@@ -136,7 +136,7 @@ def test_a_preset_with_a_stage_that_is_not_installed_says_so() -> None:
 @pytest.mark.parametrize(
     ("reads", "withheld"), [("ORIGINAL", True), ('"1280"', True), ('"1280-watermarked"', False)]
 )
-def test_what_is_made_of_a_withheld_picture_is_withheld(
+def test_picture_derived_from_a_withheld_one_is_withheld(
     install: Install, reads: str, withheld: bool
 ) -> None:
     install("print", reads=reads, more='after="detect"')
@@ -178,9 +178,7 @@ def test_a_new_run_drops_renditions_of_unknown_lineage(
 
 
 @pytest.mark.parametrize(("same", "widths"), [(False, ["640w"]), (True, ["640w", "1280w"])])
-def test_a_picture_is_in_the_srcset_only_if_its_stage_says_so(
-    same: bool, widths: list[str]
-) -> None:
+def test_srcset_includes_only_pictures_with_in_srcset(same: bool, widths: list[str]) -> None:
     photo = make_photo(("resize", "own", "watermark"), width=4000, height=3000)
 
     def made(stage: str, name: str, width: int, *, same: bool = False) -> Photo:

@@ -77,7 +77,7 @@ def test_signed_pictures_need_a_secret(tmp_path: Path) -> None:
         ('[own.watermark]\nimage_file = "presets.toml"\n', "own.watermark"),
     ],
 )
-def test_errors_in_the_presets_file_name_their_place(
+def test_errors_in_the_presets_file_name_their_location(
     tmp_path: Path, text: str, expected: str
 ) -> None:
     with pytest.raises(SettingsError, match="PHOTO_PRESETS_FILE") as caught:
@@ -112,15 +112,15 @@ def test_a_preset_may_only_name_sizes(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("proof", ["proof", "contact"])
 @pytest.mark.parametrize("photo", ["astronaut.jpg", "photographer-gray.jpg"])
-def test_a_proof_leaves_no_face_free(photo: str, proof: str) -> None:
+def test_proof_watermark_covers_the_face(photo: str, proof: str) -> None:
     preset = read_plans(read_settings({})).presets.named("print-proof")
-    known = {ORIGINAL: (SAMPLES / photo).read_bytes()}
+    pictures = {ORIGINAL: (SAMPLES / photo).read_bytes()}
     for name in ("resize", "watermark"):
         stage = load(name)
-        output = stage.transform(known, stage.typed(preset.stages[name]))
-        known |= {made.name: made.data for made in output.pictures}
-    clean, marked = (
-        Image.open(io.BytesIO(known[name])).convert("RGB")
+        output = stage.transform(pictures, stage.typed(preset.stages[name]))
+        pictures |= {made.name: made.data for made in output.pictures}
+    clean, watermarked = (
+        Image.open(io.BytesIO(pictures[name])).convert("RGB")
         for name in (proof, f"{proof}-watermarked")
     )
     ((left, top, width, height),) = faces_to_show(clean)
@@ -128,7 +128,7 @@ def test_a_proof_leaves_no_face_free(photo: str, proof: str) -> None:
         round(share * side)
         for share, side in zip((left, top, left + width, top + height), clean.size * 2, strict=True)
     )
-    change = ImageChops.difference(clean.crop(box), marked.crop(box)).convert("L")
+    change = ImageChops.difference(clean.crop(box), watermarked.crop(box)).convert("L")
     assert ImageStat.Stat(change.point(lambda value: 255 * (value > 12))).mean[0] > 0.1 * 255
 
 
@@ -136,13 +136,13 @@ def test_a_proof_leaves_no_face_free(photo: str, proof: str) -> None:
 @pytest.mark.parametrize("photo", ["coffee-gps.jpg", "fig-cutout-alpha.png"])
 def test_the_packages_presets_work_for_any_photo(name: str, photo: str) -> None:
     preset = read_plans(read_settings({})).presets.named(name)
-    known = {ORIGINAL: (SAMPLES / photo).read_bytes()}
+    pictures = {ORIGINAL: (SAMPLES / photo).read_bytes()}
     for stage_name in PIPELINE:
         stage = load(stage_name)
         parameters = stage.parameters.model_validate(preset.stages[stage_name])
-        inputs = {wanted: known[wanted] for wanted in stage.reads(parameters)}
-        known |= {made.name: made.data for made in stage.transform(inputs, parameters).pictures}
-    shown = set(known) - set(preset.withheld)
+        inputs = {wanted: pictures[wanted] for wanted in stage.reads(parameters)}
+        pictures |= {made.name: made.data for made in stage.transform(inputs, parameters).pictures}
+    shown = set(pictures) - set(preset.withheld)
     if name == "print-proof":
         assert shown == {"proof-watermarked", "contact-watermarked"}
     else:

@@ -69,7 +69,7 @@ def test_an_unknown_subscriber_is_an_error() -> None:
         installed_subscribers(settings.broker)
 
 
-def test_formats_are_refused_as_the_setting_names_them() -> None:
+def test_refused_formats_are_parsed() -> None:
     settings = read_settings({"PHOTO_REFUSED_FORMATS": '"HEIF; .avif"'})
     assert refused_formats(settings.http) == {"heic", "avif"}
     with pytest.raises(SettingsError, match="PHOTO_REFUSED_FORMATS: must be one of: jpeg, png"):
@@ -83,19 +83,19 @@ def test_a_call_without_a_role_shows_the_help(capsys: pytest.CaptureFixture[str]
 
 def test_a_worker_does_not_load_the_api() -> None:
     program = "import sys, photo_pipeline.roles.consumers; print(*sys.modules)"
-    said = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-c", program], capture_output=True, text=True, check=True
     )
-    assert "photo_pipeline.worker.consumer" in said.stdout
-    assert "photo_pipeline.api" not in said.stdout
+    assert "photo_pipeline.worker.consumer" in result.stdout
+    assert "photo_pipeline.api" not in result.stdout
 
 
 def test_help_loads_only_the_command_line() -> None:
     program = "import sys, photo_pipeline.cli.commands; print(*sys.modules)"
-    said = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-c", program], capture_output=True, text=True, check=True
     )
-    assert not {"asyncio", "pydantic", "structlog"} & {*said.stdout.split()}
+    assert not {"asyncio", "pydantic", "structlog"} & {*result.stdout.split()}
 
 
 def test_a_misspelt_command_is_reported(capsys: pytest.CaptureFixture[str]) -> None:

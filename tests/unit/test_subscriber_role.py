@@ -38,12 +38,12 @@ async def test_the_role_ends_with_the_error_of_one_consumer() -> None:
             yield
 
     @asynccontextmanager
-    async def well() -> AsyncIterator[None]:
+    async def healthy() -> AsyncIterator[None]:
         yield
 
     with pytest.raises(ConsumerStuckError):
-        async with _open_together(well(), stuck()):
+        async with _open_together(healthy(), stuck()):
             await asyncio.Event().wait()
     with pytest.raises(KeyError):
-        async with _open_together(well(), well()):
+        async with _open_together(healthy(), healthy()):
             raise KeyError

@@ -1,4 +1,4 @@
-"""Files that operators write mean the same in every ordinary form that people save them in."""
+"""Configuration files mean the same in every common encoding and layout."""
 
 import codecs
 import json
@@ -15,7 +15,7 @@ from photo_pipeline.settings import read_settings
 
 ENCODINGS: Mapping[str, Callable[[str], bytes]] = {
     "UTF-8": str.encode,
-    "UTF-8 with a mark": lambda text: text.encode("utf-8-sig"),
+    "UTF-8 with a BOM": lambda text: text.encode("utf-8-sig"),
     "UTF-16": lambda text: codecs.BOM_UTF16_LE + text.encode("utf-16-le"),
     "UTF-16, big-endian": lambda text: codecs.BOM_UTF16_BE + text.encode("utf-16-be"),
     "UTF-32": lambda text: codecs.BOM_UTF32_LE + text.encode("utf-32-le"),

@@ -18,7 +18,7 @@ from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.errors import BrokerUnavailableError, UnroutableError
 from support.pipeline import TRACE, make_photo
 
-AWAY = BrokerUnavailableError("not connected")
+UNAVAILABLE = BrokerUnavailableError("not connected")
 NACK = DeliveryError(None, Basic.Nack())
 
 
@@ -34,10 +34,10 @@ RETURNED = ReturnedError()
 
 @dataclass
 class Broker:
-    """A link, its channel and its exchange. Each try raises the next of *troubles*, unless None."""
+    """A fake link, channel and exchange. Each try raises the next of *errors*, unless None."""
 
-    troubles: deque[BaseException | None] = field(default_factory=deque)
-    for_ever: BaseException | None = None
+    errors: deque[BaseException | None] = field(default_factory=deque)
+    always_raises: BaseException | None = None
     freezes: bool = False
     at: list[float] = field(default_factory=list)
     published: list[bytes] = field(default_factory=list)
@@ -51,9 +51,9 @@ class Broker:
         return self
 
     async def publish(self, message: Any, key: str, *, mandatory: bool, timeout: float) -> None:
-        trouble = self.troubles.popleft() if self.troubles else self.for_ever
-        if trouble is not None:
-            raise trouble
+        error = self.errors.popleft() if self.errors else self.always_raises
+        if error is not None:
+            raise error
         if self.freezes:
             async with asyncio.timeout(timeout):
                 await asyncio.Event().wait()
@@ -76,14 +76,14 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize(
-    "trouble",
+    "error",
     [
-        *(AWAY, NACK, ChannelInvalidStateError(), ConnectionResetError(), TimeoutError()),
+        *(UNAVAILABLE, NACK, ChannelInvalidStateError(), ConnectionResetError(), TimeoutError()),
         Exception(),  # raised by aiormq when a channel ends without a reason
     ],
 )
-async def test_a_message_is_sent_again_until_it_is_confirmed(trouble: BaseException) -> None:
-    broker = Broker(deque([trouble, trouble, trouble]))
+async def test_a_message_is_sent_again_until_it_is_confirmed(error: BaseException) -> None:
+    broker = Broker(deque([error, error, error]))
     await _publish(broker)
     assert (len(broker.at), len(broker.published)) == (4, 1)
     pauses = [later - earlier for earlier, later in zip(broker.at, broker.at[1:], strict=False)]
@@ -91,9 +91,9 @@ async def test_a_message_is_sent_again_until_it_is_confirmed(trouble: BaseExcept
         assert pause >= FIRST_PAUSE_S / 100 / 2 * 2**tries * 0.9, "0.9: a clock ticks"
 
 
-@pytest.mark.parametrize("freezes", [False, True], ids=["away", "frozen"])
-async def test_publishing_ends_with_an_error_after_the_limit(freezes: bool) -> None:
-    broker = Broker(for_ever=None if freezes else AWAY, freezes=freezes)
+@pytest.mark.parametrize("freezes", [False, True], ids=["unavailable", "frozen"])
+async def test_publish_raises_after_the_time_limit(freezes: bool) -> None:
+    broker = Broker(always_raises=None if freezes else UNAVAILABLE, freezes=freezes)
     loop = asyncio.get_running_loop()
     began = loop.time()
     with pytest.raises(BrokerUnavailableError):
@@ -104,23 +104,23 @@ async def test_publishing_ends_with_an_error_after_the_limit(freezes: bool) -> N
 
 
 async def test_an_unroutable_message_is_tried_once_more_on_a_new_connection() -> None:
-    gone, mended = Broker(for_ever=RETURNED), Broker(deque([RETURNED]))
+    gone, recovered = Broker(always_raises=RETURNED), Broker(deque([RETURNED]))
     with pytest.raises(UnroutableError):
         await _publish(gone)
-    await _publish(mended)
-    for broker in (gone, mended):
+    await _publish(recovered)
+    for broker in (gone, recovered):
         assert (broker.rebuilt, len(broker.at)) == (1, 2)
 
 
-async def test_few_of_many_messages_wait_for_a_confirm_at_once() -> None:
+async def test_unconfirmed_publishes_are_limited() -> None:
     """A slow RabbitMQ would confirm too late, and get most of them several times."""
 
     class Slow(Broker):
-        waiting = most = 0
+        waiting = peak = 0
 
         async def publish(self, message: Any, key: str, **options: Any) -> None:
             self.waiting += 1
-            self.most = max(self.most, self.waiting)
+            self.peak = max(self.peak, self.waiting)
             await asyncio.sleep(0)
             self.waiting -= 1
             await super().publish(message, key, **options)
@@ -128,11 +128,11 @@ async def test_few_of_many_messages_wait_for_a_confirm_at_once() -> None:
     broker, message = Slow(), first_message(make_photo())
     publisher = AmqpPublisher(cast("Link", broker), Names())
     await asyncio.gather(*(publisher.work(message, trace=Trace(TRACE)) for _ in range(300)))
-    assert (broker.most, len(broker.published)) == (publishing.MAX_UNCONFIRMED, 300)
+    assert (broker.peak, len(broker.published)) == (publishing.MAX_UNCONFIRMED, 300)
 
 
 async def test_a_cancelled_publish_is_not_tried_again() -> None:
-    broker = Broker(for_ever=AWAY)
+    broker = Broker(always_raises=UNAVAILABLE)
     publishing_ = asyncio.create_task(_publish(broker))
     await asyncio.sleep(0)
     publishing_.cancel()

@@ -26,7 +26,7 @@ from support.paths import ROOT
 from support.pipeline import TRACE, World, make_outcome, make_photo
 
 NAMES = Names("p.")
-EVERYWHERE = {"key": "first", "message_id": "m", "photo_id": "p"}
+COMMON = {"key": "first", "message_id": "m", "photo_id": "p"}
 HEADERS = {"traceparent": TRACE}
 
 Send = Callable[[Publisher], Awaitable[None]]
@@ -46,19 +46,19 @@ PUBLISHES: Mapping[str, tuple[Send, str, str, bool]] = {
         True,
     ),
     "resend, later": (
-        lambda p: p.resend(b"{}", delay_s=5, headers=HEADERS, **EVERYWHERE),
+        lambda p: p.resend(b"{}", delay_s=5, headers=HEADERS, **COMMON),
         NAMES.retry(5),
         "first",
         True,
     ),
     "resend": (
-        lambda p: p.resend(b"{}", headers=HEADERS, **EVERYWHERE),
+        lambda p: p.resend(b"{}", headers=HEADERS, **COMMON),
         NAMES.work,
         "first",
         True,
     ),
     "dead_letter": (
-        lambda p: p.dead_letter(b"{}", headers=HEADERS, **EVERYWHERE),
+        lambda p: p.dead_letter(b"{}", headers=HEADERS, **COMMON),
         NAMES.dead,
         "first",
         True,
@@ -72,11 +72,11 @@ PUBLISHES: Mapping[str, tuple[Send, str, str, bool]] = {
         False,
     ),
 }
-ASKS = {"check", "connected", "writable"}
+NOT_PUBLISHING = {"check", "connected", "writable"}
 """Methods of the publisher that publish nothing."""
 
-BESIDE_THE_WORK = {"reply", "size", "flush"}
-"""No photo depends on the answer to a dry run, a request for another size, or a late hint."""
+BEST_EFFORT = {"reply", "size", "flush"}
+"""No photo depends on a dry run's response, a request for an on-demand size, or a late hint."""
 
 
 @dataclass
@@ -112,7 +112,7 @@ def test_every_method_is_audited() -> None:
         for name, _ in inspect.getmembers(AmqpPublisher, inspect.isfunction)
         if not name.startswith("_")
     }
-    assert public - ASKS - BESIDE_THE_WORK == {name.partition(",")[0] for name in PUBLISHES}
+    assert public - NOT_PUBLISHING - BEST_EFFORT == {name.partition(",")[0] for name in PUBLISHES}
 
 
 @pytest.mark.parametrize("name", PUBLISHES)
@@ -159,10 +159,10 @@ async def test_a_retry_that_was_returned_is_sent_again_later() -> None:
     work = world.publisher.work
 
     async def returned(*_: object, **__: object) -> None:
-        world.publisher.work = work  # type: ignore[method-assign]
+        world.publisher.work = work
         raise UnroutableError("no queue")
 
-    world.publisher.work = returned  # type: ignore[method-assign]
+    world.publisher.work = returned
     assert not await world.deliver("first", world.publisher.queues["first"][0])
     assert world.publisher.dead == {}
     await world.run()
@@ -177,7 +177,7 @@ async def test_a_returned_first_message_stays_in_the_outbox() -> None:
     async def returned(*_: object, **__: object) -> None:
         raise UnroutableError("no queue")
 
-    publisher.work = returned  # type: ignore[method-assign]
+    publisher.work = returned
     with pytest.raises(UnroutableError):
         await dispatch(photo, photos, publisher)
     later = utc_now() + timedelta(seconds=1)

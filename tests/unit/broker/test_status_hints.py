@@ -1,4 +1,4 @@
-"""Ends are told at once; other changes may share a hint."""
+"""Final events are published at once; other changes may share a hint."""
 
 import pytest
 
@@ -12,7 +12,7 @@ from support.pipeline import TRACE
 from support.waiting import until
 
 
-class Told(list[tuple[str, ...]]):
+class Published(list[tuple[str, ...]]):
     """The photos of each hint."""
 
     async def publish(self, hint: StatusHint, _: Trace) -> None:
@@ -28,38 +28,38 @@ def end(photo_id: str) -> StatusEvent:
     return status_event(photo_id, 3, changes.photo_done(at=utc_now()).entry)
 
 
-async def test_an_end_is_told_at_once_with_everything_that_waits(
+async def test_final_event_flushes_all_pending_hints(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(status_hints, "PROGRESS_INTERVAL_S", 600)
-    told = Told()
-    hints = StatusHints(told.publish)
+    published = Published()
+    hints = StatusHints(published.publish)
     for event in (progress("a"), progress("b"), progress("c"), end("a"), progress("d"), end("b")):
         hints.add(event, trace=Trace(TRACE))
     await hints.flush()
-    assert told == [("a",), ("b", "c", "a"), ("d", "b")]
+    assert published == [("a",), ("b", "c", "a"), ("d", "b")]
 
 
-async def test_progress_is_told_soon(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_progress_is_published_after_the_interval(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(status_hints, "PROGRESS_INTERVAL_S", 0.05)
-    told = Told()
-    hints = StatusHints(told.publish)
+    published = Published()
+    hints = StatusHints(published.publish)
     for photo_id in "abc":
         hints.add(progress(photo_id), trace=Trace(TRACE))
 
-    async def all_told() -> bool:
-        return sum(map(len, told)) == 3
+    async def all_published() -> bool:
+        return sum(map(len, published)) == 3
 
-    await until(all_told)
-    assert told[0] == ("a",)
+    await until(all_published)
+    assert published[0] == ("a",)
 
 
-async def test_nothing_is_left_when_a_process_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_flush_publishes_pending_hints_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(status_hints, "PROGRESS_INTERVAL_S", 600)
-    told = Told()
-    hints = StatusHints(told.publish)
+    published = Published()
+    hints = StatusHints(published.publish)
     hints.add(progress("a"), trace=Trace(TRACE))
     hints.add(progress("b"), trace=Trace(TRACE))
     await hints.flush()
     await hints.flush()
-    assert told == [("a",), ("b",)]
+    assert published == [("a",), ("b",)]

@@ -87,7 +87,7 @@ def test_bindings() -> None:
     }
 
 
-def test_a_delay_keeps_the_routing_key_so_that_it_serves_every_stage() -> None:
+def test_retry_queues_keep_the_routing_key() -> None:
     delays = [q for q in _topology().queues if q.name.startswith("photos.retry")]
     assert len(delays) == 4
     assert all("x-dead-letter-routing-key" not in q.arguments for q in delays)
@@ -109,7 +109,7 @@ def test_every_queue_has_an_explicit_delivery_limit() -> None:
     assert all(q.arguments["x-delivery-limit"] > 0 for q in _topology().queues)
 
 
-def test_a_prefix_keeps_pipelines_apart() -> None:
+def test_prefix_separates_all_names() -> None:
     plain, prefixed = _topology(), _topology("test-1.")
     for before, after in zip(plain.queues, prefixed.queues, strict=True):
         assert after.name == f"test-1.{before.name}"

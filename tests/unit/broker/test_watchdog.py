@@ -6,22 +6,22 @@ from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.broker.watchdog import OBSERVATIONS, ConsumerState, Observation, diagnosis
 
 
-def _look(
+def _observation(
     *,
     consumers: int = 1,
     ready: int = 0,
     arrived: int = 0,
     free: bool = True,
-    answered: bool = True,
+    responded: bool = True,
 ) -> Observation:
     own = ConsumerState(queue="q", arrived=arrived, in_progress=0, free=free)
-    return Observation(own, QueueCount(ready=ready, consumers=consumers) if answered else None)
+    return Observation(own, QueueCount(ready=ready, consumers=consumers) if responded else None)
 
 
 DEAD = {
-    "cancelled": _look(consumers=0, ready=1),
-    "starving": _look(ready=3),
-    "mute": _look(answered=False),
+    "cancelled": _observation(consumers=0, ready=1),
+    "starving": _observation(ready=3),
+    "unresponsive": _observation(responded=False),
 }
 
 
@@ -34,21 +34,21 @@ def test_a_fault_in_every_observation_is_reported(kind: str) -> None:
 def test_a_fault_that_one_observation_contradicts_is_not_reported(kind: str) -> None:
     assert diagnosis([DEAD[kind]] * (OBSERVATIONS - 1)) is None
     for n in range(OBSERVATIONS):
-        looks = [DEAD[kind]] * OBSERVATIONS
-        looks[n] = _look()
-        assert diagnosis(looks) is None
+        observations = [DEAD[kind]] * OBSERVATIONS
+        observations[n] = _observation()
+        assert diagnosis(observations) is None
 
 
 @pytest.mark.parametrize(
-    "looks",
+    "observations",
     [
-        [_look()] * OBSERVATIONS,
-        [_look(consumers=0)] * OBSERVATIONS,  # a cluster in the middle of an upgrade to 4.3
-        [_look(ready=9, free=False)] * OBSERVATIONS,  # busy: it takes no more
-        [_look(ready=9, arrived=n) for n in range(OBSERVATIONS)],  # messages arrive
-        [_look(ready=9, arrived=0 if n == 0 else 1) for n in range(OBSERVATIONS)],
+        [_observation()] * OBSERVATIONS,
+        [_observation(consumers=0)] * OBSERVATIONS,  # a cluster in the middle of an upgrade to 4.3
+        [_observation(ready=9, free=False)] * OBSERVATIONS,  # busy: it takes no more
+        [_observation(ready=9, arrived=n) for n in range(OBSERVATIONS)],  # messages arrive
+        [_observation(ready=9, arrived=0 if n == 0 else 1) for n in range(OBSERVATIONS)],
     ],
     ids=["idle", "idle and not counted", "full", "busy", "one arrived"],
 )
-def test_a_living_consumer_has_no_fault(looks: list[Observation]) -> None:
-    assert diagnosis(looks) is None
+def test_healthy_consumer_has_no_fault(observations: list[Observation]) -> None:
+    assert diagnosis(observations) is None

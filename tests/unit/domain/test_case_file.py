@@ -115,21 +115,24 @@ def test_only_equal_failures_share_a_fingerprint() -> None:
     assert found[0].type == "UnreadableImageError"
     assert found[0].frames[0].startswith("stages.resize.")
     assert not [frame for frame in found[0].frames if any(c.isdigit() for c in frame)]
-    prints = {
+    fingerprints = {
         fingerprint(stage, code, Origin(kind, frames))
         for stage in ("a", "b")
         for code in ("c", "d")
         for kind in ("E", "F")
         for frames in ((), ("m.f",), ("m.f", "m.g"))
     }
-    assert len(prints) == 24
-    assert {len(each) for each in prints} == {16}
+    assert len(fingerprints) == 24
+    assert {len(each) for each in fingerprints} == {16}
 
 
 @pytest.mark.parametrize("code", ["unreadable_image", "memory_limit_exceeded"])
-def test_one_cause_has_one_fingerprint_wherever_it_is_noticed(code: str) -> None:
-    places = [("imaging.decode.opening.open",), ("imaging.scale.scale", "imaging.modes.convert")]
-    origins = [Origin("E", places[0]), Origin("F", places[1])]
+def test_same_cause_has_same_fingerprint_in_any_frame(code: str) -> None:
+    frame_lists = [
+        ("imaging.decode.opening.open",),
+        ("imaging.scale.scale", "imaging.modes.convert"),
+    ]
+    origins = [Origin("E", frame_lists[0]), Origin("F", frame_lists[1])]
     assert len({fingerprint("resize", code, origin) for origin in origins}) == 1
     assert len({fingerprint(stage, code, origins[0]) for stage in ("resize", "detect")}) == 2
 

@@ -58,7 +58,7 @@ def test_events_do_not_grow_with_the_number_of_runs() -> None:
     assert len(few) == len(many) == MAX_CHANGES + 2
 
 
-def test_the_timeline_of_an_event_keeps_what_people_look_for() -> None:
+def test_event_timeline_keeps_run_starts_and_decisions() -> None:
     photo = _processed(make_photo(), 2)
     photo = photo.model_copy(
         update={"moderation": Moderation(gate=Gate.HOLD, verdict=Verdict.PENDING)}
@@ -98,7 +98,7 @@ def test_the_timeline_of_the_status_document_is_complete() -> None:
     assert [entry.revision for entry in shown] == list(range(1, photo.revision + 1))
 
 
-def test_no_duration_is_negative_although_clocks_differ() -> None:
+def test_clock_skew_causes_no_negative_duration() -> None:
     now = utc_now()
     ahead = now + timedelta(minutes=2)
     slot = StageSlot(queued_at=ahead, started_at=now, finished_at=now - timedelta(seconds=1))

@@ -57,7 +57,7 @@ def test_a_photo_is_counted_once() -> None:
     assert job.end({"a": DONE, "b": FAILED}, START) == job
 
 
-def test_the_end_follows_from_the_speed() -> None:
+def test_end_is_estimated_from_the_speed() -> None:
     job, now = _job(), START
     assert job.ends_at(now) is None
     for _ in range(10):

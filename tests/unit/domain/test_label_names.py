@@ -55,7 +55,7 @@ def test_every_label_has_a_name(language: str) -> None:
         ("2041", set()),
     ],
 )
-def test_words_of_any_language_lead_to_labels(word: str, labels: set[str]) -> None:
+def test_words_of_any_language_match_labels(word: str, labels: set[str]) -> None:
     assert set(SOME.labels_of(word)) == labels
 
 
@@ -71,5 +71,5 @@ def test_names_in_one_language() -> None:
     ("typed", "label"),
     [("coche", "car"), ("auto", "car"), ("carro", "car"), ("móvil", "cellular telephone")],
 )
-def test_words_of_spain_and_america(typed: str, label: str) -> None:
+def test_regional_spanish_words_match(typed: str, label: str) -> None:
     assert label in label_names().labels_like("es", typed)

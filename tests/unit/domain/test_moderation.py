@@ -307,7 +307,7 @@ async def test_an_unpublished_decision_is_published_with_the_message_of_a_new_ru
     assert len(made.publisher.queues["first"]) == 1
 
 
-async def test_of_two_concurrent_decisions_the_first_wins() -> None:
+async def test_first_of_two_concurrent_decisions_wins() -> None:
     made = await service()
     photo = await made.photos.get(made.photo_id)
     assert photo.moderation is not None

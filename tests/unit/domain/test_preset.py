@@ -57,7 +57,7 @@ def test_the_error_for_an_unknown_preset_lists_the_known_ones() -> None:
         ),
     ],
 )
-def test_errors_name_the_place_and_the_problem(tables: dict[str, Any], expected: str) -> None:
+def test_errors_name_the_key_and_the_problem(tables: dict[str, Any], expected: str) -> None:
     with pytest.raises(InvalidPresetError) as caught:
         _presets(tables)
     assert expected in str(caught.value)
@@ -67,8 +67,8 @@ def test_all_errors_are_reported_except_consequences_of_others() -> None:
     invalid = {"resize": {"quality": 0}, "watermark": {"tile": {"gap": 9}, "renditions": ["none"]}}
     with pytest.raises(InvalidPresetError) as caught:
         _presets({"a": invalid, "b": {"nothing": {}}})
-    places = [error.split(":")[0] for error in str(caught.value).split("; ")]
-    assert places == ["a.resize.quality", "a.watermark.tile.gap", "b.nothing"]
+    keys = [error.split(":")[0] for error in str(caught.value).split("; ")]
+    assert keys == ["a.resize.quality", "a.watermark.tile.gap", "b.nothing"]
 
 
 @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ def test_all_errors_are_reported_except_consequences_of_others() -> None:
         ("watermark", {"encoding": {"format": "gif"}}, "encoding.format"),
     ],
 )
-def test_an_error_is_reported_once_with_its_place(
+def test_error_is_reported_once_with_its_key(
     stage: str, table: dict[str, Any], expected: str
 ) -> None:
     with pytest.raises(InvalidPresetError) as caught:
@@ -165,7 +165,7 @@ def _stages(**tables: Any) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize(
-    ("resize", "marked", "detected"),
+    ("resize", "watermarked", "detected"),
     [
         ({}, ["2048", "1280"], "1280"),
         ({"sizes": [4000, 2048, 1280]}, ["2048", "1280"], "1280"),
@@ -176,9 +176,9 @@ def _stages(**tables: Any) -> dict[str, Any]:
         (False, ["original"], "original"),
     ],
 )
-def test_defaults_follow_the_sizes(resize: Any, marked: list[str], detected: str) -> None:
+def test_defaults_follow_the_sizes(resize: Any, watermarked: list[str], detected: str) -> None:
     stages = _stages(resize=resize)
-    assert stages["watermark"]["renditions"] == marked
+    assert stages["watermark"]["renditions"] == watermarked
     assert stages["detect"]["rendition"] == detected
 
 
@@ -215,7 +215,7 @@ def test_a_preset_can_leave_a_stage_out() -> None:
         ({"detect": {"rendition": 640}}, '"rendition": "640"'),
     ],
 )
-def test_other_spellings_are_taken(tables: dict[str, Any], expected: str) -> None:
+def test_alternative_spellings_are_accepted(tables: dict[str, Any], expected: str) -> None:
     assert expected in json.dumps(_stages(**tables))
     assert expected not in json.dumps(_stages())
 

@@ -105,5 +105,5 @@ def test_ai_is_a_source_type_or_a_system(
     assert (origin.source_type, origin.ai_system, origin.ai) == (source_type, system, ai)
 
 
-def test_a_file_that_says_nothing_has_no_origin() -> None:
+def test_file_without_provenance_has_no_origin() -> None:
     assert make_origin(None, "", told_by="xmp") is None

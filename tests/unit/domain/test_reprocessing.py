@@ -165,12 +165,12 @@ async def test_a_tombstone_keeps_the_timeline_but_no_results(status: PhotoStatus
     change = photo_deleted(photo, at=utc_now())
     result = await photos.apply(photo.id, photo.run, change)
     assert result.applied
-    stone = result.photo
-    assert (stone.status, stone.run, stone.revision) == (PhotoStatus.DELETED, 2, 2)
-    assert stone.timeline[-1].type is EventType.PHOTO_DELETED
-    assert (stone.metadata, stone.focal_point, stone.position) == ({}, None, None)
-    assert stone.finished_at == stone.updated_at
-    for slot in stone.stages.values():
+    tombstone = result.photo
+    assert (tombstone.status, tombstone.run, tombstone.revision) == (PhotoStatus.DELETED, 2, 2)
+    assert tombstone.timeline[-1].type is EventType.PHOTO_DELETED
+    assert (tombstone.metadata, tombstone.focal_point, tombstone.position) == ({}, None, None)
+    assert tombstone.finished_at == tombstone.updated_at
+    for slot in tombstone.stages.values():
         assert (slot.recipe, slot.renditions, slot.facts) == (None, (), {})
     assert [p.id async for p in photos.pending_outbox(before=utc_now().replace(year=9999))] == [
         photo.id
@@ -187,7 +187,7 @@ async def test_a_tombstone_keeps_the_timeline_but_no_results(status: PhotoStatus
         assert not (await photos.apply(photo.id, run, again)).applied
 
 
-async def test_a_run_without_detection_is_not_found_by_what_detection_said() -> None:
+async def test_run_without_detection_clears_its_search_terms() -> None:
     before = make_photo(
         ("resize", "detect"),
         status=PhotoStatus.DONE,

@@ -5,7 +5,7 @@ from photo_pipeline.domain.views.summary import summary
 from support.pipeline import make_photo
 
 
-def test_a_list_says_what_a_photo_shows() -> None:
+def test_summary_lists_the_top_labels() -> None:
     photo = make_photo([DETECT])
     assert summary(photo).labels == []  # detection has not run yet
     found = [

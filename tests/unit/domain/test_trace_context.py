@@ -26,7 +26,7 @@ PARENT = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
         (",".join(f"v{n}=1" for n in range(33)), None),
     ],
 )
-def test_the_state_of_other_tracing_systems(state: str | None, kept: str | None) -> None:
+def test_only_a_valid_tracestate_is_kept(state: str | None, kept: str | None) -> None:
     trace = trace_of({"traceparent": PARENT, "tracestate": state})
     assert trace == Trace(PARENT, kept)
     assert trace.headers() == {"traceparent": PARENT} | ({"tracestate": kept} if kept else {})

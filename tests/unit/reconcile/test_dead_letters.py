@@ -34,7 +34,7 @@ def removed() -> list[str]:
 
 
 @pytest.fixture
-def filing(world: World, store: FakeDeadLetters, removed: list[str]) -> DeadLetterRecorder:
+def recorder(world: World, store: FakeDeadLetters, removed: list[str]) -> DeadLetterRecorder:
     async def remove(_: str, ids: Collection[str]) -> int:
         removed.extend(ids)
         return len(ids)
@@ -80,12 +80,12 @@ async def _failed(world: World, *errors: Exception) -> list[Photo]:
 
 
 async def test_a_dead_letter_becomes_a_case_file(
-    world: World, store: FakeDeadLetters, filing: DeadLetterRecorder
+    world: World, store: FakeDeadLetters, recorder: DeadLetterRecorder
 ) -> None:
     errors = [UnreadableImageError(f"photo {n}") for n in range(3)]
     photos = await _failed(world, *errors)
     for letter in world.publisher.dead["first"]:
-        assert await filing(_letter(letter)) is Settlement.ACK
+        assert await recorder(_letter(letter)) is Settlement.ACK
     cases = {case.photo_id: case for case in store.cases.values()}
     assert set(cases) == {photo.id for photo in photos}
     assert len({case.fingerprint for case in cases.values()}) == 1
@@ -99,7 +99,7 @@ async def test_a_dead_letter_becomes_a_case_file(
 async def test_a_photo_has_one_open_case_for_a_stage(
     world: World,
     store: FakeDeadLetters,
-    filing: DeadLetterRecorder,
+    recorder: DeadLetterRecorder,
     removed: list[str],
     order: tuple[int, ...],
 ) -> None:
@@ -110,7 +110,7 @@ async def test_a_photo_has_one_open_case_for_a_stage(
     await world.run()
     not_mine, *letters = world.publisher.dead["first"]
     for index in (0, *(1 + index for index in order)):
-        await filing(_letter([not_mine, *letters][index]))
+        await recorder(_letter([not_mine, *letters][index]))
     cases = {case.error.message: case for case in store.cases.values()}
     assert {text: case.state for text, case in cases.items()} == {
         "a": CaseState.OPEN,
@@ -123,33 +123,33 @@ async def test_a_photo_has_one_open_case_for_a_stage(
 
 
 async def test_a_subscriber_may_fail_at_several_events_of_a_photo(
-    world: World, store: FakeDeadLetters, filing: DeadLetterRecorder
+    world: World, store: FakeDeadLetters, recorder: DeadLetterRecorder
 ) -> None:
     photo = make_photo()
     await world.accept(photo)
     for message_id in ("one", "two"):
         body = first_message(photo).encode()
         key = "processed_images.notify"
-        await filing(replace(_copy(body), message_id=message_id, routing_key=key))
+        await recorder(replace(_copy(body), message_id=message_id, routing_key=key))
     assert {case.state for case in store.cases.values()} == {CaseState.OPEN}
     assert len(store.cases) == 2
 
 
 async def test_a_repeated_copy_changes_nothing(
-    world: World, store: FakeDeadLetters, filing: DeadLetterRecorder
+    world: World, store: FakeDeadLetters, recorder: DeadLetterRecorder
 ) -> None:
     delivery = _copy(first_message(make_photo()).encode())
-    assert await filing(delivery) is Settlement.ACK
+    assert await recorder(delivery) is Settlement.ACK
     before: list[CaseFile] = [*store.cases.values()]
-    assert await filing(delivery) is Settlement.ACK
+    assert await recorder(delivery) is Settlement.ACK
     assert [*store.cases.values()] == before
 
 
 @pytest.mark.parametrize("body", [b"", b"\xff", b"[]", b'{"photo_id": "nobody"}'])
 async def test_any_message_gets_a_case_file(
-    store: FakeDeadLetters, filing: DeadLetterRecorder, body: bytes
+    store: FakeDeadLetters, recorder: DeadLetterRecorder, body: bytes
 ) -> None:
-    assert await filing(_copy(body, {})) is Settlement.ACK
+    assert await recorder(_copy(body, {})) is Settlement.ACK
     (case,) = store.cases.values()
     assert (case.message.body, case.photo) == (body, None)
 
@@ -157,7 +157,7 @@ async def test_any_message_gets_a_case_file(
 async def test_an_outage_requeues_the_copy_and_a_bug_does_not_block_the_queue(
     world: World,
     store: FakeDeadLetters,
-    filing: DeadLetterRecorder,
+    recorder: DeadLetterRecorder,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     for error, verdict in (
@@ -169,27 +169,27 @@ async def test_an_outage_requeues_the_copy_and_a_bug_does_not_block_the_queue(
             raise error
 
         monkeypatch.setattr(store, "file", fail)
-        assert await filing(_copy(b"x")) is verdict
+        assert await recorder(_copy(b"x")) is verdict
 
 
 class Replies:
-    """Records the answers to dry runs."""
+    """Records the responses to dry runs."""
 
     def __init__(self) -> None:
-        self.answers: list[DryRunResponse] = []
+        self.responses: list[DryRunResponse] = []
 
-    async def reply(self, answer: DryRunResponse, *, to: str, trace: Trace) -> None:
+    async def reply(self, response: DryRunResponse, *, to: str, trace: Trace) -> None:
         assert to == "asker"
-        self.answers.append(answer)
+        self.responses.append(response)
 
 
-def _trial(photo: Photo, seconds: float = 60) -> DryRunMessage:
+def _dry_run_message(photo: Photo, seconds: float = 60) -> DryRunMessage:
     return DryRunMessage(
         photo_id=photo.id, stage="first", answer_before=utc_now() + timedelta(seconds=seconds)
     )
 
 
-def _asked(message: DryRunMessage, *, redelivered: bool = False) -> Delivery:
+def _request(message: DryRunMessage, *, redelivered: bool = False) -> Delivery:
     return Delivery(
         body=message.encode(),
         headers={"traceparent": TRACE},
@@ -200,78 +200,78 @@ def _asked(message: DryRunMessage, *, redelivered: bool = False) -> Delivery:
     )
 
 
-def _trials(world: World, replies: Replies) -> DryRuns:
-    world.publisher.reply = replies.reply  # type: ignore[attr-defined]
+def _dry_runs(world: World, replies: Replies) -> DryRuns:
+    world.publisher.reply = replies.reply
     return DryRuns(world.consumer("first"))
 
 
 async def test_a_dry_run_returns_its_result_and_changes_nothing(world: World) -> None:
     replies = Replies()
-    trials = _trials(world, replies)
+    dry_runs = _dry_runs(world, replies)
     (photo,) = await _failed(world, UnreadableImageError("bad"))
     before, blobs = await world.photos.get(photo.id), dict(world.blobs.data)
     world.failures["first"].append(UnreadableImageError("still bad"))
     for _ in range(2):
-        assert await trials(_asked(_trial(photo))) is Settlement.ACK
-    failed, well = replies.answers
+        assert await dry_runs(_request(_dry_run_message(photo))) is Settlement.ACK
+    failed, succeeded = replies.responses
     assert failed.error is not None
     assert (failed.error.code, failed.error.type) == ("unreadable_image", "UnreadableImageError")
-    assert (well.error, well.worker, well.stage) == (None, "worker-1", "first")
+    assert (succeeded.error, succeeded.worker, succeeded.stage) == (None, "worker-1", "first")
     assert await world.photos.get(photo.id) == before
     assert world.blobs.data == blobs
     assert len(world.publisher.dead["first"]) == 1
 
 
 async def test_a_dry_run_has_the_fingerprint_of_the_case(
-    world: World, store: FakeDeadLetters, filing: DeadLetterRecorder
+    world: World, store: FakeDeadLetters, recorder: DeadLetterRecorder
 ) -> None:
     replies = Replies()
     photo = make_photo()
     await world.accept(photo)
     world.erase(photo.id)
     await world.run()
-    await filing(_letter(world.publisher.dead["first"][0]))
+    await recorder(_letter(world.publisher.dead["first"][0]))
     (case,) = store.cases.values()
     assert case.error.code == "missing_blob"
-    await _trials(world, replies)(_asked(_trial(photo)))
-    (answer,) = replies.answers
-    assert answer.error is not None
-    assert answer.error.fingerprint == case.fingerprint
+    await _dry_runs(world, replies)(_request(_dry_run_message(photo)))
+    (response,) = replies.responses
+    assert response.error is not None
+    assert response.error.fingerprint == case.fingerprint
 
 
 async def test_a_dry_run_of_an_unknown_photo_returns_an_error(world: World) -> None:
     replies = Replies()
-    await _trials(world, replies)(_asked(_trial(make_photo())))
-    assert replies.answers[0].error is not None
-    assert replies.answers[0].error.code == "unknown_photo"
+    await _dry_runs(world, replies)(_request(_dry_run_message(make_photo())))
+    assert replies.responses[0].error is not None
+    assert replies.responses[0].error.code == "unknown_photo"
 
 
-async def test_a_dry_run_is_answered_although_the_clock_of_the_api_is_slow(world: World) -> None:
+async def test_dry_run_tolerates_a_slow_api_clock(world: World) -> None:
     replies = Replies()
     photo = make_photo()
     await world.accept(photo)
-    await _trials(world, replies)(_asked(_trial(photo, -120)))
-    assert len(replies.answers) == 1
+    await _dry_runs(world, replies)(_request(_dry_run_message(photo, -120)))
+    assert len(replies.responses) == 1
 
 
 async def test_a_dry_run_that_is_late_or_was_redelivered_is_dropped(world: World) -> None:
     replies = Replies()
-    trials = _trials(world, replies)
+    dry_runs = _dry_runs(world, replies)
     photo = make_photo()
     await world.accept(photo)
-    assert await trials(_asked(_trial(photo, -301))) is Settlement.ACK
-    assert await trials(_asked(_trial(photo), redelivered=True)) is Settlement.ACK
-    assert (replies.answers, world.executor.runs["first"]) == ([], 0)
+    assert await dry_runs(_request(_dry_run_message(photo, -301))) is Settlement.ACK
+    assert await dry_runs(_request(_dry_run_message(photo), redelivered=True)) is Settlement.ACK
+    assert (replies.responses, world.executor.runs["first"]) == ([], 0)
 
 
 async def test_other_messages_are_processed_as_usual(world: World) -> None:
     replies = Replies()
-    trials = _trials(world, replies)
+    dry_runs = _dry_runs(world, replies)
     photo = make_photo()
     await world.accept(photo)
     body = world.publisher.queues["first"].popleft()
     for reply_to in (None, "somebody"):  # a work message with reply_to is no dry run
         delivery = _copy(body, {"traceparent": TRACE}, reply_to=reply_to)
-        assert await trials(delivery) is Settlement.ACK
+        assert await dry_runs(delivery) is Settlement.ACK
     assert world.executor.runs["first"] == 1
-    assert replies.answers == []
+    assert replies.responses == []

@@ -29,7 +29,7 @@ from support.pipeline import STAGES, World, make_photo
 
 QUEUES = {name: name for name in STAGES}
 REAL = LostMessageSearch(queues=QUEUES, retry_s=600, stage_s=60, start_s=0)
-AT_ONCE = LostMessageSearch(queues=QUEUES, retry_s=0, stage_s=0, margin_s=-1, start_s=0)
+NO_MARGIN = LostMessageSearch(queues=QUEUES, retry_s=0, stage_s=0, margin_s=-1, start_s=0)
 """Finds every lost message, without any margin."""
 
 LONG_AGO = timedelta(hours=3)
@@ -53,7 +53,7 @@ class Broker:
             for name in queues
         }
 
-    async def put_back(self, search: LostMessageSearch) -> int:
+    async def republish(self, search: LostMessageSearch) -> int:
         return await republish_lost(
             search,
             self.world.photos,
@@ -78,7 +78,7 @@ async def _waiting(world: World, *, since: datetime, **different: Any) -> Photo:
     return photo
 
 
-def test_an_empty_queue_is_drained_until_now_and_others_as_far_as_photos_were_begun() -> None:
+def test_queue_is_drained_until_now_or_the_newest_started_photo() -> None:
     now = utc_now()
     older, newer = now - timedelta(minutes=9), now - timedelta(minutes=3)
     assert drained_until(now, 0, []) == drained_until(now, 0, [older]) == now
@@ -91,13 +91,13 @@ async def test_messages_in_a_long_queue_are_never_duplicated() -> None:
     for minutes in range(100):
         await _waiting(world, since=utc_now() - LONG_AGO + timedelta(minutes=minutes))
     for _ in range(3):
-        assert await Broker(world).put_back(REAL) == 0
+        assert await Broker(world).republish(REAL) == 0
     # The oldest is in progress now; the queue has not moved past any photo.
     oldest = (await world.photos.page(_everything(), 200))[-1]
     await world.photos.apply(
         oldest.id, 1, changes.stage_started("first", attempt=1, worker="w", at=utc_now())
     )
-    assert await Broker(world).put_back(REAL) == 0
+    assert await Broker(world).republish(REAL) == 0
     assert len(world.publisher.queues["first"]) == 100
 
 
@@ -110,7 +110,7 @@ async def test_a_fast_clock_duplicates_no_message() -> None:
     await world.photos.apply(
         ahead.id, 1, changes.stage_started("first", attempt=1, worker="w", at=utc_now())
     )
-    found = [await Broker(world).put_back(REAL) for _ in range(3)]
+    found = [await Broker(world).republish(REAL) for _ in range(3)]
     assert found == [0, 0, 0]
 
 
@@ -119,12 +119,12 @@ async def test_a_lost_message_is_republished_once() -> None:
     lost = [await _waiting(world, since=utc_now() - LONG_AGO) for _ in range(3)]
     world.publisher.queues["first"].clear()  # purged; then other photos arrived
     later = [await _waiting(world, since=utc_now() - LONG_AGO / 2) for _ in range(50)]
-    assert await Broker(world).put_back(REAL) == 0
+    assert await Broker(world).republish(REAL) == 0
     await world.photos.apply(
         later[0].id, 1, changes.stage_started("first", attempt=1, worker="w", at=utc_now())
     )
-    assert await Broker(world).put_back(REAL) == len(lost)
-    assert await Broker(world).put_back(REAL) == 0
+    assert await Broker(world).republish(REAL) == len(lost)
+    assert await Broker(world).republish(REAL) == 0
     assert len(world.publisher.queues["first"]) == 50 + len(lost)
     assert world.metrics.registry.get_sample_value(
         "photo_reconciled_total", {"kind": "lost"}
@@ -135,7 +135,7 @@ async def test_a_photo_that_has_just_left_its_queue_is_not_considered_lost() -> 
     world = World()
     photo = await _waiting(world, since=utc_now() - LONG_AGO)
     world.publisher.queues["first"].clear()  # delivered; its worker has not recorded it yet
-    searching = asyncio.create_task(Broker(world).put_back(replace(REAL, start_s=0.2)))
+    searching = asyncio.create_task(Broker(world).republish(replace(REAL, start_s=0.2)))
     await asyncio.sleep(0)
     await world.photos.apply(
         photo.id, 1, changes.stage_started("first", attempt=1, worker="w", at=utc_now())
@@ -147,7 +147,7 @@ async def test_a_recent_message_is_not_considered_lost() -> None:
     world = World()
     await _waiting(world, since=utc_now() - timedelta(seconds=MARGIN_S / 2))
     world.publisher.queues["first"].clear()
-    assert await Broker(world).put_back(REAL) == 0
+    assert await Broker(world).republish(REAL) == 0
 
 
 @pytest.mark.parametrize(
@@ -169,15 +169,15 @@ async def test_a_message_may_be_with_a_worker_or_in_a_retry_queue(
     photo = await _waiting(world, since=since, status=PhotoStatus.PROCESSING)
     world.photos._documents[photo.id]["position"]["status"] = status
     world.publisher.queues["first"].clear()
-    assert await Broker(world).put_back(REAL) == found
+    assert await Broker(world).republish(REAL) == found
 
 
 async def test_a_queue_without_a_leader_costs_one_duplicate() -> None:
     world = World()
     for _ in range(FEW + 5):
         await _waiting(world, since=utc_now() - LONG_AGO)
-    assert await Broker(world, 0).put_back(REAL) == 1
-    assert await Broker(world).put_back(REAL) == 0
+    assert await Broker(world, 0).republish(REAL) == 1
+    assert await Broker(world).republish(REAL) == 0
     await world.run(limit=200)
     assert len({e.event_id for e in world.publisher.outcomes}) == FEW + 5
 
@@ -187,7 +187,7 @@ async def test_concurrent_reconcilers_republish_a_message_once() -> None:
     for _ in range(5):
         await _waiting(world, since=utc_now() - LONG_AGO)
     world.publisher.queues["first"].clear()
-    found = await asyncio.gather(*(Broker(world).put_back(REAL) for _ in range(4)))
+    found = await asyncio.gather(*(Broker(world).republish(REAL) for _ in range(4)))
     assert sum(found) == len(world.publisher.queues["first"]) == 5
 
 
@@ -195,7 +195,7 @@ async def test_a_message_from_the_outbox_waits_since_it_was_published() -> None:
     world = World()
     photo = make_photo(created_at=utc_now() - LONG_AGO)
     await world.photos.insert(photo)
-    assert await Broker(world).put_back(REAL) == 0, "not sent yet"
+    assert await Broker(world).republish(REAL) == 0, "not sent yet"
     await flush_outbox(
         world.photos,
         FakeBlobs(),
@@ -204,8 +204,8 @@ async def test_a_message_from_the_outbox_waits_since_it_was_published() -> None:
         asyncio.Event(),
     )
     world.publisher.queues["first"].clear()
-    assert await Broker(world).put_back(REAL) == 0, "it may be with a worker"
-    assert await Broker(world).put_back(AT_ONCE) == 1
+    assert await Broker(world).republish(REAL) == 0, "it may be with a worker"
+    assert await Broker(world).republish(NO_MARGIN) == 1
 
 
 async def test_a_lost_message_stays_in_the_outbox_while_the_broker_is_unavailable(
@@ -215,27 +215,27 @@ async def test_a_lost_message_stays_in_the_outbox_while_the_broker_is_unavailabl
     photo = await _waiting(world, since=utc_now() - LONG_AGO)
     world.publisher.queues["first"].clear()
 
-    async def away(*_: object, **__: object) -> None:
+    async def unavailable(*_: object, **__: object) -> None:
         raise BrokerUnavailableError
 
     with monkeypatch.context() as patch:
-        patch.setattr(world.publisher, "work", away)
+        patch.setattr(world.publisher, "work", unavailable)
         with pytest.raises(BrokerUnavailableError):
-            await Broker(world).put_back(REAL)
+            await Broker(world).republish(REAL)
     assert [p.id async for p in world.photos.pending_outbox(before=utc_now() + LONG_AGO)] == [
         photo.id
     ]
 
 
 CASES: dict[str, list[Exception]] = {
-    "well": [],
+    "success": [],
     "retried": [BlobUnavailableError("EIO")],
     "fatal": [UnreadableImageError("broken")] * 2,
 }
 
 
 @pytest.mark.parametrize("failing", CASES)
-async def test_a_photo_ends_wherever_its_worker_dies_and_the_broker_loses_everything(
+async def test_photo_finishes_after_any_crash_and_a_wiped_broker(
     failing: str,
 ) -> None:
     effects = await _count_effects(failing)
@@ -250,7 +250,7 @@ async def test_a_photo_ends_wherever_its_worker_dies_and_the_broker_loses_everyt
             for queue in world.publisher.queues.values():
                 queue.clear()  # wiped
             before = await world.photos.get(photo.id)
-            found = await Broker(world).put_back(AT_ONCE)
+            found = await Broker(world).republish(NO_MARGIN)
             ended = before.status in (PhotoStatus.DONE, PhotoStatus.FAILED)
             assert found == (0 if ended else 1), where
             await world.run()
@@ -258,7 +258,7 @@ async def test_a_photo_ends_wherever_its_worker_dies_and_the_broker_loses_everyt
             assert end.status is (PhotoStatus.FAILED if failing == "fatal" else PhotoStatus.DONE), (
                 where
             )
-            assert await Broker(world).put_back(AT_ONCE) == 0, where
+            assert await Broker(world).republish(NO_MARGIN) == 0, where
             if not ended:
                 published = {event.event_id for event in world.publisher.outcomes}
                 outcome = outcome_of_run(end, 1)

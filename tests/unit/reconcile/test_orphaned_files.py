@@ -47,7 +47,7 @@ async def done() -> tuple[World, Photo]:
     return world, await world.photos.get(photo.id)
 
 
-def test_an_id_tells_when_it_was_made() -> None:
+def test_photo_id_encodes_its_creation_time() -> None:
     assert abs(created_at(new_photo_id()) - utc_now()) < timedelta(seconds=5)
     for text in ("not-an-id", "6ba7b810-9dad-11d1-80b4-00c04fd430c8"):
         with pytest.raises(ValueError, match=r"UUID"):
@@ -117,13 +117,13 @@ async def test_nothing_is_deleted_with_the_wrong_database() -> None:
     assert len(blobs.data) == 5
 
 
-async def test_the_chore_takes_one_shard_after_the_other() -> None:
+async def test_sweep_task_handles_one_shard_per_call() -> None:
     photos, blobs = FakePhotos(), FakeBlobs()
     await photos.insert(make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)}))
     for shard in SHARDS:
         await _old(blobs, original_key(_id_of(AGE_UNKNOWN * 2)[:-2] + shard, "a.jpg"))
-    chore = sweep_task(photos, blobs, Metrics())
+    task = sweep_task(photos, blobs, Metrics())
     for left in reversed(range(len(SHARDS))):
-        assert await chore(asyncio.Event()) == 1
+        assert await task(asyncio.Event()) == 1
         assert len(blobs.data) == left
     assert PhotoStatus.DELETED not in {p.status for p in await photos._all()}

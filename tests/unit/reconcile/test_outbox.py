@@ -27,7 +27,7 @@ async def _flush(
     return await flush_outbox(photos, blobs or FakeBlobs(), publisher, Metrics(), asyncio.Event())
 
 
-async def test_an_old_outbox_is_flushed_once_and_a_young_one_is_left_to_the_upload() -> None:
+async def test_only_old_outboxes_are_flushed() -> None:
     photos, publisher = FakePhotos(), FakePublisher()
     old, young = make_photo(created_at=utc_now() - LONG_AGO), make_photo()
     await photos.insert(old)
@@ -42,19 +42,19 @@ async def test_an_outbox_stays_pending_while_the_broker_is_unavailable() -> None
     photos, publisher = FakePhotos(), FakePublisher()
     await photos.insert(make_photo(created_at=utc_now() - LONG_AGO))
 
-    async def away(*_: object, **__: object) -> None:
+    async def unavailable(*_: object, **__: object) -> None:
         raise BrokerUnavailableError
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(publisher, "work", away)
+        patch.setattr(publisher, "work", unavailable)
         assert await _flush(photos, publisher) == 0
-        patch.setattr(publisher, "connected", away)
+        patch.setattr(publisher, "connected", unavailable)
         with pytest.raises(BrokerUnavailableError):
             await _flush(photos, publisher)
     assert await _flush(photos, publisher) == 1
 
 
-async def test_a_single_deletion_is_tried_while_the_storage_is_down(
+async def test_one_deletion_is_tried_during_a_storage_outage(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     photos, publisher, blobs = FakePhotos(), FakePublisher(), FakeBlobs()

@@ -39,11 +39,11 @@ async def test_all_photos_get_keys_and_recent_changes_are_corrected(
     assert await renew(asyncio.Event()) == 0
     monkeypatch.setattr(search_keys, "COMPARE_INTERVAL_S", 0)
     assert await renew(asyncio.Event()) == 1
-    # At first the last hour, in which an earlier release was at work; then what is new.
+    # First the last hour, in which an earlier release may have run; then only new changes.
     assert keys.looked_at[0] < begin - search_keys.UPGRADE / 2 < begin <= keys.looked_at[1]
 
 
-async def test_changes_are_not_compared_for_ever(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_comparison_ends_after_the_upgrade_window(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search_keys, "COMPARE_INTERVAL_S", 0)
     keys = Keys(missing=0)
     renew = search_keys.reindex_task(cast(MongoSearchKeys, keys))

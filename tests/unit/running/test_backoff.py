@@ -1,4 +1,4 @@
-"""Growing pauses, and waiting for a stop."""
+"""Exponential backoff, and waiting for a stop."""
 
 import asyncio
 
@@ -6,7 +6,7 @@ from photo_pipeline.running.backoff import backoff_s
 from photo_pipeline.running.lifecycle import wait_for_stop
 
 
-def test_pauses_grow_to_a_limit_and_no_two_are_alike() -> None:
+def test_backoff_grows_to_a_limit_with_jitter() -> None:
     for tries in range(1, 2000):
         longest = min(2.0, 0.5 * 2 ** min(tries - 1, 50))
         assert longest / 2 <= backoff_s(tries, first_s=0.5, longest_s=2.0) <= longest

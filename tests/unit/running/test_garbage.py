@@ -1,11 +1,11 @@
-"""A start spares the garbage collector; afterwards it works as usual."""
+"""Garbage collection is rare during startup, and normal afterwards."""
 
 import gc
 
 from photo_pipeline.running import garbage
 
 
-def test_a_process_that_has_started_collects_as_usual() -> None:
+def test_thresholds_are_restored_after_startup() -> None:
     try:
         garbage.collect_seldom()
         assert gc.get_threshold()[0] == garbage.IMPORTING

@@ -1,4 +1,4 @@
-"""Readiness: what a process needs of what it has opened, once it has opened all of it."""
+"""Readiness checks of a process and its resources."""
 
 import asyncio
 
@@ -8,11 +8,11 @@ from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.running.health.checks import Health
 
 
-async def _well() -> None:
+async def _healthy() -> None:
     return None
 
 
-async def _unwell() -> None:
+async def _unhealthy() -> None:
     raise BrokerUnavailableError
 
 
@@ -22,20 +22,20 @@ async def _silent() -> None:
 
 async def test_nothing_is_ready_before_every_role_has_started() -> None:
     health = Health()
-    with health.watching("mongodb", _well):
+    with health.watching("mongodb", _healthy):
         assert await health.report() == {"start-up": "still starting", "mongodb": "ok"}
         health.started()
         assert await health.report() == {"mongodb": "ok"}
     assert await health.report() == {}
 
 
-async def test_each_resource_is_told_with_its_reason(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_each_resource_is_reported_with_its_reason(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("photo_pipeline.running.health.checks.CHECK_TIMEOUT_S", 0.05)
     health = Health()
     health.started()
     with (
-        health.watching("well", _well),
-        health.watching("unwell", _unwell),
+        health.watching("well", _healthy),
+        health.watching("unwell", _unhealthy),
         health.watching("silent", _silent),
     ):
         assert await health.report() == {
@@ -47,33 +47,33 @@ async def test_each_resource_is_told_with_its_reason(monkeypatch: pytest.MonkeyP
 
 async def test_a_reason_that_several_checks_have_is_reported_once() -> None:
     async def paused() -> None:
-        raise BrokerUnavailableError("paused: the storage is away")
+        raise BrokerUnavailableError("paused: the storage is unavailable")
 
-    async def away() -> None:
-        raise BrokerUnavailableError("the storage is away")
+    async def unavailable() -> None:
+        raise BrokerUnavailableError("the storage is unavailable")
 
     health = Health()
     health.started()
     with (
-        health.watching("mongodb", _well),
-        health.watching("storage", away),
+        health.watching("mongodb", _healthy),
+        health.watching("storage", unavailable),
         health.watching("resize consumer", paused),
-        health.watching("uploads", away),
-        health.watching("rabbitmq", _unwell),
+        health.watching("uploads", unavailable),
+        health.watching("rabbitmq", _unhealthy),
     ):
         assert await health.report() == {
             "mongodb": "ok",
-            "storage": "the storage is away",
+            "storage": "the storage is unavailable",
             "resize consumer": "paused: see storage",
             "uploads": "see storage",
             "rabbitmq": "BrokerUnavailableError",
         }
 
 
-async def test_an_optional_resource_is_reported_and_keeps_no_process_from_being_ready() -> None:
+async def test_optional_resource_does_not_affect_readiness() -> None:
     health = Health()
     health.started()
-    with health.watching("uploads", _unwell, optional=True):
+    with health.watching("uploads", _unhealthy, optional=True):
         results = await health.report()
         assert results == {"uploads": "BrokerUnavailableError"}
         assert health.is_ready(results)
@@ -83,12 +83,12 @@ async def test_the_api_is_ready_without_rabbitmq_and_other_processes_are_not() -
     health = Health()
     health.started()
     with (
-        health.watching("rabbitmq", _unwell, needs_broker=True),
-        health.watching("resize consumer", _unwell, needs_broker=True),
-        health.watching("mongodb", _well),
+        health.watching("rabbitmq", _unhealthy, needs_broker=True),
+        health.watching("resize consumer", _unhealthy, needs_broker=True),
+        health.watching("mongodb", _healthy),
     ):
         assert not health.is_ready(await health.report())
         health.serves_api()
         assert health.is_ready(await health.report())
-        with health.watching("storage", _unwell):
+        with health.watching("storage", _unhealthy):
             assert not health.is_ready(await health.report())

@@ -19,7 +19,7 @@ async def _fail() -> Never:
     raise ZeroDivisionError
 
 
-async def _go_on() -> Never:
+async def _run_forever() -> Never:
     while True:
         await asyncio.sleep(3600)
 
@@ -43,13 +43,13 @@ def test_only_the_first_error_of_a_group_is_raised() -> None:
 
 async def test_an_error_of_the_block_is_raised_unchanged() -> None:
     with pytest.raises(OSError, match="port"):
-        async with run_in_background(_go_on()):
+        async with run_in_background(_run_forever()):
             raise OSError("port in use")
 
 
 async def _fail_at_the_end() -> None:
     try:
-        await _go_on()
+        await _run_forever()
     finally:
         raise KeyError("connection lost already")
 
@@ -70,15 +70,15 @@ async def _finish() -> None:
     pass
 
 
-@pytest.mark.parametrize("work", [_go_on, _finish, _fail_at_the_end])
-async def test_a_block_that_is_cancelled_is_cancelled(
+@pytest.mark.parametrize("work", [_run_forever, _finish, _fail_at_the_end])
+async def test_cancellation_of_the_block_propagates(
     work: Callable[[], Coroutine[Any, Any, None]],
 ) -> None:
     inside = asyncio.Event()
 
     async def block() -> None:
         async with run_in_background(work()):
-            for _ in range(3):  # the work may have ended: the block goes on
+            for _ in range(3):  # the block continues even if the work has ended
                 await asyncio.sleep(0)
             inside.set()
             await asyncio.Event().wait()
@@ -95,7 +95,7 @@ async def test_a_background_task_ends_with_its_block() -> None:
 
     async def work() -> Never:
         try:
-            await _go_on()
+            await _run_forever()
         finally:
             ended.set()
 
@@ -117,6 +117,6 @@ def test_a_process_may_open_as_many_files_as_its_hard_limit_allows() -> None:
 
 async def test_an_error_keeps_its_cause() -> None:
     with pytest.raises(OSError, match="port") as raised:
-        async with run_in_background(_go_on()):
+        async with run_in_background(_run_forever()):
             raise OSError("port in use") from ZeroDivisionError()
     assert isinstance(raised.value.__cause__, ZeroDivisionError)

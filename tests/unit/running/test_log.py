@@ -57,8 +57,8 @@ def test_a_log_that_cannot_be_written_raises_nothing(monkeypatch: pytest.MonkeyP
 
     monkeypatch.setattr("sys.stderr", Full())
     set_up_logging(ProcessSettings(log_format="json"))
-    structlog.get_logger().info("it.goes_on")
-    logging.getLogger("library").error("it goes on")
+    structlog.get_logger().info("it.continues")
+    logging.getLogger("library").error("it continues")
 
 
 def test_json_lines_are_json(capsys: pytest.CaptureFixture[str]) -> None:
@@ -71,7 +71,7 @@ def test_json_lines_are_json(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 @pytest.mark.parametrize("no_color", ["", "1"])
-def test_a_terminal_gets_colours_unless_it_wants_none(
+def test_terminal_gets_colours_unless_no_color_is_set(
     no_color: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     class Terminal(io.StringIO):
@@ -87,9 +87,7 @@ def test_a_terminal_gets_colours_unless_it_wants_none(
 
 
 @pytest.mark.parametrize("kind", ["pipe", "socket"])
-def test_a_reader_that_stands_still_costs_lines_only(
-    kind: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_stalled_reader_only_drops_lines(kind: str, monkeypatch: pytest.MonkeyPatch) -> None:
     ends = socket.socketpair() if kind == "socket" else None
     reader, writer = (end.detach() for end in ends) if ends else os.pipe()
     with os.fdopen(writer, "w") as stream, os.fdopen(reader) as lines:
@@ -97,9 +95,9 @@ def test_a_reader_that_stands_still_costs_lines_only(
         set_up_logging(ProcessSettings(log_format="json"))
         written = 3000
         for number in range(written):
-            structlog.get_logger().info("it.goes_on", number=number, text="x" * 1000)
+            structlog.get_logger().info("it.continues", number=number, text="x" * 1000)
         received = []
-        while (line := json.loads(next(lines)))["event"] == "it.goes_on":
+        while (line := json.loads(next(lines)))["event"] == "it.continues":
             received.append(line["number"])
         assert (line["event"], line["lines"]) == ("log.lines_dropped", written - len(received))
         assert received == list(range(len(received)))
@@ -115,7 +113,7 @@ from photo_pipeline.running.log.output import LogOutput
 from photo_pipeline.settings import ProcessSettings
 set_up_logging(ProcessSettings(log_format="json"))
 for number in range(500):
-    structlog.get_logger().info("it.goes_on", text="x" * 1000)
+    structlog.get_logger().info("it.continues", text="x" * 1000)
 raise ValueError("last words")
 """
 
@@ -123,7 +121,7 @@ raise ValueError("last words")
 def test_an_object_may_log_when_it_is_collected(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Tasks and connections do. The garbage collector may come while a line is being written."""
+    """Tasks and connections do, and the collector may run while a line is being written."""
     write, collected = os.write, []
 
     def collect_and_write(descriptor: int, data: bytes) -> int:
@@ -160,7 +158,7 @@ HOSTILE = "\x1b[2J\x1b[1;1H\r\n2026-01-01T00:00:00Z [info     ] all is well \u20
 
 
 @pytest.mark.parametrize("colored", [False, True])
-def test_nothing_from_outside_controls_the_terminal(
+def test_untrusted_text_cannot_control_the_terminal(
     colored: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     screen = io.StringIO()

@@ -1,4 +1,4 @@
-"""Which URLs of a folder in S3 are taken, and what the others are told."""
+"""Parsing of S3 URLs, and the errors for invalid ones."""
 
 import pytest
 
@@ -29,7 +29,7 @@ from photo_pipeline.settings.s3_url import S3Url
         ("https://my.photos.s3.amazonaws.com/", "s3://my.photos"),
     ],
 )
-def test_a_folder_in_s3_is_typed_in_many_ways(typed: str, stored: str) -> None:
+def test_s3_url_is_normalized(typed: str, stored: str) -> None:
     settings = read_settings({"PHOTO_STORAGE_URL": typed, "PHOTO_ARCHIVE_URL": typed})
     assert settings.store.storage_url == settings.archive.archive_url == stored
     assert str(S3Url.parse(stored)) == stored
@@ -49,13 +49,13 @@ def test_a_folder_in_s3_is_typed_in_many_ways(typed: str, stored: str) -> None:
         ("s3://photos?x=1", "unknown parameter 'x'; known are endpoint, region, path_style"),
         ("s3://photos?region=a&region=b", "parameter region twice"),
         ("s3://photos?endpoint=s3.example.org", "needs an endpoint such as https://"),
-        ("s3://photos?endpoint=https://a:b", "."),
+        ("s3://photos?endpoint=https://a:b", "Invalid URL: port"),
         ("s3://photos?path_style=maybe", "must be one of: true, false"),
         ("https://example.org/photos", "must have the form s3://bucket/folder"),
         ("photos", "must have the form file:///absolute/folder or s3://bucket/folder"),
     ],
 )
-def test_other_urls_are_refused_with_the_right_form(typed: str, message: str) -> None:
+def test_invalid_url_is_refused_with_a_hint(typed: str, message: str) -> None:
     with pytest.raises(SettingsError, match=f"^PHOTO_STORAGE_URL: .*{message}"):
         read_settings({"PHOTO_STORAGE_URL": typed})
 

@@ -177,7 +177,7 @@ def test_service_variables_of_kubernetes_are_ignored(service: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["PHOTO_PORT", "PHOTO_HTTP_PROT", "PHOTO_SERVICE_URL"])
-def test_a_misspelt_setting_is_no_service_variable(name: str) -> None:
+def test_misspelt_setting_is_not_taken_for_a_service_variable(name: str) -> None:
     with pytest.raises(SettingsError, match=f"{name}: unknown setting"):
         read_settings({name: "8080"})
 
@@ -245,13 +245,13 @@ def _webhooks(urls: str) -> tuple[str, ...]:
     return read_settings(environment).notify.webhook_urls
 
 
-@pytest.mark.parametrize("between", [",", ", ", " ", "\n", "\r\n", ";", "; ", " ; ", ",\n", "\t"])
-def test_lists_take_every_separator(between: str) -> None:
-    assert _webhooks(FIRST + between + SECOND) == (FIRST, SECOND)
+@pytest.mark.parametrize("separator", [",", ", ", " ", "\n", "\r\n", ";", "; ", " ; ", ",\n", "\t"])
+def test_lists_accept_every_separator(separator: str) -> None:
+    assert _webhooks(FIRST + separator + SECOND) == (FIRST, SECOND)
     settings = read_settings(
         {
-            "PHOTO_RETRY_DELAYS_S": f"5{between}30",
-            "PHOTO_WEBHOOK_ALLOWED_NETWORKS": f"10.1.0.0/16{between}fd00::/8",
+            "PHOTO_RETRY_DELAYS_S": f"5{separator}30",
+            "PHOTO_WEBHOOK_ALLOWED_NETWORKS": f"10.1.0.0/16{separator}fd00::/8",
         }
     )
     assert settings.broker.retry_delays_s == (5, 30)
@@ -298,7 +298,7 @@ def test_white_space_between_hosts_is_removed() -> None:
 
 
 @pytest.mark.parametrize("quote", ["{}", '"{}"', "'{}'", " {} ", "\u201c{}\u201d", "{}\r"])
-def test_units_quotes_and_letter_case_are_taken(quote: str) -> None:
+def test_units_quotes_and_any_case_are_accepted(quote: str) -> None:
     typed = {
         "PHOTO_HTTP_PORT": "9001",
         "PHOTO_LOG_FORMAT": "JSON",
@@ -331,7 +331,7 @@ def test_units_quotes_and_letter_case_are_taken(quote: str) -> None:
         ("WEBHOOK_URLS", "https://a.example/my hook", "%20"),
     ],
 )
-def test_other_values_get_one_message_with_the_right_form(
+def test_invalid_value_gets_one_message_with_an_example(
     name: str, value: str, example: str
 ) -> None:
     with pytest.raises(SettingsError) as caught:
@@ -358,7 +358,7 @@ def test_numbers_of_the_first_release_keep_their_meaning(value: str) -> None:
         ),
     ],
 )
-def test_the_public_url_is_written_as_browsers_write_it(typed: str, url: str) -> None:
+def test_public_url_is_normalized(typed: str, url: str) -> None:
     assert read_settings({"PHOTO_PUBLIC_URL": typed}).http.public_url.text == url
 
 
@@ -372,21 +372,21 @@ def test_the_public_url_is_written_as_browsers_write_it(typed: str, url: str) ->
         "https://u:p@a.example",
     ],
 )
-def test_a_public_url_that_leads_nowhere_is_refused(url: str) -> None:
+def test_invalid_public_url_is_refused(url: str) -> None:
     with pytest.raises(SettingsError, match=r"PHOTO_PUBLIC_URL: must be .* such as https://"):
         read_settings({"PHOTO_PUBLIC_URL": url})
 
 
-def test_the_policy_for_data_mining_is_a_page() -> None:
+def test_tdm_policy_url_must_be_an_http_url() -> None:
     typed = {"PHOTO_TDM_POLICY_URL": "https://müller.example/Über uns?a=1"}
-    address = "https://xn--mller-kva.example/%C3%9Cber%20uns?a=1"
-    assert read_settings(typed).http.tdm_policy_url == address
+    expected = "https://xn--mller-kva.example/%C3%9Cber%20uns?a=1"
+    assert read_settings(typed).http.tdm_policy_url == expected
     for wrong in ("licence.html", "ftp://a.example", "https://u:p@a.example"):
         with pytest.raises(SettingsError, match="PHOTO_TDM_POLICY_URL: must be the address"):
             read_settings({"PHOTO_TDM_POLICY_URL": wrong})
 
 
-def test_allowed_origins_are_written_as_browsers_write_them() -> None:
+def test_allowed_origins_are_normalized() -> None:
     typed = """
       https://Gallery.example/   # the gallery
       http://localhost:3000, https://a.example:443; https://müller.example capacitor://localhost
@@ -410,7 +410,7 @@ def test_allowed_origins_are_written_as_browsers_write_them() -> None:
         ("https://a.example/gallery", "must end after the host"),
     ],
 )
-def test_an_origin_that_no_page_has_is_refused(origin: str, reason: str) -> None:
+def test_invalid_origin_is_refused(origin: str, reason: str) -> None:
     with pytest.raises(SettingsError, match=f"PHOTO_ALLOWED_ORIGINS: item 2 .*{reason}"):
         read_settings({"PHOTO_ALLOWED_ORIGINS": f"https://b.example, {origin}"})
 
@@ -437,7 +437,7 @@ def test_deliveries_are_remembered_for_longer_than_any_retry() -> None:
         read_settings({"PHOTO_WEBHOOK_RETRY_DELAYS_S": "2 days"})
 
 
-def test_a_url_follows_its_file(tmp_path: Path) -> None:
+def test_url_is_reloaded_from_its_file(tmp_path: Path) -> None:
     file = tmp_path / "amqp-url"
     file.write_text("amqp://photo:one@a/\n")
     settings = read_settings({"PHOTO_AMQP_URL_FILE": str(file), "PHOTO_MONGO_URL": "mongodb://a/b"})

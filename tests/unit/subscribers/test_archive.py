@@ -238,7 +238,7 @@ async def test_a_photo_deleted_while_it_is_archived_leaves_nothing(
     assert archive.data == {}
 
 
-async def test_a_deletion_during_archiving_is_no_error(
+async def test_deletion_during_archiving_is_not_an_error(
     service: Service, archive: FakeBlobs, blobs: FakeBlobs, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     photo, event = await service.finish()

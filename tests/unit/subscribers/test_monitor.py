@@ -10,7 +10,7 @@ from support.fakes.stores import FakeDeliveries
 from support.pipeline import World, make_photo
 
 
-async def test_the_time_that_a_photo_may_wait_is_no_processing_time(world: World) -> None:
+async def test_background_wait_is_excluded_from_processing_time(world: World) -> None:
     photo = make_photo(background=True)
     yesterday = utc_now() - timedelta(days=1)
     accepted = photo.timeline[0].model_copy(update={"at": yesterday})

@@ -119,11 +119,11 @@ async def test_a_crash_before_the_log_entry_repeats_at_most_one_call(
     assert len(receivers.calls) == (1 if after else 2)
 
 
-async def test_a_receiver_that_is_gone_is_not_called_for_an_hour(
+async def test_410_suspends_calls_for_an_hour(
     receivers: Receivers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     webhook = _webhook(receivers)
-    receivers.failures[FIRST].append(WebhookGoneError("answered 410"))
+    receivers.failures[FIRST].append(WebhookGoneError("responded with 410"))
     with structlog.testing.capture_logs() as lines:
         for _ in range(3):
             with pytest.raises(WebhookGoneError, match="410"):
@@ -136,12 +136,12 @@ async def test_a_receiver_that_is_gone_is_not_called_for_an_hour(
     assert len(receivers.calls) == 2
 
 
-async def test_while_a_receiver_hangs_one_event_at_a_time_tests_it(receivers: Receivers) -> None:
-    answer = asyncio.Event()
+async def test_hanging_receiver_is_probed_by_one_event_at_a_time(receivers: Receivers) -> None:
+    may_respond = asyncio.Event()
 
     async def send(url: str, body: bytes, headers: Mapping[str, str]) -> int:
         status = await receivers(url, body, headers)
-        await answer.wait()
+        await may_respond.wait()
         return status
 
     webhook = replace(_webhook(receivers), send=send)
@@ -155,7 +155,7 @@ async def test_while_a_receiver_hangs_one_event_at_a_time_tests_it(receivers: Re
         with pytest.raises(WebhookFailedError, match="latest calls"):
             await webhook(make_outcome())
     assert len(receivers.calls) == MAX_TIMEOUTS + 1
-    answer.set()
+    may_respond.set()
     await testing
     await asyncio.gather(*(webhook(make_outcome()) for _ in range(3)))
     assert len(receivers.calls) == MAX_TIMEOUTS + 4
@@ -191,9 +191,7 @@ async def test_the_log_contains_no_secrets_of_urls() -> None:
 @pytest.mark.parametrize(
     ("secret", "warned"), [("0123456789abcdef", True), ("whsec_MDEyMzQ1Njc4OWFiY2RlZg", False)]
 )
-async def test_a_secret_in_plain_text_gets_a_warning_with_the_recipe(
-    secret: str, *, warned: bool
-) -> None:
+async def test_plain_text_secret_logs_a_warning_with_a_remedy(secret: str, *, warned: bool) -> None:
     tools = _tools(PHOTO_WEBHOOK_URLS=FIRST, PHOTO_WEBHOOK_SECRET=secret)
     with structlog.testing.capture_logs() as lines:
         async with load("notify")(tools):

@@ -57,7 +57,7 @@ def _sent(world: World, result: str) -> float | None:
     return world.metrics.registry.get_sample_value("photo_traces_total", {"result": result})
 
 
-async def test_a_run_is_one_span_of_the_uploads_trace_with_its_stages_below(world: World) -> None:
+async def test_run_is_a_span_with_a_child_per_stage(world: World) -> None:
     world.failures["second"].append(BlobUnavailableError("EIO"))
     event = await _outcome(world)
     async with receiving() as receiver:
@@ -96,14 +96,14 @@ async def test_trace_that_began_here_has_the_first_run_as_its_root(world: World)
     assert later["spanId"] != root["spanId"]
 
 
-async def test_what_the_caller_does_not_trace_is_not_sent(world: World) -> None:
+async def test_unsampled_trace_is_not_exported(world: World) -> None:
     event = await _outcome(world)
     async with receiving() as receiver:
         await _export(world, receiver.url, event, trace=f"{TRACE[:-2]}00")
     assert receiver.calls == []
 
 
-async def test_a_collector_that_refuses_is_tried_once_and_delays_nothing(world: World) -> None:
+async def test_collector_error_is_not_retried(world: World) -> None:
     event = await _outcome(world)
     async with receiving() as receiver:
         receiver.answers["/v1/traces"] = deque([web.Response(status=503)])

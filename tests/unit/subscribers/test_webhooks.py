@@ -1,4 +1,4 @@
-"""Webhooks: allowed addresses and signatures."""
+"""Webhooks: allowed IP addresses and signatures."""
 
 import socket
 from ipaddress import ip_address, ip_network
@@ -127,7 +127,7 @@ def test_two_secrets_sign_during_a_rotation() -> None:
 
 
 async def test_check_accepts_two_secrets() -> None:
-    """It looks the address up, and does not call the receiver."""
+    """The check resolves the host, and does not call the receiver."""
     settings = read_settings(
         {
             "PHOTO_WEBHOOK_URLS": "http://127.0.0.1/hook",

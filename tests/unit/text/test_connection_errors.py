@@ -1,4 +1,4 @@
-"""The reasons that operators read, from the texts of drivers."""
+"""Driver error messages are mapped to short reasons."""
 
 import pytest
 

@@ -38,7 +38,7 @@ def test_another_encoding_is_named_with_its_line() -> None:
     with pytest.raises(ValueError, match=r"not UTF-8 text \(line 2\): save it as UTF-8"):
         decode_text("good\ncafé\n".encode("cp1252"))
     with pytest.raises(ValueError, match="save it as UTF-8"):
-        decode_text("UTF-16 without a mark".encode("utf-16-le"))
+        decode_text("UTF-16 without a BOM".encode("utf-16-le"))
 
 
 @pytest.mark.parametrize(
@@ -58,7 +58,7 @@ def test_another_encoding_is_named_with_its_line() -> None:
         "# mine\na # first\n\n#c\nb",
     ],
 )
-def test_lists_take_every_usual_separator(text: str) -> None:
+def test_lists_accept_every_usual_separator(text: str) -> None:
     assert split_list(text) == ["a", "b"]
 
 
@@ -91,7 +91,7 @@ def test_durations_take_units(text: str, value: float) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "much", "1,5 GB", "-1", "10 parsecs", "1.234 GB", "0x10"])
-def test_what_is_no_size_gets_an_example(text: str) -> None:
+def test_invalid_size_error_has_an_example(text: str) -> None:
     with pytest.raises(ValueError, match="such as 104857600 or 100MiB"):
         parse_bytes(text)
 
@@ -112,7 +112,7 @@ def test_what_is_no_size_gets_an_example(text: str) -> None:
         ("grey.", "grey"),
     ],
 )
-def test_words_are_known_in_other_spellings(text: str, word: str) -> None:
+def test_alternative_spellings_are_accepted(text: str, word: str) -> None:
     assert parse_word(text, ("bottom-right", "centre", "jpeg", "grey")) == word
 
 
@@ -121,7 +121,7 @@ def test_the_exact_word_is_preferred() -> None:
         assert parse_word(word, ("color", "colour", "A", "a", "+", "-")) == word
 
 
-def test_an_unknown_word_gets_the_known_ones() -> None:
+def test_unknown_word_error_lists_the_choices() -> None:
     with pytest.raises(ValueError, match=r"must be one of: on, off$"):
         parse_word("maybe", ("on", "off"))
     with pytest.raises(ValueError, match=r"licence, creator; did you mean licence\?"):
@@ -131,7 +131,7 @@ def test_an_unknown_word_gets_the_known_ones() -> None:
 @seed(1)
 @settings(max_examples=200, database=None, deadline=None)
 @given(st.lists(st.from_regex(r"[a-z0-9:/.@?=&%][a-z-]*", fullmatch=True), max_size=8), st.data())
-def test_any_list_comes_back_whatever_stands_between(items: list[str], data: st.DataObject) -> None:
+def test_list_round_trips_with_any_separator(items: list[str], data: st.DataObject) -> None:
     between = st.sampled_from([",", ", ", ";", "\n", "\r\n", " ", "\t", ",\n", "\u00a0"])
     text = "".join(item + data.draw(between) for item in items)
     assert split_list(text) == items

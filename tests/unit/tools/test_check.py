@@ -59,7 +59,7 @@ def test_every_setting_is_listed_with_its_source() -> None:
     assert listed["PHOTO_ARCHIVE_URL"] == ("not set", "default")
 
 
-async def test_the_certificate_is_tried_and_its_end_shown(tmp_path: Path) -> None:
+async def test_certificate_expiry_is_checked_and_shown(tmp_path: Path) -> None:
     for days, verdict in ((365, Verdict.OK), (7, Verdict.WARNING), (-0.5, Verdict.FAILED)):
         files = make_certificate(tmp_path / str(days), days=days)
         settings = read_settings(files.environment)

@@ -90,7 +90,7 @@ def test_a_redelivered_event_is_no_duplicate_outcome() -> None:
 
 
 @pytest.mark.parametrize(
-    ("changes", "said"),
+    ("changes", "expected"),
     [
         ({"events": {}}, "1 lost"),
         ({"photos": {}}, "1 lost"),
@@ -101,11 +101,11 @@ def test_a_redelivered_event_is_no_duplicate_outcome() -> None:
     ],
 )
 def test_every_difference_fails_the_test_and_is_reported(
-    changes: Mapping[str, Any], said: str
+    changes: Mapping[str, Any], expected: str
 ) -> None:
     verdict = judge(_evidence(_done(), **changes))
     assert not verdict.proven
-    assert said in verdict.line
+    assert expected in verdict.line
 
 
 def test_a_damaged_photo_is_lost() -> None:
@@ -179,7 +179,7 @@ def test_an_unknown_kind_is_refused() -> None:
         parse_kinds("workers,disk", s3=True)
 
 
-def test_the_s3_server_is_disturbed_where_there_is_one() -> None:
+def test_s3_faults_need_an_s3_server() -> None:
     assert parse_kinds(None, s3=True) == {*parse_kinds(None, s3=False), "s3"}
     with pytest.raises(SettingsError, match="needs --s3"):
         parse_kinds("workers,s3", s3=False)

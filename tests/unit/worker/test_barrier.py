@@ -1,4 +1,4 @@
-"""What somebody who has taken over a decoder can do, tried from inside real child processes."""
+"""What a compromised decoder can do, tested inside real child processes."""
 
 import ctypes
 import errno
@@ -207,8 +207,8 @@ def test_without_seccomp_files_and_memory_are_safe(targets: dict[str, object]) -
     assert found["missing"] == ["seccomp"]
 
 
-def test_a_stage_of_an_earlier_release_may_do_what_it_did(targets: dict[str, object]) -> None:
-    """It does not say that it can be confined."""
+def test_stage_of_an_earlier_release_is_not_confined(targets: dict[str, object]) -> None:
+    """It does not declare ``confined``."""
     found = attempt(targets, confined="unknown")
     assert {"key file", "temporary file", "TCP", "UDP", "program", "deletion"} <= {*found["worked"]}
     assert sorted(found["secrets"]) == [
@@ -241,10 +241,10 @@ def judge(machine: str, number: int, *arguments: int, platform: str = "") -> int
     """Run the filter as the kernel would: <linux/filter.h>."""
     seen = {0: number, 4: PLATFORMS[platform or machine]}
     seen |= {16 + 8 * n: value for n, value in enumerate(arguments)}
-    code, place, value = filter_for(machine, PID), 0, 0
+    code, index, value = filter_for(machine, PID), 0, 0
     while True:
-        step = code[place]
-        place += 1
+        step = code[index]
+        index += 1
         match step.code:
             case 0x20:
                 value = seen[step.value]
@@ -253,7 +253,7 @@ def judge(machine: str, number: int, *arguments: int, platform: str = "") -> int
             case test:
                 tests = {0x15: value == step.value, 0x35: value >= step.value}
                 holds = tests.get(test, bool(value & step.value))
-                place += step.if_true if holds else step.if_false
+                index += step.if_true if holds else step.if_false
 
 
 @pytest.mark.parametrize(

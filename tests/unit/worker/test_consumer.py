@@ -83,9 +83,9 @@ async def test_the_status_shows_a_retry_and_its_reason(world: World) -> None:
     photo = make_photo()
     await world.accept(photo)
     await world.deliver("first", world.publisher.queues["first"].popleft())
-    standing = await world.photos.get(photo.id)
-    slot = standing.stages["first"]
-    assert standing.status is PhotoStatus.PROCESSING
+    retrying = await world.photos.get(photo.id)
+    slot = retrying.stages["first"]
+    assert retrying.status is PhotoStatus.PROCESSING
     assert slot.status is StageStatus.RETRYING
     assert slot.error is not None
     assert (slot.error.code, slot.error.retryable) == ("storage_unavailable", True)
@@ -132,7 +132,7 @@ async def test_results_before_a_failed_stage_are_kept() -> None:
         ("database", [2, 2, 2], [1, 1, 1]),
     ],
 )
-async def test_results_that_cannot_be_kept_are_made_again(
+async def test_results_that_cannot_be_stored_are_recomputed(
     what: str, runs: list[int], attempts: list[int]
 ) -> None:
     world, photo = World(fused=True), make_photo()
@@ -183,7 +183,7 @@ async def test_a_redelivered_attempt_is_recorded_before_the_decode(world: World)
         assert (slot.status, slot.attempts, slot.worker) == (StageStatus.RUNNING, 1, "worker-1")
         raise ProcessKilled("the whole worker dies")
 
-    world.executor.run = die  # type: ignore[method-assign, assignment]
+    world.executor.run = die
     body = world.publisher.queues["first"][0]
     assert not await world.deliver("first", body, redelivered=True)
     assert world.cuts == 1
@@ -200,20 +200,20 @@ async def test_an_attempt_that_fails_after_another_has_succeeded_changes_nothing
     photo = make_photo()
     await world.accept(photo)
     body = world.publisher.queues["first"].popleft()
-    inside, go_on = asyncio.Event(), asyncio.Event()
+    inside, resume = asyncio.Event(), asyncio.Event()
     run = world.executor.run
 
     async def slow_then_fail(*_: object) -> Output:
         inside.set()
-        await go_on.wait()
+        await resume.wait()
         raise error
 
-    world.executor.run = slow_then_fail  # type: ignore[method-assign, assignment]
+    world.executor.run = slow_then_fail
     slow = asyncio.create_task(world.deliver("first", body))
     await inside.wait()
-    world.executor.run = run  # type: ignore[method-assign]
+    world.executor.run = run
     assert await world.deliver("first", body)
-    go_on.set()
+    resume.set()
     assert not await slow  # redelivered, the message is only forwarded
     assert await world.deliver("first", body)
     await world.run()
@@ -283,7 +283,7 @@ async def test_renditions_that_the_stage_does_not_announce_are_refused(world: Wo
     async def lie(*_: object) -> Output:
         return Output(pictures=(picture,))
 
-    world.executor.run = lie  # type: ignore[method-assign, assignment]
+    world.executor.run = lie
     await world.run()
     assert (await world.photos.get(photo.id)).status is PhotoStatus.FAILED
     assert list(world.blobs.data) == [photo.original]
@@ -308,7 +308,7 @@ async def test_a_huge_malformed_message_is_dead_lettered_with_a_short_reason(wor
 
 
 @pytest.mark.parametrize("error", [StoreUnavailableError, WrongStorageError])
-async def test_a_missing_server_or_volume_costs_no_attempt(
+async def test_unavailable_server_or_volume_costs_no_attempt(
     world: World, error: type[Exception]
 ) -> None:
     world.failures["first"].extend(error() for _ in range(8))
@@ -320,8 +320,8 @@ async def test_a_missing_server_or_volume_costs_no_attempt(
     assert {e.attempt for e in done.timeline if e.stage == "first"} == {1}
 
 
-async def test_a_slow_database_is_no_crash_loop(world: World) -> None:
-    """It records the start but answers too late, so that the message is postponed repeatedly."""
+async def test_slow_database_is_not_a_crash_loop(world: World) -> None:
+    """It records the start but responds too late, so that the message is postponed repeatedly."""
     world.failures["first"].extend(StoreUnavailableError() for _ in range(MAX_STARTS * 2))
     photo = make_photo()
     await world.accept(photo)
@@ -337,7 +337,7 @@ async def test_a_photo_that_can_never_be_forwarded_fails(error: Exception) -> No
     async def refuse(*_: object, **__: object) -> None:
         raise error
 
-    world.publisher.work = refuse  # type: ignore[method-assign]
+    world.publisher.work = refuse
     await world.run()
     failed = await world.photos.get(photo.id)
     assert failed.status is PhotoStatus.FAILED
@@ -408,7 +408,7 @@ async def test_the_message_is_requeued_when_its_failure_cannot_be_handled(world:
     async def down(*_: object, **__: object) -> None:
         raise BlobUnavailableError("everything is down")
 
-    world.publisher.dead_letter = down  # type: ignore[method-assign]
+    world.publisher.dead_letter = down
     assert not await world.deliver("first", world.publisher.queues["first"][0])
 
 

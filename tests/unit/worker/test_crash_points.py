@@ -60,7 +60,7 @@ async def test_consecutive_stages_are_stored_and_recorded_together() -> None:
     assert [slot.queued_at is None for slot in photo.stages.values()] == [False, True, True]
 
 
-async def test_what_takes_long_is_stored_and_recorded_meanwhile() -> None:
+async def test_slow_stages_are_stored_and_recorded_as_they_finish() -> None:
     world, _ = await _run(FaultInjector(), {}, fused="slow")
     assert world.injector.names == [
         "read photo.jpg",
@@ -91,7 +91,7 @@ async def test_files_are_stored_while_the_last_stage_runs() -> None:
         await write_all(blobs)
         stored.set()
 
-    world.executor.run_all, world.blobs.write_all = run, write  # type: ignore[method-assign]
+    world.executor.run_all, world.blobs.write_all = run, write
     await world.accept(photo)
     async with asyncio.timeout(DEADLINE_S):
         await world.run()

@@ -23,10 +23,12 @@ from support.fakes.publisher import FakePublisher
 from support.pipeline import FUSED, STAGES, World, make_photo
 
 Failing = dict[str, Sequence[Exception]]
-WELL: Failing = {}
+SUCCESS: Failing = {}
 RETRIED: Failing = {"second": [BlobUnavailableError("EIO")]}
 FATAL: Failing = {"second": [UnreadableImageError("broken")] * 2}
-CASES = pytest.mark.parametrize("failing", [WELL, RETRIED, FATAL], ids=["well", "retried", "fatal"])
+CASES = pytest.mark.parametrize(
+    "failing", [SUCCESS, RETRIED, FATAL], ids=["success", "retried", "fatal"]
+)
 
 
 async def _world(failing: Failing, *, fused: bool | str) -> tuple[World, Photo]:
@@ -46,14 +48,16 @@ async def _effects(failing: Failing, *, fused: bool | str) -> int:
 
 
 async def _check(world: World, photo: Photo, where: object) -> None:
-    stone = await world.photos.get(photo.id)
-    assert stone.status is PhotoStatus.DELETED, where
-    assert stone.timeline[-1].type is EventType.PHOTO_DELETED, where
-    assert len(stone.timeline) == stone.revision, where
-    assert list(stone.renditions) == [], where
+    tombstone = await world.photos.get(photo.id)
+    assert tombstone.status is PhotoStatus.DELETED, where
+    assert tombstone.timeline[-1].type is EventType.PHOTO_DELETED, where
+    assert len(tombstone.timeline) == tombstone.revision, where
+    assert list(tombstone.renditions) == [], where
     assert world.blobs.data == {}, where
     published = {e.event_id for e in world.publisher.outcomes}
-    assert published == {e.event_id for run in (1, 2) if (e := outcome_of_run(stone, run))}, where
+    assert published == {e.event_id for run in (1, 2) if (e := outcome_of_run(tombstone, run))}, (
+        where
+    )
 
 
 def _delete(world: World, photo: Photo) -> tuple[Callable[[], None], Callable[[], None]]:
@@ -77,10 +81,10 @@ async def test_a_photo_deleted_before_any_effect_leaves_nothing(
 async def test_bytes_that_are_erased_later_than_the_tombstone_leave_nothing(
     fused: bool | str,
 ) -> None:
-    effects = await _effects(WELL, fused=fused)
+    effects = await _effects(SUCCESS, fused=fused)
     for n in range(1, effects + 1):
         for later in range(n, n + 10):
-            world, photo = await _world(WELL, fused=fused)
+            world, photo = await _world(SUCCESS, fused=fused)
             entomb, erase_ = _delete(world, photo)
             actions: dict[int, list[Callable[[], None]]] = {n: [entomb]}
             actions.setdefault(later, []).append(erase_)
@@ -93,10 +97,10 @@ async def test_bytes_that_are_erased_later_than_the_tombstone_leave_nothing(
 
 @FUSED
 async def test_a_worker_that_dies_after_the_deletion_leaves_nothing(fused: bool | str) -> None:
-    effects = await _effects(WELL, fused=fused)
+    effects = await _effects(SUCCESS, fused=fused)
     for n in range(1, effects + 1):
         for cut_at in range(n, n + 10):
-            world, photo = await _world(WELL, fused=fused)
+            world, photo = await _world(SUCCESS, fused=fused)
             world.use(Meanwhile({n: _delete(world, photo)}, cut_at))
             await world.run()
             await _check(world, photo, (n, cut_at, world.injector.names))
@@ -105,7 +109,7 @@ async def test_a_worker_that_dies_after_the_deletion_leaves_nothing(fused: bool 
 @FUSED
 async def test_a_photo_deleted_in_another_run_leaves_nothing(fused: bool | str) -> None:
     async def begun() -> tuple[World, Photo]:
-        world, photo = await _world(WELL, fused=fused)
+        world, photo = await _world(SUCCESS, fused=fused)
         await world.run()
         preset = photo.preset.model_copy(
             update={"stages": {name: {"suffix": "!"} for name in STAGES}}
@@ -125,7 +129,7 @@ async def test_a_photo_deleted_in_another_run_leaves_nothing(fused: bool | str) 
 
 @FUSED
 async def test_an_attempt_that_fails_after_it_has_written_leaves_nothing(fused: bool | str) -> None:
-    world, photo = await _world(WELL, fused=fused)
+    world, photo = await _world(SUCCESS, fused=fused)
     write = world.blobs.write
 
     async def torn(key: str, data: bytes) -> None:
@@ -134,7 +138,7 @@ async def test_an_attempt_that_fails_after_it_has_written_leaves_nothing(fused: 
         await write(key, data)
         raise BlobUnavailableError("EIO")
 
-    world.blobs.write = torn  # type: ignore[method-assign]
+    world.blobs.write = torn
     await world.run()
     await _check(world, photo, world.injector.names)
     assert world.publisher.delays_s == []
@@ -144,19 +148,19 @@ async def test_an_attempt_that_fails_after_it_has_written_leaves_nothing(fused: 
 async def test_the_message_is_requeued_until_the_storage_can_delete_the_files(
     fused: bool | str,
 ) -> None:
-    world, photo = await _world(WELL, fused=fused)
+    world, photo = await _world(SUCCESS, fused=fused)
     body = world.publisher.queues["first"].popleft()
     world.entomb(photo.id)
-    away = FakeBlobs()
+    broken_blobs = FakeBlobs()
 
     async def broken(prefix: str) -> None:
         raise BlobUnavailableError("EIO")
 
-    away.delete_under = broken  # type: ignore[method-assign]
-    away.data = world.blobs.data
-    world.blobs, mended = away, world.blobs
+    broken_blobs.delete_under = broken
+    broken_blobs.data = world.blobs.data
+    world.blobs, working = broken_blobs, world.blobs
     assert not await world.deliver("first", body)
-    world.blobs = mended
+    world.blobs = working
     assert await world.deliver("first", body)
     assert world.blobs.data == {}
 
@@ -185,7 +189,7 @@ async def test_reconcile_finishes_a_deletion() -> None:
     assert await _flush(photos, blobs, publisher) == 1
     assert await _flush(photos, blobs, publisher) == 0
     assert list(blobs.data) == [other]
-    assert not publisher.queues, "a deleted photo was sent on its way"
+    assert not publisher.queues, "a deleted photo was dispatched"
     assert (await photos.get(photo.id)).revision == photo.revision
 
 
@@ -199,10 +203,10 @@ async def test_a_photo_that_cannot_be_erased_does_not_delay_others() -> None:
             raise BlobUnavailableError("EIO")
         await delete_under(prefix)
 
-    blobs.delete_under = broken  # type: ignore[method-assign]
+    blobs.delete_under = broken
     assert await _flush(photos, blobs, FakePublisher()) == 1
     assert {key.split("/")[2] for key in blobs.data} == {stuck.id}
-    blobs.delete_under = delete_under  # type: ignore[method-assign]
+    blobs.delete_under = delete_under
     assert await _flush(photos, blobs, FakePublisher()) == 1
     assert blobs.data == {}
     assert (await photos.get(other.id)).status is PhotoStatus.DELETED

@@ -53,7 +53,7 @@ async def test_a_photo_that_cannot_be_forwarded(monkeypatch: pytest.MonkeyPatch)
     world = World()
     await world.accept(make_photo())
     publisher = publishing.AmqpPublisher(cast("Link", NoQueue()), Names())
-    world.publisher.work = publisher.work  # type: ignore[method-assign]
+    world.publisher.work = publisher.work
     await world.run()
     assert _fingerprint(world, "first") == "f764f32c20606862"
 
@@ -65,7 +65,7 @@ async def test_a_stage_with_unexpected_renditions() -> None:
     async def run(*_: object) -> Output:
         return Output()
 
-    world.executor.run = run  # type: ignore[method-assign, assignment]
+    world.executor.run = run
     await world.run()
     assert _fingerprint(world, "first") == "7977193a5a7940eb"
 

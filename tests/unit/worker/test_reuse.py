@@ -81,7 +81,7 @@ async def test_a_changed_recipe_repeats_the_stage_and_those_that_read_its_result
     assert after.preset.name == "other"
 
 
-async def test_going_back_makes_the_first_bytes_again(world: World) -> None:
+async def test_reverting_the_preset_reproduces_the_bytes(world: World) -> None:
     before = await _done(world)
     data = {key: world.blobs.data[key] for key in _keys(before).values()}
     await _again(world, before, _preset(first="!"))
@@ -152,7 +152,7 @@ async def test_a_file_that_cannot_be_deleted_does_not_delay_the_photo(
     assert world.publisher.delays_s == []
 
 
-async def test_a_failed_photo_goes_on_from_where_it_failed(world: World) -> None:
+async def test_failed_photo_resumes_at_the_failed_stage(world: World) -> None:
     world.failures["second"].append(UnreadableImageError("no"))
     photo = make_photo()
     await world.accept(photo)

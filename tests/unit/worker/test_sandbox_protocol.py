@@ -35,10 +35,8 @@ def test_a_packet_arrives_with_its_blobs_and_files(pair: Pair, tmp_path: Path) -
     assert (header["n"], received) == (1, blobs)
 
 
-def test_a_python_that_was_built_on_an_old_system_suffices(
-    pair: Pair, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Those of conda-forge have no names for seals, and no os.memfd_create."""
+def test_protocol_works_without_memfd_names(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Pythons from conda-forge have no names for seals, and no os.memfd_create."""
     for module in (fcntl, os):
         for name in [name for name in dir(module) if "SEAL" in name or name.startswith("memfd")]:
             monkeypatch.delattr(module, name)
@@ -51,7 +49,7 @@ def test_a_python_that_was_built_on_an_old_system_suffices(
         assert there.read(frame).header["n"] == 1
 
 
-def test_nothing_arrives_once_the_sender_has_gone(pair: Pair) -> None:
+def test_receive_returns_nothing_after_the_sender_closes(pair: Pair) -> None:
     pair[0].close()
     assert protocol.receive(pair[1]) == []
 

@@ -1,4 +1,4 @@
-"""Renditions are signed anew when the certificate changes, and only then."""
+"""Renditions are signed again if and only if the certificate changes."""
 
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -36,9 +36,7 @@ async def _run(world: World, photo: Photo | None = None) -> Photo:
 
 
 @FUSED
-async def test_another_certificate_signs_anew_and_the_same_one_does_not(
-    fused: bool | str, tmp_path: Path
-) -> None:
+async def test_only_a_new_certificate_signs_again(fused: bool | str, tmp_path: Path) -> None:
     world = World(fused=fused)
     photo = await _run(world)
     unsigned = [r.sha256 for r in photo.renditions]

@@ -125,7 +125,7 @@ async def test_copies_that_arrive_together_are_handled_once(
 
 
 @pytest.mark.parametrize("events", [DEFAULT_EVENTS, ALL_EVENTS])
-async def test_a_subscriber_gets_the_events_that_it_knows(
+async def test_subscriber_gets_only_its_event_types(
     consumer: SubscriberConsumer, recipient: Recipient, events: frozenset[EventType]
 ) -> None:
     photo = make_photo()
@@ -192,18 +192,18 @@ def _again(repeat: Mapping[str, Any]) -> Delivery:
 async def test_each_receiver_has_its_own_retries_and_dead_letters(
     consumer: SubscriberConsumer, sent: Sent
 ) -> None:
-    moody, closed = Recipient([BlobUnavailableError()] * 2), Recipient([MissingBlobError()])
+    flaky, closed = Recipient([BlobUnavailableError()] * 2), Recipient([MissingBlobError()])
     event = make_outcome()
-    first = replace(consumer, receiver="moody", handle=moody)
+    first = replace(consumer, receiver="flaky", handle=flaky)
     for each in (first, replace(consumer, receiver="closed", handle=closed)):
         assert await each(_delivery(event.encode())) is Settlement.ACK
     (repeat,), (dead,) = sent.repeats, sent.dead
-    assert (repeat["headers"]["x-receiver"], repeat["message_id"]) == ("moody", "m:moody")
+    assert (repeat["headers"]["x-receiver"], repeat["message_id"]) == ("flaky", "m:flaky")
     assert (dead["headers"]["x-receiver"], dead["message_id"]) == ("closed", "m:closed")
     await first(_again(repeat))
-    assert (sent.repeats[-1]["delay_s"], sent.repeats[-1]["message_id"]) == (2.0, "m:moody")
+    assert (sent.repeats[-1]["delay_s"], sent.repeats[-1]["message_id"]) == (2.0, "m:flaky")
     await first(_again(sent.repeats[-1]))
-    assert moody.handled == [event]
+    assert flaky.handled == [event]
 
 
 async def test_a_receiver_that_replaces_another_gets_its_events(

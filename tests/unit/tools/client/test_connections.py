@@ -1,4 +1,4 @@
-"""Submit photos while the service is cut off, busy or gone."""
+"""Submit photos while the service is disconnected, busy or unavailable."""
 
 import asyncio
 import json
@@ -38,7 +38,7 @@ async def test_the_status_is_requested_until_the_outcome(
     assert set(fake.waits) == {0.5}
 
 
-async def test_the_status_is_requested_less_often_while_a_photo_makes_no_progress(
+async def test_polling_backs_off_without_progress(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(follow, "POLL_PAUSE_S", 0)
@@ -99,7 +99,7 @@ async def test_retry_after_is_respected(tmp_path: Path, status: int, code: str) 
     assert len(set(fake.keys)) == 1  # so that the service creates one photo
 
 
-async def test_what_has_to_be_repaired_is_printed_once(
+async def test_hindrance_is_printed_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(upload, "with_jitter_s", lambda _: 0)
@@ -152,14 +152,12 @@ async def test_an_unreachable_service_is_reported(
     assert json.loads(capsys.readouterr().out)[0]["status"] == "unreachable"
 
 
-async def test_an_invalid_address_is_reported(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+async def test_invalid_url_is_reported(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     files_in(tmp_path, "a.jpg")
     assert await run([tmp_path], "ftp://here") == 1
-    said = capsys.readouterr().err
-    assert "cannot reach ftp://here: not an HTTP URL" in said
-    assert "running?" not in said
+    stderr = capsys.readouterr().err
+    assert "cannot reach ftp://here: not an HTTP URL" in stderr
+    assert "running?" not in stderr
     assert str(base_url("localhost:8000/")) == "http://localhost:8000"
     assert str(base_url("https://host/photos/") / "ws") == "https://host/photos/ws"
     assert shown_url("http://me:secret@host:8000/") == "http://host:8000"
@@ -172,23 +170,23 @@ async def test_https_to_a_service_without_tls_is_reported(
     async with serving(Fake()) as fake:
         url = fake.url.rstrip("/").replace("http:", "https:")
         assert await run([tmp_path], url) == 1
-    said = capsys.readouterr().err
-    assert said == f"cannot reach {url}: no TLS on this port; check --url or PHOTO_URL\n"
+    stderr = capsys.readouterr().err
+    assert stderr == f"cannot reach {url}: no TLS on this port; check --url or PHOTO_URL\n"
 
 
 async def test_concurrent_uploads_are_limited(tmp_path: Path) -> None:
     files = files_in(tmp_path, *(f"{n:02}.jpg" for n in range(20)))
     phases: dict[int, Any] = {}
-    most = 0
+    peak = 0
 
     def watch(number: int, progress: Progress) -> None:
-        nonlocal most
+        nonlocal peak
         phases[number] = progress.phase
-        most = max(most, list(phases.values()).count(Phase.UPLOADING))
+        peak = max(peak, list(phases.values()).count(Phase.UPLOADING))
 
     async with serving(Fake()) as fake:
         results = await submit_all(files, url=fake.url, concurrency=3, watch=watch)
-    assert most == 3
+    assert peak == 3
     assert [fake.names[r.photo_id or ""] for r in results] == [file.name for file in files]
 
 

@@ -12,7 +12,7 @@ from photo_pipeline.tools.client.submit import submit
 from support.fake_service import FIRST_ID, PICTURE, Fake, files_in, run, serving
 
 
-def places(*paths: Path) -> list[Path]:
+def found_paths(*paths: Path) -> list[Path]:
     return [Path(photo.location) for photo in PhotoFiles(paths)]
 
 
@@ -30,17 +30,17 @@ def test_a_folder_is_searched_for_photos(tmp_path: Path) -> None:
         *("b.JPG", "a.avif", "sub/c.tiff", ".hidden.jpg", ".dir/d.jpg", "notes.txt", "e.gif/f.png"),
     )
     (tmp_path / "link.jpg").symlink_to(tmp_path / "nowhere")
-    found = [file.relative_to(tmp_path).as_posix() for file in places(tmp_path)]
+    found = [file.relative_to(tmp_path).as_posix() for file in found_paths(tmp_path)]
     assert found == ["a.avif", "b.JPG", "e.gif/f.png", "sub/c.tiff"]
 
 
 def test_named_files_are_uploaded_once(tmp_path: Path) -> None:
     text, photo = files_in(tmp_path, "notes.txt", "a.jpg")
     missing = tmp_path / "missing.jpg"
-    assert places(text, tmp_path, photo, missing) == [text, photo, missing]
+    assert found_paths(text, tmp_path, photo, missing) == [text, photo, missing]
 
 
-def test_all_formats_are_taken_and_the_rest_is_named(tmp_path: Path) -> None:
+def test_all_formats_are_found_and_skipped_files_named(tmp_path: Path) -> None:
     taken = [
         "1.HEIC",
         "2.JPG",
@@ -52,19 +52,19 @@ def test_all_formats_are_taken_and_the_rest_is_named(tmp_path: Path) -> None:
         "8.jpe",
         "sub/9.Jpeg",
     ]
-    left = ["a.DNG", "b.MOV", "._1.HEIC", "Thumbs.db", "@eaDir/2.JPG/THUMB_M.jpg"]
+    skipped = ["a.DNG", "b.MOV", "._1.HEIC", "Thumbs.db", "@eaDir/2.JPG/THUMB_M.jpg"]
     movies = [f"sub/{n}.MP4" for n in range(4)]
-    files_in(tmp_path, *taken, *left, *movies)
+    files_in(tmp_path, *taken, *skipped, *movies)
     found = PhotoFiles([tmp_path])
     assert [photo.location for photo in found] == [tmp_path / name for name in taken]
-    said = found.describe_skipped()
-    assert said.startswith("skipped: ")
-    assert {*said.removeprefix("skipped: ").split(", ")} == {
+    message = found.describe_skipped()
+    assert message.startswith("skipped: ")
+    assert {*message.removeprefix("skipped: ").split(", ")} == {
         *("a.DNG", "b.MOV", "._1.HEIC", "Thumbs.db", "@eaDir", "4 MP4 files")
     }
 
 
-def test_what_the_service_has_stored_is_left_out(tmp_path: Path) -> None:
+def test_service_storage_folders_are_skipped(tmp_path: Path) -> None:
     files_in(
         tmp_path,
         *("a.jpg", "originals/b.jpg", "data/mongod/x.jpg", "data/rabbitmq/y", "data/photos/z.jpg"),

@@ -1,4 +1,4 @@
-"""The commands for many photos: which they choose, what they ask, print and return."""
+"""The job commands: search terms, confirmation, output and exit status."""
 
 import asyncio
 import builtins
@@ -47,7 +47,7 @@ def test_terms(words: str, terms: dict[str, list[str]]) -> None:
         (["=x"], "unexpected argument '=x'"),
     ],
 )
-def test_a_typing_mistake_chooses_nothing(words: list[str], error: str) -> None:
+def test_malformed_term_is_refused(words: list[str], error: str) -> None:
     with pytest.raises(SettingsError, match=error):
         parse_terms(words)
 
@@ -109,9 +109,7 @@ async def test_a_deletion_asks_with_the_number(
     assert ("2 done" in out) is answer.casefold().startswith("y")
 
 
-async def test_without_a_terminal_nobody_can_confirm(
-    url: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_confirmation_requires_a_terminal(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys.stdin, "isatty", lambda: False)
     with pytest.raises(SettingsError, match="--yes is missing"):
         await _run(url, ask=True)
@@ -144,7 +142,7 @@ async def test_an_interrupt_ends_only_the_display(
     assert "job 1 continues" in capsys.readouterr().err
 
 
-async def test_an_archive_that_is_not_set_up_is_named(url: str) -> None:
+async def test_unconfigured_archive_is_reported(url: str) -> None:
     with pytest.raises(SettingsError, match="--missing"):
         archive(url=url)
     with pytest.raises(PhotoPipelineError, match="PHOTO_ARCHIVE_URL"):

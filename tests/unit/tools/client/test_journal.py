@@ -1,4 +1,4 @@
-"""Import a library: no photo twice, at any time."""
+"""Imports with a journal never create a photo twice."""
 
 import asyncio
 import json
@@ -20,7 +20,7 @@ def lines_of(journal: Path) -> list[dict[str, object]]:
     return [json.loads(line) for line in journal.read_text().splitlines()]
 
 
-async def test_an_import_goes_on_after_its_keys_have_expired(tmp_path: Path) -> None:
+async def test_import_resumes_after_its_keys_expire(tmp_path: Path) -> None:
     library, journal = tmp_path / "library", tmp_path / "import.jsonl"
     files = files_in(library, *(f"{n % 3}/{n}.jpg" for n in range(30)))
     async with serving(Fake()) as fake:
@@ -42,7 +42,7 @@ async def test_a_photo_whose_line_is_missing_is_found_again(
 ) -> None:
     """A process was killed, or the disk was full, between the response and the line."""
     library, journal = tmp_path / "library", tmp_path / "import.jsonl"
-    # With equal names and bytes, so that only the journal tells which photo belongs to whom.
+    # Equal names and bytes, so that only the journal maps the photos to their files.
     files_in(library, *(f"{n}/a.jpg" for n in range(3)))
     async with serving(Fake()) as fake:
         assert await submit([*library.iterdir()], url=fake.url, journal=journal) == 0
@@ -68,7 +68,7 @@ async def test_another_file_under_the_same_name_is_another_photo(tmp_path: Path)
         assert len(fake.names) == 2
 
 
-async def test_failures_are_written_down_and_tried_again(tmp_path: Path) -> None:
+async def test_failures_are_journalled_and_retried(tmp_path: Path) -> None:
     journal = tmp_path / "import.jsonl"
     good, text = files_in(tmp_path, "good.jpg", "text.jpg")
     paths = [good, text, tmp_path / "missing.jpg"]
@@ -88,7 +88,7 @@ async def test_failures_are_written_down_and_tried_again(tmp_path: Path) -> None
         assert await submit(paths[:2], url=fake.url, journal=journal) == 0
 
 
-async def test_the_journal_does_not_blame_files_for_a_busy_service(tmp_path: Path) -> None:
+async def test_busy_service_is_not_journalled_as_a_failure(tmp_path: Path) -> None:
     (file,), journal = files_in(tmp_path, "a.jpg"), tmp_path / "import.jsonl"
     full = problem(429, "daily_limit", **{"Retry-After": "40000"})
     async with serving(Fake(refusals={"a.jpg": [full]})) as fake:
@@ -106,8 +106,8 @@ async def test_an_import_waits_longer_for_the_service(
         assert await submit([file], url=fake.url, journal=journal) == 1
         assert len(busy) == upload.UPLOAD_TRIES + 5
         assert await submit([file], url=fake.url, journal=journal, background=True) == 0
-    said = "waiting for the service: Because of store_unavailable.\n"
-    assert capsys.readouterr().err == said
+    expected = "waiting for the service: Because of store_unavailable.\n"
+    assert capsys.readouterr().err == expected
 
 
 @pytest.mark.parametrize("background", [False, True])
@@ -129,8 +129,8 @@ async def test_photos_of_another_installation_are_uploaded(
     files, journal = files_in(tmp_path, "a.jpg", "b.jpg", "c.jpg"), tmp_path / "import.jsonl"
     save = tmp_path / "out" if mode == "saving" else None
     run = partial(submit, journal=journal, background=mode == "background", save=save)
-    async with serving(Fake()) as trial, serving(Fake(first_number=100)) as real:
-        for file, fake in zip(files, (real, trial, real), strict=True):
+    async with serving(Fake()) as staging, serving(Fake(first_number=100)) as real:
+        for file, fake in zip(files, (real, staging, real), strict=True):
             assert await run([file], url=fake.url) == 0
         for _ in range(2):
             assert await run(files, url=real.url) == 0
@@ -146,17 +146,17 @@ async def test_upload_only_key_trusts_the_journal_only_at_its_url(
 ) -> None:
     files, journal = files_in(tmp_path, "a.jpg"), tmp_path / "import.jsonl"
     run = partial(submit, files, journal=journal, background=True)
-    async with serving(Fake(may_read=False)) as trial, serving(Fake(may_read=False)) as real:
-        assert await run(url=trial.url) == 0
+    async with serving(Fake(may_read=False)) as staging, serving(Fake(may_read=False)) as real:
+        assert await run(url=staging.url) == 0
         assert await run(url=real.url) == 1
-        assert f"was imported into {trial.url}" in capsys.readouterr().out
-        assert await run(url=trial.url) == 0
+        assert f"was imported into {staging.url}" in capsys.readouterr().out
+        assert await run(url=staging.url) == 0
         assert "not checked" in capsys.readouterr().err
         (line,) = lines_of(journal)
         del line["service"]  # as earlier releases wrote it
         journal.write_text(f"{json.dumps(line)}\n")
-        assert await run(url=trial.url) == 0
-    assert (len(trial.keys), real.keys) == (1, [])
+        assert await run(url=staging.url) == 0
+    assert (len(staging.keys), real.keys) == (1, [])
 
 
 async def test_failed_check_is_reported_and_keeps_the_journal(
@@ -225,7 +225,7 @@ async def test_the_same_folder_without_a_journal_makes_no_second_photo(tmp_path:
         assert {each.get("folder") for each in fake.fields.values()} == {
             *("library", "library/1890", "library/1891")
         }
-        # What was asked for is another photo.
+        # Other fields create another photo.
         for fields in (metadata, metadata, {"preset": "web"}, {"preset": "Web"}):
             assert await submit([files[2]], url=fake.url, fields=fields) == 0
             fake.photos.clear()
@@ -234,7 +234,7 @@ async def test_the_same_folder_without_a_journal_makes_no_second_photo(tmp_path:
         assert len(fake.names) == 7
 
 
-async def test_a_known_photo_is_processed_again_with_a_changed_preset(tmp_path: Path) -> None:
+async def test_existing_photo_is_reprocessed_when_its_preset_changed(tmp_path: Path) -> None:
     files = files_in(tmp_path, "a.jpg")
     async with serving(Fake()) as fake:
         await submit_all(files, url=fake.url)
@@ -245,7 +245,7 @@ async def test_a_known_photo_is_processed_again_with_a_changed_preset(tmp_path: 
 
 @pytest.mark.parametrize("whole_lines", [0, 1])
 @pytest.mark.parametrize("rest", [b"{", b'{"sou', b'{"source": "/a', bytes(20)])
-async def test_any_cut_line_is_removed(tmp_path: Path, whole_lines: int, rest: bytes) -> None:
+async def test_truncated_line_is_removed(tmp_path: Path, whole_lines: int, rest: bytes) -> None:
     files, journal = files_in(tmp_path, "a.jpg", "b.jpg"), tmp_path / "import.jsonl"
     async with serving(Fake()) as fake:
         if whole_lines:

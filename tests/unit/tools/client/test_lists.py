@@ -43,7 +43,7 @@ TABLE = (
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
 def test_a_table_is_read_as_spreadsheets_save_it(tmp_path: Path, encoding: str) -> None:
-    file = tmp_path / "addresses.CSV"
+    file = tmp_path / "urls.CSV"
     file.write_bytes(TABLE.encode(encoding))
     first, second = listed(file)
     assert first == Source(
@@ -59,7 +59,7 @@ def test_a_table_is_read_as_spreadsheets_save_it(tmp_path: Path, encoding: str) 
 
 
 @pytest.mark.parametrize("form", ["lines", "array"])
-def test_json_has_the_words_of_each_photo(tmp_path: Path, form: str) -> None:
+def test_json_list_has_fields_per_photo(tmp_path: Path, form: str) -> None:
     entries = [
         {"url": "https://old.example/7.jpg", "metadata": {"old_id": 7}, "focal_point": [0.5, 0.4]},
         {"path": "1890/harbour.jpg", "preset": "web", "alt_text": None},
@@ -87,7 +87,7 @@ def test_an_invalid_entry_stops_no_other(tmp_path: Path) -> None:
     assert right.fields == {"metadata": '{"order": 7}'}
 
 
-def test_a_list_from_windows_names_files_of_another_system(tmp_path: Path) -> None:
+def test_windows_paths_are_converted(tmp_path: Path) -> None:
     photo = tmp_path / "1890" / "harbour.jpg"
     photo.parent.mkdir()
     photo.touch()
@@ -113,7 +113,7 @@ def test_a_list_that_cannot_be_used_is_refused_at_once(
         listed(file)
 
 
-async def test_the_fields_of_an_entry_come_before_those_of_the_command(tmp_path: Path) -> None:
+async def test_entry_fields_override_command_fields(tmp_path: Path) -> None:
     files_in(tmp_path, "a.jpg", "b.jpg")
     file = tmp_path / "list.csv"
     file.write_text(

@@ -30,7 +30,7 @@ async def test_an_interrupted_command_continues_without_a_second_photo(tmp_path:
         assert len(fake.photos) == 122
 
 
-async def test_a_preset_may_be_written_in_another_way(tmp_path: Path) -> None:
+async def test_preset_spelling_does_not_create_a_second_photo(tmp_path: Path) -> None:
     files = files_in(tmp_path, "a.jpg")
     async with serving(Fake()) as fake:
         for names in (("", "default", "Default"), ("print-proof", "Print Proof")):
@@ -52,7 +52,7 @@ async def test_a_photo_that_was_deleted_is_uploaded_again(tmp_path: Path) -> Non
         assert second.status is Ending.DONE
 
 
-async def test_a_photo_that_failed_for_a_passing_reason_is_processed_again(tmp_path: Path) -> None:
+async def test_transient_failure_is_reprocessed(tmp_path: Path) -> None:
     files = files_in(tmp_path, "a.jpg")
     async with serving(Fake(lives={"a.jpg": BAD})) as fake:
         assert (await submit_all(files, url=fake.url))[0].status is Ending.FAILED

@@ -132,7 +132,7 @@ async def test_listing_is_retried_while_s3_is_busy(bucket: FakeBucket) -> None:
         (200, "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>", "invalid.*"),
     ],
 )
-async def test_failed_listing_is_no_empty_folder(
+async def test_failed_listing_raises(
     bucket: FakeBucket, status: int, text: str, reason: str
 ) -> None:
     bucket.responses = [web.Response(status=status, text=text)]

@@ -30,7 +30,7 @@ async def test_saved_renditions_mirror_the_folder_and_are_fetched_once(tmp_path:
         assert (len(fake.keys), fake.downloads) == (3, 7)
 
 
-async def test_renditions_are_fetched_from_the_given_address_although_another_is_public(
+async def test_renditions_are_fetched_from_the_given_url_not_the_public_one(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (photo,) = files_in(tmp_path, "a.jpg")
@@ -51,7 +51,7 @@ async def test_saved_renditions_are_not_uploaded(tmp_path: Path) -> None:
     assert [photo.location for photo in PhotoFiles([tmp_path / "sub"])] == [tmp_path / "sub/b.jpg"]
 
 
-async def test_a_file_of_somebody_else_is_not_replaced(
+async def test_foreign_file_is_not_overwritten(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     photo, own = files_in(tmp_path, "in/a.jpg", "out/a-resize-40.webp")

@@ -59,7 +59,7 @@ async def test_the_texts_of_a_sidecar_are_sent(tmp_path: Path, name: str) -> Non
         }
 
 
-async def test_what_was_typed_comes_before_the_sidecar(tmp_path: Path) -> None:
+async def test_given_fields_override_the_sidecar(tmp_path: Path) -> None:
     (photo,) = files_in(tmp_path, "cat.jpg")
     (tmp_path / "cat.jpg.xmp").write_text(DIGIKAM)
     (tmp_path / "cat.xmp").write_text(LIGHTROOM)  # of a raw file with the same name
@@ -70,7 +70,7 @@ async def test_what_was_typed_comes_before_the_sidecar(tmp_path: Path) -> None:
         assert await sent(fake, photo) == {}
 
 
-def test_only_sidecars_without_a_photo_are_passed_over(tmp_path: Path) -> None:
+def test_only_sidecars_without_a_photo_are_skipped(tmp_path: Path) -> None:
     files_in(tmp_path, "1.jpg", "1.xmp", "2.JPG", "2.jpg.XMP", "3.cr3", "3.xmp")
     photos = PhotoFiles([tmp_path])
     assert [Path(photo.location).name for photo in photos] == ["1.jpg", "2.JPG"]

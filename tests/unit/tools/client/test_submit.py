@@ -47,7 +47,7 @@ async def test_each_command_is_a_batch(tmp_path: Path) -> None:
     assert first == second != third
 
 
-async def test_a_file_name_that_is_no_text_is_uploaded(tmp_path: Path) -> None:
+async def test_undecodable_file_name_is_uploaded(tmp_path: Path) -> None:
     files_in(tmp_path, "good.jpg", os.fsdecode(b"\xff\xfe.jpg"))
     async with serving(Fake()) as fake:
         assert await run([tmp_path], fake.url) == 0

@@ -129,8 +129,8 @@ def test_dead_letters_are_legible_in_narrow_terminals(width: int) -> None:
 
 
 def test_a_closed_pipe_is_not_reported() -> None:
-    nobody_reads, output = os.pipe()
-    os.close(nobody_reads)
+    read_end, output = os.pipe()
+    os.close(read_end)
     command = [sys.executable, "-m", "photo_pipeline", "submit", "nowhere.jpg", "--json"]
     ended = subprocess.run(command, stdout=output, stderr=subprocess.PIPE, text=True, check=False)
     os.close(output)

@@ -1,4 +1,4 @@
-"""What the page in the browser must have in common with the service."""
+"""What the web UI must have in common with the command line."""
 
 import re
 from importlib.resources import files
@@ -6,7 +6,7 @@ from importlib.resources import files
 from photo_pipeline.tools.client.files import SUFFIXES
 
 
-def test_the_page_takes_the_same_files_from_folders_as_submit() -> None:
+def test_web_ui_and_submit_accept_the_same_extensions() -> None:
     script = (files("photo_pipeline") / "web/page/uploads/choose.js").read_text()
     listed = re.search(r"const SUFFIXES = \[(.*?)\]", script, re.DOTALL)
     assert listed is not None

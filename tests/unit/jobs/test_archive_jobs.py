@@ -55,7 +55,7 @@ def _numbers(job: Job) -> tuple[JobState, int, int, int]:
     return job.state, job.done, job.failed, job.skipped
 
 
-async def test_photos_from_before_the_archive_are_copied_once() -> None:
+async def test_photos_older_than_the_archive_are_copied_once() -> None:
     archive = FakeBlobs()
     service = Service(archive=archive)
     kept, event = await service.finish()
@@ -83,7 +83,7 @@ async def test_photos_from_before_the_archive_are_copied_once() -> None:
     assert archive.data == everything
 
 
-async def test_a_damaged_photo_fails_and_an_outage_is_waited_for(
+async def test_damaged_photo_fails_and_outage_is_retried(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     archive, blobs = FakeBlobs(), FakeBlobs()
@@ -91,7 +91,7 @@ async def test_a_damaged_photo_fails_and_an_outage_is_waited_for(
     damaged, _ = await service.finish()
     blobs.data[damaged.original] = b"rubbish"
     good, _ = await service.finish()
-    size, outages = archive.size, [BlobUnavailableError("away")] * 3
+    size, outages = archive.size, [BlobUnavailableError("unavailable")] * 3
 
     async def sometimes(key: str) -> int | None:
         if outages:

@@ -1,4 +1,4 @@
-"""How many photos may be started, tried on workers and uploads that are only computed."""
+"""The throttle of jobs, tested with simulated workers and uploads."""
 
 import heapq
 import random
@@ -13,13 +13,13 @@ from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.jobs.runner import STEP_S
 from photo_pipeline.jobs.throttle import Throttle
 
-LASTS_S = 300
+DURATION_S = 300
 Stages = Sequence[tuple[float, int]]
-"""For each stage the seconds for a photo, and the number of workers."""
+"""The seconds per photo and the number of workers of each stage."""
 
 
 class Pipeline:
-    """Stages with queues, to which single photos are uploaded while a job has endless others."""
+    """Simulated stages that get single uploads while a job supplies endless photos."""
 
     def __init__(self, stages: Stages) -> None:
         self.now = 0.0
@@ -28,7 +28,7 @@ class Pipeline:
         self._stages = stages
         self._queues: list[deque[float | None]] = [deque() for _ in stages]
         self._free = [workers for _, workers in stages]
-        self._chance = random.Random(1)  # noqa: S311  # repeatable
+        self._rng = random.Random(1)  # noqa: S311  # repeatable
         self._events: list[tuple[float, int, int, float | None]] = []
         self._number = count()
 
@@ -36,19 +36,19 @@ class Pipeline:
         return {"all": QueueCount(sum(map(len, self._queues)), 1)}
 
     async def run(self, *, job: bool) -> None:
-        room, active, next_look = Throttle(("all",), self.counts, lambda: self.now), 0, 0.0
+        throttle, active, next_poll = Throttle(("all",), self.counts, lambda: self.now), 0, 0.0
         self._later(1, -1, None)
-        while self.now < LASTS_S:
-            while self._events[0][0] <= next_look:
+        while self.now < DURATION_S:
+            while self._events[0][0] <= next_poll:
                 self.now, _, stage, uploaded = heapq.heappop(self._events)
                 self._end(stage, uploaded)
-            self.now = next_look
-            next_look += STEP_S
+            self.now = next_poll
+            next_poll += STEP_S
             if job:
-                room.add_ended(self.ended)
+                throttle.add_ended(self.ended)
                 active -= self.ended
                 self.ended = 0
-                started = await room.may_start(active)
+                started = await throttle.may_start(active)
                 active += started
                 self._queues[0].extend([None] * started)
                 self._start(0)
@@ -60,7 +60,7 @@ class Pipeline:
     def _start(self, stage: int) -> None:
         while self._queues[stage] and self._free[stage]:
             self._free[stage] -= 1
-            takes_s = self._stages[stage][0] * self._chance.uniform(0.6, 1.6)
+            takes_s = self._stages[stage][0] * self._rng.uniform(0.6, 1.6)
             self._later(takes_s, stage, self._queues[stage].popleft())
 
     def _end(self, stage: int, uploaded: float | None) -> None:
@@ -78,7 +78,7 @@ class Pipeline:
             self.ended += 1
         else:
             self.waits.append(self.now - uploaded)
-            self._later(self._chance.uniform(0.3, 1.3), -1, None)
+            self._later(self._rng.uniform(0.3, 1.3), -1, None)
 
 
 @pytest.mark.parametrize(
@@ -93,22 +93,22 @@ class Pipeline:
     ],
     ids=["fast", "slow", "one worker", "many workers", "separate", "separate and fast"],
 )
-async def test_uploads_take_less_than_twice_as_long_and_workers_are_used(stages: Stages) -> None:
+async def test_job_keeps_workers_busy_without_doubling_upload_latency(stages: Stages) -> None:
     idle, busy = Pipeline(stages), Pipeline(stages)
     await idle.run(job=False)
     await busy.run(job=True)
     assert statistics.median(busy.waits) < 2 * statistics.median(idle.waits)
-    capacity = LASTS_S * min(workers / seconds for seconds, workers in stages)
+    capacity = DURATION_S * min(workers / seconds for seconds, workers in stages)
     assert busy.of_job + len(busy.waits) > 0.7 * capacity
 
 
-async def test_photos_that_were_in_no_queue_are_not_replaced_all_at_once() -> None:
+async def test_photos_in_retry_are_not_replaced_at_once() -> None:
     async def empty(_: Iterable[str]) -> dict[str, QueueCount]:
         return {"resize": QueueCount(0, 2)}
 
-    room = Throttle(("resize",), empty)
-    assert await room.may_start(200) == 0  # they wait for another attempt
-    assert await room.may_start(0) <= 2
+    throttle = Throttle(("resize",), empty)
+    assert await throttle.may_start(200) == 0  # they wait for another attempt
+    assert await throttle.may_start(0) <= 2
 
 
 async def test_nothing_is_started_behind_a_long_queue() -> None:

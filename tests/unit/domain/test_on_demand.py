@@ -1,4 +1,4 @@
-"""Pictures in other sizes: what an address names, and what the picture is made of."""
+"""On-demand sizes: parsing the size in a URL, and choosing the source rendition."""
 
 import pytest
 
@@ -25,7 +25,7 @@ from support.pipeline import make_photo
         ("800x600", Size(800, 600), None),
     ],
 )
-def test_an_address_names_a_size(text: str, size: Size, step: int | None) -> None:
+def test_size_is_parsed(text: str, size: Size, step: int | None) -> None:
     assert Size.parse(text) == size
     assert size.step == step
 
@@ -34,7 +34,7 @@ def test_an_address_names_a_size(text: str, size: Size, step: int | None) -> Non
     "text",
     ["w2561", "w0", "w", "w-5", "w8e2", "W800", "800", "w800.gif", "w800.", "800x", "9999x1", "w٣"],
 )
-def test_other_names_are_none(text: str) -> None:
+def test_invalid_size_parses_to_none(text: str) -> None:
     assert Size.parse(text) is None
 
 
@@ -69,7 +69,7 @@ def photo_of(*renditions: Rendition, **preset: object) -> Photo:
 
 LARGE, SMALL = rendition("1280", "resize", 1280, 960), rendition("640", "resize", 640, 480)
 CARD = rendition("card", "resize", 1300, 700)
-MARKED = rendition("1280-watermarked", "watermark", 1280, 960)
+WATERMARKED = rendition("1280-watermarked", "watermark", 1280, 960)
 BLURRED = rendition("640-blurred", "detect", 640, 480)
 WITHHELD = {"withheld": ("original", "1280", "640"), "withheld_stages": ("resize",)}
 ALL_BUT_BLURRED = {
@@ -86,23 +86,23 @@ ALL_BUT_BLURRED = {
         ((LARGE, SMALL, CARD), {}, "w2560", LARGE),
         ((LARGE, SMALL), {}, "600x480", SMALL),
         ((LARGE, SMALL), {}, "600x500", LARGE),
-        ((LARGE, SMALL, MARKED), {}, "w800", MARKED),
-        ((LARGE, SMALL, MARKED), WITHHELD, "w320", MARKED),
-        ((LARGE, SMALL, MARKED), WITHHELD | {"reserved": ("1280",)}, "w320", MARKED),
-        ((LARGE, SMALL, MARKED, BLURRED), ALL_BUT_BLURRED, "w1280", BLURRED),
+        ((LARGE, SMALL, WATERMARKED), {}, "w800", WATERMARKED),
+        ((LARGE, SMALL, WATERMARKED), WITHHELD, "w320", WATERMARKED),
+        ((LARGE, SMALL, WATERMARKED), WITHHELD | {"reserved": ("1280",)}, "w320", WATERMARKED),
+        ((LARGE, SMALL, WATERMARKED, BLURRED), ALL_BUT_BLURRED, "w1280", BLURRED),
     ],
 )
-def test_a_picture_is_made_of_what_everybody_sees(
+def test_source_is_a_public_rendition(
     renditions: tuple[Rendition, ...], preset: dict[str, object], size: str, source: Rendition
 ) -> None:
-    asked = Size.parse(size)
-    assert asked
-    picture = sized_picture(photo_of(*renditions, **preset), asked, None)
+    requested = Size.parse(size)
+    assert requested
+    picture = sized_picture(photo_of(*renditions, **preset), requested, None)
     assert picture
     assert picture.source == source
 
 
-def test_there_is_none_if_everything_is_hidden_or_cropped() -> None:
+def test_no_source_if_all_renditions_are_withheld_or_cropped() -> None:
     size = Size(320)
     assert sized_picture(photo_of(LARGE, **WITHHELD), size, None) is None
     assert sized_picture(photo_of(CARD), size, None) is None
@@ -121,17 +121,17 @@ def test_there_is_none_if_everything_is_hidden_or_cropped() -> None:
         ("1280x959", None, False),
     ],
 )
-def test_a_rendition_of_that_size_is_not_made_again(
+def test_existing_rendition_of_that_size_is_reused(
     size: str, format_: str | None, is_there: bool
 ) -> None:
-    asked = Size.parse(size + {None: "", "jpeg": ".jpg", "webp": ".webp"}[format_])
-    assert asked
-    picture = sized_picture(photo_of(LARGE), asked, format_)
+    requested = Size.parse(size + {None: "", "jpeg": ".jpg", "webp": ".webp"}[format_])
+    assert requested
+    picture = sized_picture(photo_of(LARGE), requested, format_)
     assert picture
     assert picture.is_there is is_there
 
 
-def test_a_format_that_browsers_may_not_know_is_sent_only_to_those_who_ask() -> None:
+def test_avif_is_served_only_on_request() -> None:
     avif = rendition("1280-avif", "resize", 1280, 960, format="avif")
     size = Size(1280)
     for renditions, format_, source, is_there in (
@@ -139,7 +139,7 @@ def test_a_format_that_browsers_may_not_know_is_sent_only_to_those_who_ask() -> 
         ((avif,), "avif", avif, True),
         ((LARGE, avif), None, LARGE, True),
         ((LARGE, avif), "avif", avif, True),
-        ((LARGE, avif, MARKED), "avif", MARKED, True),
+        ((LARGE, avif, WATERMARKED), "avif", WATERMARKED, True),
     ):
         picture = sized_picture(photo_of(*renditions), size, format_)
         assert picture
@@ -161,7 +161,7 @@ def test_the_fallback_format_keeps_transparency(alpha: int, expected: str, has_f
     assert picture.format == expected
 
 
-def test_its_file_changes_with_all_that_it_depends_on() -> None:
+def test_hash_changes_with_every_input() -> None:
     size = Size(320)
     other = rendition("1280", "resize", 1280, 960).model_copy(update={"sha256": "f" * 64})
     pictures = [

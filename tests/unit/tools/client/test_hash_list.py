@@ -8,52 +8,52 @@ from photo_pipeline.errors import SettingsError
 from photo_pipeline.tools.client.blocklist.hash_list import read_hash_list
 
 FILE = "0f" * 32
-LOOK = "9c3a5f1e07d2b648"
+DCT_HASH = "9c3a5f1e07d2b648"
 BLANK = "0000000000000001"
 
 
 @pytest.mark.parametrize(
     "text",
     [
-        f"{FILE}\n{LOOK}\n",
-        f"# from the police\r\n\r\n{FILE.upper()}\r\n  0x{LOOK}  ",
-        f"\ufeffHash;Bemerkung\n{FILE};oft\n{LOOK};1234567890123456\n",
-        f'id,sha256,note\n7,"{FILE}","a, b"\n8,{LOOK},\n',
-        f"{FILE}  a photo.jpg\n{LOOK} *other.jpg\n",
-        f"SHA256 (a photo.jpg) = {FILE}\n// the rest\n{LOOK} # often\n",
-        f'[\n  {{"sha256": "{FILE}"}},\n  {{"value": "{LOOK}"}}\n]\n',
-        f"{FILE}\n{LOOK}\n{BLANK}\n",
+        f"{FILE}\n{DCT_HASH}\n",
+        f"# from the police\r\n\r\n{FILE.upper()}\r\n  0x{DCT_HASH}  ",
+        f"\ufeffHash;Bemerkung\n{FILE};oft\n{DCT_HASH};1234567890123456\n",
+        f'id,sha256,note\n7,"{FILE}","a, b"\n8,{DCT_HASH},\n',
+        f"{FILE}  a photo.jpg\n{DCT_HASH} *other.jpg\n",
+        f"SHA256 (a photo.jpg) = {FILE}\n// the rest\n{DCT_HASH} # often\n",
+        f'[\n  {{"sha256": "{FILE}"}},\n  {{"value": "{DCT_HASH}"}}\n]\n',
+        f"{FILE}\n{DCT_HASH}\n{BLANK}\n",
     ],
 )
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
 def test_hashes_are_found_in_every_usual_list(tmp_path: Path, text: str, encoding: str) -> None:
     path = tmp_path / "list.txt"
     path.write_bytes(text.removeprefix("\ufeff" if encoding == "utf-16" else "").encode(encoding))
-    assert read_hash_list(path) == [{"sha256": FILE}, {"hash": LOOK}]
+    assert read_hash_list(path) == [{"sha256": FILE}, {"hash": DCT_HASH}]
 
 
-def test_both_hashes_in_a_line_are_of_one_picture(tmp_path: Path) -> None:
+def test_both_hashes_of_a_line_describe_one_picture(tmp_path: Path) -> None:
     path = tmp_path / "list.csv"
-    path.write_text(f"id,sha256,dct_hash\n1234567890123456,{FILE},{LOOK}\n2,{FILE},{BLANK}\n")
-    assert read_hash_list(path) == [{"sha256": FILE, "hash": LOOK}, {"sha256": FILE}]
+    path.write_text(f"id,sha256,dct_hash\n1234567890123456,{FILE},{DCT_HASH}\n2,{FILE},{BLANK}\n")
+    assert read_hash_list(path) == [{"sha256": FILE, "hash": DCT_HASH}, {"sha256": FILE}]
 
 
 @pytest.mark.parametrize(
-    ("text", "told"),
+    ("text", "message"),
     [
         (f"{FILE}\n\n{FILE[1:]}\n", "list.txt, line 3: 'f0f0"),
         ("9c3a5f1eO7d2b648\n", "line 1: '9c3a5f1eO7d2b648' has neither a SHA-256"),
-        (f"{LOOK}\nspam\n", "line 2: 'spam' has neither"),
+        (f"{DCT_HASH}\nspam\n", "line 2: 'spam' has neither"),
         (f"md5\n{'0f' * 16}\n", "line 1: md5 cannot be compared"),
         (f"hash\n{'0f' * 16}\n", "line 2: an MD5 hash cannot be compared"),
-        (f"perceptual_hash\n{LOOK}\n", "line 1: perceptual_hash cannot be compared"),
+        (f"perceptual_hash\n{DCT_HASH}\n", "line 1: perceptual_hash cannot be compared"),
         ("a\n" + "b\n" * 9, "4 more wrong lines\nnothing was added"),
         ("\0\1", "list.txt is neither a picture nor a list"),
     ],
 )
-def test_wrong_lines_are_named(tmp_path: Path, text: str, told: str) -> None:
+def test_wrong_lines_are_named(tmp_path: Path, text: str, message: str) -> None:
     path = tmp_path / "list.txt"
     path.write_text(text)
     with pytest.raises(SettingsError) as error:
         read_hash_list(path)
-    assert told in error.value.message
+    assert message in error.value.message

@@ -1,4 +1,4 @@
-"""What receivers answer: only the status matters."""
+"""Responses of webhook receivers: only the status matters."""
 
 import pytest
 
@@ -8,7 +8,7 @@ OK = b"HTTP/1.1 200 OK\r\n"
 
 
 @pytest.mark.parametrize(
-    "answer",
+    "response",
     [
         OK + b"Content-Security-Policy: " + b"x" * 12_000 + b"\r\n\r\n",
         OK + b"Content-Length: many\r\n\r\n",
@@ -23,12 +23,12 @@ OK = b"HTTP/1.1 200 OK\r\n"
         b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nLink: a\r\n\r\n" + OK,
     ],
 )
-def test_a_2xx_is_success_whatever_else_the_answer_contains(answer: bytes) -> None:
-    assert read_response(answer, ended=False) == Response(200)
+def test_2xx_is_success_despite_malformed_headers(response: bytes) -> None:
+    assert read_response(response, ended=False) == Response(200)
 
 
 @pytest.mark.parametrize(
-    "answer",
+    "response",
     [
         b"",
         b"HTTP/1.1 20",
@@ -39,19 +39,19 @@ def test_a_2xx_is_success_whatever_else_the_answer_contains(answer: bytes) -> No
         b"HTTP/1.1 500 Broken\r\nContent-Length: 5\r\n\r\nwait",
     ],
 )
-def test_an_answer_is_complete_or_awaited(answer: bytes) -> None:
-    assert read_response(answer, ended=False) is None
+def test_incomplete_response_is_awaited(response: bytes) -> None:
+    assert read_response(response, ended=False) is None
 
 
 @pytest.mark.parametrize(
-    "answer", [b"", b"HTTP/1.1 200", b"220 mail.example\r\n", b"HTTP/1.1 2000 \n"]
+    "response", [b"", b"HTTP/1.1 200", b"220 mail.example\r\n", b"HTTP/1.1 2000 \n"]
 )
-def test_what_is_not_http_is_no_answer(answer: bytes) -> None:
+def test_non_http_response_raises(response: bytes) -> None:
     with pytest.raises(ValueError, match="answer"):
-        read_response(answer, ended=True)
+        read_response(response, ended=True)
 
 
-def test_a_failure_is_quoted_with_its_pause() -> None:
+def test_failure_has_retry_after_and_a_body_excerpt() -> None:
     head = b"HTTP/1.1 503 Busy\r\nretry-after:  7 \r\n"
     text = b"try\r\n later\x00"
     chunks = b"4;a=b\r\ntry\r\r\n7\r\n\n later\r\n0\r\n\r\n"

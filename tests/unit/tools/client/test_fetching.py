@@ -1,4 +1,4 @@
-"""Fetch photos from their old addresses."""
+"""Download photos from URLs."""
 
 import asyncio
 import json
@@ -28,7 +28,7 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
         ("/large.jpg", "larger than 0 MiB", 1),
     ],
 )
-async def test_an_address_without_a_photo_is_written_down(
+async def test_url_without_a_photo_is_journalled(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, path: str, reason: str, tries: int
 ) -> None:
     monkeypatch.setattr(fetching, "MAX_BYTES", 1000)
@@ -41,7 +41,7 @@ async def test_an_address_without_a_photo_is_written_down(
 
 
 async def test_photos_are_fetched_once_and_keep_their_names(tmp_path: Path) -> None:
-    journal, file = tmp_path / "import.jsonl", tmp_path / "addresses.jsonl"
+    journal, file = tmp_path / "import.jsonl", tmp_path / "urls.jsonl"
     async with serving(Fake()) as fake, old_site() as (site, url):
         paths = ("/busy.jpg", "/a%20b.jpg?size=full", "/named", "/a%20b.jpg?size=full")
         file.write_text("".join(json.dumps({"url": url + path}) + "\n" for path in paths))
@@ -57,15 +57,15 @@ async def test_photos_are_fetched_once_and_keep_their_names(tmp_path: Path) -> N
         assert len(site.requests) == 4
 
 
-async def test_passwords_go_to_their_own_host_alone(
+async def test_credentials_are_not_sent_to_another_host(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     journal = tmp_path / "import.jsonl"
     async with serving(Fake()) as fake, old_site() as (site, url), old_site() as (other, elsewhere):
         site.elsewhere = elsewhere
-        address = f"{url}/moved.jpg".replace("://", "://me:secret@")
+        with_password = f"{url}/moved.jpg".replace("://", "://me:secret@")
         key = {"Authorization": "Bearer photo_key"}
-        assert await submit([address], url=fake.url, journal=journal, headers=key) == 0
+        assert await submit([with_password], url=fake.url, journal=journal, headers=key) == 0
     sent = [each.headers.get("Authorization") for each in (*site.requests, *other.requests)]
     assert sent == ["Basic bWU6c2VjcmV0", None]
     assert "secret" not in journal.read_text() + capsys.readouterr().out
@@ -129,7 +129,7 @@ async def test_unquoted_file_name_is_read(name: str, recwarn: pytest.WarningsRec
     assert not [each for each in recwarn if issubclass(each.category, RuntimeWarning)]
 
 
-async def test_photo_named_after_its_url_by_an_earlier_release_is_known() -> None:
+async def test_photo_named_after_its_url_by_an_earlier_release_is_found() -> None:
     async with serving(Fake()) as fake, old_site() as (site, url):
         assert await submit([f"{url}/get.php"], url=fake.url) == 0
         fake.photos.clear()

@@ -1,4 +1,4 @@
-"""Make a picture in another size while its photo is deleted."""
+"""Make an on-demand size while its photo is deleted."""
 
 from collections.abc import AsyncIterator
 from typing import Any, cast

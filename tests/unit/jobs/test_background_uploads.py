@@ -1,4 +1,4 @@
-"""Photos that may wait are started when no other photo waits, once, whatever is interrupted."""
+"""Background uploads start once, when the queues are idle, and survive interruptions."""
 
 import asyncio
 from collections.abc import Iterable
@@ -38,7 +38,7 @@ async def _reconcile(world: World) -> int:
     )
 
 
-async def test_other_chores_leave_a_waiting_photo_alone(world: World) -> None:
+async def test_periodic_tasks_skip_a_background_photo(world: World) -> None:
     photo = make_photo(background=True, created_at=utc_now() - timedelta(days=1))
     await world.photos.insert(photo)
     assert await _reconcile(world) == 0
@@ -65,7 +65,7 @@ async def test_an_interrupted_start_loses_nothing(effect: int, after: bool) -> N
     assert len({event.event_id for event in world.publisher.outcomes}) == 1
 
 
-async def test_waiting_photos_start_while_the_queues_have_room(
+async def test_background_photos_start_while_the_queues_are_short(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(background, "STEP_S", 0)
@@ -82,9 +82,9 @@ async def test_waiting_photos_start_while_the_queues_have_room(
             await world.run()
         return {"first": QueueCount(others.pop(0) if others else 0, 1)}
 
-    room = Throttle(["first"], count)
+    throttle = Throttle(["first"], count)
     publisher = world.publisher
-    started = await background.start_waiting(room, world.photos, publisher, asyncio.Event())
+    started = await background.start_waiting(throttle, world.photos, publisher, asyncio.Event())
     assert started == len(photos)
     found = [each for each in begun if each]
     assert found == [[photo.id] for photo in photos[:2]]  # oldest first, and no two at once

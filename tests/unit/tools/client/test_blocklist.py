@@ -20,7 +20,7 @@ from support.api import api_over
 from support.paths import SAMPLES
 from support.pipeline import World
 
-LOOKS = [f"{0x9C3A5F1E07D2B648 + number:016x}" for number in range(5)]
+DCT_HASHES = [f"{0x9C3A5F1E07D2B648 + number:016x}" for number in range(5)]
 PHOTO = SAMPLES / "cat-small.jpg"
 
 
@@ -40,19 +40,19 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     monkeypatch.setattr(commands, "MAX_PICTURES_PER_REQUEST", 2)
     monkeypatch.setattr(commands, "_PAGE_SIZE", 2)
     path = tmp_path / "hashes.txt"
-    path.write_text("\r\n".join(["phash", *LOOKS]))
-    for told in ("5 added", "0 added, 5 already listed"):
+    path.write_text("\r\n".join(["phash", *DCT_HASHES]))
+    for message in ("5 added", "0 added, 5 already listed"):
         assert await add_known([path], url, None, label="list-a", as_json=False) == 0
-        assert capsys.readouterr().out == f"{told}\n"
+        assert capsys.readouterr().out == f"{message}\n"
     assert await list_known(url, None, label=None, limit=3, as_json=False) == 0
     header, *lines = capsys.readouterr().out.splitlines()
     assert header.split() == ["ID", "Label", "Kind", "By", "Added"]
     assert [line.split()[:4] for line in lines] == [
-        [look, "list-a", "phash64", "-"] for look in LOOKS[:1:-1]
+        [dct_hash, "list-a", "phash64", "-"] for dct_hash in DCT_HASHES[:1:-1]
     ]
-    assert await remove_known(LOOKS[:1], url, None, label=None) == 0
-    assert await remove_known(LOOKS[:2], url, None, label=None) == 1
-    assert f"{LOOKS[0]}: no known picture" in "".join(capsys.readouterr())
+    assert await remove_known(DCT_HASHES[:1], url, None, label=None) == 0
+    assert await remove_known(DCT_HASHES[:2], url, None, label=None) == 1
+    assert f"{DCT_HASHES[0]}: no known picture" in "".join(capsys.readouterr())
     monkeypatch.setattr("photo_pipeline.api.endpoints.blocklist.MAX_REMOVED", 2)
     assert await remove_known([], url, None, label="list-a") == 0
     assert capsys.readouterr().out == "3 removed\n"
@@ -60,40 +60,40 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     assert capsys.readouterr().out == "the blocklist is empty\n"
 
 
-async def test_a_picture_is_known_by_the_hash_that_detection_finds(
+async def test_picture_gets_the_same_hash_as_in_detection(
     url: str, world: World, tmp_path: Path
 ) -> None:
     picture = tmp_path / "without-suffix"
     shutil.copy(PHOTO, picture)
     assert await add_known([picture], url, None, label="spam", as_json=True) == 0
-    (known,) = world.blocklist.pictures.values()
+    (entry,) = world.blocklist.pictures.values()
     made = resize.resize({"original": PHOTO.read_bytes()}, resize.ResizeParameters())
     sizes = {rendition.name: rendition.data for rendition in made.pictures}
     facts = detect.detect(sizes, detect.DetectParameters(detectors=())).facts
-    assert known.hash == facts["dct_hash"]["value"]
-    assert await world.blocklist.label_of(Likeness(known.sha256)) == "spam"
+    assert entry.hash == facts["dct_hash"]["value"]
+    assert await world.blocklist.label_of(Likeness(entry.sha256)) == "spam"
 
 
 async def test_wrong_files_add_nothing(url: str, world: World, tmp_path: Path) -> None:
     good, page, broken = (tmp_path / name for name in ("good.txt", "page.html", "broken.jpg"))
-    good.write_text(LOOKS[0])
+    good.write_text(DCT_HASHES[0])
     page.write_text("<html>")
     broken.write_bytes(PHOTO.read_bytes()[:200])
     empty = tmp_path / "empty.txt"
     empty.touch()
-    for files, told in (
+    for files, message in (
         ([good, page], "page.html: The file is a web page"),
         ([good, broken], "broken.jpg: "),
         ([empty], "no hashes in"),
         ([tmp_path / "none.txt"], "cannot read .*none.txt: No such file"),
         ([], "FILE is missing"),
     ):
-        with pytest.raises(SettingsError, match=told):
+        with pytest.raises(SettingsError, match=message):
             await add_known(files, url, None, label="a", as_json=False)
     assert world.blocklist.pictures == {}
 
 
 async def test_a_removal_needs_ids_or_a_label(url: str) -> None:
-    for ids, label in (([], None), (LOOKS, "a")):
+    for ids, label in (([], None), (DCT_HASHES, "a")):
         with pytest.raises(SettingsError, match="by their ids, or all of a list by --label"):
             await remove_known(ids, url, None, label=label)

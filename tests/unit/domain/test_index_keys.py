@@ -1,4 +1,4 @@
-"""How texts are cut into words, and values into keys."""
+"""Splitting texts into words, and values into index keys."""
 
 from typing import Any
 
@@ -50,7 +50,7 @@ def test_words(text: str, words: list[str]) -> None:
 )
 def test_keys(source: str, value: Any, keys: list[str]) -> None:
     assert search_keys(source, value) == [KEYS_VERSION, *keys]
-    assert all(key > KEYS_VERSION for key in keys)  # by this, MongoDB finds outdated keys
+    assert all(key > KEYS_VERSION for key in keys)  # MongoDB finds outdated keys by this
 
 
 @pytest.mark.parametrize("caption", [None, "..."])
@@ -58,7 +58,7 @@ def test_source_without_words_has_the_empty_key(caption: str | None) -> None:
     assert search_keys("caption", caption) == [""]
 
 
-def test_keys_are_few_and_short() -> None:
+def test_keys_are_limited_in_number_and_length() -> None:
     assert len(search_keys("caption", " ".join(map(str, range(1000))))) == 1 + MAX_KEYS
     assert len(split_words("a" * 1000)[0]) == MAX_KEY_LENGTH
     long = "a" * 1000
