@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
-from photo_pipeline.content_credentials.opening import WARNING, open_signer
+from photo_pipeline.content_credentials.opening import EXPIRY_WARNING, open_signer
 from photo_pipeline.detectors.models import REMEDIES
 from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.pictures.formats import FORMATS
@@ -68,7 +68,7 @@ async def check_certificate(settings: SigningSettings) -> Finding:
     if signer is None:
         return ok("renditions are not signed")
     text = f"signs renditions until {signer.expires:%Y-%m-%d}"
-    if signer.expires - datetime.now(UTC) < WARNING:
+    if signer.expires - datetime.now(UTC) < EXPIRY_WARNING:
         return warning(text, "renew the certificate, then reprocess the photos")
     return ok(text)
 
