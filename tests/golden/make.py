@@ -1,11 +1,11 @@
-"""Make the golden set anew: the files, and what another program makes of them, as numbers.
+"""Regenerate the golden files, and their reference values from another program.
 
-Not needed to run the tests. Wants libvips-tools, imagemagick, libjpeg-turbo-progs,
+Not needed to run the tests. Requires libvips-tools, imagemagick, libjpeg-turbo-progs,
 libheif-examples, libtiff-tools and icc-profiles-free (Debian), and Pillow with its HEIC-writing
-plug-in for the turned one. Run it as
-``python tests/golden/make.py``; references come from libvips (colours by lcms, relative
-colorimetric with black point compensation), or where it cannot read a file, or reads it in another
-way than the file means, from ImageMagick. SOURCES.md tells what the files show.
+plug-in for the rotated one. Run it as ``python tests/golden/make.py``; references come from libvips
+(colours by lcms, relative colorimetric with black point compensation), or where it cannot read a
+file, or reads it in another way than the file means, from ImageMagick. SOURCES.md describes the
+files.
 """
 
 import io
@@ -25,7 +25,7 @@ SAMPLES: Final = HERE.parents[1] / "samples"
 PROFILES: Final = Path("/usr/share/color/icc")
 SRGB: Final = PROFILES / "sRGB.icc"
 GRID: Final = 24  # cells along the longer side
-GROUND: Final = (128, 128, 128)
+BACKGROUND: Final = (128, 128, 128)
 BY_IMAGEMAGICK: Final = {
     "bmp.bmp": "Debian's libvips has no reader",
     "bmp-palette.bmp": "likewise",
@@ -130,17 +130,14 @@ def save(name: str, image: Image.Image, format_: str, **options: Any) -> None:
     image.save(HERE / name, format_, **options)
 
 
-def told(*command: str | Path) -> str:
-    """Run another program and return what it says."""
+def run(*command: str | Path) -> str:
+    """Run another program and return its output."""
     words = [str(word) for word in command]
     return subprocess.run(words, check=True, capture_output=True, text=True).stdout
 
 
-run = told
-
-
 def exif(orientation: int) -> Image.Exif:
-    """Return EXIF that says no more than the orientation."""
+    """Return EXIF with only the orientation."""
     made = Image.Exif()
     made[0x0112] = orientation
     return made
@@ -154,7 +151,7 @@ UNDO: Final = {
 
 
 def converted(image: Image.Image, profile: bytes, mode: str = "RGB") -> Image.Image:
-    """Return *image* with the numbers that mean its colours by *profile* (matrix profiles)."""
+    """Return *image* converted from sRGB to the matrix profile *profile*."""
     transform = ImageCms.buildTransform(
         ImageCms.createProfile("sRGB"), ImageCms.ImageCmsProfile(io.BytesIO(profile)), "RGB", mode,
         ImageCms.Intent.RELATIVE_COLORIMETRIC,
@@ -204,7 +201,7 @@ def make_jpegs(image: Image.Image, grey: Image.Image) -> None:
         "90",
         HERE / "jpeg-ycck.jpg",
     )
-    # Without the marker of APP14 inks are inverted all the same, for every program there is.
+    # Every program treats the inks as inverted even without the APP14 marker.
     data = (HERE / "jpeg-cmyk.jpg").read_bytes()
     at = data.index(b"\xff\xee\x00\x0eAdobe")
     (HERE / "jpeg-cmyk-bare.jpg").write_bytes(data[:at] + data[at + 16 :])
@@ -245,7 +242,7 @@ def make_pngs(image: Image.Image, grey: Image.Image) -> None:
     save("png-turn-6.png", image.transpose(UNDO[6]), "PNG", exif=exif(6))
 
 
-def make_moving(image: Image.Image, grey: Image.Image) -> None:
+def make_animated(image: Image.Image, grey: Image.Image) -> None:
     """Write WebPs and GIFs."""
     cut = cut_out(image)
     save("webp.webp", image, "WEBP", quality=90)
@@ -336,10 +333,10 @@ def make_profiled(image: Image.Image, grey: Image.Image) -> None:
 
 
 def by_vips(path: Path, folder: Path) -> Image.Image:
-    """Return what libvips shows of *path*, on the ground."""
+    """Return *path* as libvips renders it, on the grey background."""
     steps = [folder / f"{n}.v" for n in range(4)]
     run("vips", "autorot", path, steps[0])
-    fields = told("vipsheader", "-a", steps[0])
+    fields = run("vipsheader", "-a", steps[0])
     is_inks = "interpretation: cmyk" in fields
     if is_inks or ("icc-profile-data" in fields and "broken" not in path.name):
         press = ("--input-profile", "cmyk") if is_inks else ()  # for files without a profile
@@ -358,8 +355,8 @@ def by_vips(path: Path, folder: Path) -> Image.Image:
     else:
         run("vips", "colourspace", steps[0], steps[1], "srgb")
     out = folder / "out.png"
-    if told("vipsheader", "-f", "bands", steps[1]).strip() in {"2", "4"}:
-        run("vips", "flatten", steps[1], steps[2], "--background", " ".join(map(str, GROUND)))
+    if run("vipsheader", "-f", "bands", steps[1]).strip() in {"2", "4"}:
+        run("vips", "flatten", steps[1], steps[2], "--background", " ".join(map(str, BACKGROUND)))
         run("vips", "cast", steps[2], steps[3], "uchar")
         run("vips", "pngsave", steps[3], out)
     else:
@@ -369,10 +366,10 @@ def by_vips(path: Path, folder: Path) -> Image.Image:
 
 
 def by_imagemagick(path: Path, folder: Path) -> Image.Image:
-    """Return what ImageMagick shows of *path*, on the ground."""
+    """Return *path* as ImageMagick renders it, on the grey background."""
     out = folder / "out.png"
-    ground = f"rgb({GROUND[0]},{GROUND[1]},{GROUND[2]})"
-    flat = ["-colorspace", "sRGB", "-background", ground, "-flatten", "-strip"]
+    background = f"rgb({BACKGROUND[0]},{BACKGROUND[1]},{BACKGROUND[2]})"
+    flat = ["-colorspace", "sRGB", "-background", background, "-flatten", "-strip"]
     run("convert", f"{path}[0]", "-auto-orient", *flat, out)
     return Image.open(out).convert("RGB")
 
@@ -396,7 +393,7 @@ def reference(path: Path) -> dict[str, Any]:
 
 def main() -> None:
     """Write files and references."""
-    for make in (make_jpegs, make_pngs, make_moving, make_others, make_profiled):
+    for make in (make_jpegs, make_pngs, make_animated, make_others, make_profiled):
         make(base(), base().convert("L"))
     kept = {"make.py", "SOURCES.md", "references.json"}
     paths = sorted(path for path in HERE.iterdir() if path.is_file() and path.name not in kept)

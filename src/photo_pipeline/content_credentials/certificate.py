@@ -95,7 +95,7 @@ def _read_key(path: Path) -> PrivateKey:
     if isinstance(key, ec.EllipticCurvePrivateKey) and key.curve.name in CURVES:
         return key
     raise SettingsError(
-        "PHOTO_C2PA_KEY_FILE: the key must be an elliptic one: P-256, P-384, P-521 or Ed25519"
+        "PHOTO_C2PA_KEY_FILE: the key must be an elliptic-curve key: P-256, P-384, P-521 or Ed25519"
     )
 
 

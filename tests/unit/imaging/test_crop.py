@@ -1,4 +1,4 @@
-"""Crops of pictures that fill a box of another shape."""
+"""Crops that fill a box of another aspect ratio."""
 
 import random
 from collections.abc import Callable
@@ -41,15 +41,15 @@ def kept(subject: Box, region: Region) -> float:
 
 
 def drawn(seed: int) -> tuple[Image.Image, Box]:
-    """A small bright thing somewhere on a rough dull ground, and where it is."""
-    chance = random.Random(seed)  # noqa: S311  # it is to repeat itself
-    size = chance.choice([(900, 300), (300, 900), (1000, 400)])
+    """Return a small bright object on a noisy dull background, and its box."""
+    rng = random.Random(seed)  # noqa: S311  # reproducible
+    size = rng.choice([(900, 300), (300, 900), (1000, 400)])
     noise = np.random.default_rng(seed).normal(128, 25, (size[1] // 8, size[0] // 8))
     grey = Image.fromarray(noise.clip(0, 255).astype(np.uint8)).resize(size)
     image = Image.merge("RGB", [grey.point(lambda value: value // 2 + 60)] * 3)
     side = 90
-    left, top = chance.randrange(size[0] - side), chance.randrange(size[1] - side)
-    colour = chance.choice(["#e03020", "#f0e040", "#ffffff", "#2050e0"])
+    left, top = rng.randrange(size[0] - side), rng.randrange(size[1] - side)
+    colour = rng.choice(["#e03020", "#f0e040", "#ffffff", "#2050e0"])
     ImageDraw.Draw(image).ellipse((left, top, left + side, top + side), fill=colour)
     box = (left / size[0], top / size[1], side / size[0], side / size[1])
     return image, box
@@ -62,7 +62,7 @@ def scenes() -> list[tuple[Image.Image, Box]]:
     return photos + [drawn(seed) for seed in range(10)]
 
 
-def test_nine_of_ten_crops_keep_the_subject_and_the_middle_would_not() -> None:
+def test_smart_crop_keeps_more_subjects_than_centre_crop() -> None:
     smart = middle = count = 0
     for image, subject in scenes():
         interest = saliency(image)
@@ -88,32 +88,32 @@ def test_a_wide_crop_shows_the_drum_and_not_the_table_behind(shape: tuple[int, i
 
 def sitting(seed: int) -> tuple[Image.Image, Box]:
     """An animal that sits on a meadow, higher than a wide crop, and where its head is."""
-    chance = random.Random(seed)  # noqa: S311
+    rng = random.Random(seed)  # noqa: S311
     image = Image.new("RGB", (900, 600), "#9fc0dd")
-    draw, horizon = ImageDraw.Draw(image), chance.randrange(200, 400)
+    draw, horizon = ImageDraw.Draw(image), rng.randrange(200, 400)
     draw.rectangle((0, horizon, 900, 600), fill="#4f8038")
     for _ in range(600):  # blades of grass
-        x, y = chance.randrange(900), chance.randrange(horizon, 600)
-        draw.line((x, y, x + 3, y - 20), fill=chance.choice(["#6ca04a", "#3d6a2a"]), width=3)
-    middle, fur = chance.randrange(250, 650), chance.choice(["#7a4a28", "#2a211c", "#e8e2d8"])
+        x, y = rng.randrange(900), rng.randrange(horizon, 600)
+        draw.line((x, y, x + 3, y - 20), fill=rng.choice(["#6ca04a", "#3d6a2a"]), width=3)
+    middle, fur = rng.randrange(250, 650), rng.choice(["#7a4a28", "#2a211c", "#e8e2d8"])
     draw.ellipse((middle - 110, 210, middle + 110, 560), fill=fur)
     draw.ellipse((middle - 75, 70, middle + 75, 220), fill=fur)
     return image, ((middle - 75) / 900, 70 / 600, 150 / 900, 150 / 600)
 
 
 def in_front_of_two_colours(seed: int) -> tuple[Image.Image, Box]:
-    """A thing in front of a wall and a carpet, which differ more from each other than from it."""
-    chance = random.Random(seed)  # noqa: S311
+    """An object in front of a wall and a carpet, which differ more from each other than from it."""
+    rng = random.Random(seed)  # noqa: S311
     image = Image.new("RGB", (900, 600), "#f4f4f0")
     draw = ImageDraw.Draw(image)
-    draw.rectangle((0, chance.randrange(250, 350), 900, 600), fill="#20356b")
-    left, top = chance.randrange(100, 600), chance.choice([30, 350])
+    draw.rectangle((0, rng.randrange(250, 350), 900, 600), fill="#20356b")
+    left, top = rng.randrange(100, 600), rng.choice([30, 350])
     draw.ellipse((left, top, left + 200, top + 200), fill="#b0703a")
     return image, (left / 900, top / 600, 200 / 900, 200 / 600)
 
 
 @pytest.mark.parametrize("scene", [sitting, in_front_of_two_colours])
-def test_a_crop_shows_heads_of_animals_and_things(
+def test_crop_keeps_animal_heads_and_objects(
     scene: Callable[[int], tuple[Image.Image, Box]],
 ) -> None:
     assert min(shown(*scene(seed), SHARE) for seed in range(10)) > 0.9
@@ -146,7 +146,7 @@ def test_crops_contain_all_faces_or_the_largest() -> None:
 
 
 def test_a_crop_shows_whole_heads_rather_than_parts_of_more() -> None:
-    row = tuple((0.02 + 0.2 * place, 0.4, 0.12, 0.2) for place in range(5))
+    row = tuple((0.02 + 0.2 * index, 0.4, 0.12, 0.2) for index in range(5))
     region = crop_region((900, 500), (1, 1), faces=row)
     assert [kept(face, region) == pytest.approx(1) for face in row].count(True) == 3
 
@@ -163,14 +163,14 @@ def test_a_crop_has_room_for_hair() -> None:
     assert bottom > 0.5
 
 
-def test_the_focal_point_comes_before_faces_and_faces_before_saliency() -> None:
+def test_focal_point_overrides_faces_and_faces_override_saliency() -> None:
     image, _ = drawn(1)
     interest = saliency(image)
     face = ((0.0, 0.0, 0.05, 0.05),)
     chosen = {"shape": (1, 1), "interest": interest}
-    by_face = crop_region((900, 300), faces=face, **chosen)  # type: ignore[arg-type]
+    by_face = crop_region((900, 300), faces=face, **chosen)
     assert by_face[0] == 0
-    by_focal = crop_region((900, 300), faces=face, focal_point=(1, 1), **chosen)  # type: ignore[arg-type]
+    by_focal = crop_region((900, 300), faces=face, focal_point=(1, 1), **chosen)
     assert by_focal[2] == pytest.approx(1)
 
 

@@ -63,7 +63,7 @@ def grid() -> Image.Image:
 
 
 def stored_as(displayed: Image.Image, orientation: int) -> Image.Image:
-    """Build pixel by cell what a camera stores, from the meaning of the tag alone."""
+    """Build what a camera stores, cell by cell, from the tag's definition alone."""
     row0, column0 = ROW_AND_COLUMN_0[orientation]
     sideways = row0 in {"left", "right"}
     rows, columns = (3, 2) if sideways else (2, 3)
@@ -104,7 +104,7 @@ def is_grid(image: Image.Image, tolerance: int = 40) -> bool:
     )
 
 
-def look(data: bytes, max_pixels: int = NO_LIMIT) -> Probe:
+def probed(data: bytes, max_pixels: int = NO_LIMIT) -> Probe:
     return probe(io.BytesIO(data), max_pixels)
 
 
@@ -142,7 +142,7 @@ EVERY_FORMAT = {
 # --- sniff -----------------------------------------------------------------------------------
 
 
-def test_the_formats_that_can_be_opened_are_the_registered_ones() -> None:
+def test_openers_match_the_registered_formats() -> None:
     assert OPENERS.keys() == FORMATS.keys()
     assert set(WRITTEN) == {name for name, format_ in FORMATS.items() if format_.written}
 
@@ -214,7 +214,7 @@ def test_sniff_refuses_other_formats(head: bytes) -> None:
         (b"just text", "no picture that can be read"),
     ],
 )
-def test_a_file_of_another_kind_is_named(head: bytes, kind: str) -> None:
+def test_error_names_the_unsupported_file_type(head: bytes, kind: str) -> None:
     with pytest.raises(UnsupportedFormatError, match=kind):
         sniff(head)
 
@@ -229,7 +229,7 @@ def test_sniff_refuses_an_empty_file() -> None:
 
 @pytest.mark.parametrize("name", FORMATS)
 def test_probe_reads_each_format(name: str) -> None:
-    assert look(EVERY_FORMAT[name]) == Probe(
+    assert probed(EVERY_FORMAT[name]) == Probe(
         format=name,
         content_type=FORMATS[name].content_type,
         width=240,
@@ -240,9 +240,9 @@ def test_probe_reads_each_format(name: str) -> None:
 
 @pytest.mark.parametrize("format_", ["JPEG", "PNG", "WEBP", "TIFF", "AVIF"])
 @pytest.mark.parametrize("orientation", ROW_AND_COLUMN_0)
-def test_all_orientations_are_turned_upright(format_: str, orientation: int) -> None:
+def test_all_orientations_are_made_upright(format_: str, orientation: int) -> None:
     data = save(stored_as(grid(), orientation), format_, exif=oriented(orientation))
-    seen = look(data)
+    seen = probed(data)
     assert (seen.width, seen.height, seen.orientation) == (240, 160, orientation)
     assert displayed_size(data) == (240, 160)
     full, small = open_upright(data), open_upright(data, 60)
@@ -253,11 +253,11 @@ def test_all_orientations_are_turned_upright(format_: str, orientation: int) -> 
 
 
 @pytest.mark.parametrize("orientation", ROW_AND_COLUMN_0)
-def test_exif_behind_the_pixels_of_a_png_is_read(orientation: int) -> None:
+def test_png_exif_after_the_pixels_is_read(orientation: int) -> None:
     plain = save(stored_as(grid(), orientation), "PNG")
     exif = oriented(orientation).tobytes().removeprefix(b"Exif\0\0")
     data = plain[:-12] + png_chunk(b"eXIf", exif) + plain[-12:]
-    seen = look(data)
+    seen = probed(data)
     assert (seen.width, seen.height, seen.orientation) == (240, 160, orientation)
     assert is_grid(open_upright(data))
 
@@ -266,14 +266,14 @@ def test_exif_behind_the_pixels_of_a_png_is_read(orientation: int) -> None:
 @pytest.mark.parametrize("exif", [b"Exif\0\0garbage", b"Exif\0\0II*\0\xff\xff\xff\xff", b"\0"])
 def test_broken_exif_is_ignored(exif: bytes) -> None:
     data = save(grid(), "JPEG", exif=exif)
-    assert look(data).orientation == 1
+    assert probed(data).orientation == 1
     assert is_grid(open_upright(data))
 
 
 @pytest.mark.parametrize("value", [0, 9, 65535])
 def test_unknown_orientation_means_upright(value: int) -> None:
     data = save(grid(), "JPEG", exif=oriented(value))
-    assert look(data).orientation == 1
+    assert probed(data).orientation == 1
     assert is_grid(open_upright(data))
 
 
@@ -282,14 +282,14 @@ def test_probe_refuses_a_bomb_without_decoding_or_warnings(monkeypatch: pytest.M
     with warnings.catch_warnings():
         warnings.simplefilter("error")
         with pytest.raises(TooManyPixelsError, match="50000 x 50000 = 2500000000 pixels"):
-            look(huge_png(50_000, 50_000), 100_000_000)
+            probed(huge_png(50_000, 50_000), 100_000_000)
 
 
 def test_probe_allows_exactly_the_limit() -> None:
     data = EVERY_FORMAT["png"]
-    assert look(data, 240 * 160).width == 240
+    assert probed(data, 240 * 160).width == 240
     with pytest.raises(TooManyPixelsError):
-        look(data, 240 * 160 - 1)
+        probed(data, 240 * 160 - 1)
 
 
 def test_probe_never_decodes(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -298,20 +298,20 @@ def test_probe_never_decodes(monkeypatch: pytest.MonkeyPatch) -> None:
 
     monkeypatch.setattr(ImageFile.ImageFile, "load", decoded)
     for name, data in EVERY_FORMAT.items():
-        assert look(data).format == name
-    assert look(huge_png(5000, 5000)).width == 5000
+        assert probed(data).format == name
+    assert probed(huge_png(5000, 5000)).width == 5000
 
 
 def test_probe_refuses_empty_files_and_garbage() -> None:
     with pytest.raises(EmptyFileError):
-        look(b"")
+        probed(b"")
     with pytest.raises(UnsupportedFormatError):
-        look(b"<script>alert(1)</script>")
+        probed(b"<script>alert(1)</script>")
     with pytest.raises(UnreadableImageError):
-        look(huge_png(0, 10))
+        probed(huge_png(0, 10))
 
 
-@pytest.mark.filterwarnings("ignore::UserWarning")  # what Pillow thinks of damaged tags
+@pytest.mark.filterwarnings("ignore::UserWarning")  # Pillow warns about damaged tags
 @pytest.mark.parametrize("name", FORMATS)
 def test_damaged_files_raise_only_our_errors(name: str) -> None:
     data = EVERY_FORMAT[name]
@@ -320,7 +320,7 @@ def test_damaged_files_raise_only_our_errors(name: str) -> None:
     for at in range(4, min(len(data), 200)):
         damaged += [data[:at] + bytes([value]) + data[at + 1 :] for value in (0, 255)]
     for case in damaged:
-        for use in (look, open_upright, displayed_size):
+        for use in (probed, open_upright, displayed_size):
             with suppress(PhotoPipelineError):
                 use(case)
 
@@ -330,8 +330,8 @@ def test_damaged_files_raise_only_our_errors(name: str) -> None:
 
 @pytest.mark.filterwarnings("ignore::UserWarning")
 @pytest.mark.parametrize("name", FORMATS)
-def test_damage_is_described_in_plain_words(name: str) -> None:
-    """Not in those of a library, which only its authors understand."""
+def test_decoder_errors_get_readable_messages(name: str) -> None:
+    """A library's own messages must not reach the user."""
     data = EVERY_FORMAT[name]
     plain = re.compile(
         r"The image cannot be read: the file (is damaged or incomplete|is truncated|"
@@ -421,7 +421,7 @@ def test_the_limit_includes_gif_frames_beyond_their_screen() -> None:
     data[frame + 5 : frame + 9] = struct.pack("<HH", 20_000, 20_000)
     limit_pixels(1000)
     with pytest.raises(TooManyPixelsError):
-        look(bytes(data), 1000)
+        probed(bytes(data), 1000)
 
 
 def test_a_smaller_picture_keeps_its_size() -> None:
@@ -658,8 +658,8 @@ def png_with(colour: tuple[int, int, int], *chunks: bytes, **options: Any) -> by
 
 
 @pytest.mark.parametrize("colour", COLOURS)
-def test_colour_spaces_named_by_numbers_are_converted(colour: tuple[int, int, int]) -> None:
-    """Display P3, in the ways in which a file can say so without a profile."""
+def test_colour_spaces_given_by_code_points_are_converted(colour: tuple[int, int, int]) -> None:
+    """Display P3, in each way that a file can declare it without a profile."""
     measures = (31270, 32900, 68000, 32000, 26500, 69000, 15000, 6000)
     avif = save(Image.new("RGB", (8, 8), colour), "AVIF", quality=100, subsampling="4:4:4")
     files = {
@@ -671,7 +671,7 @@ def test_colour_spaces_named_by_numbers_are_converted(colour: tuple[int, int, in
         assert near(open_upright(data).getpixel((4, 4)), p3_to_srgb(colour), 2), name
 
 
-def test_the_colour_space_of_a_heic_may_be_named_by_numbers() -> None:
+def test_heic_colour_space_may_be_given_by_code_points() -> None:
     data = (GOLDEN / "turned.heic").read_bytes()
     named = data.replace(b"nclx\0\x01\0\x0d", b"nclx\0\x0c\0\x0d")
     plain = open_upright(data).getpixel((120, 200))
@@ -689,7 +689,7 @@ def test_the_colour_space_of_a_png_applies_to_all_frames() -> None:
 
 
 def test_the_gamma_of_a_png_is_used() -> None:
-    """Half the light is a level of 188 in sRGB; nonsense, and sRGB by name, change nothing."""
+    """Linear 0.5 is level 188 in sRGB; invalid values, and an sRGB chunk, change nothing."""
     linear = png_chunk(b"gAMA", struct.pack(">I", 100_000))
     for chunks, expected in {
         (linear,): 188,
@@ -718,7 +718,7 @@ ADOBE_SKIN = (205, 90, 56)
     ],
 )
 @pytest.mark.parametrize("format_", ["JPEG", "PNG", "WEBP"])
-def test_exif_may_say_that_the_colours_are_adobe_rgb(
+def test_exif_can_declare_adobe_rgb(
     format_: str, colour_space: int, index: str | None, expected: tuple[int, int, int]
 ) -> None:
     exif = Image.Exif()
@@ -786,7 +786,7 @@ def test_encoding_is_deterministic_and_without_metadata(format_: str) -> None:
     assert is_grid(read.convert("RGB"))
 
 
-def test_jpeg_of_a_transparent_picture_lies_on_white() -> None:
+def test_transparent_jpeg_gets_a_white_background() -> None:
     picture = encode("x", Image.new("RGBA", (16, 16), (0, 0, 0, 0)), Encoding(format="jpeg"))
     assert near(Image.open(io.BytesIO(picture.data)).getpixel((8, 8)), (255, 255, 255), 2)
 

@@ -42,12 +42,12 @@ def violations(receipt: FidelityReceipt) -> tuple[str, ...]:
 def pattern(kind: str, size: tuple[int, int]) -> Image.Image:
     width, height = size
     rows, columns = np.indices((height, width))
-    chance = np.random.default_rng(1)
+    rng = np.random.default_rng(1)
     match kind:
         case "flat":
             return Image.new("RGB", size, (200, 30, 30))
         case "noise":
-            grain = chance.integers(0, 256, (height, width, 3), dtype=np.uint8)
+            grain = rng.integers(0, 256, (height, width, 3), dtype=np.uint8)
         case "lines":
             grain = np.repeat((rows % 4 == 0)[..., None], 3, 2).astype(np.uint8) * 255
         case "checks":
@@ -167,7 +167,7 @@ def test_a_picture_that_cannot_be_compared_is_refused(data: bytes) -> None:
     assert violations(receipt)
 
 
-def test_a_jpeg_cut_short_is_refused() -> None:
+def test_truncated_jpeg_is_refused() -> None:
     image = photo()
     data = save(image, "JPEG", **JPEG)
     assert violations(compare(data[: len(data) // 2] + b"\xff\xd9", image))
@@ -183,7 +183,7 @@ def test_a_crop_is_compared_with_its_region_only() -> None:
     assert violations(compare(data, image, region=(0.25, 0.1, 0.5, 0.25)))
 
 
-def test_strips_give_the_result_of_the_whole_picture(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_strips_match_whole_picture_comparison(monkeypatch: pytest.MonkeyPatch) -> None:
     image = photo()
     data = save(image, "JPEG", **JPEG)
     assert strips(data) is not None
@@ -204,10 +204,10 @@ def test_any_rows_of_a_jpeg_can_be_decoded_alone(subsampling: str, size: tuple[i
     chosen = [n for n in (0, 2, 3, 11, 12, 13, 50) if n < len(cut.rows)]
     joined = open_upright(cut.joined(chosen))
     whole = open_upright(data)
-    for place, number in enumerate(chosen):
+    for position, number in enumerate(chosen):
         top = number * cut.height + 2  # colours of the first rows are mixed with the row above
         rows = min(cut.height - 4, image.height - top)
-        box = (0, place * cut.height + 2, image.width, place * cut.height + 2 + rows)
+        box = (0, position * cut.height + 2, image.width, position * cut.height + 2 + rows)
         assert joined.crop(box) == whole.crop((0, top, image.width, top + rows))
 
 
@@ -236,7 +236,7 @@ def test_only_jpegs_with_a_restart_marker_per_row_have_strips() -> None:
         ((2.0776, 0.0795, -1.1350), (0.9033, -0.0636, -0.5514), 0.9082),
     ],
 )
-def test_ciede2000_is_that_of_sharma_wu_and_dalal(
+def test_ciede2000_matches_published_values(
     one: tuple[float, ...], other: tuple[float, ...], expected: float
 ) -> None:
     first, second = (np.array([lab]) for lab in (one, other))
@@ -256,10 +256,10 @@ def test_colour_difference_of_known_colours() -> None:
 
 
 def test_small_colour_differences_are_accurate_to_a_tenth() -> None:
-    chance = np.random.default_rng(1)
-    pixels = chance.uniform(5, 250, (200, 1, 20, 3))
+    rng = np.random.default_rng(1)
+    pixels = rng.uniform(5, 250, (200, 1, 20, 3))
     greyish = pixels.mean(-1, keepdims=True) * 0.7 + pixels * 0.3
-    noisy = greyish + chance.normal(0, 1, greyish.shape)
+    noisy = greyish + rng.normal(0, 1, greyish.shape)
     one, other = np.rint([greyish, noisy]).astype(np.float32)
     found = [colour_difference(*(c[:, :, n : n + 1] for c in (one, other))) for n in range(20)]
     exact = independent.ciede2000(independent.lab(one), independent.lab(other))
@@ -277,7 +277,7 @@ def test_a_wrong_rendition_raises_an_error() -> None:
 
 
 def banner(colour: str = "white") -> Image.Image:
-    """Return a graphic of 600 x 200 pixels that is in the middle of 600 x 400 white ones."""
+    """Return a graphic of 600 x 200 pixels to be centred in 600 x 400 white ones."""
     image = Image.new("RGB", (600, 200), colour)
     draw = ImageDraw.Draw(image)
     draw.polygon([(20, 10), (400, 60), (90, 190)], fill="navy")
@@ -291,21 +291,21 @@ def on_white(image: Image.Image, top: int = 100) -> Image.Image:
     return whole
 
 
-def judged(shown: Image.Image, format_: str = "PNG", **options: Any) -> tuple[str, ...]:
+def deviations(shown: Image.Image, format_: str = "PNG", **options: Any) -> tuple[str, ...]:
     made = Made(save(shown, format_, **options), Reference(banner()), (0.0, -0.5, 1.0, 2.0))
     return receipts({"x": Expected(made, read_metadata(b""), {})})["x"].deviations
 
 
 @pytest.mark.parametrize("quality", [1, 30, 95])
 @pytest.mark.parametrize("format_", ["JPEG", "WEBP", "AVIF"])
-def test_a_graphic_on_a_ground_passes(format_: str, quality: int) -> None:
-    assert judged(on_white(banner())) == ()
-    found = judged(on_white(banner()), format_, quality=quality)
-    assert not any("cannot" in reason for reason in found)  # the ground is even
+def test_padded_graphic_passes(format_: str, quality: int) -> None:
+    assert deviations(on_white(banner())) == ()
+    found = deviations(on_white(banner()), format_, quality=quality)
+    assert not any("cannot" in reason for reason in found)  # the padding is uniform
     assert found == () or quality == 1
 
 
-GROUND_FAULTS: dict[str, Callable[[], Image.Image]] = {
+PADDING_FAULTS: dict[str, Callable[[], Image.Image]] = {
     "another colour": lambda: ImageOps.expand(banner(), (0, 100), "black"),
     "stretched": lambda: banner().resize((600, 400)),
     "one side": lambda: on_white(banner(), 0),
@@ -316,6 +316,6 @@ GROUND_FAULTS: dict[str, Callable[[], Image.Image]] = {
 }
 
 
-@pytest.mark.parametrize("fault", GROUND_FAULTS)
-def test_a_wrong_ground_is_refused(fault: str) -> None:
-    assert judged(GROUND_FAULTS[fault]())
+@pytest.mark.parametrize("fault", PADDING_FAULTS)
+def test_wrong_padding_is_refused(fault: str) -> None:
+    assert deviations(PADDING_FAULTS[fault]())

@@ -1,4 +1,4 @@
-"""HDR photos of phones stay as bright in their renditions, and only where the photo is."""
+"""Gain maps of phone photos survive in renditions, aligned with the picture."""
 
 import base64
 import io
@@ -55,7 +55,7 @@ def notes(output: Output) -> list[str]:
     return [note["code"] for note in output.facts.get("notes", ())]
 
 
-def test_large_jpegs_keep_the_light_of_the_photo() -> None:
+def test_large_jpegs_keep_the_gain_map() -> None:
     tables = [{"name": "web", "longest_side": 700, "format": "webp"}]
     output = made(phone_photo(), sizes=[800, 640, 320], renditions=tables)
     assert output.facts["hdr"] == STOPS
@@ -67,7 +67,7 @@ def test_large_jpegs_keep_the_light_of_the_photo() -> None:
     assert not split(given["320"]).gain_map
 
 
-def test_a_preset_can_leave_the_light_out() -> None:
+def test_preset_can_omit_the_gain_map() -> None:
     output = made(phone_photo(), hdr=False)
     assert "hdr" not in output.facts
     assert "notes" not in output.facts
@@ -75,7 +75,7 @@ def test_a_preset_can_leave_the_light_out() -> None:
 
 
 @pytest.mark.parametrize("orientation", range(1, 9))
-def test_the_map_is_turned_with_the_photo(orientation: int) -> None:
+def test_map_is_rotated_with_the_photo(orientation: int) -> None:
     photo = phone_photo(gain_map(orientation), orientation)
     assert brightest(pictures(made(photo))["800"]) == pytest.approx(SUN, abs=0.01)
 
@@ -84,12 +84,12 @@ def test_the_map_is_cropped_with_the_photo() -> None:
     table = {"name": "card", "width": 560, "height": 640, "fit": "fill", "enlarge": True}
     output = made(phone_photo(), renditions=[table], focal_point=(0.7, 0.5))
     left = 0.7 - 560 / 640 * 0.75 / 2
-    place = (SUN[0] - min(left, 1 - 560 / 640 * 0.75)) / (560 / 640 * 0.75), SUN[1]
-    assert brightest(pictures(output)["card"]) == pytest.approx(place, abs=0.01)
+    position = (SUN[0] - min(left, 1 - 560 / 640 * 0.75)) / (560 / 640 * 0.75), SUN[1]
+    assert brightest(pictures(output)["card"]) == pytest.approx(position, abs=0.01)
 
 
-PLACE = Image.Exif()
-PLACE.get_ifd(0x8825)[2] = (48.0, 51.0, 30.0)
+GPS = Image.Exif()
+GPS.get_ifd(0x8825)[2] = (48.0, 51.0, 30.0)
 
 
 @pytest.mark.parametrize(
@@ -97,12 +97,12 @@ PLACE.get_ifd(0x8825)[2] = (48.0, 51.0, 30.0)
     [
         with_segment(save(Image.new("L", (200, 150), 255), "JPEG"), iso()),
         gain_map(xmp=xmp(**NUMBERS | {"Gamma": "2.2", "GainMapMin": "-1"})),
-        gain_map(exif=PLACE, comment=b"48.85 N 2.29 E"),
+        gain_map(exif=GPS, comment=b"48.85 N 2.29 E"),
         b"\0" * 5000 + save(scene((200, 150)), "JPEG") + gain_map() + b"\0\0\0\x18ftypmp42 a film",
     ],
-    ids=["iso", "other numbers", "with a place", "after a preview, before a film"],
+    ids=["iso", "other values", "with GPS", "after a preview, before a video"],
 )
-def test_each_form_of_map_is_read_and_only_the_map_survives(second: bytes) -> None:
+def test_every_map_format_is_read_and_stripped_of_other_data(second: bytes) -> None:
     output = made(phone_photo(second))
     assert output.facts["hdr"] == STOPS
     (picture,) = output.pictures
@@ -121,9 +121,9 @@ def test_a_noisy_map_in_colour_is_kept() -> None:
     assert split(picture.data).gain_map
 
 
-def test_wrong_sizes_in_the_index_of_pictures_do_not_matter() -> None:
+def test_wrong_sizes_in_the_mpf_index_are_ignored() -> None:
     right = made(phone_photo()).pictures[0].data
-    (start,) = (place.start() for place in re.finditer(rb"\xff\xe2..MPF\0", right, re.DOTALL))
+    (start,) = (position.start() for position in re.finditer(rb"\xff\xe2..MPF\0", right, re.DOTALL))
     index = bytearray(right[start : start + 90])
     index[-28:-20] = index[-12:-4] = struct.pack(">II", 7, 9)  # size and offset of both
     output = made(with_segment(phone_photo(), bytes(index)))
@@ -135,7 +135,7 @@ def test_wrong_sizes_in_the_index_of_pictures_do_not_matter() -> None:
     [b"", b"\0\0\0\x18ftypmp42 a film", save(scene((200, 150)), "JPEG")],
     ids=["nothing", "film", "depth map"],
 )
-def test_other_things_behind_the_photo_are_no_map(second: bytes) -> None:
+def test_other_trailing_data_is_not_a_gain_map(second: bytes) -> None:
     output = made(phone_photo(second))
     assert "hdr" not in output.facts
     assert "notes" not in output.facts
@@ -161,14 +161,14 @@ SQUARE = save(Image.new("L", (150, 150)), "JPEG", xmp=xmp(**NUMBERS))
         gain_map(xmp=xmp().replace(HDRGM.encode(), b"http://ns.apple.com/HDRGainMap/1.0/")),
     ],
 )
-def test_a_photo_whose_map_is_unusable_is_done_with_a_note(second: bytes) -> None:
+def test_unusable_map_adds_a_note(second: bytes) -> None:
     output = made(phone_photo(second))
     assert notes(output) == ["hdr_omitted"]
     assert "hdr" not in output.facts
     assert not split(output.pictures[0].data).gain_map
 
 
-def test_a_map_has_the_pixel_limit_of_photos(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_pixel_limit_applies_to_the_map(monkeypatch: pytest.MonkeyPatch) -> None:
     huge = save(Image.new("L", (1600, 1200), 255), "JPEG", xmp=xmp(**NUMBERS))
     assert made(phone_photo(huge)).facts["hdr"] == STOPS
     monkeypatch.setattr(Image, "MAX_IMAGE_PIXELS", 800 * 600)
@@ -193,8 +193,8 @@ def test_the_map_in_a_heic_or_avif_is_kept(
     stored = [scene(), spot((200, 150))]
     if turn:  # to the left for display, so it is stored turned to the right
         stored = [image.transpose(Image.Transpose.ROTATE_270) for image in stored]
-    numbers = iso()[4 + len(b"urn:iso:std:iso:ts:21496:-1\0") :]
-    output = made(with_gain_map(*map(write, stored), numbers, *turn))
+    metadata = iso()[4 + len(b"urn:iso:std:iso:ts:21496:-1\0") :]
+    output = made(with_gain_map(*map(write, stored), metadata, *turn))
     assert output.facts["hdr"] == STOPS
     assert brightest(output.pictures[0].data) == pytest.approx(SUN, abs=0.01)
 
@@ -210,12 +210,12 @@ APPLE = "http://ns.apple.com/HDRGainMap/1.0/"
         ("", {33: (1, 2), 48: (5, 10)}, 1.55),
     ],
 )
-def test_the_map_of_an_iphone_is_kept(
+def test_apple_gain_map_is_kept(
     headroom: str, note: dict[int, tuple[int, int]], stops: float
 ) -> None:
-    told = f"<h:HDRGainMapHeadroom>{headroom}</h:HDRGainMapHeadroom>" if headroom else ""
+    element = f"<h:HDRGainMapHeadroom>{headroom}</h:HDRGainMapHeadroom>" if headroom else ""
     packet = xmp().replace(
-        b"/></rdf:RDF>", f' xmlns:h="{APPLE}">{told}</rdf:Description></rdf:RDF>'.encode()
+        b"/></rdf:RDF>", f' xmlns:h="{APPLE}">{element}</rdf:Description></rdf:RDF>'.encode()
     )
     second = save(
         spot((400, 300)).point(lambda v: v // 2),
@@ -223,9 +223,9 @@ def test_the_map_of_an_iphone_is_kept(
         xmp=packet.replace(HDRGM.encode(), b"urn:x"),
         quality=95,
     )
-    places = 14 + 2 + 12 * len(note) + 4
+    values_at = 14 + 2 + 12 * len(note) + 4
     entries = b"".join(
-        struct.pack(">HHII", tag, 10, 1, places + 8 * n) for n, tag in enumerate(note)
+        struct.pack(">HHII", tag, 10, 1, values_at + 8 * n) for n, tag in enumerate(note)
     )
     maker = b"Apple iOS\0\0\1MM" + struct.pack(">H", len(note)) + entries + bytes(4)
     maker += b"".join(struct.pack(">ii", *value) for value in note.values())
@@ -247,8 +247,8 @@ def test_a_watermark_does_not_glare(name: str) -> None:
     photo = phone_photo()
     inputs = {ORIGINAL: photo, **pictures(made(photo))}
     logo = base64.b64encode(save(Image.new("RGBA", (90, 60), "white"))).decode()
-    look = {"image": logo, "position": "top-right", "scale": 0.15, "margin": 0.2, "tone": "light"}
-    parameters = WatermarkParameters(renditions=[name], opacity=0.6, contrast=1, **look)
+    style = {"image": logo, "position": "top-right", "scale": 0.15, "margin": 0.2, "tone": "light"}
+    parameters = WatermarkParameters(renditions=[name], opacity=0.6, contrast=1, **style)
     output = watermark(inputs, parameters)
     left, top, width, height = output.facts["marks"][name]["box"]
     copy = pictures(output)[f"{name}-watermarked"]
@@ -261,7 +261,7 @@ def test_a_watermark_does_not_glare(name: str) -> None:
     assert not check(inputs, pictures(output), parameters)[f"{name}-watermarked"].violations()
 
 
-def test_a_blurred_face_does_not_come_back_in_the_map() -> None:
+def test_face_is_blurred_in_the_gain_map_too() -> None:
     person = Image.open(ROOT / "samples/astronaut.jpg").convert("RGB").resize((800, 800))
     second = save(person.convert("L").resize((200, 200)), "JPEG", xmp=xmp(**NUMBERS), quality=95)
     clean = pictures(made(save(person, "JPEG", xmp=xmp()) + second))
@@ -281,14 +281,14 @@ def findings(data: bytes) -> dict[str, int]:
     return dict(receipts({"a": expected})["a"].privacy.found)
 
 
-def test_nothing_but_a_gain_map_passes_as_one() -> None:
+def test_privacy_check_finds_data_hidden_with_a_gain_map() -> None:
     (picture,) = made(phone_photo()).pictures
     data, parts = picture.data, split(picture.data)
-    numbers = GainMapMetadata.from_xmp(xmp(**NUMBERS))
-    assert joined(parts, numbers) == data
+    metadata = GainMapMetadata.from_xmp(xmp(**NUMBERS))
+    assert joined(parts, metadata) == data
     assert findings(data) == {}
     with_comment = parts._replace(gain_map=gain_map(xmp=b"", comment=b"48.85 N"))
-    assert findings(joined(with_comment, numbers)) == {"comment": 1}
+    assert findings(joined(with_comment, metadata)) == {"comment": 1}
     for changed in (
         data + b"48.85 N",
         data.replace(b'hdrgm:Gamma="1.000000"', b'hdrgm:Gamma="48.85 N "'),

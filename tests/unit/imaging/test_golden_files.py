@@ -18,14 +18,14 @@ from support.colour_difference import ciede2000, lab, ssim
 
 GOLDEN = Path(__file__).parents[2] / "golden"
 REFERENCES: dict[str, dict[str, Any]] = json.loads((GOLDEN / "references.json").read_text())
-GROUND = "#808080"
+BACKGROUND = "#808080"
 MAX_DIFFERENCE = 2.0  # mean CIEDE2000
-OF_A_PRESS = {"jpeg-ycck.jpg": 2.5}
+CMYK_LIMITS = {"jpeg-ycck.jpg": 2.5}
 """Its shadows are all black ink, which is neutral here, and violet on the press of libvips."""
 MIN_SSIM = 0.98
 
-# Pairs and differences as published by Sharma, Wu and Dalal (2005), table 1: the first columns,
-# and those that the hue's jumps get wrong most easily.
+# Pairs and differences as published by Sharma, Wu and Dalal (2005), table 1: the first columns, and
+# those at hue discontinuities.
 SHARMA = (
     ((50, 2.6772, -79.7751), (50, 0, -82.7485), 2.0425),
     ((50, 3.1571, -77.2803), (50, 0, -82.7485), 2.8615),
@@ -57,7 +57,7 @@ def test_every_file_has_a_reference() -> None:
 
 def cells(image: Image.Image, grid: tuple[int, int]) -> np.ndarray[Any, np.dtype[np.uint8]]:
     """Return the mean colours of *image* in the grid of the reference."""
-    flat = Image.new("RGB", image.size, GROUND)
+    flat = Image.new("RGB", image.size, BACKGROUND)
     flat.paste(image, mask=image.getchannel("A") if image.mode == "RGBA" else None)
     return np.asarray(flat.resize(grid, Image.Resampling.BOX))
 
@@ -77,7 +77,7 @@ def test_size_orientation_and_colours_equal_the_reference(name: str) -> None:
     wanted = codes.reshape(grid[1], grid[0], 3)
     difference = float(ciede2000(lab(found), lab(wanted)).mean())
     structure = ssim(found.mean(axis=2), wanted.mean(axis=2))
-    assert difference < OF_A_PRESS.get(name, MAX_DIFFERENCE), (
+    assert difference < CMYK_LIMITS.get(name, MAX_DIFFERENCE), (
         f"{difference:.2f}, SSIM {structure:.4f}"
     )
     assert structure > MIN_SSIM, f"{difference:.2f}, SSIM {structure:.4f}"

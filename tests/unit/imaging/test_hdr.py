@@ -1,6 +1,6 @@
-"""HDR pictures are shown in ordinary brightness, and their light is kept beside it.
+"""HDR pictures are tone-mapped to SDR, and their highlights are kept in a gain map.
 
-The curves here lead from light to values, so they are the inverse of what the product uses
+The curves here map luminance to code values, so they are the inverse of what the product uses
 (ITU-R BT.2100, tables 4 and 5). The colours are those of BT.2087 and BT.2408.
 """
 
@@ -62,20 +62,20 @@ def with_cicp(image: Image.Image, transfer: int) -> bytes:
 
 
 @pytest.mark.parametrize(("transfer", "curve"), [(16, pq), (18, hlg)], ids=["pq", "hlg"])
-def test_colours_are_those_of_an_ordinary_picture(
-    transfer: int, curve: Callable[[Array], Array]
-) -> None:
+def test_colours_match_the_sdr_picture(transfer: int, curve: Callable[[Array], Array]) -> None:
     shown = open_upright(png(hdr_values(curve), transfer))
-    found = [shown.getpixel((8 * place + 4, 4)) for place in range(len(COLOURS))]
+    found = [shown.getpixel((8 * index + 4, 4)) for index in range(len(COLOURS))]
     assert np.abs(np.array(found) - np.array(COLOURS)).max() <= 8  # of values with 8 bits
 
 
 @pytest.mark.parametrize(("transfer", "white"), [(16, 0.58), (18, 0.75)], ids=["pq", "hlg"])
-def test_paper_is_white_and_lights_are_not_cut_off(transfer: int, white: float) -> None:
+def test_reference_white_is_white_and_highlights_are_not_clipped(
+    transfer: int, white: float
+) -> None:
     """BT.2408, table 1: 203 cd/m² are 58 % of PQ and 75 % of HLG."""
     greys = [round(255 * value) for value in (white, white + 0.08, 1.0)]
     shown = open_upright(png(bytes(grey for grey in greys for _ in range(3)), transfer))
-    paper, light, brightest = (shown.getpixel((8 * place + 4, 4))[0] for place in range(3))
+    paper, light, brightest = (shown.getpixel((8 * index + 4, 4))[0] for index in range(3))
     assert 245 <= paper < light < brightest == 255
 
 
@@ -119,7 +119,7 @@ def test_container_colours_override_those_of_the_stream() -> None:
     assert open_upright(hlg_avif()).getpixel((9, 9)) == pytest.approx((191, 191, 191), abs=2)
 
 
-def test_a_profile_for_hdr_gives_the_same_picture() -> None:
+def test_hdr_icc_profile_gives_the_same_picture() -> None:
     profile = bytearray(ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes())
     count = int.from_bytes(profile[128:132], "big")
     last = 132 + 12 * (count - 1)  # the tag that becomes ``cicp``, and its value
@@ -135,7 +135,7 @@ def test_a_profile_for_hdr_gives_the_same_picture() -> None:
 
 
 @pytest.mark.parametrize(("transfer", "curve"), [(16, pq), (18, hlg)], ids=["pq", "hlg"])
-def test_large_jpegs_keep_the_light_in_a_gain_map(
+def test_large_jpegs_keep_highlights_in_a_gain_map(
     transfer: int, curve: Callable[[Array], Array]
 ) -> None:
     dark = np.asarray(scene().convert("L"), np.float64) / 255 * WHITE / 2
@@ -148,6 +148,6 @@ def test_large_jpegs_keep_the_light_in_a_gain_map(
     assert output.facts["hdr"] == pytest.approx(np.log2(3.5), abs=0.2)
 
 
-def test_an_hdr_picture_without_bright_light_needs_no_gain_map() -> None:
+def test_hdr_picture_without_highlights_has_no_gain_map() -> None:
     picture = with_cicp(scene().point(lambda value: value // 2), 16)
     assert "hdr" not in resize({ORIGINAL: picture}, ResizeParameters(sizes=(800,))).facts

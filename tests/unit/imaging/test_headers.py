@@ -1,4 +1,4 @@
-"""What the API reads of an upload equals what the decoder makes of it, and costs little memory."""
+"""The API's header readers agree with the decoders, and use little memory."""
 
 import io
 import random
@@ -41,7 +41,7 @@ def probed_size(data: bytes) -> tuple[int, int]:
 
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.name)
-def test_a_header_says_the_size_that_the_decoder_finds(path: Path) -> None:
+def test_header_size_matches_decoded_size(path: Path) -> None:
     data = path.read_bytes()
     assert probed_size(data) == displayed_size(data)
 
@@ -50,7 +50,7 @@ XMP = b'<x:xmpmeta xmlns:x="adobe:ns:meta/"><rdf:Description tiff:Orientation="%
 
 
 def pictures(format_: str) -> Iterator[bytes]:
-    """Yield pictures of many sizes, with all kinds of metadata that can turn or stretch them."""
+    """Yield pictures of many sizes, with all kinds of metadata that can rotate or stretch them."""
     choose = random.Random(format_)  # noqa: S311  # the same pictures each time
     for number in range(40):
         size = choose.randint(1, 90), choose.randint(1, 90)
@@ -83,7 +83,7 @@ OPTIONS: dict[str, Callable[[int], dict[str, Any]]] = {
 
 
 @pytest.mark.parametrize("format_", ["JPEG", "PNG", "TIFF", "WEBP", "AVIF"])
-def test_orientation_and_pixel_shape_are_those_of_the_decoder(format_: str) -> None:
+def test_orientation_and_pixel_shape_match_the_decoder(format_: str) -> None:
     for data in pictures(format_):
         assert probed_size(data) == displayed_size(data) == open_upright(data).size
 
@@ -120,7 +120,7 @@ def test_the_boxes_of_a_container_may_have_any_order_and_size(
 
 
 def test_an_avif_is_cropped_like_a_heic() -> None:
-    """Its container names the part to show, and may hide the rest on purpose."""
+    """Its container specifies the crop, and may hide the rest on purpose."""
     properties = clap(100, 80, -60, 20), TURNED
     avif, heic = (open_upright(rebuilt(data, *properties)) for data in (AVIF, HEIC))
     for at in ((5, 5), (75, 5), (5, 95), (75, 95)):
@@ -130,13 +130,13 @@ def test_an_avif_is_cropped_like_a_heic() -> None:
         )
 
 
-def test_a_part_outside_the_picture_is_ignored() -> None:
+def test_crop_outside_the_picture_is_ignored() -> None:
     assert probed_size(rebuilt(AVIF, clap(300, 80))) == (240, 160)
     assert open_upright(rebuilt(AVIF, clap(300, 80))).size == (240, 160)
 
 
 @pytest.mark.parametrize("data", [AVIF, HEIC, save(GRID, "WEBP")], ids=["avif", "heic", "webp"])
-def test_a_file_that_is_cut_short_is_refused(data: bytes) -> None:
+def test_truncated_file_is_refused(data: bytes) -> None:
     for length in (len(data) - 1, len(data) // 2, 100):
         with pytest.raises(UnreadableImageError, match="damaged or incomplete"):
             probed_size(data[:length])
@@ -146,7 +146,7 @@ def test_a_file_that_is_cut_short_is_refused(data: bytes) -> None:
 
 
 def hidden(data: bytes) -> bytes:
-    """Return a second list of items, behind a box that is smaller than its own head."""
+    """Return a second list of items, behind a box that is smaller than its own header."""
     return struct.pack(">I4s", 8, b"free") + struct.pack(">I", 4) + data[data.index(b"meta") - 4 :]
 
 
@@ -163,7 +163,7 @@ def hidden(data: bytes) -> bytes:
 def test_a_heic_with_items_that_no_camera_writes_is_refused(
     monkeypatch: pytest.MonkeyPatch, data: bytes
 ) -> None:
-    """By the API, and by a stage that gets a photo from before."""
+    """Both by the API, and by a stage that gets a photo uploaded earlier."""
     from photo_pipeline.imaging.decode.readers import heif  # noqa: PLC0415  # as late as the product
 
     def seen(_: object) -> None:
@@ -186,13 +186,13 @@ def test_a_name_that_is_not_ascii_is_refused() -> None:
 
 
 def test_other_data_may_follow_a_heic() -> None:
-    """Samsung appends a film, and Google a box with one."""
-    for film in (b"MotionPhoto_Data" + bytes(100), box(b"mpvd", b"x" * 99), b"\0\0\0\3abcd" * 9):
-        assert probed_size(rebuilt(HEIC) + film) == displayed_size(rebuilt(HEIC) + film)
+    """Samsung appends a video, and Google a box with one."""
+    for video in (b"MotionPhoto_Data" + bytes(100), box(b"mpvd", b"x" * 99), b"\0\0\0\3abcd" * 9):
+        assert probed_size(rebuilt(HEIC) + video) == displayed_size(rebuilt(HEIC) + video)
 
 
-def test_a_missing_library_is_no_damage(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Else an incomplete installation would fail every such photo for good."""
+def test_missing_library_is_not_reported_as_a_corrupt_file(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Otherwise an incomplete installation would fail every such photo permanently."""
     monkeypatch.setitem(sys.modules, "photo_pipeline.imaging.decode.readers.heif", None)
     with pytest.raises(ImportError):
         open_upright(HEIC)
@@ -240,7 +240,7 @@ LONG: dict[str, Callable[[bytes], bytes]] = {
 
 
 @pytest.mark.parametrize("name", LONG)
-def test_the_memory_for_a_header_does_not_grow_with_the_file(name: str, tmp_path: Path) -> None:
+def test_header_memory_does_not_grow_with_file_size(name: str, tmp_path: Path) -> None:
     path = tmp_path / name
     path.write_bytes(LONG[name](bytes(30 * MB)))
     with path.open("rb") as file:
@@ -264,7 +264,7 @@ print(*{"PIL._webp", "PIL._avif", "_pillow_heif", "numpy"} & sys.modules.keys())
 """
 
 
-def test_the_api_loads_neither_the_decoders_of_phones_nor_numpy() -> None:
+def test_api_loads_neither_native_decoders_nor_numpy() -> None:
     run = subprocess.run(
         [sys.executable, "-c", NO_DECODERS], capture_output=True, check=True, text=True, timeout=60
     )
@@ -272,7 +272,7 @@ def test_the_api_loads_neither_the_decoders_of_phones_nor_numpy() -> None:
 
 
 def forged(kind: bytes, content: bytes) -> bytes:
-    """Return a HEIC with another list of items, of which half of the file consists."""
+    """Return a HEIC with another list of items, which fills half of the file."""
     before = rebuilt(HEIC)
     meta = before.index(b"meta") + 8
     (size,) = struct.unpack(">I", before[meta - 12 : meta - 8])
@@ -286,13 +286,13 @@ def forged(kind: bytes, content: bytes) -> bytes:
 @pytest.mark.parametrize(
     "data",
     [
-        # As many places for an item, of which none takes a byte; and as many properties.
+        # Very many extents of an item, each taking no bytes; likewise properties.
         forged(b"iloc", bytes(6) + b"\xff\xff" + (b"\0\1\0\0" + b"\xff\xff") * 60_000),
         forged(b"ipma", bytes(4) + struct.pack(">I", 1_000_000) + b"\0\1\0" * 1_000_000),
         forged(b"iref", bytes(4) + box(b"dimg", b"\0\1\xff\xff" + b"\0\1" * 65_535) * 9),
         forged(b"iinf", b"\1" + bytes(7) + item(1, b"hvc1") * 150_000),
     ],
-    ids=["places", "properties", "references", "items"],
+    ids=["extents", "properties", "references", "items"],
 )
 def test_a_forged_list_is_refused_quickly(data: bytes) -> None:
     with at_most_calls(2_000_000), pytest.raises(UnreadableImageError):
@@ -315,7 +315,7 @@ def test_a_preview_before_the_picture_is_skipped() -> None:
     assert probed_size(only) == displayed_size(only) == GRID.size
 
 
-def test_the_metadata_of_a_tiff_are_those_of_its_picture() -> None:
+def test_tiff_metadata_comes_from_the_main_picture() -> None:
     data = with_preview(GRID.resize((30, 20)), GRID, copyright="Ansel")
     before, name, after = data.partition(b"Ansel")
     assert read_metadata(before + b"Thumb" + after).fields == {"copyright": name.decode()}

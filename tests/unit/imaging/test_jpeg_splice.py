@@ -74,10 +74,10 @@ def test_only_the_rows_drawn_on_change(
     assert psnr(shown, rows.image) > 30
 
 
-def test_the_new_rows_look_like_an_encoding_of_the_whole_picture() -> None:
+def test_spliced_rows_match_a_full_encoding() -> None:
     data = rendition()
-    (look,) = looks(WatermarkParameters(renditions=("x",))).values()
-    some, whole = mark_rows(data, look), mark_all(data, look)
+    (style,) = looks(WatermarkParameters(renditions=("x",))).values()
+    some, whole = mark_rows(data, style), mark_all(data, style)
     assert some is not None
     assert (some.mark.tone, some.mark.places) == (whole.mark.tone, whole.mark.places)
     assert some.mark.contrast == pytest.approx(whole.mark.contrast, abs=0.1)
@@ -87,7 +87,7 @@ def test_the_new_rows_look_like_an_encoding_of_the_whole_picture() -> None:
     assert psnr(one, whole.frames.images[0]) > psnr(other, whole.frames.images[0])
 
 
-def test_a_marked_rendition_has_the_metadata_of_its_input() -> None:
+def test_watermarked_copy_keeps_the_input_metadata() -> None:
     exif = Image.Exif()
     exif[0x8298] = FIELDS["copyright"]
     exif[0x010F] = "Maker"
@@ -101,7 +101,7 @@ def test_a_marked_rendition_has_the_metadata_of_its_input() -> None:
 
 
 @pytest.mark.parametrize("written", [{"quality": 60}, {"quality": 95}, {"chroma": "4:4:4"}])
-def test_whatever_the_quality_of_a_rendition_only_the_marked_rows_change(
+def test_only_watermarked_rows_change_at_any_quality(
     written: dict[str, Any],
 ) -> None:
     data = rendition(**written)
@@ -109,13 +109,13 @@ def test_whatever_the_quality_of_a_rendition_only_the_marked_rows_change(
     assert coded(picture.data)[:5] == coded(data)[:5]
 
 
-def test_a_progressive_rendition_stays_as_it_is_written() -> None:
+def test_progressive_rendition_keeps_its_encoding() -> None:
     data = rendition(quality=95, chroma="4:4:4", progressive=True)
     (picture,) = watermark({"x": data}, WatermarkParameters(renditions=("x",))).pictures
     with Image.open(io.BytesIO(data)) as before, Image.open(io.BytesIO(picture.data)) as after:
         assert after.info["progressive"]
-        assert after.quantization == before.quantization  # type: ignore[attr-defined]
-        assert after.layer == before.layer  # type: ignore[attr-defined]
+        assert after.quantization == before.quantization
+        assert after.layer == before.layer
 
 
 def test_another_encoding_encodes_the_whole_picture() -> None:
@@ -144,7 +144,7 @@ def test_rotated_or_wide_gamut_pictures_are_decoded_as_a_whole() -> None:
 
 
 @pytest.mark.parametrize("position", ["top-left", "centre", "bottom-right"])
-def test_the_receipt_is_that_of_the_expected_picture(position: str) -> None:
+def test_receipt_compares_with_the_expected_picture(position: str) -> None:
     data = rendition()
     parameters = WatermarkParameters(renditions=("x",), position=position, scale=0.6)
     (picture,) = watermark({"x": data}, parameters).pictures
@@ -162,7 +162,7 @@ def test_the_receipt_is_that_of_the_expected_picture(position: str) -> None:
 
 @pytest.mark.parametrize("position", ["top-left", "centre", "bottom-right"])
 @pytest.mark.parametrize("fault", [ImageChops.invert, ImageOps.mirror])
-def test_a_fault_in_the_rows_below_the_mark_is_found(
+def test_fault_in_watermarked_rows_is_found(
     fault: Callable[[Image.Image], Image.Image], position: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def wrongly(name: str, rows: McuRows, encoding: Encoding, fields: Fields) -> Picture | None:
@@ -182,22 +182,22 @@ def test_rows_equal_to_the_input_are_not_checked_again(top: int, bottom: int) ->
     ImageDraw.Draw(rows.image).rectangle((100, 0, 180, 10_000), fill="grey")
     picture = with_rows("y", rows, Encoding(format="jpeg"), {"creator": "Another Example"})
     assert picture is not None
-    known, numbers = cut(data).rows, rows.numbers
+    offsets, numbers = cut(data).rows, rows.numbers
     walked = segments(picture.data)
-    again = picture.data[:9] + picture.data[9:]  # for those of the same object are remembered
-    assert segments_of_changed(again, data, known, numbers) == walked
+    again = picture.data[:9] + picture.data[9:]  # a copy, because results are cached by identity
+    assert segments_of_changed(again, data, offsets, numbers) == walked
     for wrong in (rendition((800, 584)), picture.data[:-9] + EOI, EOI, data[:100], b""):
         walked = segments(wrong)
-        assert segments_of_changed(wrong, data, known, numbers) in (None, walked)
+        assert segments_of_changed(wrong, data, offsets, numbers) in (None, walked)
 
 
 COMMENT = b"\xff\xfe\0\x08secret"
 
 
 @pytest.mark.parametrize("position", ["top-left", "centre", "bottom-right"])
-@pytest.mark.parametrize("place", ["head", "first row", "drawn", "last row", "behind"])
-def test_metadata_added_to_a_marked_rendition_is_found(
-    place: str, position: str, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("location", ["head", "first row", "drawn", "last row", "behind"])
+def test_metadata_added_to_watermarked_copy_is_found(
+    location: str, position: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def leaking(name: str, rows: McuRows, encoding: Encoding, fields: Fields) -> Picture | None:
         picture = with_rows(name, rows, encoding, fields)
@@ -210,7 +210,7 @@ def test_metadata_added_to_a_marked_rendition_is_found(
             "drawn": (starts[rows.numbers[-1]], COMMENT),
             "last row": (starts[-1], COMMENT),
             "behind": (len(data), b"secret"),
-        }[place]
+        }[location]
         return replace(picture, data=data[:at] + planted + data[at:])
 
     monkeypatch.setattr(marking, "with_rows", leaking)
@@ -219,7 +219,7 @@ def test_metadata_added_to_a_marked_rendition_is_found(
         watermark({"x": rendition()}, parameters)
 
 
-def test_small_pictures_and_patterns_are_encoded_as_a_whole() -> None:
+def test_small_pictures_and_tiled_watermarks_are_fully_encoded() -> None:
     (tiled,) = looks(WatermarkParameters(renditions=("x",), tile=True)).values()
     (usual,) = looks(WatermarkParameters(renditions=("x",))).values()
     assert isinstance(mark_rows(rendition(), usual), MarkedRows)

@@ -74,12 +74,12 @@ def test_a_side_of_too_many_pixels_is_refused() -> None:
         accepted(save(Image.new("1", (1, 1_000_001)), "PNG"))
 
 
-def test_photoshop_resources_without_end_take_no_time() -> None:
+def test_photoshop_resources_are_limited() -> None:
     with at_most_calls(MAX_CALLS):
         assert len(list(resource_blocks(b"8BIM\4\4\0\0\0\0\0\0" * PARTS))) < PARTS / 100
 
 
-def test_too_large_texts_are_refused_in_plain_words() -> None:
+def test_oversized_texts_are_refused_with_a_clear_message() -> None:
     text = b"zTXta\0\0" + zlib.compress(bytes(5 << 20))
     chunk = struct.pack(">I", len(text) - 4) + text + struct.pack(">I", zlib.crc32(text))
     picture = save(GREY, "PNG")
@@ -87,7 +87,7 @@ def test_too_large_texts_are_refused_in_plain_words() -> None:
         displayed_size(picture[:33] + chunk + picture[33:])
 
 
-def test_frames_beyond_the_limit_take_no_time() -> None:
+def test_frames_beyond_the_limit_are_not_read() -> None:
     picture = save(Image.new("P", (1, 1)), "GIF")
     frame = picture[picture.index(b",", 13) : -1]
     with at_most_calls(MAX_CALLS):
@@ -114,7 +114,7 @@ def test_a_jpeg_of_too_many_scans_is_refused() -> None:
     assert "scans" in refused_early(with_scans(20_000))
 
 
-def test_a_jpeg_may_have_fewer_scans_the_larger_it_is() -> None:
+def test_scan_limit_shrinks_with_picture_size() -> None:
     """Because each scan passes over all pixels."""
     assert accepted(with_scans(60, (10_000, 10_000))).width == 10_000
     assert "scans" in refused_early(with_scans(200, (10_000, 10_000)))

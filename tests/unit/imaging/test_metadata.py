@@ -103,7 +103,7 @@ def test_exif_of_an_animated_webp_has_no_jpeg_header() -> None:
     frames = [Image.new("RGB", (40, 30), colour) for colour in ("teal", "red")]
     options = {"save_all": True, "append_images": frames[1:], **save_options("webp", EVERYTHING)}
     data = save(frames[0], "WEBP", **options)
-    # The structure itself (RFC 9649, 2.7), without the words that begin it in a JPEG.
+    # The structure itself (RFC 9649, 2.7), without the prefix that it has in a JPEG.
     assert data[data.index(b"EXIF") + 8 :].startswith(make_exif(EVERYTHING))
 
 
@@ -134,16 +134,16 @@ def test_a_preset_chooses_the_fields_to_keep(keep: Any, names: set[str]) -> None
 
 
 @pytest.mark.parametrize("group", ["gps", "serial_numbers", "person", "maker_note", "thumbnail"])
-def test_no_preset_can_keep_places_serial_numbers_or_people(group: str) -> None:
+def test_no_preset_can_keep_locations_serial_numbers_or_people(group: str) -> None:
     with pytest.raises(ValidationError):
         MetadataParameters.model_validate({"keep": [group]})
 
 
 def test_creator_and_copyright_are_read_from_png_texts() -> None:
-    known = read_metadata(sample("fig-cutout-alpha.png"))
-    assert known.fields["creator"] == 'Trevor "Freespace"'
-    assert known.fields["copyright"].startswith("CC BY 4.0")
-    assert "text" in known.groups
+    metadata_read = read_metadata(sample("fig-cutout-alpha.png"))
+    assert metadata_read.fields["creator"] == 'Trevor "Freespace"'
+    assert metadata_read.fields["copyright"].startswith("CC BY 4.0")
+    assert "text" in metadata_read.groups
 
 
 def test_other_directories_are_read_beside_a_broken_one() -> None:
@@ -153,9 +153,9 @@ def test_other_directories_are_read_beside_a_broken_one() -> None:
     directory = b"\3\0" + exif[10 : entry + 12] + nowhere
     moved = exif + directory  # and no offset of a next directory
     data = moved[:4] + struct.pack("<I", len(exif)) + moved[8:]
-    known = read_metadata(save(Image.new("RGB", (8, 8)), "JPEG", exif=b"Exif\0\0" + data))
-    assert known.fields == {"copyright": "(c) Ada", "lens_model": "A lens"}
-    assert "gps" in known.groups
+    metadata_read = read_metadata(save(Image.new("RGB", (8, 8)), "JPEG", exif=b"Exif\0\0" + data))
+    assert metadata_read.fields == {"copyright": "(c) Ada", "lens_model": "A lens"}
+    assert "gps" in metadata_read.groups
 
 
 PNG_PROFILES = {
@@ -206,12 +206,12 @@ def test_extended_xmp_is_read_in_any_order() -> None:
     packet = xmp_with("<dc:rights>(c) Ada</dc:rights><exif:GPSLatitude>48,5N</exif:GPSLatitude>")
     photo = save(Image.new("RGB", (8, 8)), "JPEG")
     for at in range(0, len(packet), 100):  # each before those that were there
-        place = b"5" * 32 + struct.pack(">II", len(packet), at)
-        part = b"http://ns.adobe.com/xmp/extension/\0" + place + packet[at : at + 100]
+        header = b"5" * 32 + struct.pack(">II", len(packet), at)
+        part = b"http://ns.adobe.com/xmp/extension/\0" + header + packet[at : at + 100]
         photo = photo[:2] + struct.pack(">HH", 0xFFE1, len(part) + 2) + part + photo[2:]
-    known = read_metadata(photo)
-    assert known.fields == {"copyright": "(c) Ada"}
-    assert "gps" in known.groups
+    metadata_read = read_metadata(photo)
+    assert metadata_read.fields == {"copyright": "(c) Ada"}
+    assert "gps" in metadata_read.groups
 
 
 def test_xmp_wins_over_exif() -> None:
@@ -220,7 +220,7 @@ def test_xmp_wins_over_exif() -> None:
     assert read_metadata(data).fields == {"creator": "of XMP"}
 
 
-def photo_saying(**properties: str) -> bytes:
+def photo_with_xmp(**properties: str) -> bytes:
     """A photo whose XMP has the *properties* of IPTC's extension schema and PLUS."""
     names = {"mining": "plus:DataMining"}
     named = {names.get(key, f"Iptc4xmpExt:{key}"): value for key, value in properties.items()}
@@ -233,27 +233,27 @@ def made_with(photo: bytes, **metadata: Any) -> Output:
 
 
 @pytest.mark.parametrize(
-    ("keep", "there"),
+    ("keep", "is_kept"),
     [(("creator",), True), (("origin",), True), (("copyright", "licence"), False), ((), False)],
 )
-def test_the_ai_label_is_kept_with_the_creator(keep: Any, there: bool) -> None:
-    output = made_with(photo_saying(DigitalSourceType=SOURCE_TYPE), keep=keep)
-    assert (SOURCE_TYPE.encode() in output.pictures[0].data) is there
+def test_the_ai_label_is_kept_with_the_creator(keep: Any, is_kept: bool) -> None:
+    output = made_with(photo_with_xmp(DigitalSourceType=SOURCE_TYPE), keep=keep)
+    assert (SOURCE_TYPE.encode() in output.pictures[0].data) is is_kept
     assert output.facts["origin"]["ai"], "the status document has it anyway"
 
 
-def test_a_preset_says_what_the_photo_does_not_say_about_data_mining() -> None:
+def test_preset_sets_the_default_for_data_mining() -> None:
     for photo, expected in (
-        (photo_saying(), "prohibited"),
-        (photo_saying(mining="DMI-ALLOWED"), "allowed"),
-        (photo_saying(mining="DMI-UNSPECIFIED"), "prohibited"),
+        (photo_with_xmp(), "prohibited"),
+        (photo_with_xmp(mining="DMI-ALLOWED"), "allowed"),
+        (photo_with_xmp(mining="DMI-UNSPECIFIED"), "prohibited"),
     ):
         output = made_with(photo, keep=(), data_mining="prohibited")
         assert read_metadata(output.pictures[0].data).fields == {"data_mining": expected}
         assert output.facts["data_mining"] == expected
 
 
-def test_the_chinese_label_of_ai_pictures_becomes_that_of_the_iptc() -> None:
+def test_chinese_ai_label_is_converted_to_iptc() -> None:
     label = '{"Label":"1","ContentProducer":"SECRET"}'
     xmp = packet({"TC260:AIGC": label})
     for spelling in (xmp, xmp.replace(b"/AIGC/1.0/", b"/AIGC/1.0")):
@@ -301,16 +301,14 @@ def area(full: tuple[int, int], shown: tuple[int, int], left: int, top: int) -> 
     ],
     ids=["a whole sphere", "a part of one, scaled before", "without sizes"],
 )
-def test_a_preset_can_keep_what_shows_a_360_degree_photo(
-    given: dict[str, int], expected: dict[str, int]
-) -> None:
+def test_preset_can_keep_panorama_metadata(given: dict[str, int], expected: dict[str, int]) -> None:
     photo = sphere((400, 200), **given)
     card = {"name": "card", "width": 50, "height": 50, "fit": "fill"}
     parameters = {"sizes": [100], "renditions": [card], "metadata": {"keep": ["panorama"]}}
     whole, crop = resize({ORIGINAL: photo}, ResizeParameters.model_validate(parameters)).pictures
     pixels = {name: str(value) for name, value in expected.items()}
-    known = {"ProjectionType": "equirectangular", "PosePitchDegrees": "-1.5"}
-    assert properties_of(whole.data) == known | pixels
+    metadata_read = {"ProjectionType": "equirectangular", "PosePitchDegrees": "-1.5"}
+    assert properties_of(whole.data) == metadata_read | pixels
     assert properties_of(crop.data) == {}
     (usual,) = made_with(photo).pictures
     assert usual.receipt is not None
@@ -318,22 +316,22 @@ def test_a_preset_can_keep_what_shows_a_360_degree_photo(
     assert properties_of(usual.data) == {}
 
 
-def test_the_program_of_a_photo_is_no_person() -> None:
+def test_creator_tool_is_not_a_person() -> None:
     groups = {item.group for item in xmp_items(packet({"xmp:CreatorTool": "Lightroom"}))}
     assert groups == {Group.XMP}
 
 
-def test_text_in_place_of_a_code_or_a_name_is_removed() -> None:
+def test_free_text_in_coded_fields_is_removed() -> None:
     prompt = "the house of Anna, " * 9
-    photo = photo_saying(DigitalSourceType="Anna", AISystemUsed=prompt, mining="ask Anna")
+    photo = photo_with_xmp(DigitalSourceType="Anna", AISystemUsed=prompt, mining="ask Anna")
     output = made_with(photo)
     assert b"Anna" not in output.pictures[0].data
     assert "origin" not in output.facts
     assert "data_mining" not in output.facts
 
 
-def test_the_alt_text_of_the_upload_replaces_that_of_the_file() -> None:
-    photo = photo_saying()
+def test_uploaded_alt_text_overrides_embedded_one() -> None:
+    photo = photo_with_xmp()
     wanted = ResizeParameters(sizes=(60,), metadata=MetadataParameters(keep=("alt_text",)))
     subject = Subject(alt_text="Zwei\r\nKatzen <b>&</b> \u05d7\u05ea\u05d5\u05dc")
     parameters = STAGE.for_photo(wanted, subject)
@@ -352,17 +350,15 @@ def test_the_alt_text_of_the_upload_replaces_that_of_the_file() -> None:
         ("caption", 1500 * "x", 1000 * "x"),
     ],
 )
-def test_texts_of_any_form_are_written_as_they_will_be_read(
-    field: str, text: str, expected: str
-) -> None:
+def test_texts_are_normalised_before_writing(field: str, text: str, expected: str) -> None:
     metadata = {"keep": ("creator", "caption"), "texts": {field: text}}
     photo = {ORIGINAL: save(Image.new("RGB", (60, 40)))}
     (picture,) = resize(photo, ResizeParameters(sizes=(60,), metadata=metadata)).pictures
     assert read_metadata(picture.data).fields == {field: expected}
 
 
-def test_texts_of_the_upload_replace_those_of_the_file() -> None:
-    photo = photo_saying(DigitalSourceType="digitalCapture")
+def test_uploaded_texts_override_embedded_ones() -> None:
+    photo = photo_with_xmp(DigitalSourceType="digitalCapture")
     keep = MetadataParameters(keep=("copyright", "keywords", "creator"))
     wanted = ResizeParameters(sizes=(60,), metadata=keep)
     texts = {"copyright": "© Museum <Bonn>", "keywords": "harbour; ships", "caption": "not kept"}
@@ -376,8 +372,8 @@ def test_texts_of_the_upload_replace_those_of_the_file() -> None:
 
 def test_texts_are_bounded_and_printable() -> None:
     exif = make_exif({"copyright": "a\tb\n\x07 \u202ec" + "x" * 5000})
-    known = read_metadata(save(Image.new("RGB", (8, 8)), "JPEG", exif=b"Exif\0\0" + exif))
-    assert known.fields["copyright"] == ("a b c" + "x" * MAX_FIELD)[:MAX_FIELD]
+    metadata_read = read_metadata(save(Image.new("RGB", (8, 8)), "JPEG", exif=b"Exif\0\0" + exif))
+    assert metadata_read.fields["copyright"] == ("a b c" + "x" * MAX_FIELD)[:MAX_FIELD]
 
 
 @pytest.mark.parametrize(
@@ -404,10 +400,10 @@ def test_numbers_of_another_type_are_converted(
     exif = Image.Exif()
     exif.get_ifd(0x8769)[tag] = given
     photo = save(Image.new("RGB", (40, 30)), "JPEG", exif=exif)
-    known = read_metadata(photo)
-    assert list(known.fields.values()) == ([kept] if kept else [])
-    data = written("JPEG", dict(known.fields))
-    assert privacy(data, known, known.fields).found == {}
+    metadata_read = read_metadata(photo)
+    assert list(metadata_read.fields.values()) == ([kept] if kept else [])
+    data = written("JPEG", dict(metadata_read.fields))
+    assert privacy(data, metadata_read, metadata_read.fields).found == {}
 
 
 def test_texts_in_the_utf8_type_of_exif_3_are_read() -> None:
@@ -419,7 +415,7 @@ def test_texts_in_the_utf8_type_of_exif_3_are_read() -> None:
 
 
 @pytest.mark.parametrize("value", ["javascript:alert(1)", "file:///etc/passwd", "no url"])
-def test_a_licence_that_is_no_web_address_is_ignored(value: str) -> None:
+def test_licence_that_is_not_an_http_url_is_ignored(value: str) -> None:
     data = save(Image.new("RGB", (8, 8)), "JPEG", xmp=make_xmp({"licence": value}))
     assert read_metadata(data).fields == {}
 
@@ -450,7 +446,7 @@ def test_deep_nesting_is_refused() -> None:
 
 
 def test_broken_metadata_raises_no_error() -> None:
-    chance = random.Random(7)  # noqa: S311  # the same every time
+    rng = random.Random(7)  # noqa: S311  # the same every time
     sources = [sample("coffee-gps.jpg"), sample("fig-cutout-alpha.png")]
     sources += [written(format_, EVERYTHING) for format_ in FORMATS]
     tiff = io.BytesIO()
@@ -458,12 +454,12 @@ def test_broken_metadata_raises_no_error() -> None:
     sources.append(tiff.getvalue())
     for source in sources:
         for _ in range(150):
-            data = bytearray(source[: chance.randrange(12, min(len(source), 6000))])
-            for _ in range(chance.randrange(12)):
-                data[chance.randrange(12, len(data))] = chance.randrange(256)
-            known = read_metadata(bytes(data))
-            assert all(len(value) <= MAX_FIELD for value in known.fields.values())
-            privacy(bytes(data), known, known.fields)
+            data = bytearray(source[: rng.randrange(12, min(len(source), 6000))])
+            for _ in range(rng.randrange(12)):
+                data[rng.randrange(12, len(data))] = rng.randrange(256)
+            metadata_read = read_metadata(bytes(data))
+            assert all(len(value) <= MAX_FIELD for value in metadata_read.fields.values())
+            privacy(bytes(data), metadata_read, metadata_read.fields)
 
 
 # --- encodings ------------------------------------------------------------------------------------
@@ -549,7 +545,7 @@ def test_the_declared_character_set_of_iptc_is_used(
         ("José".encode("cp1252"), "José"),
     ],
 )
-def test_names_may_be_cut_in_a_character(data: bytes, creator: str) -> None:
+def test_names_may_be_truncated_inside_a_character(data: bytes, creator: str) -> None:
     assert read_metadata(with_iptc(dataset(2, 80, data))).fields == {"creator": creator}
 
 
@@ -570,7 +566,7 @@ def test_captions_and_keywords_of_a_newsroom_are_read() -> None:
     ("text", "caption"),
     [("A crane", "A crane"), ("OLYMPUS DIGITAL CAMERA         ", None), ("DCIM\\100MEDIA", None)],
 )
-def test_what_cameras_write_is_no_caption(text: str, caption: str | None) -> None:
+def test_camera_default_caption_is_ignored(text: str, caption: str | None) -> None:
     exif = Image.Exif()
     exif[0x010E] = text
     data = save(Image.new("RGB", (8, 8)), "JPEG", exif=exif)
@@ -589,10 +585,10 @@ LONG_NAME = "Maria Luisa Fernandez de la Cruz y Ortega"
         ("Mara", "Mara Lind", True, "Mara"),
     ],
 )
-def test_an_iptc_that_was_edited_after_the_xmp_wins(
+def test_iptc_edited_after_xmp_takes_precedence(
     iptc: str, xmp: str, is_edited: bool, creator: str
 ) -> None:
-    """Photoshop and others note to which IPTC they have adapted the XMP."""
+    """Photoshop and others store a digest of the IPTC when they synchronise the XMP."""
     name = dataset(2, 80, iptc.encode())
     digest = md5(b"before" if is_edited else name, usedforsecurity=False).digest()
     data = with_iptc(name, digest=digest, xmp=make_xmp({"creator": xmp}))

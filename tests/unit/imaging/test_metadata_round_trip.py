@@ -19,9 +19,9 @@ from support.pictures import save
 
 PICTURE = Image.new("RGB", (8, 8), "teal")
 KEEP_ALL = MetadataParameters(keep=get_args(Keepable))
-OF_CAMERAS = ("SONY DSC", "OLYMPUS DIGITAL CAMERA", "DCIM folder on a card", "Digital Camera")
+CAMERA_CAPTIONS = ("SONY DSC", "OLYMPUS DIGITAL CAMERA", "DCIM folder on a card", "Digital Camera")
 TEXTS = (
-    *OF_CAMERAS,
+    *CAMERA_CAPTIONS,
     *("0", "x", "abc", "abcd", "1/0", "0/0", "28/10", "-5", "70000", "1e3", "٤٢", "None", " ", ";"),
     *("Ada; Bob", "Ada;Bob", "Ada ;  ; Bob;", "; Ada", "Ada;; Bob", "Example, Ada", "?", "{0} %s"),
     *("two\r\nlines", "a\tb", "a\0b", "no\xa0break", "wide\u3000space", "soft\xadhyphen"),
@@ -78,7 +78,7 @@ def test_panorama_sizes_that_scale_out_of_range_are_dropped() -> None:
 
 
 @pytest.mark.parametrize("is_typed", [True, False], ids=["typed", "in XMP"])
-@pytest.mark.parametrize("caption", OF_CAMERAS)
+@pytest.mark.parametrize("caption", CAMERA_CAPTIONS)
 def test_caption_like_a_camera_default_stays(caption: str, is_typed: bool) -> None:
     texts = {"caption": caption}
     photo = save(PICTURE.resize((400, 300)), "jpeg", xmp=b"" if is_typed else make_xmp(texts))

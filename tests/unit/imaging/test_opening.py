@@ -28,7 +28,7 @@ SRGB = ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
 ROMM_TO_SRGB = np.array(
     [[2.0342, -0.7274, -0.3068], [-0.2288, 1.2317, -0.0029], [-0.0086, -0.1533, 1.1618]]
 )
-"""For linear light, from the primaries of ISO 22028-2 and IEC 61966-2-1 (Bradford adaptation)."""
+"""The linear matrix from the primaries of ISO 22028-2 and IEC 61966-2-1 (Bradford adaptation)."""
 
 
 def codes(opened: Opened) -> list[str]:
@@ -64,7 +64,7 @@ def test_an_unusable_profile_is_noted(mode: str, profile: bytes) -> None:
 
 @pytest.mark.parametrize("format_", ["JPEG", "PNG", "TIFF"])
 def test_a_profile_may_be_large(format_: str) -> None:
-    """As those are that a display or a press was measured for."""
+    """Measured profiles of displays and presses are."""
     assert codes(open_noted(save(CAT, format_, icc_profile=SRGB + bytes(2 << 20)))) == []
 
 
@@ -89,7 +89,7 @@ def test_notes_are_in_the_facts() -> None:
 
 
 def test_only_critical_chunks_need_a_correct_checksum() -> None:
-    """Many a PNG has one behind its profile, and opens in other programs."""
+    """Many PNGs have a wrong checksum after their profile, and open in other programs."""
     data = save(CAT, "PNG", icc_profile=SRGB)
     profile = data.index(b"iCCP")
     behind = profile + 4 + int.from_bytes(data[profile - 4 : profile], "big")
@@ -107,7 +107,7 @@ def without_adobe_marker(data: bytes) -> bytes:
 
 
 def test_cmyk_jpegs_are_read_as_inverted_with_or_without_adobes_marker() -> None:
-    """As all programs read them, whatever ITU-T T.872 says of files without the marker."""
+    """All programs do so, whatever ITU-T T.872 says of files without the marker."""
     adobe = save(Image.new("CMYK", (64, 64), (0, 255, 255, 0)), "JPEG", quality=95)
     for data in (adobe, without_adobe_marker(adobe)):
         assert pixel(open_upright(data), (32, 32)) == pytest.approx((232, 0, 17), abs=8)
@@ -179,7 +179,7 @@ def in_srgb(light: np.ndarray[Any, Any]) -> np.ndarray[Any, Any]:
     return 255 * np.where(light <= 0.0031308, 12.92 * light, 1.055 * light ** (1 / 2.4) - 0.055)
 
 
-def test_linear_colours_of_16_bits_have_no_steps() -> None:
+def test_linear_16_bit_colours_have_no_banding() -> None:
     """8 bits would leave 6 of these shades, with up to 13 levels between them."""
     light = np.linspace(0, 0.02, 600)[None, :, None].repeat(3, 2)
     values = np.round(light * 65535)
@@ -204,7 +204,7 @@ def test_wide_colours_of_16_bits_are_exact() -> None:
 
 
 def test_a_heic_is_rotated_only_once() -> None:
-    """The container says "turn by 90 degrees", and so does its EXIF, as phones write it."""
+    """Both the container and the EXIF specify a rotation by 90 degrees, as phones write it."""
     data = (GOLDEN / "turned.heic").read_bytes()
     header = probe(io.BytesIO(data), 10**6)
     assert (header.format, header.content_type) == ("heic", "image/heic")
@@ -225,7 +225,7 @@ def test_a_heic_with_an_invalid_item_name_is_refused(trailer: bytes) -> None:
 
 
 def test_xmp_does_not_rotate_an_avif() -> None:
-    """Its container does, or nothing."""
+    """Only its container can."""
     xmp = (
         b'<x:xmpmeta xmlns:x="adobe:ns:meta/">'
         b'<rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#">'
@@ -243,7 +243,7 @@ def test_the_bare_codestream_of_jpeg_2000_is_read_too() -> None:
 
 
 def test_the_profile_of_a_jpeg_2000_applies() -> None:
-    """It stands in the place of the number that says sRGB."""
+    """The profile replaces the enumerated colour space sRGB."""
     with Image.open(GOLDEN / "icc-prophoto.png") as image:
         profile = image.info["icc_profile"]
     data = save(CAT, "JPEG2000")
@@ -264,7 +264,7 @@ def test_the_profile_of_a_jpeg_2000_applies() -> None:
 
 @pytest.mark.parametrize("bare", [False, True])
 def test_jpeg_2000_with_more_than_8_bits_of_colour_is_refused(bare: bool) -> None:
-    """Rather than shown with black for white."""
+    """Pillow would turn white into black."""
     data = save(CAT, "JPEG2000", no_jp2=bare)
     depth = data.index(b"\xff\x4f\xff\x51") + 42
     deep = data[:depth] + b"\x0f\1\1" * 3 + data[depth + 9 :]
@@ -332,7 +332,7 @@ def test_camera_raw_files_are_refused() -> None:
         ),
     ],
 )
-def test_an_unsupported_tiff_is_refused_in_plain_words(data: bytes, reason: str) -> None:
+def test_unsupported_tiff_is_refused_with_a_clear_message(data: bytes, reason: str) -> None:
     with pytest.raises(UnsupportedFormatError, match=reason):
         probe(io.BytesIO(data), 10**6)
 

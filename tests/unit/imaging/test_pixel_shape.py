@@ -73,8 +73,8 @@ def test_pixels_are_made_square(data: bytes) -> None:
 
 
 @pytest.mark.parametrize("format_", ["JPEG", "TIFF"])
-def test_the_density_is_that_of_the_stored_rows(format_: str) -> None:
-    """A camera's orientation turns the picture afterwards."""
+def test_density_refers_to_the_stored_orientation(format_: str) -> None:
+    """A camera's orientation rotates the picture afterwards."""
     data = save(disc((WIDTH, 150)), format_, exif=exif(200, 100, orientation=6))
     assert displayed_size(data) == (HEIGHT, WIDTH)
     image = open_upright(data)
@@ -92,7 +92,7 @@ def test_the_density_is_that_of_the_stored_rows(format_: str) -> None:
     ],
 )
 def test_a_density_that_no_device_has_is_ignored(data: bytes) -> None:
-    """Most files with such numbers have the proportions of the picture there, not of a pixel."""
+    """Such files usually state the aspect ratio of the picture, not of a pixel."""
     assert displayed_size(data) == (WIDTH, 150)
 
 

@@ -116,9 +116,9 @@ def test_comments_and_attributes_in_xmp_are_found(inner: bytes) -> None:
 
 
 def test_a_kept_field_must_have_the_expected_value() -> None:
-    place = "48.85 N 2.29 E"
-    data = save(IMAGE, "JPEG", **save_options("jpeg", {"copyright": place}))
-    assert privacy(data, NOTHING, {"copyright": place}).found == {}
+    location = "48.85 N 2.29 E"
+    data = save(IMAGE, "JPEG", **save_options("jpeg", {"copyright": location}))
+    assert privacy(data, NOTHING, {"copyright": location}).found == {}
     assert privacy(data, NOTHING, {"copyright": "(c) Ada"}).found == {"copyright": 2}
 
 

@@ -25,7 +25,7 @@ def reduced(data: bytes, size: tuple[int, int], tolerance: float = 0) -> tuple[I
 
 
 def by_libjpeg(data: bytes, size: tuple[int, int]) -> Image.Image:
-    """Return what the decoder by itself makes of *data* at *size*."""
+    """Return *data* at *size*, as libjpeg alone decodes it."""
     image = JpegImageFile(io.BytesIO(data))
     image.draft(None, size)
     image.load()
@@ -40,18 +40,18 @@ def photo(name: str) -> tuple[bytes, tuple[int, int]]:
 
 
 @pytest.mark.parametrize(
-    ("name", "least"),
+    ("name", "min_ssim"),
     [
         ("dogs-orientation-6.jpg", 0.997),
         ("astronaut.jpg", 0.996),
         ("mountains-orientation-3.jpg", 0.99),  # sharp to the last pixel
     ],
 )
-def test_decoding_at_half_size_is_close_to_lanczos(name: str, least: float) -> None:
+def test_decoding_at_half_size_is_close_to_lanczos(name: str, min_ssim: float) -> None:
     data, size = photo(name)
     wanted = Image.open(io.BytesIO(data)).resize(size, Image.Resampling.LANCZOS)
     half, _ = reduced(data, size)
-    assert ssim(half, wanted) >= least
+    assert ssim(half, wanted) >= min_ssim
     assert ssim(half, wanted) > ssim(by_libjpeg(data, size), wanted)
     assert psnr(half, wanted) > psnr(by_libjpeg(data, size), wanted) + 0.5
 

@@ -115,7 +115,7 @@ def test_sizes_and_tables_can_be_combined() -> None:
     assert STAGE.writes(parameters) == ("640", "card")
 
 
-def test_parameters_stored_by_an_earlier_version_are_accepted() -> None:
+def test_parameters_of_an_earlier_version_are_accepted() -> None:
     stored = {"sizes": [2048, 640], "quality": 70}
     parameters = ResizeParameters.model_validate(stored)
     assert STAGE.writes(parameters) == ("2048", "640")
@@ -138,8 +138,8 @@ def test_transparency_is_kept_in_formats_that_have_it(format_: str) -> None:
     cut.paste((0, 0, 0, 0), (0, 0, 300, 600))
     (picture,) = run(save(cut), {"longest_side": 300, "format": format_}).pictures
     image = opened(picture.data).convert("RGBA")
-    assert image.getpixel((50, 100))[3] < 10  # type: ignore[index]
-    assert image.getpixel((150, 100))[3] > 245  # type: ignore[index]
+    assert image.getpixel((50, 100))[3] < 10
+    assert image.getpixel((150, 100))[3] > 245
 
 
 @pytest.mark.parametrize("format_", ["png", "webp", "avif"])
@@ -177,7 +177,7 @@ def test_progressive_chroma_and_effort_are_applied() -> None:
     ).pictures
     assert "progressive" not in opened(plain.data).info
     assert opened(progressive.data).info["progressive"]
-    assert opened(dense.data).layer[0][1:3] == (1, 1)  # type: ignore[attr-defined]
+    assert opened(dense.data).layer[0][1:3] == (1, 1)
     assert len(small.data) < len(plain.data)
 
 
@@ -207,12 +207,12 @@ def test_a_crop_contains_the_focal_point() -> None:
         assert {channel(image, (at, 300)) for at in (20, 100, 180)} == {stripe}
 
 
-def test_the_photos_subject_is_added_only_if_a_rendition_is_cropped(
+def test_subject_is_added_only_for_cropped_renditions(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     subject = Subject(focal_point=(0.2, 0.3), faces=((0.1, 0.1, 0.2, 0.2),))
     whole = ResizeParameters()
-    assert STAGE.for_photo(whole, subject) == whole, "the recipe of what is not cut stays"
+    assert STAGE.for_photo(whole, subject) == whole, "the recipe without crops is unchanged"
     table = {"name": "card", "width": 10, "height": 10, "fit": "fill"}
     cut = STAGE.for_photo(ResizeParameters.model_validate({"renditions": [table]}), subject)
     assert (cut.focal_point, cut.faces) == (subject.focal_point, ())
@@ -233,7 +233,7 @@ def test_a_crop_shows_the_head_of_a_person() -> None:
     assert top > 0.4 * height, "with hair"
     assert top + height < 0.9
     (given,) = run(data, SHARE, focal_point=[0.5, 0.9]).pictures
-    assert not faces_to_show(opened(given.data)), "whoever gives a focal point decides"
+    assert not faces_to_show(opened(given.data)), "a focal point overrides faces"
 
 
 @pytest.mark.parametrize("others", [{}, {"focal_point": [0.5, 0.5]}])
@@ -296,7 +296,7 @@ def test_only_the_longest_side_may_be_exceeded(
         ((1010, 700), 0.05, (1010, 700)),
     ],
 )
-def test_the_largest_rendition_may_have_the_decoders_size(
+def test_largest_rendition_may_use_the_reduced_jpeg_size(
     stored: tuple[int, int], tolerance: float, expected: tuple[int, int]
 ) -> None:
     data = save(Image.radial_gradient("L").resize(stored).convert("RGB"), "JPEG")
@@ -306,7 +306,7 @@ def test_the_largest_rendition_may_have_the_decoders_size(
     assert small.width == 512 or small.height == 128
 
 
-def test_a_filled_box_is_exact_in_spite_of_the_tolerance() -> None:
+def test_filled_box_is_exact_despite_tolerance() -> None:
     data = save(coloured((2000, 1500)), "JPEG")
     (picture,) = run(data, {"width": 1024, "height": 1024, "fit": "fill"}).pictures
     assert opened(picture.data).size == (1024, 1024)
@@ -333,7 +333,7 @@ def test_an_animation_gives_its_first_frame_or_all_frames(format_: str) -> None:
     assert (still.moving, moving.moving) == (False, True)
     assert channel(opened(still.data), (15, 10)) == 0
     image = opened(moving.data)
-    assert (image.size, image.n_frames) == ((30, 20), 3)  # type: ignore[attr-defined]
+    assert (image.size, image.n_frames) == ((30, 20), 3)
     for number in range(3):
         image.seek(number)
         image.load()
@@ -360,8 +360,8 @@ def gif_with_loop(name: bytes, repeats: int) -> bytes:
         (animated("PNG", loop=100_000), 0xFFFF),
     ],
 )
-def test_an_animation_plays_as_often_as_before(data: bytes, plays: int) -> None:
-    """A GIF counts repeats after the first play, a PNG and a WebP count plays; 0 is for ever."""
+def test_animation_keeps_its_loop_count(data: bytes, plays: int) -> None:
+    """A GIF counts repeats after the first play, a PNG and a WebP count plays; 0 is forever."""
     (moving,) = run(data, {"longest_side": 30, "format": "webp", "animation": "all"}).pictures
     header = moving.data.index(b"ANIM")  # RFC 9649, 2.7.1.1
     assert int.from_bytes(moving.data[header + 12 : header + 14], "little") == plays
@@ -370,7 +370,7 @@ def test_an_animation_plays_as_often_as_before(data: bytes, plays: int) -> None:
 def test_an_animation_is_cropped_like_a_still() -> None:
     table = {"width": 20, "height": 20, "fit": "fill", "format": "webp", "animation": "all"}
     image = opened(run(animated(), table).pictures[0].data)
-    assert (image.size, image.n_frames) == ((20, 20), 3)  # type: ignore[attr-defined]
+    assert (image.size, image.n_frames) == ((20, 20), 3)
 
 
 def test_frames_with_disposal_look_as_in_browsers() -> None:
@@ -412,17 +412,17 @@ def test_frames_of_a_gif_have_a_transparent_background() -> None:
     assert open_upright(data).tobytes() == shown[0].tobytes()
 
 
-def test_a_frame_of_a_png_can_be_removed_again() -> None:
+def test_apng_disposal_restores_the_previous_frame() -> None:
     """Disposal 2: the next frame is drawn on the picture before the removed one."""
-    ground = Image.new("RGBA", (12, 4), "red")
-    first, second = ground.copy(), ground.copy()
+    background = Image.new("RGBA", (12, 4), "red")
+    first, second = background.copy(), background.copy()
     first.paste("lime", (0, 0, 4, 4))
     second.paste("blue", (8, 0, 12, 4))
     data = save(
-        ground, "PNG", save_all=True, append_images=[first, second], disposal=[0, 2, 0], blend=1
+        background, "PNG", save_all=True, append_images=[first, second], disposal=[0, 2, 0], blend=1
     )
     for image, frame in zip(
-        open_frames(data, (12, 4)).images, (ground, first, second), strict=True
+        open_frames(data, (12, 4)).images, (background, first, second), strict=True
     ):
         assert image.tobytes() == frame.convert(image.mode).tobytes()
 
@@ -450,12 +450,12 @@ def test_the_default_image_of_an_animated_png_is_no_frame() -> None:
     data = save(frames[0], "PNG", save_all=True, append_images=frames[1:], default_image=True)
     table = {"longest_side": 60, "format": "webp", "animation": "all"}
     image = opened(run(data, table).pictures[0].data)
-    assert image.n_frames == 2  # type: ignore[attr-defined]
+    assert image.n_frames == 2
     assert channel(image, (30, 20)) == 1
 
 
 @pytest.mark.parametrize(
-    ("logo", "wanted", "ground"),
+    ("logo", "wanted", "background"),
     [
         ("white", "#ffffff", "dark"),
         ("black", "#ffffff", "white"),
@@ -465,36 +465,38 @@ def test_the_default_image_of_an_animated_png_is_no_frame() -> None:
         ("#0000", "#101010", "dark"),
     ],
 )
-def test_a_transparent_logo_is_visible_on_its_ground(logo: str, wanted: str, ground: str) -> None:
+def test_transparent_logo_is_visible_on_its_background(
+    logo: str, wanted: str, background: str
+) -> None:
     image = Image.new("RGBA", (400, 300))
     ImageDraw.Draw(image).rectangle((195, 60, 205, 240), fill=logo)
     share = SHARE | {"format": "jpeg", "background": wanted}
     (picture,) = run(save(image, "PNG"), share).pictures
     corner = opened(picture.data).convert("L").getpixel((3, 3))
     assert isinstance(corner, int)
-    assert {"dark": corner < 60, "white": corner > 250}[ground]
+    assert {"dark": corner < 60, "white": corner > 250}[background]
 
 
-def test_the_ground_is_measured_once_for_all_renditions(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_background_is_measured_once_for_all_renditions(monkeypatch: pytest.MonkeyPatch) -> None:
     """It takes a tenth of a second for a large picture."""
-    asked: list[str] = []
-    monkeypatch.setattr(framing, "ground", lambda _, colour: asked.append(colour) or colour)
+    measured: list[str] = []
+    monkeypatch.setattr(framing, "ground", lambda _, colour: measured.append(colour) or colour)
     run(save(Image.new("RGBA", (60, 40)), "PNG"), {"longest_side": 60}, {"longest_side": 30})
-    assert asked == ["#ffffff"]
+    assert measured == ["#ffffff"]
 
 
 @pytest.mark.parametrize("size", [(800, 600), (600, 800), (300, 1200), (1300, 200)])
 @pytest.mark.parametrize("transparent", [False, True])
-def test_graphics_are_shown_whole(size: tuple[int, int], transparent: bool) -> None:
+def test_graphics_are_padded_not_cropped(size: tuple[int, int], transparent: bool) -> None:
     """Text may be anywhere in them, so nothing may be cut off."""
-    ground = (0, 0, 0, 0) if transparent else (250, 220, 160, 255)
-    image = Image.new("RGBA", size, ground)
+    background = (0, 0, 0, 0) if transparent else (250, 220, 160, 255)
+    image = Image.new("RGBA", size, background)
     right, bottom = size[0] - 1, size[1] - 1
     ImageDraw.Draw(image).polygon([(10, 10), (right - 10, 10), (right - 10, bottom - 10)], "blue")
     (picture,) = run(save(image, "PNG"), SHARE).pictures
     shown = opened(picture.data).convert("RGBA")
     assert picture.width / picture.height == pytest.approx(600 / 315, rel=0.01)
-    assert shown.getpixel((0, 0)) == shown.getpixel((picture.width - 1, 0)) == ground
+    assert shown.getpixel((0, 0)) == shown.getpixel((picture.width - 1, 0)) == background
     blue = shown.getchannel("B" if transparent else "R").point(lambda v: 255 * (v < 100))
     if transparent:
         blue = shown.getchannel("A").point(lambda v: 255 * (v > 127))
@@ -503,8 +505,8 @@ def test_graphics_are_shown_whole(size: tuple[int, int], transparent: bool) -> N
     assert (right - left) / (bottom - top) == pytest.approx(width / height, rel=0.05)
 
 
-def test_of_a_screenshot_of_a_whole_page_the_beginning_is_shown() -> None:
-    """All of it would be a strip of 26 pixels, which nobody can read."""
+def test_full_page_screenshot_is_cropped_to_its_top() -> None:
+    """The whole page would be an illegible strip of 26 pixels."""
     image = Image.new("RGB", (500, 6000), "white")
     draw = ImageDraw.Draw(image)
     draw.rectangle((20, 20, 480, 120), fill="blue")  # the headline
@@ -517,7 +519,7 @@ def test_of_a_screenshot_of_a_whole_page_the_beginning_is_shown() -> None:
     assert channel(headline, (picture.width // 2, picture.height // 5)) == 2
 
 
-def test_a_moving_graphic_is_shown_whole() -> None:
+def test_animated_graphic_is_padded() -> None:
     """A banner whose text changes: in each frame, the first and the last letter are there."""
     frames = []
     for colour in ("red", "lime", "blue"):
@@ -529,14 +531,14 @@ def test_a_moving_graphic_is_shown_whole() -> None:
     square = {"width": 450, "height": 450, "fit": "fill", "format": "webp", "animation": "all"}
     (picture,) = run(data, square).pictures
     moving = opened(picture.data)
-    assert (moving.size, moving.n_frames) == ((450, 450), 3)  # type: ignore[attr-defined]
+    assert (moving.size, moving.n_frames) == ((450, 450), 3)
     for number in range(3):
         moving.seek(number)
-        assert [channel(moving, place) for place in ((12, 225), (437, 225))] == [number] * 2
-        assert min(moving.convert("RGB").getpixel((225, 5))) > 250  # type: ignore[arg-type]
+        assert [channel(moving, position) for position in ((12, 225), (437, 225))] == [number] * 2
+        assert min(moving.convert("RGB").getpixel((225, 5))) > 250
 
 
-def test_a_still_graphic_is_shown_whole_also_if_animations_may_move() -> None:
+def test_still_graphic_is_padded_also_with_animation_all() -> None:
     image = Image.new("RGB", (900, 200), "white")
     ImageDraw.Draw(image).rectangle((20, 40, 880, 160), fill="blue")
     share = SHARE | {"format": "webp"}
@@ -549,7 +551,7 @@ def test_a_still_graphic_is_shown_whole_also_if_animations_may_move() -> None:
 @pytest.mark.parametrize(
     ("box", "size"), [((150, 450), (150, 450)), ((480, 480), (480, 480)), ((900, 900), (600, 600))]
 )
-def test_a_graphic_on_a_ground_is_as_large_as_possible(
+def test_padded_graphic_is_as_large_as_possible(
     box: tuple[int, int], size: tuple[int, int]
 ) -> None:
     image = Image.new("RGB", (600, 200), "white")
@@ -562,7 +564,7 @@ def test_a_graphic_on_a_ground_is_as_large_as_possible(
     assert "notes" not in output.facts
 
 
-def test_all_sizes_of_a_graphic_have_the_same_ground() -> None:
+def test_all_sizes_of_a_graphic_have_the_same_padding() -> None:
     """A smaller copy of fine stripes has a mixed colour at its edges."""
     image = Image.new("RGB", (300, 200), "red")
     for column in range(0, 300, 2):
@@ -573,16 +575,16 @@ def test_all_sizes_of_a_graphic_have_the_same_ground() -> None:
     assert corners == {(0, 255, 0)}
 
 
-def test_the_ground_has_a_colour_of_the_picture() -> None:
+def test_padding_has_a_colour_of_the_picture() -> None:
     colours = [(255, 0, 0), (255, 255, 0), (0, 0, 255), (0, 255, 0)]
     image = Image.new("RGB", (600, 600))
-    for place, colour in enumerate(colours):
-        image.paste(colour, (place % 2 * 300, place // 2 * 300, 600, 600))
+    for position, colour in enumerate(colours):
+        image.paste(colour, (position % 2 * 300, position // 2 * 300, 600, 600))
     (picture,) = run(save(image, "PNG"), SHARE).pictures
     assert opened(picture.data).convert("RGB").getpixel((0, 0)) in colours
 
 
-def test_the_ground_of_a_cut_out_graphic_is_transparent() -> None:
+def test_padding_of_a_cut_out_graphic_is_transparent() -> None:
     image = Image.merge("RGB", [gaussian_noise((300, 300), 90)] * 3).convert("RGBA")
     image.putalpha(0)  # which leaves various colours at the edges
     image.paste((0, 0, 255, 255), (100, 50, 200, 300))
@@ -606,8 +608,8 @@ def test_a_jpeg_of_the_same_size_is_not_larger_than_the_upload(quality: int) -> 
         data, {"longest_side": 2000}, {"longest_side": 256}, {"longest_side": 2000, "quality": 90}
     ).pictures
     assert len(same.data) <= 1.02 * len(data)
-    assert opened(half.data).quantization == opened(save(photo, "JPEG", quality=82)).quantization  # type: ignore[attr-defined]
-    assert opened(given.data).quantization == opened(save(photo, "JPEG", quality=90)).quantization  # type: ignore[attr-defined]
+    assert opened(half.data).quantization == opened(save(photo, "JPEG", quality=82)).quantization
+    assert opened(given.data).quantization == opened(save(photo, "JPEG", quality=90)).quantization
 
 
 @pytest.mark.parametrize(
@@ -620,7 +622,7 @@ def test_a_jpeg_of_the_same_size_is_not_larger_than_the_upload(quality: int) -> 
         ("JPEG", 70, "webp"),
     ],
 )
-def test_a_rendition_in_any_format_is_not_larger_than_an_upload_of_its_size(
+def test_full_size_rendition_is_not_larger_than_the_upload(
     upload: str, quality: int, format_: str
 ) -> None:
     photo = Image.open(SAMPLES / "coffee-gps.jpg").convert("RGB")
@@ -638,13 +640,13 @@ def test_a_small_upload_does_not_make_blocks_visible() -> None:
     photo = Image.open(SAMPLES / "coffee-gps.jpg").convert("RGB")
     (same,) = run(save(photo, "AVIF", quality=30), {"longest_side": 2000}).pictures
     wanted = opened(save(photo, "JPEG", quality=60))
-    assert opened(same.data).quantization == wanted.quantization  # type: ignore[attr-defined]
+    assert opened(same.data).quantization == wanted.quantization
 
 
-def test_the_tables_of_a_jpeg_may_have_any_numbers() -> None:
+def test_jpeg_tables_may_have_any_id() -> None:
     data = save(Image.open(SAMPLES / "astronaut.jpg"), "JPEG", quality=60)
-    for marker, place in ((b"\xff\xdb", 4), (b"\xff\xc0", 12)):  # the table, and its use
-        at = data.index(marker) + place
+    for marker, position in ((b"\xff\xdb", 4), (b"\xff\xc0", 12)):  # the table, and its use
+        at = data.index(marker) + position
         assert data[at] == 0
         data = data[:at] + b"\3" + data[at + 1 :]
     (picture,) = run(data, {"longest_side": 2000}).pictures

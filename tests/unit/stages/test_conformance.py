@@ -40,16 +40,16 @@ def photo() -> bytes:
 
 @pytest.fixture(scope="module")
 def photos() -> dict[str, bytes]:
-    """The original and all that the earlier stages made of it, filled as the tests go."""
-    known = {ORIGINAL: photo()}
+    """The original, and all renditions that the stages make of it."""
+    pictures = {ORIGINAL: photo()}
     for name in PIPELINE:
-        known |= {picture.name: picture.data for picture in run(load(name), known).pictures}
-    return known
+        pictures |= {picture.name: picture.data for picture in run(load(name), pictures).pictures}
+    return pictures
 
 
-def run(stage: Stage[Any], known: dict[str, bytes]) -> Output:
+def run(stage: Stage[Any], pictures: dict[str, bytes]) -> Output:
     parameters = stage.parameters()
-    return stage.transform({name: known[name] for name in stage.reads(parameters)}, parameters)
+    return stage.transform({name: pictures[name] for name in stage.reads(parameters)}, parameters)
 
 
 def modules(package: ModuleType) -> list[str]:
@@ -87,7 +87,7 @@ def test_it_is_deterministic(name: str, photos: dict[str, bytes]) -> None:
 
 
 @pytest.mark.parametrize("name", PIPELINE)
-def test_it_makes_the_renditions_that_writes_names(name: str, photos: dict[str, bytes]) -> None:
+def test_outputs_match_declared_writes(name: str, photos: dict[str, bytes]) -> None:
     stage = load(name)
     output = run(stage, photos)
     assert tuple(picture.name for picture in output.pictures) == stage.writes(stage.parameters())
@@ -129,15 +129,15 @@ def test_it_refuses_garbage(name: str, garbage: bytes) -> None:
 
 
 def test_each_reads_existing_renditions_and_makes_new_names() -> None:
-    known = [ORIGINAL]
+    pictures = [ORIGINAL]
     for name in PIPELINE:
         stage = load(name)
         parameters = stage.parameters()
         reads, writes = stage.reads(parameters), stage.writes(parameters)
         assert reads
-        assert set(reads) <= set(known), name
-        known += writes
-    assert len(set(known)) == len(known)
+        assert set(reads) <= set(pictures), name
+        pictures += writes
+    assert len(set(pictures)) == len(pictures)
 
 
 @pytest.mark.parametrize("name", PIPELINE)

@@ -76,7 +76,7 @@ def test_a_picture_is_scaled_into_the_limits_of_its_format(format_: str, limit: 
     made.load()  # the decoder has limits too
 
 
-def test_an_open_format_is_one_that_can_hold_the_picture() -> None:
+def test_auto_format_can_hold_the_picture() -> None:
     made, _ = only(Image.new("RGB", (40, 66_000), "red"), width=40)
     assert made.size == (40, 66_000)
 
@@ -89,7 +89,7 @@ def test_a_watermark_in_another_format_respects_its_limits() -> None:
     assert (output.pictures[0].format, output.pictures[0].height) == ("webp", 16_383)
 
 
-def test_a_rendition_that_cannot_be_encoded_costs_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_encoder_error_affects_only_its_rendition(monkeypatch: pytest.MonkeyPatch) -> None:
     encode = graphics.encode
 
     def broken(name: str, image: Any, encoding: Any, fields: Any) -> Any:
@@ -119,12 +119,12 @@ def test_a_long_picture_stays_legible(size: tuple[int, int]) -> None:
         assert width * picture.width >= 60
 
 
-def test_a_mark_is_legible_or_left_out() -> None:
+def test_illegible_watermark_is_omitted() -> None:
     icon = {"x": save(Image.new("RGB", (32, 32), "red"))}
     output = watermark(icon, WatermarkParameters(renditions=("x",)))
     assert codes(output) == ["watermark_omitted"]
     assert Image.open(io.BytesIO(output.pictures[0].data)).getcolors() == [(1024, (255, 0, 0))]
-    # Where nothing without a mark may be served, even a small picture has one.
+    # If only watermarked pictures may be served, even a small one is watermarked.
     output = watermark(icon, WatermarkParameters(renditions=("x",), unmarked="withheld"))
     assert "x" in output.facts["marks"]
 
@@ -133,7 +133,7 @@ def test_a_mark_is_legible_or_left_out() -> None:
 
 
 @pytest.mark.parametrize("path", sorted(SAMPLES.glob("*.*g")), ids=lambda path: path.name)
-def test_photographs_are_no_graphics(path: Any) -> None:
+def test_photographs_are_not_graphics(path: Any) -> None:
     assert not is_graphic(open_upright(path.read_bytes()))
 
 
@@ -167,7 +167,7 @@ def test_coloured_text_keeps_its_colours(table: dict[str, Any]) -> None:
     assert np.abs(after[red] - before[red]).mean() < 12  # 30 and more with 4:2:0
 
 
-def test_what_a_preset_names_is_kept_also_for_graphics() -> None:
+def test_explicit_encoding_applies_to_graphics_too() -> None:
     given = {"format": "jpeg", "chroma": "4:2:0", "quality": 70}
     made, _ = only(text((400, 200), "red"), **{"longest_side": 400, **given})
     assert made.layer[0][1:3] == (2, 2)
@@ -197,7 +197,7 @@ def cut_corner(image: Image.Image) -> Image.Image:
 
 
 @pytest.mark.parametrize("mode", ["RGB", "L"])
-def test_blurred_photo_with_a_sharp_outline_is_no_graphic(mode: str) -> None:
+def test_blurred_photo_with_sharp_outline_is_not_a_graphic(mode: str) -> None:
     blurred = noise(7, 10, 3).resize((600, 450), Image.Resampling.BICUBIC).convert(mode)
     on_white = Image.new("RGB", (900, 600), "white")
     on_white.paste(blurred, (150, 75))
@@ -241,10 +241,10 @@ def test_fine_patterns_pass_with_every_preset(image: Image.Image, preset: str) -
     output = renditions(image, **PRESETS[preset].get("resize", {}))
     parameters = WatermarkParameters.model_validate(PRESETS[preset].get("watermark", {}))
     pictures = {picture.name: picture.data for picture in output.pictures}
-    watermark({name: pictures[name] for name in looks_at(parameters)}, parameters)
+    watermark({name: pictures[name] for name in rendition_names(parameters)}, parameters)
 
 
-def looks_at(parameters: WatermarkParameters) -> list[str]:
+def rendition_names(parameters: WatermarkParameters) -> list[str]:
     return [r if isinstance(r, str) else r.name for r in parameters.renditions]
 
 

@@ -2,7 +2,6 @@
 
 import base64
 import io
-import time
 from typing import Any
 
 import numpy as np
@@ -12,6 +11,8 @@ from pydantic import ValidationError
 
 from photo_pipeline.domain.stage import Output, Picture
 from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.imaging.resize import framing
+from photo_pipeline.imaging.scale import shrink
 from photo_pipeline.stages.resize import STAGE, ResizeParameters, resize
 from support.pictures import as_stored, gaussian_noise, save
 
@@ -151,7 +152,7 @@ def test_opaque_photos_become_jpeg_420() -> None:
         assert picture.format == "jpeg"
         image = opened(picture)
         assert image.format == "JPEG"
-        assert image.layer[0][1:3] == (2, 2)  # type: ignore[attr-defined]  # luma sampling
+        assert image.layer[0][1:3] == (2, 2)  # luma sampling
 
 
 def test_transparency_is_kept_in_all_sizes_without_dark_edges() -> None:
@@ -161,10 +162,10 @@ def test_transparency_is_kept_in_all_sizes_without_dark_edges() -> None:
         assert picture.format == "png"
         image = opened(picture)
         assert image.mode == "RGBA"
-        assert image.getpixel((0, 0))[3] == 0  # type: ignore[index]
+        assert image.getpixel((0, 0))[3] == 0
         assert image.getpixel((image.width // 2, image.height // 2)) == (255, 255, 255, 255)
         edge = [image.getpixel((x, image.height // 2)) for x in range(image.width)]
-        assert all(pixel[0] > 240 for pixel in edge if pixel[3] > 8)  # type: ignore[index]
+        assert all(pixel[0] > 240 for pixel in edge if pixel[3] > 8)
 
 
 def test_the_placeholder_is_a_tiny_webp() -> None:
@@ -187,7 +188,7 @@ def test_the_placeholder_has_the_colour_of_a_small_subject() -> None:
     ImageDraw.Draw(photo).ellipse((420, 240, 560, 380), fill=(130, 75, 45))
     body = run(save(photo, "JPEG")).facts["placeholder"].partition(",")[2]
     image = Image.open(io.BytesIO(base64.b64decode(body))).convert("RGB")
-    red, green, blue = image.getpixel((8, 5))  # type: ignore[misc]
+    red, green, blue = image.getpixel((8, 5))
     assert red > green + 20 > blue + 20
 
 
@@ -212,19 +213,14 @@ def test_a_truncated_photo_is_refused() -> None:
         run(data[: len(data) // 2])
 
 
-def test_resizing_in_steps_is_faster_than_four_full_resizes() -> None:
-    sizes = (1024, 640, 320, 160)
-    data = save(noise(2000, 1500), "JPEG")
+def test_each_size_is_resampled_from_the_next_larger_one(monkeypatch: pytest.MonkeyPatch) -> None:
+    """This costs half as much as resampling each one from the full photo."""
+    steps = []
 
-    def naive() -> None:
-        image = Image.open(io.BytesIO(data)).convert("RGB")
-        for side in sizes:
-            size = (side, side * 3 // 4)
-            save(image.resize(size, Image.Resampling.LANCZOS), "JPEG", quality=82)
+    def record(image: Image.Image, size: tuple[int, int], region: Any) -> Image.Image:
+        steps.append((image.width, size[0]))
+        return shrink(image, size, region)
 
-    def seconds(work: Any) -> float:
-        began = time.process_time()
-        work()
-        return time.process_time() - began
-
-    assert any(seconds(naive) / seconds(lambda: run(data, *sizes)) > 1.4 for _ in range(3))
+    monkeypatch.setattr(framing, "shrink", record)
+    run(save(noise(2000, 1500), "JPEG"), 1000, 640, 320, 160)
+    assert steps == [(1000, 1000), (1000, 640), (640, 320), (320, 160)]

@@ -1,4 +1,4 @@
-"""Detection judges every picture that a file can show: on HDR screens, on any background, later."""
+"""Detection checks every view of a file: HDR screens, backgrounds and later frames."""
 
 import io
 from collections.abc import Callable
@@ -140,10 +140,10 @@ HIDDEN: dict[str, tuple[Callable[[Image.Image], bytes], dict[str, Any], dict[str
 async def test_blocklist_finds_a_hidden_picture(where: str) -> None:
     hide, shown, options = HIDDEN[where]
     blocked = phash(portrait().convert("L"))
-    known = FakeBlocklist()
-    await known.put([listed_picture(None, blocked, label="spam", by=None, at=utc_now())])
+    blocklist = FakeBlocklist()
+    await blocklist.put([listed_picture(None, blocked, label="spam", by=None, at=utc_now())])
     photo = await Run(hide(portrait()), shown, **options).through()
-    assert await label_to_hold(photo, known) == "spam"
+    assert await label_to_hold(photo, blocklist) == "spam"
 
 
 @pytest.fixture
@@ -239,7 +239,7 @@ async def test_further_pictures_reach_no_rendition_and_only_previews_pass(
         assert np.abs(np.asarray(shown, int) - np.asarray(small(decoy()))).mean() < 4
 
 
-async def test_animation_keeps_no_colours_of_invisible_pixels() -> None:
+async def test_animation_erases_colours_of_invisible_pixels() -> None:
     first = small(portrait()).convert("RGBA")
     first.putalpha(Image.frombytes("L", first.size, b"\xff" * 64 + bytes(62 * 64) + b"\xff" * 64))
     second = first.transpose(Image.Transpose.FLIP_LEFT_RIGHT)

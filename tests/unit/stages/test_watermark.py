@@ -39,8 +39,8 @@ POSITIONS: tuple[Position, ...] = get_args(Position)
 SIZE = (640, 480)
 
 
-def marked(before: Image.Image, format_: str = "PNG", **options: Any) -> Image.Image:
-    """Return *before* marked; PNG, so that every changed pixel is the mark's."""
+def watermarked(before: Image.Image, format_: str = "PNG", **options: Any) -> Image.Image:
+    """Return *before* watermarked; as PNG, so that only the watermark changes pixels."""
     parameters = WatermarkParameters.model_validate({"renditions": ["x"], **options})
     output = watermark({"x": save(before, format_)}, parameters)
     (picture,) = output.pictures
@@ -51,8 +51,8 @@ def marked(before: Image.Image, format_: str = "PNG", **options: Any) -> Image.I
     return result
 
 
-def marks(before: Image.Image, **options: Any) -> dict[str, Any]:
-    """Return the facts of the mark."""
+def watermark_facts(before: Image.Image, **options: Any) -> dict[str, Any]:
+    """Return the facts of the watermark."""
     parameters = WatermarkParameters.model_validate({"renditions": ["x"], **options})
     found: dict[str, Any] = watermark({"x": save(before, "PNG")}, parameters).facts["marks"]["x"]
     return found
@@ -70,7 +70,7 @@ def changed(before: Image.Image, after: Image.Image) -> tuple[int, int, int, int
     return box
 
 
-GROUNDS = {
+BACKGROUNDS = {
     "black": Image.new("RGB", SIZE, "black"),
     "grey": Image.new("RGB", SIZE, (128, 128, 128)),
     "white": Image.new("RGB", SIZE, "white"),
@@ -91,8 +91,8 @@ def chequered(side: int) -> Image.Image:
 
 
 def noise() -> Image.Image:
-    chance = random.Random(5)  # noqa: S311  # the same noise each time
-    coarse = Image.frombytes("RGB", (160, 120), chance.randbytes(160 * 120 * 3))
+    rng = random.Random(5)  # noqa: S311  # the same noise each time
+    coarse = Image.frombytes("RGB", (160, 120), rng.randbytes(160 * 120 * 3))
     return coarse.resize(SIZE, Image.Resampling.BICUBIC)
 
 
@@ -101,8 +101,8 @@ def sample(path: Path) -> Image.Image:
     return open_upright(path.read_bytes(), 640)
 
 
-LEGIBLY: dict[str, Callable[[], Image.Image]] = {
-    **{name: ground.copy for name, ground in GROUNDS.items() if name != "busy"},
+SCENES: dict[str, Callable[[], Image.Image]] = {
+    **{name: background.copy for name, background in BACKGROUNDS.items() if name != "busy"},
     **{f"chequered {side}": partial(chequered, side) for side in (2, 8, 40)},
     "noise": noise,
     **{
@@ -113,14 +113,14 @@ LEGIBLY: dict[str, Callable[[], Image.Image]] = {
 }
 
 
-@pytest.mark.parametrize("ground", GROUNDS)
+@pytest.mark.parametrize("background", BACKGROUNDS)
 @pytest.mark.parametrize("position", POSITIONS)
 @pytest.mark.parametrize("image", [None, logo(), logo((0, 0, 0, 255))])
-def test_the_mark_is_visible_at_its_position(
-    ground: str, position: Position, image: str | None
+def test_watermark_is_visible_at_its_position(
+    background: str, position: Position, image: str | None
 ) -> None:
-    before = GROUNDS[ground]
-    after = marked(before, position=position, image=image)
+    before = BACKGROUNDS[background]
+    after = watermarked(before, position=position, image=image)
     left, top, right, bottom = changed(before, after)
     width, height, margin = right - left, bottom - top, round(0.02 * SIZE[1])
     assert 0.18 * SIZE[0] <= width <= 0.25 * SIZE[0] + 1
@@ -137,41 +137,41 @@ def test_the_mark_is_visible_at_its_position(
             assert margin <= total - end <= margin + slack
         else:
             assert abs((start + end) - total) <= 2 * slack
-    # It shows: somewhere under it the picture changes strongly, and often.
+    # It is visible: the pixels under it change strongly, and many do.
     luma = ImageChops.difference(before, after).convert("L").crop((left, top, right, bottom))
-    assert luma.getextrema()[1] >= 70  # type: ignore[operator]
+    assert luma.getextrema()[1] >= 70
     assert ImageStat.Stat(luma).mean[0] >= 6
 
 
-def test_in_a_jpeg_too_only_the_corner_changes() -> None:
-    before = GROUNDS["grey"]
-    after = marked(before, "JPEG", encoding={"quality": 95})
+def test_only_the_corner_of_a_jpeg_changes() -> None:
+    before = BACKGROUNDS["grey"]
+    after = watermarked(before, "JPEG", encoding={"quality": 95})
     difference = ImageChops.difference(before, after).convert("L")
-    assert difference.crop((480, 440, 640, 480)).getextrema()[1] > 50  # type: ignore[operator]
-    difference.paste(0, (464, 432, 640, 480))  # the mark and the JPEG blocks that it touches
-    assert difference.getextrema()[1] <= 2  # type: ignore[operator]
+    assert difference.crop((480, 440, 640, 480)).getextrema()[1] > 50
+    difference.paste(0, (464, 432, 640, 480))  # the watermark and the JPEG blocks that it touches
+    assert difference.getextrema()[1] <= 2
 
 
-@pytest.mark.parametrize("ground", ["black", "white"])
-def test_opacity_and_scale_change_the_mark(ground: str) -> None:
-    before = GROUNDS[ground]
+@pytest.mark.parametrize("background", ["black", "white"])
+def test_opacity_and_scale_change_the_watermark(background: str) -> None:
+    before = BACKGROUNDS[background]
 
     def strength(**options: Any) -> float:
         return ImageStat.Stat(
-            ImageChops.difference(before, marked(before, contrast=1, **options))
+            ImageChops.difference(before, watermarked(before, contrast=1, **options))
         ).sum[0]
 
     assert strength(opacity=0.2) < strength(opacity=0.6) < strength(opacity=1.0)
     assert strength(scale=0.1) < strength(scale=0.25) < strength(scale=0.8)
-    small, large = (changed(before, marked(before, scale=scale)) for scale in (0.1, 0.8))
+    small, large = (changed(before, watermarked(before, scale=scale)) for scale in (0.1, 0.8))
     assert large[2] - large[0] > 6 * (small[2] - small[0])
 
 
-def test_the_mark_grows_with_the_picture() -> None:
+def test_watermark_grows_with_the_picture() -> None:
     widths = []
     for width in (320, 640, 1280):
         before = Image.new("RGB", (width, width * 3 // 4), (90, 90, 90))
-        left, _, right, _ = changed(before, marked(before, contrast=1))
+        left, _, right, _ = changed(before, watermarked(before, contrast=1))
         widths.append(right - left)
     assert widths[1] == pytest.approx(2 * widths[0], abs=8)
     assert widths[2] == pytest.approx(4 * widths[0], abs=14)
@@ -181,29 +181,29 @@ def test_the_mark_grows_with_the_picture() -> None:
     "size", [(1, 1), (2, 2), (320, 3), (3, 320), (10_000, 2), (2, 3000), (16, 12), (640, 1)]
 )
 @pytest.mark.parametrize("image", [None, logo(), logo(size=(400, 7)), logo(size=(7, 400))])
-def test_it_fits_into_any_picture(size: tuple[int, int], image: str | None) -> None:
+def test_watermark_fits_into_any_picture(size: tuple[int, int], image: str | None) -> None:
     before = Image.new("RGB", size, (90, 90, 90))
     for position in ("bottom-right", "top-left", "centre"):
         for margin in (0, 0.25):
-            after = marked(before, image=image, position=position, margin=margin, scale=1)
+            after = watermarked(before, image=image, position=position, margin=margin, scale=1)
             assert after.size == size
 
 
-def test_transparency_stays_except_below_the_mark() -> None:
+def test_transparency_stays_outside_the_watermark() -> None:
     before = Image.new("RGBA", SIZE, (200, 30, 30, 0))
     before.paste((200, 30, 30, 255), (0, 0, 320, 480))
-    after = marked(before)
+    after = watermarked(before)
     assert after.mode == "RGBA"
     assert after.getpixel((10, 10)) == (200, 30, 30, 255)
-    assert after.getpixel((600, 10))[3] == 0  # type: ignore[index]
+    assert after.getpixel((600, 10))[3] == 0
     corner = after.getchannel("A").crop((480, 440, 640, 480))
-    assert corner.getextrema()[1] > 120  # type: ignore[operator]
+    assert corner.getextrema()[1] > 120
 
 
 @pytest.mark.parametrize(("background", "tone"), [("#000000", "light"), ("#ffffff", "dark")])
 def test_the_tone_follows_the_background_of_a_jpeg(background: str, tone: str) -> None:
     encoding = {"format": "jpeg", "background": background}
-    assert marks(Image.new("RGBA", SIZE), encoding=encoding)["tone"] == tone
+    assert watermark_facts(Image.new("RGBA", SIZE), encoding=encoding)["tone"] == tone
 
 
 def test_a_white_logo_stays_visible_in_a_jpeg() -> None:
@@ -213,16 +213,18 @@ def test_a_white_logo_stays_visible_in_a_jpeg() -> None:
     parameters = WatermarkParameters.model_validate({"renditions": ["x"], "encoding": encoding})
     (picture,) = watermark({"x": save(before, "PNG")}, parameters).pictures
     after = Image.open(io.BytesIO(picture.data)).convert("L")
-    assert after.getpixel((200, 150)) - after.getpixel((5, 5)) > 200  # type: ignore[operator]
+    assert after.getpixel((200, 150)) - after.getpixel((5, 5)) > 200
 
 
 def test_webp_stays_webp_and_bmp_becomes_jpeg() -> None:
-    assert marked(GROUNDS["grey"], "WEBP").format == "WEBP"
-    output = watermark({"x": save(GROUNDS["grey"], "BMP")}, WatermarkParameters(renditions=("x",)))
+    assert watermarked(BACKGROUNDS["grey"], "WEBP").format == "WEBP"
+    output = watermark(
+        {"x": save(BACKGROUNDS["grey"], "BMP")}, WatermarkParameters(renditions=("x",))
+    )
     assert output.pictures[0].format == "jpeg"
 
 
-def test_each_rendition_is_marked() -> None:
+def test_each_rendition_is_watermarked() -> None:
     parameters = WatermarkParameters()
     assert STAGE.reads(parameters) == ("2048", "1280")
     inputs = {
@@ -235,8 +237,8 @@ def test_each_rendition_is_marked() -> None:
     assert [p.width for p in output.pictures] == [200, 100]
 
 
-def test_the_same_input_gives_the_same_bytes_also_from_a_cold_cache() -> None:
-    inputs = {"x": save(GROUNDS["busy"], "JPEG")}
+def test_output_is_deterministic_with_a_cold_cache() -> None:
+    inputs = {"x": save(BACKGROUNDS["busy"], "JPEG")}
     parameters = WatermarkParameters(renditions=("x",))
     first = watermark(inputs, parameters)
     assert watermark(inputs, parameters) == first
@@ -254,17 +256,17 @@ def test_each_rendition_can_have_its_own_style() -> None:
         )
     )
     assert STAGE.reads(parameters) == ("a", "b", "c")
-    inputs = dict.fromkeys("abc", save(GROUNDS["grey"], "PNG"))
+    inputs = dict.fromkeys("abc", save(BACKGROUNDS["grey"], "PNG"))
     a, b, c = watermark(inputs, parameters).pictures
     assert (a.format, b.format, c.format) == ("png", "png", "webp")
-    boxes = [changed(GROUNDS["grey"], Image.open(io.BytesIO(p.data))) for p in (a, b)]
+    boxes = [changed(BACKGROUNDS["grey"], Image.open(io.BytesIO(p.data))) for p in (a, b)]
     assert boxes[0][0] > 400
     assert boxes[1][:2] < (20, 20)
     assert boxes[1][2] > 300
-    tiles = ImageChops.difference(GROUNDS["grey"], Image.open(io.BytesIO(c.data))).convert("L")
+    tiles = ImageChops.difference(BACKGROUNDS["grey"], Image.open(io.BytesIO(c.data))).convert("L")
     for x in range(0, 640, 320):
         for y in range(0, 480, 160):
-            assert tiles.crop((x, y, x + 320, y + 160)).getextrema()[1] > 50  # type: ignore[operator]
+            assert tiles.crop((x, y, x + 320, y + 160)).getextrema()[1] > 50
 
 
 def test_parameters_survive_storing() -> None:
@@ -283,7 +285,7 @@ def test_photos_in_flight_keep_the_parameters_of_version_1() -> None:
     }  # fmt: skip
     parameters = WatermarkParameters.model_validate(stored)
     assert parameters.encoding.quality == 30
-    inputs = {"x": save(GROUNDS["busy"], "JPEG")}
+    inputs = {"x": save(BACKGROUNDS["busy"], "JPEG")}
     coarse, usual = (
         watermark(inputs, p).pictures[0].data
         for p in (parameters, WatermarkParameters(renditions=("x",)))
@@ -294,31 +296,33 @@ def test_photos_in_flight_keep_the_parameters_of_version_1() -> None:
 def test_the_text_of_a_rendition_replaces_the_logo_and_vice_versa() -> None:
     red = logo((255, 0, 0, 255))
     parameters = WatermarkParameters(image=red, renditions=("a", OwnLook(name="b", text="Mine")))
-    assert [look.image for look in looks(parameters).values()] == [red, None]
+    assert [style.image for style in looks(parameters).values()] == [red, None]
     assert looks(parameters)["b"].text == "Mine"
     parameters = WatermarkParameters(text="Ours", renditions=("a", OwnLook(name="b", image=red)))
-    assert [look.image for look in looks(parameters).values()] == [None, red]
+    assert [style.image for style in looks(parameters).values()] == [None, red]
 
 
-def test_the_tone_follows_the_ground_below() -> None:
+def test_tone_follows_the_local_background() -> None:
     before = Image.new("RGB", SIZE, "black")
     before.paste("white", (320, 0, 640, 480))
     for position, tone in (("bottom-left", "light"), ("bottom-right", "dark")):
-        assert marks(before, position=position, contrast=1)["tone"] == tone
-    assert marks(before, position="bottom-left", tone="dark")["tone"] == "dark"
-    assert marks(before, image=logo((0, 0, 0, 255)), position="left")["tone"] == "light"
-    assert marks(before, image=logo((250, 20, 20, 255)), position="left")["tone"] == "own"
+        assert watermark_facts(before, position=position, contrast=1)["tone"] == tone
+    assert watermark_facts(before, position="bottom-left", tone="dark")["tone"] == "dark"
+    assert watermark_facts(before, image=logo((0, 0, 0, 255)), position="left")["tone"] == "light"
+    assert watermark_facts(before, image=logo((250, 20, 20, 255)), position="left")["tone"] == "own"
 
 
 def test_a_coloured_logo_keeps_its_colour() -> None:
-    after = marked(GROUNDS["grey"], image=logo((220, 20, 20, 255)), opacity=1, position="centre")
+    after = watermarked(
+        BACKGROUNDS["grey"], image=logo((220, 20, 20, 255)), opacity=1, position="centre"
+    )
     assert after.getpixel((320, 240)) == pytest.approx((220, 20, 20), abs=2)
 
 
 @pytest.mark.parametrize("page", ["white", "black"])
-def test_a_mark_on_transparent_ground_is_legible_on_any_page(page: str) -> None:
+def test_watermark_on_transparency_is_legible_on_any_page(page: str) -> None:
     shown = Image.new("RGBA", SIZE, page)
-    shown.alpha_composite(marked(Image.new("RGBA", SIZE)).convert("RGBA"))
+    shown.alpha_composite(watermarked(Image.new("RGBA", SIZE)).convert("RGBA"))
     darkest, lightest = shown.convert("L").getextrema()
     assert lightest - darkest > 100
 
@@ -326,57 +330,57 @@ def test_a_mark_on_transparent_ground_is_legible_on_any_page(page: str) -> None:
 def test_a_transparent_logo_is_made_opaque_first() -> None:
     for colour in ((220, 20, 20), (255, 255, 255)):
         found = [
-            marked(GROUNDS["grey"], image=logo((*colour, alpha)), opacity=0.5, contrast=1)
+            watermarked(BACKGROUNDS["grey"], image=logo((*colour, alpha)), opacity=0.5, contrast=1)
             for alpha in (255, 60)
         ]
         difference = ImageChops.difference(*found).convert("L").getextrema()
-        assert difference[1] <= 3  # type: ignore[operator]
+        assert difference[1] <= 3
 
 
-def test_empty_edges_of_a_logo_are_cut_off() -> None:
+def test_empty_edges_of_a_logo_are_cropped() -> None:
     image = Image.new("RGBA", (400, 300), (0, 0, 0, 0))
     image.paste((220, 20, 20, 255), (50, 200, 110, 230))
     padded = base64.b64encode(save(image, "PNG")).decode()
     tight = base64.b64encode(save(image.crop((50, 200, 110, 230)), "PNG")).decode()
-    before = GROUNDS["grey"]
-    assert changed(before, marked(before, image=padded)) == changed(
-        before, marked(before, image=tight)
+    before = BACKGROUNDS["grey"]
+    assert changed(before, watermarked(before, image=padded)) == changed(
+        before, watermarked(before, image=tight)
     )
 
 
 def test_a_tall_logo_has_the_width_of_its_scale() -> None:
-    before = GROUNDS["grey"]
+    before = BACKGROUNDS["grey"]
     tall = logo((220, 20, 20, 255), (30, 180))
-    left, _, right, _ = changed(before, marked(before, image=tall, scale=0.1, contrast=1))
+    left, _, right, _ = changed(before, watermarked(before, image=tall, scale=0.1, contrast=1))
     assert 0.07 * SIZE[0] <= right - left <= 0.1 * SIZE[0]
 
 
-@pytest.mark.parametrize("ground", LEGIBLY)
+@pytest.mark.parametrize("background", SCENES)
 @pytest.mark.parametrize("options", [{}, {"opacity": 0.3}, {"image": logo()}, {"scale": 0.6}])
-def test_it_is_legible_on_every_ground(ground: str, options: dict[str, Any]) -> None:
-    found = marks(LEGIBLY[ground](), **options)
+def test_watermark_is_legible_on_every_background(background: str, options: dict[str, Any]) -> None:
+    found = watermark_facts(SCENES[background](), **options)
     assert found["contrast"] >= LEGIBLE
     assert 0.3 <= found["opacity"] <= 1
 
 
-@pytest.mark.parametrize("ground", LEGIBLY)
-def test_the_opacity_is_raised_only_as_far_as_needed(ground: str) -> None:
-    wanted = marks(LEGIBLY[ground](), opacity=0.2, contrast=2)
-    more = marks(LEGIBLY[ground](), opacity=0.2, contrast=4)
+@pytest.mark.parametrize("background", SCENES)
+def test_the_opacity_is_raised_only_as_far_as_needed(background: str) -> None:
+    wanted = watermark_facts(SCENES[background](), opacity=0.2, contrast=2)
+    more = watermark_facts(SCENES[background](), opacity=0.2, contrast=4)
     assert 2 <= wanted["contrast"] <= 4.5
     assert wanted["opacity"] < more["opacity"]
-    untouched = marks(LEGIBLY[ground](), opacity=0.2, contrast=1)
+    untouched = watermark_facts(SCENES[background](), opacity=0.2, contrast=1)
     assert untouched["opacity"] == 0.2
 
 
 def test_the_reported_contrast_matches_the_wcag_formula() -> None:
-    """Measured again on an even ground, with nothing but WCAG's formula."""
+    """Measure again on a flat background, with only WCAG's formula."""
     for value in (0, 60, 128, 200, 255):
         before = Image.new("RGB", SIZE, (value, value, value))
-        found = marks(before, image=logo(size=(60, 40)), contrast=1, opacity=0.5)
-        ground = value / 255
-        ink = ground * 0.5 + 0.5 * (found["tone"] == "light")
-        light, dark = sorted((_luminance(ground), _luminance(ink)), reverse=True)
+        found = watermark_facts(before, image=logo(size=(60, 40)), contrast=1, opacity=0.5)
+        background = value / 255
+        ink = background * 0.5 + 0.5 * (found["tone"] == "light")
+        light, dark = sorted((_luminance(background), _luminance(ink)), reverse=True)
         assert found["contrast"] == pytest.approx((light + 0.05) / (dark + 0.05), rel=0.06)
 
 
@@ -385,16 +389,16 @@ def _luminance(value: float) -> float:
 
 
 def test_the_reported_box_is_where_the_picture_changes() -> None:
-    before = GROUNDS["grey"]
-    found = marks(before, position="top")["box"]
-    left, top, right, bottom = changed(before, marked(before, position="top"))
+    before = BACKGROUNDS["grey"]
+    found = watermark_facts(before, position="top")["box"]
+    left, top, right, bottom = changed(before, watermarked(before, position="top"))
     x, y, width, height = (share * side for share, side in zip(found, 2 * SIZE, strict=True))
     slack = 8
     assert x - 1 <= left <= x + slack
     assert y - 1 <= top <= y + slack
     assert x + width - slack <= right <= x + width + 1
     assert y + height - slack <= bottom <= y + height + 1
-    assert marks(before, tile=True)["box"] == [0, 0, 1, 1]
+    assert watermark_facts(before, tile=True)["box"] == [0, 0, 1, 1]
 
 
 @pytest.mark.parametrize("size", [(1, 1), (3, 2000), (2000, 3), (40, 30), (641, 479)])
@@ -403,19 +407,19 @@ def test_tiles_fit_into_any_picture(size: tuple[int, int], mode: str) -> None:
     before = Image.new(mode, size, (90, 90, 90, 200)[: len(mode)])
     for angle in (-45, 0, 30, 90):
         tile = Tile(angle=angle, gap=0.05)
-        assert marked(before, tile=tile, scale=0.2).size == size
+        assert watermarked(before, tile=tile, scale=0.2).size == size
 
 
 @pytest.mark.parametrize("image", [None, logo(size=(200, 20))])
 @pytest.mark.parametrize("angle", [30, 90])
-def test_a_pattern_on_a_panorama_has_a_complete_mark(angle: float, image: str | None) -> None:
+def test_tiled_panorama_has_a_complete_watermark(angle: float, image: str | None) -> None:
     size = (3000, 200)
-    look = WatermarkStyle(text="PROOF", image=image, tile=Tile(angle=angle))
-    shape, _ = arrange(size, look)
-    assert 0.9 * size[1] < shape.size[1] <= size[1] + 2, "but for rounding"
+    style = WatermarkStyle(text="PROOF", image=image, tile=Tile(angle=angle))
+    shape, _ = arrange(size, style)
+    assert 0.9 * size[1] < shape.size[1] <= size[1] + 2, "up to rounding"
 
 
-def test_unmarked_pictures_can_be_withheld() -> None:
+def test_pictures_without_watermark_can_be_withheld() -> None:
     earlier = ("original", "2048", "1280", "640")
     assert STAGE.withholds(WatermarkParameters(), earlier) == ()
     assert STAGE.withholds(WatermarkParameters(unmarked="withheld"), earlier) == earlier
@@ -465,8 +469,8 @@ def test_wrong_parameters_are_refused(wrong: dict[str, Any]) -> None:
 
 @pytest.mark.parametrize("space", ["\u00a0", "\u2009", "\u3000"])
 def test_every_kind_of_space_separates_words(space: str) -> None:
-    parted = marks(GROUNDS["grey"], text=f"写真{space}工房")["box"]
-    together = marks(GROUNDS["grey"], text="写真工房")["box"]
+    parted = watermark_facts(BACKGROUNDS["grey"], text=f"写真{space}工房")["box"]
+    together = watermark_facts(BACKGROUNDS["grey"], text="写真工房")["box"]
     assert parted[3] < together[3], "longer, and so less high"
 
 
@@ -499,7 +503,7 @@ def test_twelve_megapixels_are_not_handled_pixel_by_pixel() -> None:
         watermark({"x": data}, WatermarkParameters(renditions=("x",)))
 
 
-def test_a_marked_original_keeps_no_more_metadata_than_a_rendition() -> None:
+def test_watermarked_original_keeps_only_rendition_metadata() -> None:
     photo = (SAMPLES / "coffee-gps.jpg").read_bytes()
     assert "captured_at" in read_metadata(photo).fields
     parameters = WatermarkParameters(renditions=("original",))

@@ -108,7 +108,7 @@ def uploads() -> Iterator[Path]:
             yield path
 
 
-async def test_two_other_validators_accept_the_renditions_of_every_sample(
+async def test_independent_validators_accept_all_signed_samples(
     files: Files, certificate: Certificate
 ) -> None:
     roots, judged = files.root.read_text(), 0
@@ -135,7 +135,7 @@ async def test_two_other_validators_accept_the_renditions_of_every_sample(
     assert judged >= 60
 
 
-async def test_the_same_photo_gives_the_same_bytes_in_one_process_or_several(
+async def test_fused_and_separate_stages_give_the_same_bytes(
     certificate: Certificate,
 ) -> None:
     data = (SAMPLES / "coffee-gps.jpg").read_bytes()
@@ -148,7 +148,7 @@ async def test_the_same_photo_gives_the_same_bytes_in_one_process_or_several(
     ]
 
 
-async def test_nothing_private_of_the_upload_or_its_manifest_is_in_a_signed_file(
+async def test_signed_files_contain_no_private_data(
     files: Files, certificate: Certificate, tmp_path: Path
 ) -> None:
     camera = make_certificate(tmp_path / "camera", "SECRETOWNER")
@@ -172,9 +172,7 @@ async def test_nothing_private_of_the_upload_or_its_manifest_is_in_a_signed_file
     assert signed.parent == "dropped"
 
 
-async def test_the_manifest_lists_what_was_done_to_the_photo(
-    files: Files, certificate: Certificate
-) -> None:
+async def test_manifest_lists_the_edits(files: Files, certificate: Certificate) -> None:
     data = (SAMPLES / "dandelion-16mp.jpg").read_bytes()
     photo, made = await make(data, certificate)
     roots = files.root.read_text()
@@ -191,7 +189,7 @@ async def test_the_manifest_lists_what_was_done_to_the_photo(
     assert actions("320-watermarked") == ["opened", "resized.proportional", "addedText"]
 
 
-async def test_the_preset_says_where_manifests_go(certificate: Certificate) -> None:
+async def test_preset_chooses_embedded_or_sidecar(certificate: Certificate) -> None:
     photo, _ = await make((SAMPLES / "dandelion-16mp.jpg").read_bytes(), certificate)
     kinds = {r.name: r.credentials and r.credentials.kind for r in photo.renditions}
     assert kinds == {
@@ -205,7 +203,7 @@ async def test_the_preset_says_where_manifests_go(certificate: Certificate) -> N
     }
 
 
-async def test_the_label_of_an_ai_picture_is_kept_and_signed(
+async def test_ai_label_is_kept_and_signed(
     files: Files, certificate: Certificate, tmp_path: Path
 ) -> None:
     generator = make_certificate(tmp_path, "Example Diffusion")
@@ -223,9 +221,7 @@ async def test_the_label_of_an_ai_picture_is_kept_and_signed(
         assert upload["digital_source_type"] == f"{SOURCE_TYPES}trainedAlgorithmicMedia"
 
 
-def test_manifests_say_what_the_conformance_programme_requires(
-    files: Files, certificate: Certificate
-) -> None:
+def test_manifests_meet_conformance_requirements(files: Files, certificate: Certificate) -> None:
     """Additional Conformance Requirements, version 0.2, for C2PA 2.4."""
     photo, roots = (SAMPLES / "cat-small.jpg").read_bytes(), files.root.read_text()
     edits = ["c2pa.cropped", "c2pa.resized.proportional", "c2pa.addedText", "c2pa.converted"]
@@ -238,11 +234,11 @@ def test_manifests_say_what_the_conformance_programme_requires(
     assert with_type == ["c2pa.cropped", "c2pa.addedText"]
     # The upload of a signed rendition: its edits say nothing about the photo itself.
     assert read_labels(signed.store).source_type is None
-    saved_anew = judge(sign(photo, certificate, [], embed=True).data, "image/jpeg", roots)
-    assert saved_anew.assertion("c2pa.actions")["allActionsIncluded"] is True
+    reencoded = judge(sign(photo, certificate, [], embed=True).data, "image/jpeg", roots)
+    assert reencoded.assertion("c2pa.actions")["allActionsIncluded"] is True
 
 
-def test_the_label_of_an_ai_picture_survives_a_second_upload(certificate: Certificate) -> None:
+def test_ai_label_survives_a_second_upload(certificate: Certificate) -> None:
     photo = (SAMPLES / "cat-small.jpg").read_bytes()
     ai = "trainedAlgorithmicMedia"
     signed = sign(photo, certificate, ["c2pa.cropped"], source_type=ai, embed=False)

@@ -1,4 +1,4 @@
-"""The certificate that signs renditions: which ones are refused, and with which words."""
+"""Loading the signing certificate: supported keys, and the reasons for refusals."""
 
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -28,7 +28,7 @@ from support.validators import judge
     ],
     ids=["P-256", "P-384", "P-521", "Ed25519"],
 )
-def test_every_kind_of_key_signs_the_same_bytes_each_time(key: Any, tmp_path: Path) -> None:
+def test_every_key_type_signs_deterministically(key: Any, tmp_path: Path) -> None:
     files = make_certificate(tmp_path, key=key)
     certificate = read_certificate(files.chain, files.key)
     data = (SAMPLES / "cat-small.jpg").read_bytes()
@@ -48,7 +48,7 @@ def test_unusable_certificates_are_refused_with_the_reason(tmp_path: Path) -> No
         (good.chain, other.key, "no certificate for PHOTO_C2PA_KEY_FILE"),
         (expired.chain, expired.key, "the certificate expired on"),
         (server.chain, server.key, "is not for signing"),
-        (with_rsa.chain, with_rsa.key, "must be an elliptic one"),
+        (with_rsa.chain, with_rsa.key, "must be an elliptic-curve key"),
         (good.key, good.key, "contains no certificate in PEM"),
         (good.chain, good.chain, "contains no private key in PEM"),
         (tmp_path / "missing", good.key, "PHOTO_C2PA_CHAIN_FILE: cannot read"),
@@ -57,7 +57,7 @@ def test_unusable_certificates_are_refused_with_the_reason(tmp_path: Path) -> No
             open_signer(chain, key)
 
 
-def test_a_warning_comes_30_days_before_the_end(tmp_path: Path) -> None:
+def test_warns_30_days_before_expiry(tmp_path: Path) -> None:
     for days, warnings in ((29, 1), (31, 0)):
         files = make_certificate(tmp_path / str(days), days=days)
         with structlog.testing.capture_logs() as logs:
@@ -67,7 +67,7 @@ def test_a_warning_comes_30_days_before_the_end(tmp_path: Path) -> None:
         assert abs(signer.expires - datetime.now(UTC) - timedelta(days=days)) < timedelta(minutes=5)
 
 
-def test_both_settings_or_none(tmp_path: Path) -> None:
+def test_chain_and_key_must_be_set_together(tmp_path: Path) -> None:
     files = make_certificate(tmp_path)
     assert read_settings(files.environment).signing.c2pa_key_file == files.key
     assert open_signer(None, None) is None
@@ -76,7 +76,7 @@ def test_both_settings_or_none(tmp_path: Path) -> None:
             read_settings({name: files.environment[name]})
 
 
-def test_a_text_editor_may_have_saved_the_files(tmp_path: Path) -> None:
+def test_pem_files_may_be_utf16_with_crlf(tmp_path: Path) -> None:
     files = make_certificate(tmp_path)
     signer = read_certificate(files.chain, files.key)
     for path in (files.chain, files.key):

@@ -1,4 +1,4 @@
-"""What the manifest of an upload says is read offline, and never stops the photo."""
+"""The manifest of an upload is read offline, and never fails the photo."""
 
 import io
 import json
@@ -57,7 +57,7 @@ def found(data: bytes) -> dict[str, Any]:
     return facts
 
 
-def test_most_photos_have_none_and_do_not_load_the_library(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_photo_without_manifest_does_not_load_the_library(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("photo_pipeline.imaging.metadata.manifests.read_credentials", None)
     assert found(picture()) == {"state": "none"}
 
@@ -144,7 +144,7 @@ def test_damaged_and_huge_manifests_are_unreadable(
     never.set()
 
 
-def test_without_the_library_the_label_of_an_ai_picture_is_read_all_the_same(
+def test_ai_label_is_read_without_the_library(
     camera: Files, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     data = sign_upload(picture(), "image/jpeg", camera, created("trainedAlgorithmicMedia"))
@@ -172,7 +172,7 @@ def test_a_reservation_in_the_manifest_reaches_the_renditions(camera: Files, pre
         }
 
 
-def test_the_newest_manifest_that_speaks_of_data_mining_decides() -> None:
+def test_newest_data_mining_assertion_wins() -> None:
     def manifest(assertion: Any) -> bytes:
         return superbox(b"c2ma", "one", cbor_box("cawg.training-mining", assertion))
 
@@ -190,12 +190,12 @@ def test_the_newest_manifest_that_speaks_of_data_mining_decides() -> None:
         assert read_labels(store) == Labels(None, expected)
 
 
-def test_nothing_that_an_upload_names_is_fetched(camera: Files) -> None:
-    asked: list[Any] = []
+def test_remote_manifest_is_not_fetched(camera: Files) -> None:
+    connections: list[Any] = []
 
     class Counting(HTTPServer):
         def process_request(self, request: Any, client_address: Any) -> None:
-            asked.append(client_address)
+            connections.append(client_address)
             self.shutdown_request(request)
 
     with Counting(("127.0.0.1", 0), BaseHTTPRequestHandler) as server:
@@ -220,10 +220,10 @@ def test_nothing_that_an_upload_names_is_fetched(camera: Files) -> None:
         assert url.encode() in out.getvalue()
         assert found(out.getvalue()) == {"state": "remote"}
         server.shutdown()
-    assert asked == []
+    assert connections == []
 
 
-def test_a_manifest_made_to_be_slow_is_cut_off() -> None:
+def test_oversized_manifest_is_read_only_up_to_the_limits() -> None:
     many = cbor.encode([0] * 1_000_000)
     assertion = superbox(b"cbor", "c2pa.actions", box(b"cbor", many))
     for store in (
