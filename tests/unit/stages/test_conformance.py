@@ -27,7 +27,8 @@ IMPURE = {
     "structlog", "subprocess", "tempfile", "threading", "time", "urllib",
 }  # fmt: skip
 OURS = tuple(
-    f"photo_pipeline.{name}" for name in ("detectors", "domain", "errors", "imaging", "transforms")
+    f"photo_pipeline.{name}"
+    for name in ("detectors", "domain", "errors", "imaging", "moved_names", "transforms")
 )
 
 
