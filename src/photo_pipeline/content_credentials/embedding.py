@@ -1,7 +1,6 @@
 """Insert and remove the manifest store of a JPEG, PNG or WebP (C2PA 2.2, annex A).
 
-``removed`` undoes ``inserted`` byte for byte, so a stage gets the same input whether or not the
-rendition was signed.
+``removed`` undoes ``inserted`` byte for byte, so signing does not change a later stage's input.
 """
 
 import struct

@@ -68,8 +68,7 @@ def cbor_box(label: str, value: Any) -> bytes:
 def read_contents(data: bytes) -> Iterator[Content]:
     """Yield every box with content in the manifest store *data*, which is not trusted.
 
-    The salt of a superbox is a box of the type ``salt``. Raises ValueError if a box is invalid, or
-    beyond a limit.
+    A superbox's salt is a box of type ``salt``. Raises ValueError for invalid or oversized boxes.
     """
     if len(data) > MAX_STORE_BYTES:
         raise ValueError(f"more than {MAX_STORE_BYTES} bytes")

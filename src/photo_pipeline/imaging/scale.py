@@ -51,8 +51,7 @@ def shrink(
 
     Returns *image* itself if there is nothing to do. *by* may also be BILINEAR or BICUBIC, which
     are softer: some models were trained with such pictures. Colours are premultiplied with alpha,
-    so that the hidden colour of transparent pixels does not bleed into their neighbours. Raises
-    MemoryError.
+    so that transparent pixels do not bleed into their neighbours. Raises MemoryError.
     """
     left, top, right, bottom = region or (0, 0, *image.size)
     if (right - left, bottom - top) == size and left == int(left) and top == int(top):

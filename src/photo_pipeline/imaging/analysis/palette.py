@@ -38,8 +38,7 @@ class Colour(NamedTuple):
 def dominant_colours(image: Image.Image, visible: Image.Image | None, count: int) -> list[Colour]:
     """Return at most *count* colours of an RGB picture, the most frequent first.
 
-    Only pixels in the mask *visible* count (0 or 255, of the same size), or all if it is None. The
-    shares add up to 1.
+    Counts only pixels in the mask *visible* (0 or 255, same size), if given. Shares add up to 1.
     """
     pixels = to_lab(_pixels(image, visible))
     clusters: list[Lab] = []

@@ -55,8 +55,7 @@ def metric() -> Metric:
 
     For a small difference d in levels (red, green, blue), the square of CIEDE2000 is about d S d,
     with a symmetric matrix S. Returned is its Cholesky factor L, where S = L Lᵀ: so the length of
-    the vector d L is the CIEDE2000 to some percent. Cells are numbered by red, then green, then
-    blue.
+    the vector d L is the CIEDE2000 to a few percent. Cells are in red, green, blue order.
     """
     steps = (np.arange(CELLS) + 0.5) * 256 / CELLS
     cells = np.stack(np.meshgrid(steps, steps, steps, indexing="ij"), -1).reshape(-1, 3)

@@ -27,8 +27,8 @@ from photo_pipeline.imaging.scale import shrink
 WHOLE: Final[Box] = (0.0, 0.0, 1.0, 1.0)
 SHAPE_TOLERANCE: Final = 0.02  # of the aspect ratio, in addition to rounding to whole pixels
 MIN_BAND_HEIGHT: Final = 2.5
-"""Pixels of the rendition in a band, in the exact comparison: with fewer, the colour error of
-JPEG is too large."""
+"""Minimum band height in pixels for the exact comparison; below it, JPEG's colour error
+dominates."""
 MAX_REDUCTION: Final = 8
 """A JPEG can be decoded at 1/8 of its size, but not at less."""
 KEY_COLOUR: Final = "#ff00ff"

@@ -28,8 +28,7 @@ BAND_HEIGHT: Final = 1 / 256
 """Height of a band as a share of a large photo's height, but MCU / 2 pixels at least: its mean
 includes half as much above and below."""
 REDUCING_GAP: Final = 2.0
-"""Pillow averages whole pixels first, down to this multiple of the final size: a third of the
-time."""
+"""Pillow first averages whole pixels, down to this multiple of the final size: 3 times faster."""
 
 Box = tuple[float, float, float, float]
 """Left, top, right and bottom in pixels."""

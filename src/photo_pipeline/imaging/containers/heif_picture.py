@@ -41,9 +41,8 @@ ORIENTATIONS: Final = {
 class HeifPicture:
     """The main picture: its stored size, its crop, and the rotation applied after cropping.
 
-    ``crop`` is left, top, right and bottom; ``orientation`` is an EXIF value derived from the
-    container, and overrides ``exif``. ``colour`` is its primaries and transfer (ITU-T H.273), both
-    2 if the file has none.
+    ``crop`` is left, top, right and bottom; ``orientation`` is the container's, as an EXIF value,
+    and overrides ``exif``. ``colour`` is primaries and transfer (H.273), 2 if unspecified.
     """
 
     size: tuple[int, int]

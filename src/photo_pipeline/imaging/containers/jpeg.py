@@ -42,8 +42,7 @@ def jpeg_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
     """Yield the blocks of a JPEG.
 
     *every_byte* includes those between and after the scans. Otherwise reading stops at the first
-    scan and checks only the last bytes for trailing data: enough to find metadata, but not to prove
-    that there is none.
+    scan and checks only the file's end: that finds metadata, but cannot prove its absence.
     """
     extended: list[bytes] = []
     boxes: list[tuple[int, int, bytes]] = []

@@ -23,9 +23,8 @@ _MARKER: Final = re.compile(rb"\xff[\x02-\xcf\xd8-\xfe]")  # neither a restart n
 class Segments(NamedTuple):
     """The structure of a JPEG, up to its end or to the first damage.
 
-    ``found`` has the marker of each segment, and the start and end of its payload; ``restarts``
-    the offsets of all restart markers; ``end`` is the offset where reading stopped, None at
-    damage.
+    ``found`` has the marker of each segment, and the start and end of its payload; ``restarts`` the
+    offsets of all restart markers; ``end`` where reading stopped, None at damage.
     """
 
     found: list[tuple[int, int, int]]
@@ -52,9 +51,8 @@ def segments_of_changed(
 ) -> Segments | None:
     """Return ``segments(data)``, but read only the rows that differ from *original*.
 
-    Both have a restart marker before each row but the first; *rows* are the offsets of the rows
-    in *original*, *changed* the numbers of those that differ. Returns None if any other bytes of
-    the scan differ.
+    Both have a restart marker before each row but the first; *rows* are the offsets of the rows in
+    *original*, *changed* the numbers of those that differ. Returns None if other scan bytes differ.
     """
     global _latest  # noqa: PLW0603
     found, _, start = head(data)

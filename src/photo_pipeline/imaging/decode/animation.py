@@ -51,8 +51,7 @@ class Frames:
 def frame_count(data: bytes) -> int:
     """Return the number of frames that are played: 1 for a still picture.
 
-    The pages of a TIFF and the pictures of a HEIC do not count. Raises the errors of
-    ``open_upright``.
+    TIFF pages and HEIC pictures do not count. Raises the errors of ``open_upright``.
     """
     source = reopened(data)
     with only_our_errors():

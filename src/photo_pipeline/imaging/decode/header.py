@@ -72,9 +72,8 @@ REASONS: Final = (
 def only_our_errors() -> Iterator[None]:
     """Turn all errors of Pillow into UnreadableImageError.
 
-    There are three exceptions: Pillow's own pixel limit becomes TooManyPixelsError. MemoryError
-    passes, and ImportError of a library that is not installed, because they say nothing about the
-    image.
+    Exceptions: Pillow's own pixel limit becomes TooManyPixelsError. MemoryError passes, and
+    ImportError of a missing library, because they say nothing about the image.
     """
     try:
         yield

@@ -80,14 +80,10 @@ def hdr_light(profile: bytes) -> tuple[Sequence[float], Vector] | None:
             at = [profile.index(name + b"XYZ", 132) for name in (b"r", b"g", b"b")]
             offsets = [int.from_bytes(profile[tag + 4 : tag + 8], "big") for tag in at]
             red, green, blue = (
-                int.from_bytes(profile[offset + 12 : offset + 16], "big") / 65536
-                for offset in offsets
+                int.from_bytes(profile[start + 12 : start + 16], "big") / 65536 for start in offsets
             )
-            return [_nits(transfer, value / 255) / WHITE for value in range(256)], (
-                red,
-                green,
-                blue,
-            )
+            curve = [_nits(transfer, value / 255) / WHITE for value in range(256)]
+            return curve, (red, green, blue)
     return None
 
 

@@ -9,8 +9,7 @@ from typing import IO, Any, Final
 from photo_pipeline.errors import UnreadableImageError
 
 MAX_READS: Final = 100_000
-"""A PNG of 100 MB has about 12,000 chunks, more than any other format has parts. A read takes 1 to
-3 microseconds."""
+"""A 100 MB PNG has about 12,000 chunks, the most of any format. A read takes 1 to 3 µs."""
 
 
 class LimitedReads:

@@ -122,8 +122,7 @@ def displayed_size(data: bytes) -> tuple[int, int]:
 def _check_memory(size: tuple[int, int]) -> None:
     """Raise MemoryError if there is too little memory to decode *size* pixels.
 
-    Needed because the libraries for WebP, AVIF and progressive JPEG report a failed allocation as
-    damaged data.
+    The WebP, AVIF and progressive JPEG decoders report a failed allocation as damaged data.
     """
     bytes(size[0] * size[1] * DECODING_BYTES_PER_PIXEL)  # takes address space, but no memory
 

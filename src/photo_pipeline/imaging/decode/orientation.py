@@ -21,9 +21,8 @@ SIDEWAYS: Final = frozenset({5, 6, 7, 8})
 def orientation(image: Image.Image) -> int:
     """Return the EXIF orientation, 1 to 8, of an image that is not decoded yet.
 
-    EXIF overrides XMP. A missing or invalid value counts as 1, because a wrong tag is no reason to
-    refuse a photo. Reads headers only. Source: CIPA DC-008 (Exif 3.0), tag 274; PNG third edition,
-    11.3.3.
+    EXIF overrides XMP. A missing or invalid value counts as 1: a wrong tag must not fail a photo.
+    Reads headers only. Source: CIPA DC-008 (Exif 3.0), tag 274; PNG third edition, 11.3.3.
     """
     value: object = UPRIGHT
     with suppress(Exception):  # the parser may raise anything on damaged EXIF

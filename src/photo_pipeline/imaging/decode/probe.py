@@ -48,10 +48,9 @@ class Probe:
 def probe(source: BinaryIO, max_pixels: int) -> Probe:
     """Read the header of an image, but no pixels.
 
-    *source* must be seekable. It is read from the start; its position afterwards is undefined. No
-    library that decodes pictures sees the file. Raises EmptyFileError, UnsupportedFormatError (not
-    an allowed format), UnreadableImageError (damaged header) and TooManyPixelsError (more than
-    *max_pixels*).
+    *source* must be seekable. It is read from the start, and left at any position. No decoder sees
+    the file. Raises EmptyFileError, UnsupportedFormatError (not an allowed format),
+    UnreadableImageError (damaged header) and TooManyPixelsError (more than *max_pixels*).
     """
     name, image = read_header(source, max_pixels, READERS, max_bytes=HEAD_BYTES)
     turn = orientation(image)

@@ -5,8 +5,7 @@ But it does so only at the end marker. Without one, it waits for more data unles
 pixel. So the marker is removed before decoding, which costs nothing and is enough for nearly all
 photos (``hold_back_end``).
 
-The others are decoded with different bytes appended. If all results are the same, no pixel was
-missing (``is_whole``).
+The others are decoded with different bytes appended; equal results mean whole (``is_whole``).
 
 Arithmetic coding allows neither: its decoder cannot wait, and encoders drop zeros at the end. Such
 a file counts as whole if it has its end marker.

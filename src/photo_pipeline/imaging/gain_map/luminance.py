@@ -5,6 +5,7 @@ from typing import Final
 import numpy as np
 from PIL import Image
 
+from photo_pipeline.imaging.cielab import LINEAR
 from photo_pipeline.imaging.gain_map.metadata import Gain, GainMapMetadata
 from photo_pipeline.imaging.gain_map.picture import GainMap
 from photo_pipeline.imaging.scale import BILINEAR, shrink
@@ -13,26 +14,18 @@ OFFSET: Final = 1 / 64
 """Added to both luminances, so that noise in the blacks produces no gain."""
 MIN_GAIN: Final = 0.25
 """Stops above white from which highlights are worth a gain map."""
-LINEAR_LIMIT: Final = 0.04045
-"""Up to this value, the sRGB curve is linear."""
 LUMINANCE: Final = (0.2126, 0.7152, 0.0722)
 """The luminance weights of red, green and blue in sRGB (IEC 61966-2-1)."""
 
 
 def from_luminance(light: Image.Image, picture: Image.Image) -> GainMap | None:
-    """Return the gain map from *picture* (RGB) to the luminance *light* (F, 1 for white).
-
-    Returns None if the gain is negligible.
-    """
-    values = np.arange(256) / 255
-    linear = np.where(values <= LINEAR_LIMIT, values / 12.92, ((values + 0.055) / 1.055) ** 2.4)
+    """Return the gain from *picture* (RGB) to *light* (F, 1 for white); None if negligible."""
     small = np.asarray(shrink(picture, light.size, by=BILINEAR))
-    shown = linear[small] @ np.array(LUMINANCE)
+    shown = LINEAR[small] @ np.array(LUMINANCE)
     stops = np.log2((np.asarray(light, np.float64) + OFFSET) / (shown + OFFSET))
     peak = round(float(stops.max()), 2)
     if peak < MIN_GAIN:
         return None
     metadata = GainMapMetadata.checked((0, peak), [Gain(0, peak, 1, OFFSET, OFFSET)])
-    return GainMap(
-        Image.fromarray((255 * stops / peak).clip(0, 255).round().astype(np.uint8)), metadata
-    )
+    levels = (255 * stops / peak).clip(0, 255).round().astype(np.uint8)
+    return GainMap(Image.fromarray(levels), metadata)

@@ -37,8 +37,7 @@ def on_ground(
 ) -> tuple[Image.Image, ...]:
     """Return each of *images*, frames of one size, centred in a picture of *size*.
 
-    The padding has the most frequent edge colour of *photo*: resampling blends the edges of a
-    smaller copy.
+    The padding is the most frequent edge colour of *photo*; smaller copies have blended edges.
     """
     right, bottom = photo.size
     sides = (0, 0, right, 1), (0, bottom - 1, right, bottom), (0, 0, 1, bottom)

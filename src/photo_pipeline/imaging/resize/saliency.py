@@ -29,9 +29,8 @@ def saliency(image: Image.Image) -> Map:
 
     The map has at most 64 x 64 values, whose sum is 1. It is the minimum barrier distance (Zhang et
     al., "Minimum barrier salient object detection at 80 FPS", ICCV 2015): the smallest colour range
-    along a path to the edge of the picture. The background reaches the edge with hardly any
-    difference, an object in front of it does not. Colourful parts count more, and transparent ones
-    not at all.
+    along a path to the edge of the picture. It is small for the background, large for objects.
+    Colourful parts count more, and transparent ones not at all.
     """
     small = image.resize(fit(image.size, SIDE), Image.Resampling.BOX, reducing_gap=2.0)
     shown = np.ones(small.size[::-1])

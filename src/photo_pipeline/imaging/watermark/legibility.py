@@ -23,8 +23,7 @@ SURROUNDINGS: Final = 1.0
 texture hides a watermark like a flat background of a more similar luminance."""
 MAX_MEASURED: Final = 16_384
 """Pixels of a watermark and its surroundings to measure, in half a millisecond. Larger ones are
-sampled at every third, fifth, … pixel. The step is odd, because an even one could hit only one side
-of a fine pattern."""
+sampled with an odd step, because an even one could hit only one side of a fine pattern."""
 GLANCE: Final = 4  # by how much to reduce a picture before taking its mean
 SOLID: Final = 192  # lowest alpha of the watermark's pixels
 CLEAR: Final = 16  # highest alpha of the surroundings' pixels
@@ -92,9 +91,8 @@ def contrasts(marked: Image.Image, where: Zones) -> NDArray[np.float64]:
     """Return the contrast ratio, 1 to 21, of each watermark pixel to its surroundings.
 
     *marked* is the finished picture inside the watermark's box. The ratio is that of WCAG 2.2, from
-    relative luminances: (lighter + 0.05) / (darker + 0.05). The surroundings are the mean of the
-    pixel's cell, moved towards the watermark by ``SURROUNDINGS`` standard deviations, but not past
-    it.
+    relative luminances: (lighter + 0.05) / (darker + 0.05). The surroundings are the cell's mean,
+    moved towards the watermark by ``SURROUNDINGS`` standard deviations, but not past it.
     """
     pixels = np.asarray(on_background(marked, PAPER)).reshape(-1, 3)
     shown = luminance(pixels.take(where.core, 0)).astype(np.float64)
@@ -109,10 +107,7 @@ def contrasts(marked: Image.Image, where: Zones) -> NDArray[np.float64]:
         shown > near, np.minimum(near + spread, shown), np.maximum(near - spread, shown)
     )
     flare = FLARE * _SCALE
-    ratios: NDArray[np.float64] = (np.maximum(shown, near) + flare) / (
-        np.minimum(shown, near) + flare
-    )
-    return ratios
+    return np.asarray((np.maximum(shown, near) + flare) / (np.minimum(shown, near) + flare))
 
 
 def legible(ratios: NDArray[np.float64]) -> float:

@@ -1,7 +1,6 @@
 """Draw a line of text with the fonts of the package.
 
-Each character is drawn with the first font that has it. ``fonts/README.md`` lists the
-characters of each.
+Each character uses the first font that has it; ``fonts/README.md`` lists their coverage.
 """
 
 import io

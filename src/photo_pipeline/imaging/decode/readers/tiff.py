@@ -68,9 +68,8 @@ def _why_unsupported(tags: Mapping[int, Any]) -> str:
 def open_tiff(source: IO[bytes]) -> TiffImageFile:
     """Open a TIFF, and correct its byte order: libtiff returns values in that of the machine.
 
-    Some programs write a preview before the picture; it is skipped. Raises UnsupportedFormatError
-    if the first page is the preview of a picture in a structure of its own, as in the raw files of
-    most cameras.
+    Leading previews are skipped. Raises UnsupportedFormatError if the first page is the preview of
+    a picture in a SubIFD, as in most camera raw files.
     """
     image = Tiff(source)
     if is_reduced(image.tag_v2) and SUBIFD in image.tag_v2:
