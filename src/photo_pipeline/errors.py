@@ -1,7 +1,7 @@
 """Every error that the package raises on purpose.
 
-The class says what follows from an error: its HTTP status, and whether a retry may succeed.
-The first line of a docstring is shown to users and in the API documentation.
+The class determines its HTTP status, and whether a retry may succeed. The first line of a docstring
+is shown to users and in the API documentation.
 """
 
 import re
@@ -37,7 +37,7 @@ class PhotoPipelineError(Exception):
     def __init_subclass__(
         cls, *, code: str | None = None, http_status: int | None = None, own_code: bool = True
     ) -> None:
-        """Set ``code`` and ``http_status`` from the class line; *code* defaults to the name."""
+        """Set ``code`` and ``http_status`` from class keywords; *code* defaults to the name."""
         if code is None and own_code and cls.__module__ == __name__:
             name = cls.__name__.removesuffix("Error")
             code = re.sub(r"(?<=[a-z])(?=[A-Z])", "_", name).lower()
@@ -58,7 +58,7 @@ class PhotoPipelineError(Exception):
 
 
 class ConsumerStuckError(PhotoPipelineError):
-    """A consumer receives nothing although messages wait, so the process ends."""
+    """A consumer receives nothing although messages are waiting, so the process exits."""
 
 
 class RetryableError(PhotoPipelineError, own_code=False):
@@ -66,14 +66,14 @@ class RetryableError(PhotoPipelineError, own_code=False):
 
     retryable = True
     http_status = 503
-    retry_after_s: int = 5  # how long a restart of RabbitMQ or MongoDB takes, about
-    wait_s: float = 0.0  # how long a subscriber waits at least before its next attempt
+    retry_after_s: int = 5  # roughly one restart of RabbitMQ or MongoDB
+    wait_s: float = 0.0  # minimum delay before a subscriber's next attempt
 
 
 class StoreUnavailableError(RetryableError):
-    """The database does not answer.
+    """The database is unavailable.
 
-    ``in_doubt`` says that MongoDB may have executed the operation, or may still execute it.
+    ``in_doubt`` means that MongoDB may have executed the operation, or may still execute it.
     """
 
     def __init__(self, *args: object, in_doubt: bool = True) -> None:
@@ -94,11 +94,11 @@ class RequestInProgressError(RetryableError, http_status=409):
 
 
 class UploadInProgressError(RetryableError, http_status=409):
-    """Another upload at this address is still in progress."""
+    """Another upload to this URL is still in progress."""
 
 
 class DailyLimitError(RetryableError, http_status=429):
-    """The key has uploaded as many photos today as it may.
+    """The key has reached its daily upload limit.
 
     ``retry_after_s`` is the time until the next day.
     """
@@ -115,7 +115,7 @@ class DetectionUnavailableError(RetryableError):
 
 
 class BrokerUnavailableError(RetryableError):
-    """RabbitMQ does not answer."""
+    """RabbitMQ is unavailable."""
 
 
 class DecoderCrashedError(RetryableError):
@@ -149,11 +149,11 @@ class WebhookGoneError(WebhookFailedError):
 
 
 class WebhookTimeoutError(WebhookFailedError, own_code=False):
-    """The webhook's receiver did not answer in time."""
+    """The webhook's receiver did not respond in time."""
 
 
 class TrialUnansweredError(RetryableError):
-    """No worker has answered the dry run of the dead letter in time."""
+    """No worker responded to the dry run of the dead letter in time."""
 
 
 class UnexpectedError(RetryableError, code="unexpected_error", http_status=500):
@@ -176,13 +176,13 @@ class BlurUnavailableError(UnexpectedError):
 
 
 class BlobUnavailableError(RetryableError, code="storage_unavailable"):
-    """The photo storage or the archive does not answer."""
+    """The photo storage or the archive is unavailable."""
 
 
 class StorageDownError(BlobUnavailableError, own_code=False):
-    """The photo storage or the archive does not answer, or refuses all requests.
+    """The photo storage or the archive is unreachable, or refuses all requests.
 
-    Unlike other errors of a storage it never concerns a single photo.
+    Unlike other storage errors, it never concerns a single photo.
     """
 
 
@@ -195,7 +195,7 @@ class StorageFullError(BlobUnavailableError):
 class StorageReserveError(StorageFullError, own_code=False):
     """The photo storage has no room for uploads, because the rest is reserved for renditions.
 
-    Unlike those of other storage errors, its message is for everybody.
+    Unlike other storage errors, its message is safe to show to clients.
     """
 
     def __init__(self, free_bytes: int, needed_bytes: int) -> None:
@@ -206,7 +206,7 @@ class StorageReserveError(StorageFullError, own_code=False):
 
 
 class WrongStorageError(BlobUnavailableError, own_code=False):
-    """This process has another photo storage or archive than the database belongs to."""
+    """This process uses a photo storage or archive that does not belong to the database."""
 
     retry_after_s = 60  # an operator has to correct a setting or mount a volume
 
@@ -254,11 +254,11 @@ class WithheldError(PermanentError, http_status=403):
 
 
 class InvalidSignatureError(PermanentError, http_status=403):
-    """The picture needs a signed address, as the status document has it."""
+    """The picture needs a signed URL, which the status document provides."""
 
 
 class SignatureExpiredError(PermanentError, http_status=403):
-    """The signed address has expired; the status document has a new one."""
+    """The signed URL has expired; the status document has a new one."""
 
 
 class HeldError(PermanentError, http_status=403):
@@ -310,15 +310,15 @@ class UnknownPhotoError(PermanentError, http_status=404):
 
 
 class UnknownUploadAddressError(PermanentError, http_status=404):
-    """There is no such upload address."""
+    """There is no such upload URL."""
 
 
 class UploadAddressUsedError(PermanentError, http_status=409):
-    """A photo was already uploaded at this address."""
+    """A photo was already uploaded to this URL."""
 
 
 class UploadAddressExpiredError(PermanentError, http_status=410):
-    """The upload address has expired."""
+    """The upload URL has expired."""
 
 
 class UnknownDownloadError(PermanentError, http_status=404):
@@ -342,11 +342,11 @@ class UnknownJobError(PermanentError, http_status=404):
 
 
 class UnknownPictureError(PermanentError, http_status=404):
-    """There is no known picture with this id."""
+    """There is no blocklist entry with this id."""
 
 
 class KnownPicturesFullError(PermanentError, http_status=409):
-    """The list of known pictures is full."""
+    """The blocklist is full."""
 
 
 class JobEndedError(PermanentError, http_status=409):
@@ -412,7 +412,7 @@ class RangeNotSatisfiableError(BadInputError, http_status=416):
 
 
 class StalledUploadError(BadInputError, http_status=408):
-    """The upload stopped before its end."""
+    """The upload stalled before it was complete."""
 
 
 class BodyTooLargeError(BadInputError, http_status=413):
@@ -465,7 +465,7 @@ def reading_setting(name: str) -> Iterator[None]:
 
 
 class EmbeddedServerError(SetupError):
-    """A private server is missing or did not start."""
+    """An embedded server is missing or did not start."""
 
 
 def error_class(code: str) -> type[PhotoPipelineError] | None:

@@ -1,7 +1,7 @@
 """Find and load all stages and subscribers: the built-in ones, and those of installed packages.
 
-A package offers them as entry points, in a group with the name of the built-in ones' package. The
-entry point has the name of the stage or subscriber, and its module.
+A package declares them as entry points in the group STAGES or SUBSCRIBERS. An entry point maps the
+name of the stage or subscriber to its module.
 """
 
 import re
@@ -58,9 +58,9 @@ def load(group: str, name: str, read: Callable[[ModuleType], T]) -> T:
 
 @cache
 def _packaged() -> Mapping[str, Mapping[str, EntryPoint]]:
-    """Return the entry points by group and name; raise SetupError if a name is not possible.
+    """Return the entry points by group and name; raise SetupError if a name is invalid or taken.
 
-    Takes some 30 ms, because it looks at every installed package.
+    Takes about 30 ms, because it scans every installed package.
     """
     found: dict[str, dict[str, EntryPoint]] = {group: {} for group in _BUILT_IN}
     owners = dict.fromkeys((*_RESERVED, *pipeline.PIPELINE, *pipeline.SUBSCRIBERS), "the pipeline")

@@ -19,7 +19,7 @@ _REQUEST_BUCKETS = (0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 
 _LAG_BUCKETS = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10)
 
 LAG_INTERVAL_S: Final = 0.1
-"""How often to measure the lag of the event loop: costs some 0.03 % of a core, and misses no delay
+"""How often to measure the lag of the event loop: costs about 0.03 % of a core, and misses no delay
 that lasts longer."""
 
 
@@ -57,7 +57,7 @@ class Metrics:
         )
         self.stage_paused = gauge(
             "photo_stage_paused",
-            "1 while an operator pauses the stage, else 0.",
+            "1 while the stage is paused by an operator, else 0.",
             ["stage"],
         )
         self.broker_connected = gauge(

@@ -24,7 +24,7 @@ log = structlog.get_logger()
 
 
 async def begin_run(photo: Photo, photos: Photos, publisher: Publisher) -> None:
-    """Publish that a run of *photo* begins, and flush its outbox, unless the photo is to wait.
+    """Publish that a run of *photo* begins, and flush its outbox, except for background uploads.
 
     Raises BrokerUnavailableError or StoreUnavailableError; the outbox then stays pending.
     """
@@ -49,9 +49,9 @@ async def dispatch(photo: Photo, photos: Photos, publisher: Publisher) -> None:
 
 
 async def start_background(photo: Photo, photos: Photos, publisher: Publisher) -> bool:
-    """Start a photo that has waited until no other did; return whether it still waited.
+    """Start a background upload; return whether it was still waiting.
 
-    From the first effect on, the outbox chore of ``reconcile`` finishes what a crash interrupts.
+    After the first write, the outbox task of ``reconcile`` finishes what a crash interrupts.
     Raises BrokerUnavailableError or StoreUnavailableError.
     """
     await publish_verdicts(photo, publisher)  # the start replaces what the outbox holds
@@ -119,10 +119,7 @@ def is_running(photo: Photo) -> bool:
 
 
 async def publish_verdicts(photo: Photo, publisher: Publisher) -> None:
-    """Publish the pending verdicts on a photo, and leave them in the outbox.
-
-    Raises BrokerUnavailableError.
-    """
+    """Publish pending verdicts without clearing the outbox; may raise BrokerUnavailableError."""
     since = photo.owed_since
     events = verdict_events(photo, publisher.public_url)
     pending = [event for event in events if since and event.at >= since]

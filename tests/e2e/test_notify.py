@@ -124,7 +124,7 @@ async def test_a_broken_url_does_not_repeat_calls_to_the_other(
     body, headers = await _dead(watcher)
     assert OutcomeEvent.decode(body) == event
     assert headers["x-error-code"] == "webhook_failed"
-    assert headers["x-error-message"] == f"{receiver.url} answered 503: out of order"
+    assert headers["x-error-message"] == f"{receiver.url} returned 503: out of order"
     assert headers["x-attempt"] == ATTEMPTS
     assert headers["traceparent"] == TRACE
     assert len(receiver.to("/broken")) == ATTEMPTS

@@ -141,7 +141,7 @@ async def test_dry_run_returns_the_response_of_a_worker(dead: Dead) -> None:
 
 
 async def test_dry_run_without_a_response_times_out(dead: Dead) -> None:
-    with pytest.raises(TrialUnansweredError, match="no worker for stage first answered"):
+    with pytest.raises(TrialUnansweredError, match="no worker for stage first responded"):
         await ask_worker(dead.url, dead.names, _dry_run(0.3), Trace(TRACE))
     await dead.channel.queue_delete(dead.names.stage_queue("first"))
     with pytest.raises(TrialUnansweredError, match="no worker is running for stage"):

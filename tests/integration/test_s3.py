@@ -301,7 +301,7 @@ def test_url_overrides_the_variables(
     url: str, more: dict[str, str], address: str, region: str
 ) -> None:
     found = S3Folder.find(S3Url.parse(url), CREDENTIALS | more)
-    assert (found.address, found.region) == (address, region)
+    assert (found.bucket_url, found.region) == (address, region)
 
 
 @pytest.mark.parametrize(
@@ -317,7 +317,7 @@ def test_an_endpoint_is_signed_as_browsers_send_it(typed: str, sent: str) -> Non
         S3Url.parse("s3://photos"), CREDENTIALS | {"AWS_ENDPOINT_URL": typed}
     )
     in_url = S3Folder.find(S3Url.parse(f"s3://photos?endpoint={typed}"), CREDENTIALS)
-    assert in_variable.address == in_url.address == f"{sent}/photos"
+    assert in_variable.bucket_url == in_url.bucket_url == f"{sent}/photos"
 
 
 async def test_urls_are_signed_as_the_client_signs_them() -> None:

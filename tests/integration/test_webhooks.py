@@ -160,7 +160,7 @@ async def test_any_other_status_is_retryable_and_quoted_briefly(
     with pytest.raises(WebhookFailedError) as caught:
         await send(outside.url, b"{}", HEADERS)
     assert caught.value.retryable is (status != 410)  # which means: stop calling
-    assert str(caught.value).startswith(f"{outside.url} answered {status}: no such")
+    assert str(caught.value).startswith(f"{outside.url} returned {status}: no such")
     assert len(str(caught.value)) < 300
     assert str(caught.value).isprintable()
 
@@ -262,7 +262,7 @@ async def test_proxies_of_the_environment_are_ignored(
 async def test_a_slow_receiver_hits_the_time_limit(outside: Receiver) -> None:
     async with open_sender(OUTSIDE_ALLOWED, timeout_s=0.3) as send:
         started = time.monotonic()
-        with pytest.raises(WebhookFailedError, match="no answer in time"):
+        with pytest.raises(WebhookFailedError, match="no response in time"):
             await send(f"{outside.url}/slow", b"{}", HEADERS)
         assert 0.25 < time.monotonic() - started < 5
 
@@ -301,7 +301,7 @@ async def test_no_connection_stays_open_to_a_receiver_that_does_not_read() -> No
         writer.transport.pause_reading()
 
     async with talking(talk) as port, open_sender(OUTSIDE_ALLOWED, timeout_s=0.3) as send:
-        with pytest.raises(WebhookFailedError, match="no answer in time"):
+        with pytest.raises(WebhookFailedError, match="no response in time"):
             await send(f"http://{OUTSIDE}:{port}/", b" " * 20_000_000, HEADERS)
 
         async def closed() -> bool:
@@ -322,7 +322,7 @@ async def test_an_endless_response_is_judged_by_its_status() -> None:
     async with talking(talk) as port, open_sender(OUTSIDE_ALLOWED, timeout_s=0.5) as send:
         url = f"http://{OUTSIDE}:{port}/"
         assert await send(url, b"{}", HEADERS) == 200
-        with pytest.raises(WebhookFailedError, match="answered 500"):
+        with pytest.raises(WebhookFailedError, match="returned 500"):
             await send(url, b"{}", HEADERS)
 
 

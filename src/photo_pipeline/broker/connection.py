@@ -2,8 +2,8 @@
 
 aio-pika's robust connection restores only what it remembers. That is not enough after RabbitMQ has
 lost its data or cancelled a consumer, and a half-restored connection looks healthy. Here every new
-connection declares the topology and consumes anew. When it or its channel ends, both are thrown
-away.
+connection declares the topology and consumes again. When it or its channel ends, both are
+discarded.
 """
 
 import asyncio
@@ -73,9 +73,9 @@ class _Connection(aio_pika.Connection):
 
 
 async def connect(url: str, timeout_s: float = 5.0) -> AbstractConnection:
-    """Return a connection, not kept up, to any host of *url*.
+    """Return a connection to any host of *url*; it does not reconnect.
 
-    Each host has *timeout_s* to answer. Raises BrokerUnavailableError if none does.
+    Each host has *timeout_s* to respond. Raises BrokerUnavailableError if none does.
     """
     hosts = list(each_host(latest(url)))
     random.shuffle(hosts)
@@ -96,7 +96,7 @@ OnUp = Callable[["Link", AbstractChannel], Awaitable[None]]
 
 
 class Link:
-    """A connection that is kept up, with one channel.
+    """A connection that reconnects by itself, with one channel.
 
     With *confirms* it has another one, for messages that may be lost.
     """

@@ -22,7 +22,7 @@ CANCEL_TIMEOUT_S: Final = 2.0  # while disconnected, a cancel waits for the reco
 PAUSE_AFTER_S: Final = 5.0  # after a restart of RabbitMQ the publisher is back within about 1 s
 
 Writable = Callable[[float], Awaitable[None]]
-"""Wait until RabbitMQ accepts messages; raise BrokerUnavailableError after so many seconds."""
+"""Wait until RabbitMQ accepts messages; raise BrokerUnavailableError after the timeout."""
 
 Usable = Callable[[], Awaitable[None]]
 """Raise a RetryableError if something else that every delivery needs is unusable."""
@@ -110,9 +110,9 @@ class Consumer:
     async def pause_while_blocked(self, writable: Writable, link: Link) -> Never:
         """Stop consuming while the queue is paused, or no delivery could be handled.
 
-        The second is so while RabbitMQ accepts no messages, as under a memory or disk alarm: photos
-        could not be forwarded. Their messages would be requeued and redelivered at once. Up to
-        RabbitMQ 4.2, an alarm of some hours would use up their delivery limit.
+        The latter applies while RabbitMQ accepts no messages, as under a memory or disk alarm:
+        photos could not be forwarded. Their messages would be requeued and redelivered at once. Up
+        to RabbitMQ 4.2, an alarm of some hours would use up their delivery limit.
         """
         while True:
             await asyncio.sleep(CHECK_INTERVAL_S)

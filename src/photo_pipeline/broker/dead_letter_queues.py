@@ -14,8 +14,8 @@ from photo_pipeline.domain.dead_letters.case_file import case_id
 log = structlog.get_logger()
 
 MAX_MESSAGES: Final = 5000
-"""How many messages of a queue are searched: about as many as a waiting user has patience for.
-Messages behind them stay in the queue, and are found once those in front have gone."""
+"""How many messages of a queue are searched: more would keep the user waiting too long.
+Messages behind them stay in the queue, and are found once those in front are removed."""
 
 TIMEOUT_S: Final = 15.0  # for a search; RabbitMQ then requeues what it has received
 
@@ -32,7 +32,7 @@ class DeadLetterQueues:
     async def remove_dead_messages(self, key: str, ids: Collection[str]) -> int:
         """Remove the dead letters *ids* from the queue of *key*; return how many were found.
 
-        Only these are acknowledged. RabbitMQ puts all others back in their places when the channel
+        Only these are acknowledged. RabbitMQ requeues all others in order when the channel
         closes. Raises BrokerUnavailableError.
         """
         async with self._lock:

@@ -1,4 +1,4 @@
-"""Request a dry run from a worker and wait for its answer."""
+"""Request a dry run from a worker and wait for its response."""
 
 import asyncio
 from typing import Final
@@ -14,29 +14,28 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.errors import MalformedMessageError, TrialUnansweredError
 
-_MAX_ANSWERS: Final = 1  # further ones are ignored
+_MAX_RESPONSES: Final = 1  # further ones are ignored
 
 
 async def ask_worker(
     url: str, names: Names, message: DryRunMessage, trace: Trace
 ) -> DryRunResponse:
-    """Send *message* to a worker of its stage and return the answer.
+    """Send *message* to a worker of its stage and return the response.
 
-    Opens a connection for each call, because the queue for the answer must die with it; people
-    seldom request dry runs. Raises BrokerUnavailableError, or TrialUnansweredError if no answer
-    arrives in time.
+    Opens a connection for each call, because the reply queue must be deleted with it; dry runs are
+    rare. Raises BrokerUnavailableError, or TrialUnansweredError if no response arrives in time.
     """
     with amqp_errors():
         async with await connect(url) as connection:
             channel = await connection.channel(on_return_raises=True)
-            answers: asyncio.Queue[bytes] = asyncio.Queue(_MAX_ANSWERS)
+            responses: asyncio.Queue[bytes] = asyncio.Queue(_MAX_RESPONSES)
 
-            async def on_answer(answer: AbstractIncomingMessage) -> None:
-                if not answers.full():
-                    answers.put_nowait(answer.body)
+            async def on_response(response: AbstractIncomingMessage) -> None:
+                if not responses.full():
+                    responses.put_nowait(response.body)
 
             replies = await channel.declare_queue(exclusive=True, auto_delete=True)
-            await replies.consume(on_answer, no_ack=True)
+            await replies.consume(on_response, no_ack=True)
             request = as_message(
                 message.encode(),
                 photo_id=message.photo_id,
@@ -51,16 +50,16 @@ async def ask_worker(
                     f"no worker is running for stage {message.stage}"
                 ) from error
             limit_s = (message.answer_before - utc_now()).total_seconds()
-            return await _first(answers, message.stage, limit_s)
+            return await _first(responses, message.stage, limit_s)
 
 
-async def _first(answers: asyncio.Queue[bytes], stage: str, limit_s: float) -> DryRunResponse:
+async def _first(responses: asyncio.Queue[bytes], stage: str, limit_s: float) -> DryRunResponse:
     try:
         async with asyncio.timeout(limit_s):
-            return DryRunResponse.decode(await answers.get())
+            return DryRunResponse.decode(await responses.get())
     except TimeoutError:
         raise TrialUnansweredError(
-            f"no worker for stage {stage} answered within {limit_s:.0f} s"
+            f"no worker for stage {stage} responded within {limit_s:.0f} s"
         ) from None
     except MalformedMessageError as error:
-        raise TrialUnansweredError(f"invalid answer from a worker for stage {stage}") from error
+        raise TrialUnansweredError(f"invalid response from a worker for stage {stage}") from error

@@ -1,4 +1,4 @@
-"""Try what roles do with RabbitMQ at their start, without declaring anything new."""
+"""Check that roles could start on RabbitMQ, without declaring anything new."""
 
 from dataclasses import dataclass, replace
 from uuid import uuid4

@@ -1,8 +1,8 @@
 """Decide when the changes of photos are published as status hints.
 
 A hint costs its process, RabbitMQ and the API about a tenth of the CPU time that a photo without
-pictures takes. So the ends of photos, for which clients wait, are told at once, and busy processes
-let other changes share a hint.
+pictures takes. So final events, which clients wait for, are published at once, and other changes
+are batched.
 """
 
 import asyncio
@@ -29,10 +29,7 @@ class StatusHints:
         self._publishing: set[asyncio.Task[None]] = set()
 
     def add(self, *events: StatusEvent, trace: Trace) -> None:
-        """Publish *events* at once, or with others PROGRESS_INTERVAL_S after the last hint.
-
-        Does not wait for it.
-        """
+        """Schedule *events*: at once, or batched PROGRESS_INTERVAL_S after the last hint."""
         self._waiting += ((event, trace) for event in events)
         loop = asyncio.get_running_loop()
         due = self._published_at + PROGRESS_INTERVAL_S

@@ -6,7 +6,7 @@ RabbitMQ 3.10 and 4.x, because no default that differs is left in place:
 * The delivery limit is explicit.
 * Dead-lettering is at-least-once, with ``reject-publish``. Without that RabbitMQ silently falls
   back to at-most-once.
-* No dead-letter route leads in a circle.
+* No dead-letter route forms a cycle.
 """
 
 import asyncio
@@ -38,8 +38,8 @@ over, which knows no such queues."""
 RECEIVER_EXPIRES_S: Final = 7 * 86_400.0  # long after the last event has left an unused queue
 
 SIZE_WAITS_S: Final = 2.0
-"""How long a client waits for a picture in another size; then its request is forgotten."""
-_MAX_SIZES: Final = 1000  # requests that wait; the oldest ones make room
+"""How long a client waits for an on-demand size; then the request expires."""
+_MAX_SIZES: Final = 1000  # requests that wait; the oldest are dropped
 
 _DECLARE_TIMEOUT_S: Final = 20.0  # a loaded RabbitMQ takes seconds for the first quorum queue
 
@@ -62,7 +62,7 @@ _SIZES_ARGUMENTS: Final[Mapping[str, Any]] = {
 _MAX_RECEIVER_BYTES: Final = 100  # names of queues and routing keys have at most 255 bytes
 
 SIZES: Final = "photos.sizes"
-"""Routing key of requests for pictures in other sizes."""
+"""Routing key of requests for on-demand sizes."""
 
 Kind = Literal["direct", "fanout", "topic"]
 
@@ -165,7 +165,7 @@ class Names:
 
     @property
     def sizes(self) -> str:
-        """Queue of requests for pictures in other sizes."""
+        """Queue of requests for on-demand sizes."""
         return f"{self.prefix}{SIZES}"
 
     def dead_queue(self, key: str) -> str:
@@ -264,7 +264,7 @@ async def declare(channel: AbstractChannel, topology: Topology) -> None:
     """Declare *topology*; what exists already stays as it is.
 
     If an existing queue has other arguments, RabbitMQ closes the channel (406). When two processes
-    declare the same new quorum queue at once, RabbitMQ 3.10 may answer with an internal error; the
+    declare the same new quorum queue at once, RabbitMQ 3.10 may respond with an internal error; the
     caller then reconnects and tries again.
     """
     async with asyncio.timeout(_DECLARE_TIMEOUT_S):

@@ -28,7 +28,7 @@ OBSERVATIONS: Final = 3
 and the arrival of a delivery, or between a restart of RabbitMQ and the election of a leader."""
 
 MAX_REBUILDS: Final = 5
-"""After so many new connections without a single delivery, another one will not help. A new
+"""After this many reconnects without a single delivery, another one will not help. A new
 process may: the orchestrator starts it when this one ends."""
 
 MAX_IDLE_S: Final = 300.0
@@ -54,7 +54,7 @@ class ConsumerState:
 
 @dataclass(frozen=True, slots=True)
 class Observation:
-    """Both views at one moment; *counted* is None if RabbitMQ did not answer."""
+    """Both sides' state at one moment; *counted* is None if RabbitMQ did not respond."""
 
     own: ConsumerState
     counted: QueueCount | None
@@ -67,7 +67,7 @@ def diagnosis(observations: Sequence[Observation]) -> str | None:
         return None
     counts = [seen.counted for seen in recent if seen.counted is not None]
     if not counts:
-        return "RabbitMQ does not answer on this channel"
+        return "RabbitMQ does not respond on this channel"
     if len(counts) < OBSERVATIONS or recent[0].own.arrived != recent[-1].own.arrived:
         return None
     if all(count.ready for count in counts) and all(seen.own.free for seen in recent):

@@ -28,7 +28,7 @@ class Headers(BaseModel):
 
     traceparent: _Trace
     tracestate: str | None = Field(
-        None, description="The trace in the tracing systems of others, passed on from the upload."
+        None, description="Vendor-specific trace data, propagated from the upload."
     )
 
     def encode(self) -> dict[str, Any]:
@@ -40,7 +40,7 @@ class StatusHeaders(Headers):
     """Headers of a status hint."""
 
     others: tuple[str, ...] | None = Field(
-        None, alias=ROUTING_KEYS, description="The ids of other photos that it tells of."
+        None, alias=ROUTING_KEYS, description="The ids of the other photos in the hint."
     )
 
 

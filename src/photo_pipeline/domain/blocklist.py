@@ -1,4 +1,4 @@
-"""Pictures that are to stay out, and how a photo is recognized as one of them."""
+"""The blocklist: its entries, and how photos are matched against them."""
 
 from collections.abc import Iterator
 from datetime import datetime
@@ -14,7 +14,7 @@ from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
 MAX_LABEL: Final = 100  # a word, or the name of a list
 
 MAX_KNOWN: Final = 1_000_000
-"""With so many, each photo is compared with some 1300 of them, which takes 11 ms."""
+"""At this size, each photo is compared with about 1300 entries, which takes 11 ms."""
 
 
 def _one_line(text: Any) -> Any:
@@ -22,17 +22,17 @@ def _one_line(text: Any) -> Any:
 
 
 Label = Annotated[str, Field(min_length=1, max_length=MAX_LABEL), BeforeValidator(_one_line)]
-"""The label of a known picture; people read it as the reason of a verdict."""
+"""The label of a blocklist entry, shown as the reason of a verdict."""
 
 
 BLOCK_BITS: Final = 16
 """If at most 6 bits of two hashes differ, one of the 4 blocks differs in at most one bit. So a
-photo is compared with one of 1000 known pictures; with the bands of ``search.py`` it would be 14 of
+photo is compared with one of 1000 entries; with the bands of ``search/terms.py`` it would be 14 of
 1000, and lists are long."""
 
 
 class Kind(StrEnum):
-    """By what a photo is recognized."""
+    """The kind of hash that matches a photo."""
 
     PHASH64 = "phash64"  #: it looks the same
     SHA256 = "sha256"  #: it is the same file
@@ -55,7 +55,7 @@ class Likeness(NamedTuple):
 
     @property
     def is_distinct(self) -> bool:
-        """Whether few other pictures have a similar hash; those of blank pictures all are."""
+        """Whether few other pictures have a similar hash; blank pictures all have similar ones."""
         return self.hash is None or bool(bands(self.hash))
 
     @property
@@ -65,7 +65,7 @@ class Likeness(NamedTuple):
 
     @property
     def similar_keys(self) -> tuple[str, ...]:
-        """Of these keys, all likenesses of the same picture have at least one."""
+        """The keys to look up: every likeness of the same picture has at least one."""
         flips = (0, *(1 << bit for bit in range(BLOCK_BITS)))
         similar = (_key(n, block ^ flip) for n, block in self._blocks() for flip in flips)
         return (*filter(None, [self.sha256]), *similar)
@@ -77,10 +77,7 @@ class Likeness(NamedTuple):
                 yield number, bits >> number * BLOCK_BITS & (1 << BLOCK_BITS) - 1
 
     def distance(self, other: "Likeness") -> int | None:
-        """Return in how many bits *other* differs, or None if it is another picture.
-
-        The same file has the distance -1.
-        """
+        """Return the Hamming distance to *other*: -1 for the same file, None if it is unlike."""
         if self.sha256 is not None and self.sha256 == other.sha256:
             return -1
         if self.hash is None or other.hash is None:
@@ -100,11 +97,11 @@ def _key(number: int, block: int) -> str:
 
 
 class BlocklistEntry(BaseModel):
-    """A picture that is to stay out.
+    """A blocked picture.
 
-    That of a rejected photo has the photo's id, so that a withdrawn rejection finds it. Any other
-    has its hashes as the id, so that adding it again only changes it. ``sort_key`` orders the list;
-    it grows, because MongoDB would take three times as long to index random ones.
+    The entry of a rejected photo uses the photo's id, so that undoing the rejection finds it. Other
+    entries use their hashes as the id, so that adding one again updates it. ``sort_key`` orders the
+    list; it is monotonic, because MongoDB takes three times as long to index random keys.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True)
@@ -120,12 +117,12 @@ class BlocklistEntry(BaseModel):
 
     @property
     def likeness(self) -> Likeness:
-        """By what photos are compared with it."""
+        """The hashes that photos are compared with."""
         return Likeness(self.sha256, self.hash)
 
 
 def blocklist_entry(photo: Photo, *, label: str, by: str | None, at: datetime) -> BlocklistEntry:
-    """Return the entry that keeps the picture of *photo* out."""
+    """Return the entry that blocks the picture of *photo*."""
     sha256, hash_ = Likeness.of(photo)
     return BlocklistEntry(
         id=photo.id, label=label, sha256=sha256, hash=hash_, photo_id=photo.id, by=by, at=at
@@ -136,7 +133,7 @@ def listed_picture(
     sha256: str | None, hash_: str | None, *, label: str, by: str | None, at: datetime
 ) -> BlocklistEntry:
     """Return the entry for a picture of which at least one hash is known."""
-    # Different for one hash and for both, so that no list takes a hash from another one's entry.
+    # Different for one hash and for both, so that one list cannot overwrite a hash of another.
     id_ = f"{hash_}-{sha256[:16]}" if hash_ and sha256 else hash_ or sha256 or ""
     return BlocklistEntry(id=id_, label=label, sha256=sha256, hash=hash_, by=by, at=at)
 

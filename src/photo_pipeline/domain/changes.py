@@ -44,7 +44,7 @@ from photo_pipeline.domain.status import (
 )
 
 EDITABLE: Final = (ALT_TEXT, HEADLINE, CAPTION, KEYWORDS)
-"""Texts that a photo has from its file, until somebody edits them."""
+"""Text fields that come from the photo's file and can be edited."""
 
 _VERDICT_EVENT: Final[Mapping[Verdict, EventType]] = {
     Verdict.APPROVED: EventType.PHOTO_APPROVED,
@@ -136,9 +136,8 @@ def stage_done(
     """Record the results of a stage, and that the photo now waits for *next_stage*.
 
     Detection also updates *moderation*, the verdict so far, and is legal only while the photo has
-    that verdict. *moves*: the photo is an animation. *blocklist_label* is the label of a picture
-    that is to stay out. *alt_text* is that of the photo, which the one in its file does not
-    replace.
+    that verdict. *moves*: the photo is an animation. *blocklist_label* is the label of a matching
+    blocklist entry. *alt_text*, the photo's own, overrides the one in its file.
     """
     sets = _slot(
         stage,
@@ -161,7 +160,7 @@ def stage_done(
         sets["found"] = SearchTerms.of(facts).model_dump(mode="python")
         if moderation is not None or blocklist_label is not None:
             before = moderation
-            if first_run and before is not None:  # the picture may be let in since the upload
+            if first_run and before is not None:  # it may have been unblocked since the upload
                 before = awaiting(before.gate, before, known=blocklist_label, at=at)
             verdict = after_detection(before, facts, at, moves=moves, known=blocklist_label)
             sets["moderation"] = verdict.model_dump(mode="python") if verdict else None
@@ -248,8 +247,8 @@ def photo_requeued(
 ) -> Change:
     """Start another run at *from_stage*; earlier stages are not repeated.
 
-    *alt_text* replaces that of the photo. *blocklist_label* is the label of a picture that is to
-    stay out.
+    *alt_text* replaces that of the photo. *blocklist_label* is the label of a matching blocklist
+    entry.
 
     The results of repeated stages stay until new ones replace them. Legal only while the verdict is
     that of *photo*, because a moderator may decide at the same time and that decision must stand.
@@ -302,7 +301,7 @@ def _stays_passed(photo: Photo, preset: Preset) -> bool:
 
 
 def _same_verdict(moderation: Moderation | None) -> dict[str, Any]:
-    """Return what a change expects that must not overwrite a moderator's concurrent decision."""
+    """Return the precondition that protects a moderator's concurrent decision."""
     return {
         "moderation.verdict": moderation and moderation.verdict,
         "moderation.at": moderation and moderation.at,
@@ -328,7 +327,7 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
             "uploaded_by": None,
             ALT_TEXT: None,
             **dict.fromkeys(OF_FILE),
-            "texts": {},  # also if *photo* has none: an edit may come first
+            "texts": {},  # also if *photo* has none: an edit may precede this update
             "moderation": None,
             "found": None,
             "finished_at": at,
@@ -357,7 +356,7 @@ def decision_withdrawn(
 ) -> Change:
     """Withdraw the moderators' decision, so that the verdict of detection applies again.
 
-    *blocklist_label* is the label of a picture that is to stay out. Legal under the same condition
+    *blocklist_label* is the label of a matching blocklist entry. Legal under the same condition
     as a decision, and published like one.
     """
     before = photo.moderation or Moderation(gate=Gate.OFF)

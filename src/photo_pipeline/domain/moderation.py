@@ -3,8 +3,8 @@
 A preset with a gate holds photos until detection has passed them. If the detector flags a photo or
 does not run, a moderator decides: a photo is never released just because no detector ran.
 
-A known picture (``known.py``) and a rejected photo are held even without a gate. Only a moderator
-releases a held photo: another run does not, whatever its preset.
+Photos on the blocklist (``blocklist.py``) and rejected photos are held even without a gate. Only a
+moderator releases a held photo: another run does not, whatever its preset.
 """
 
 from collections.abc import Mapping
@@ -27,20 +27,20 @@ class Gate(StrEnum):
 
 
 class Verdict(StrEnum):
-    """The moderation status of a photo with a gate, or of a known picture."""
+    """The moderation status of a photo with a gate, or of one on the blocklist."""
 
     PENDING = "pending"  #: detection has not run yet
     PASSED = "passed"  #: by detection
     REVIEW = "review"  #: waits for a moderator
-    BLOCKED = "blocked"  #: by detection, or as a known picture; a moderator may approve it
+    BLOCKED = "blocked"  #: by detection, or by the blocklist; a moderator may approve it
     APPROVED = "approved"  #: by a moderator
     REJECTED = "rejected"  #: by a moderator
 
 
 RELEASED: Final = frozenset({Verdict.PASSED, Verdict.APPROVED})
-"""With these the photo is served; with all others only its status."""
+"""Verdicts under which the photo is served; otherwise only its status is."""
 WAITING: Final = (Verdict.REVIEW, Verdict.BLOCKED)
-"""With these a photo is in the review list."""
+"""Verdicts that put a photo in the review list."""
 BY_A_PERSON: Final = (Verdict.APPROVED, Verdict.REJECTED)
 
 FLAGGED: Final = "flagged for review by detection"
@@ -79,10 +79,11 @@ def awaiting(
     known: str | None = None,
     at: datetime | None = None,
 ) -> Moderation | None:
-    """Return the moderation of a new run; None without a gate, unless the picture is *known*.
+    """Return the moderation of a new run; None without a gate, unless it is blocklisted.
 
-    A moderator's decision from *before* stays valid, and so does a wait for one. The exception is a
-    photo that was held as a known picture and no longer is one: it is judged like an upload.
+    *known* is the label of a matching blocklist entry. A moderator's decision from *before* stays
+    valid, and so does a pending review. The exception is a photo that has left the blocklist: it is
+    judged like an upload.
     """
     if before is not None:
         loses_gate = gate is Gate.OFF and before.gate is not Gate.OFF
@@ -109,7 +110,7 @@ def after_detection(
 ) -> Moderation | None:
     """Return what ``judged`` does, but keep a photo in the review list.
 
-    Return None without a gate, unless the photo is held or the picture is *known*.
+    Return None without a gate, unless the photo is held or has the blocklist label *known*.
     """
     if before is None or (
         before.gate is Gate.OFF and before.verdict not in (*BY_A_PERSON, *WAITING)
@@ -117,7 +118,7 @@ def after_detection(
         return None if known is None else judged(Moderation(gate=Gate.OFF), facts, at, known=known)
     after = judged(before, facts, at, moves=moves, known=known)
     if before.verdict in WAITING and known is None and (after.released or after.band is None):
-        # This run may have another hash, so the next one must not take the picture as let in.
+        # This run may have another hash, so the next one must not treat the picture as unblocked.
         return before.model_copy(
             update={"reason": _WAS_KNOWN} if blocklist_label_of(before) else {}
         )
@@ -134,9 +135,9 @@ def judged(
 ) -> Moderation:
     """Return the verdict after detection, from its *facts*; a moderator's decision stays valid.
 
-    A picture that is *known* is blocked; this is the label under which it is remembered. A photo
-    that *moves* (an animation) never passes, because detection does not see all frames. Nor does
-    one with other parts that detection has left ``unchecked``.
+    A photo with the blocklist label *known* is blocked. A photo that *moves* (an animation) never
+    passes, because detection does not see all frames. Nor does one with other parts that detection
+    has left ``unchecked``.
     """
     report = facts.get("detectors", {}).get(UNSAFE, {})
     result = facts.get(UNSAFE, {}) if report.get("status") == "run" else {}
@@ -170,7 +171,7 @@ def _blocked(before: Moderation, known: str, at: datetime | None) -> Moderation:
 
 
 def blocklist_label_of(moderation: Moderation | None) -> str | None:
-    """Return the label of the known picture for which a photo is blocked, else None."""
+    """Return the label of the blocklist entry that blocks the photo, or None."""
     if moderation is None or moderation.verdict is not Verdict.BLOCKED:
         return None
     reason = moderation.reason or ""

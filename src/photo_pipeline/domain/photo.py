@@ -107,7 +107,7 @@ class Rendition(_Facts):
 class StageSlot(_Facts):
     """Status and results of one stage of a photo.
 
-    ``attempts`` counts the attempts of this run, ``unended`` those since one last ended in any way.
+    ``attempts`` counts the attempts of this run, ``unended`` the consecutive ones that never ended.
     ``recipe`` (a hash), ``renditions`` and ``facts`` may come from an earlier run: they stay until
     this run replaces them.
     """
@@ -155,18 +155,18 @@ class TimelineEntry(_Facts):
 class Photo(_Facts):
     """The status document of a photo.
 
-    ``listed_as`` is the place in lists, if the id is older than the upload. A ``background`` photo
-    waits until no other does: it has no position, and no message. ``uploaded_by`` is the name of a
-    key or a person, None without access control. Photos with the same ``batch`` were uploaded
+    ``listed_as`` is the sort key, if the id is older than the upload. A ``background`` photo
+    waits until the queues are idle: it has no position, and no message. ``uploaded_by`` is the name
+    of a key or a person, None without access control. Photos with the same ``batch`` were uploaded
     together. ``alt_text`` is that of the client, else that of the file, which also has ``origin``
     and ``data_mining``. ``found`` holds search terms for indexes. ``texts`` are fields of its
-    metadata that a client has sent or edited, "" if it has removed one; they come before those of
-    the file. ``owed_since`` is the time of the oldest change whose message or deletion is still
-    pending in the outbox; only the store sets it.
+    metadata that a client has sent or edited, "" if it has removed one; they override those of the
+    file. ``owed_since`` is the time of the oldest change whose message or deletion is still pending
+    in the outbox; only the store sets it.
     """
 
     id: str = Field(alias="_id")
-    listed_as: str | None = Field(None, exclude_if=lambda place: place is None)
+    listed_as: str | None = Field(None, exclude_if=lambda key: key is None)
     status: PhotoStatus = PhotoStatus.QUEUED
     background: bool = Field(default=False, exclude_if=lambda waits: not waits)
     revision: int = 1
@@ -208,7 +208,7 @@ class Photo(_Facts):
 
     @property
     def sort_key(self) -> str:
-        """The place in lists, newest first: an id, which begins with the time of the upload."""
+        """The sort key for lists, newest first: an id, which begins with the time of the upload."""
         return self.listed_as or self.id
 
     @property
@@ -243,7 +243,7 @@ class Photo(_Facts):
         return self.held or self.preset.withholds(name, stage)
 
     def signs(self, name: str, stage: str | None = None) -> bool:
-        """Return whether the picture *name* needs a signed address."""
+        """Return whether the picture *name* needs a signed URL."""
         return self.preset.serve is Serve.SIGNED or self.preset.reserves(name, stage)
 
     @property
@@ -258,7 +258,7 @@ class Photo(_Facts):
 
     @property
     def subject(self) -> Subject:
-        """What the client has said, and the faces that an earlier run detected."""
+        """The client's focal point and texts, and the faces that an earlier run detected."""
         boxes: list[Box] = [tuple(face["box"]) for face in self.facts(DETECT).get(FACES, ())]
         of_file = self.facts(RESIZE).get(ALT_TEXT)
         return Subject(

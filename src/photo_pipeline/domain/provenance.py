@@ -1,4 +1,4 @@
-"""What a photo says about its making, and whether it may be used for data mining.
+"""Provenance: how a photo was made, and whether it may be used for data mining.
 
 The values are short words. In files they are URIs of the vocabularies of IPTC (digital source type)
 and PLUS (data mining), which both grow, so unknown codes are kept.
@@ -47,7 +47,7 @@ _DATA_MINING_CODES: Final = {
     "prohibited-generative-ai-training": "PROHIBITED-GENAIMLTRAINING",
     "prohibited-except-search": "PROHIBITED-EXCEPTSEARCHENGINEINDEXING",
 }
-"""Those that are more than the word in capitals."""
+"""The codes that are not simply the value in upper case."""
 _DATA_MINING_WORDS: Final = {code: word for word, code in _DATA_MINING_CODES.items()}
 _KNOWN_DATA_MINING: Final = frozenset({"ALLOWED", "PROHIBITED", *_DATA_MINING_WORDS})
 _DATA_MINING: Final = re.compile(
@@ -148,7 +148,7 @@ def is_reserved(data_mining: str | None) -> bool | None:
 def tdm_headers(data_mining: str | None, policy_url: str | None) -> dict[str, str]:
     """Return the HTTP headers of the TDM Reservation Protocol (W3C, 2024) for a picture.
 
-    Without them, as when nothing is known, the rules of the whole website hold.
+    Without them, as when nothing is known, the site-wide rules apply.
     """
     reserved = is_reserved(data_mining)
     if reserved is None:

@@ -62,7 +62,7 @@ class FidelityReceipt(_Receipt):
 
 
 UNLIKE: Final = FidelityReceipt(ssim=-1.0, colour_difference=100.0)
-"""Stands for renditions that cannot be decoded or have other proportions than the source."""
+"""The receipt of a rendition that cannot be decoded or has the wrong aspect ratio."""
 
 
 class Receipt(_Receipt):

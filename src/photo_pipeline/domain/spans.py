@@ -1,7 +1,9 @@
 """Describe the latest run of a photo as a trace, from its status document alone.
 
-The result is a request of OTLP 1 in its JSON form, with ids in hexadecimal and times in nanoseconds
-as text: https://opentelemetry.io/docs/specs/otlp/#json-protobuf-encoding
+The result is an OTLP 1 request in JSON, with hexadecimal ids and nanosecond times as strings:
+https://opentelemetry.io/docs/specs/otlp/#json-protobuf-encoding
+The OpenTelemetry SDK traces code while it runs. These spans are built afterwards from the timeline,
+with deterministic ids, so it would only add a dependency.
 """
 
 from collections.abc import Iterator
@@ -91,8 +93,8 @@ def _attempt(
     name = started.stage or ""
     span = _span(_span_id(event, name, started), name, started.at, end)
     span["status"] = _status(error)
-    known = {"photo.worker": started.worker, "photo.attempt": started.attempt}
-    span["attributes"] = _attributes({key: value for key, value in known.items() if value})
+    attributes = {"photo.worker": started.worker, "photo.attempt": started.attempt}
+    span["attributes"] = _attributes({key: value for key, value in attributes.items() if value})
     return span
 
 

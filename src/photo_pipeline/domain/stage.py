@@ -24,16 +24,16 @@ ANIMATED: Final = "animated"
 TRANSPARENT: Final = "transparent"
 """True if some pixels of the photo are not opaque; missing otherwise."""
 HDR: Final = "hdr"
-"""How many stops brighter than white the light in renditions is; missing if none is."""
+"""The highlights of renditions, in stops above white; missing without a gain map."""
 ORIGIN: Final = "origin"
 DATA_MINING: Final = "data_mining"
 ALT_TEXT: Final = "alt_text"
 HEADLINE: Final = "headline"
 CAPTION: Final = "caption"
 KEYWORDS: Final = "keywords"
-"""What ``resize`` finds in the file about these; missing if it says nothing."""
+"""Facts that ``resize`` reads from the file's metadata; missing if the file lacks them."""
 OF_FILE: Final = (HEADLINE, CAPTION, KEYWORDS, ORIGIN, DATA_MINING)
-"""Those that only the file decides about."""
+"""The facts that are copied from the file to the status document."""
 CREDENTIALS: Final = "credentials"
 """What the manifests of the upload say (C2PA), with their ``state``."""
 
@@ -121,7 +121,7 @@ class Stage(Generic[P]):
     """
 
     version: int
-    """Raise it whenever ``transform`` returns something new for the same input."""
+    """Increment it whenever ``transform`` returns something new for the same input."""
 
     parameters: type[P]
     """The model of this stage's table in a preset."""
@@ -136,12 +136,12 @@ class Stage(Generic[P]):
     """Name the pictures to read: ORIGINAL, or renditions of earlier stages."""
 
     after: str = "resize"
-    """For a stage of a package: the stage that it follows.
+    """The stage that this one follows; only for stages from packages.
 
     The default is before ``watermark`` and ``detect``, so that these can withhold its pictures."""
 
     in_every_preset: bool = False
-    """For a stage of a package: whether it also runs for presets that do not name it."""
+    """Whether it also runs for presets that do not name it; only for stages from packages."""
 
     defaults: Callable[[tuple[str, ...]], Mapping[str, Any]] = lambda _: {}
     """Return the defaults that depend on the pictures of earlier stages.
@@ -155,10 +155,10 @@ class Stage(Generic[P]):
     """Prepare a child process before its first photo, such as by loading a model."""
 
     confined: bool | None = None
-    """Whether ``transform`` does without files, programs and the network.
+    """Whether ``transform`` works without files, programs and the network.
 
-    If so, its process can only read the files of the program. Somebody who takes it over by a
-    manipulated photo then gets no further. Load other files in ``warm``. None means False, but the
+    If so, its process can only read the files of the program. An attacker who takes it over with a
+    crafted photo then gets no further. Load other files in ``warm``. None means False, but the
     worker also logs a warning."""
 
     for_photo: Callable[[P, Subject], P] = lambda parameters, _: parameters
@@ -167,12 +167,11 @@ class Stage(Generic[P]):
     ``transform`` gets the result, and the recipe hash covers it."""
 
     complete: Callable[[Mapping[str, Any]], bool] = lambda _: True
-    """Return whether stored facts are complete. If not, the next run makes them anew, even if
+    """Return whether stored facts are complete. If not, the next run recomputes them, even if
     the recipe hash is the same."""
 
     ingredients: Callable[[P], Mapping[str, str]] = lambda _: {}
-    """Return what else the output depends on, by name, such as the SHA-256 of the operator's
-    model."""
+    """Return what else the output depends on, by name, such as the SHA-256 of a custom model."""
 
     missing: Callable[[], Mapping[str, str]] = dict
     """Return the optional parts that are not available, such as detectors, with the reason."""
@@ -187,7 +186,7 @@ class Stage(Generic[P]):
     earlier stages (second argument). What later stages make of them is not served either."""
 
     reserves: Callable[[P, tuple[str, ...]], tuple[str, ...]] = lambda _, __: ()
-    """Select, in the same way, the pictures that need a signed address, or a key."""
+    """Select, in the same way, the pictures that need a signed URL, or a key."""
 
     check: Callable[[Mapping[str, bytes], Mapping[str, bytes], P], Mapping[str, Receipt]] | None = (
         None

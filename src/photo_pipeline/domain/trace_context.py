@@ -20,7 +20,7 @@ TRACESTATE: Final = re.compile(rf"{_KEY}={_VALUE}(,{_KEY}={_VALUE}){{0,31}}")
 
 @dataclass(frozen=True, slots=True)
 class Trace:
-    """A trace as its headers; ``tracestate`` belongs to the tracing systems of others."""
+    """A trace as its headers; ``tracestate`` is vendor-specific data."""
 
     traceparent: str
     tracestate: str | None = None

@@ -38,15 +38,14 @@ RetryableError, after which the action is repeated."""
 
 
 class Reprocess:
-    """Start another run of each photo, and wait for its outcome.
+    """Start another run of each photo once its current one has ended, and await the outcome."""
 
-    A photo in progress finishes its run first.
-    """
-
-    def __init__(self, jobs: Jobs, photos: Photos, known: Blocklist, publisher: Publisher) -> None:
+    def __init__(
+        self, jobs: Jobs, photos: Photos, blocklist: Blocklist, publisher: Publisher
+    ) -> None:
         self._jobs = jobs
         self._photos = photos
-        self._known = known
+        self._blocklist = blocklist
         self._publisher = publisher
         self._plans: dict[int, RerunPlan] = {}
 
@@ -70,7 +69,7 @@ class Reprocess:
         photo = await find_photo(self._photos, active.id)
         if photo is None or photo.status is PhotoStatus.DELETED:
             return SKIPPED
-        if photo.run != active.run:  # somebody has just begun one, which serves as well
+        if photo.run != active.run:  # another run has just started, which will do
             return None
         planned = (await self._plan_of(job)).for_photo(photo)
         if planned.problem:
@@ -81,7 +80,7 @@ class Reprocess:
                 preset=planned.preset,
                 pipeline=planned.pipeline,
                 from_stage=job.from_stage,
-                blocklist_label=await label_to_hold(photo, self._known),
+                blocklist_label=await label_to_hold(photo, self._blocklist),
                 at=utc_now(),
             )
         except UnknownStageError:  # photos with this preset do not go through the stage

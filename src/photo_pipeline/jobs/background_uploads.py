@@ -1,4 +1,4 @@
-"""Start the photos of uploads that may wait, while the queues have room for them."""
+"""Start background uploads while the workers have spare capacity."""
 
 import asyncio
 from typing import Final
@@ -11,12 +11,12 @@ from photo_pipeline.outbox import start_background
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.photos import Photos
 
-INTERVAL_S: Final = 1.0  # how long a new upload waits at least
-STEP_S: Final = 0.1  # from one look at the queues to the next, while photos wait
+INTERVAL_S: Final = 1.0  # the minimum delay of a new upload
+STEP_S: Final = 0.1  # between polls of the queues, while photos wait
 
 
 async def start_waiting(
-    room: Throttle, photos: Photos, publisher: Publisher, stop: asyncio.Event
+    throttle: Throttle, photos: Photos, publisher: Publisher, stop: asyncio.Event
 ) -> int:
     """Start photos while any wait; return how many. May raise a RetryableError.
 
@@ -26,8 +26,8 @@ async def start_waiting(
     started = 0
     while not stop.is_set() and await photos.background(1):
         active -= (ended := await _ended(active, photos))
-        room.add_ended(len(ended))
-        if (free := min(await _free(room, len(active)), MAX_ACTIVE - len(active))) > 0:
+        throttle.add_ended(len(ended))
+        if (free := min(await _free(throttle, len(active)), MAX_ACTIVE - len(active))) > 0:
             waiting = await photos.background(free)
             starts = (start_background(photo, photos, publisher) for photo in waiting)
             started += sum(await asyncio.gather(*starts))
@@ -36,14 +36,14 @@ async def start_waiting(
     return started
 
 
-async def _free(room: Throttle, active: int) -> int:
+async def _free(throttle: Throttle, active: int) -> int:
     try:
-        return await room.may_start(active)
+        return await throttle.may_start(active)
     except BrokerUnavailableError:
         return 0
 
 
 async def _ended(active: set[str], photos: Photos) -> set[str]:
     now = await photos.runs(list(active)) if active else {}
-    gone = (0, PhotoStatus.DELETED)
-    return {photo_id for photo_id in active if now.get(photo_id, gone)[1] in TERMINAL}
+    deleted = (0, PhotoStatus.DELETED)
+    return {photo_id for photo_id in active if now.get(photo_id, deleted)[1] in TERMINAL}

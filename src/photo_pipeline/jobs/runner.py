@@ -1,7 +1,7 @@
-"""Work on jobs: start the next photos while the queues have room, and count those that have ended.
+"""Run jobs: start the next photos while workers have capacity, and count those that have ended.
 
-One process does this at a time; if it dies, another one goes on. Both may believe to be the one for
-a moment. So each step begins with the stored job, and is saved only if that has not changed:
+One process, the leader, does this; if it dies, another takes over. Briefly there may be two
+leaders. So each step begins with the stored job, and is saved only if that has not changed:
 
 1. make the next photos of the list active
 2. take the active photos a step further
@@ -31,16 +31,16 @@ from photo_pipeline.storage.photos import Photos
 log = structlog.get_logger()
 
 INTERVAL_S: Final = 1.0  # how long a new job waits
-STEP_S: Final = 0.1  # from one look at the queues to the next, while there is a job
+STEP_S: Final = 0.1  # between polls of the queues, while there is a job
 PAUSE_S: Final = 2.0  # after an error
-LEAD_S: Final = 10.0  # how long jobs rest after the process that worked on them has died
+LEASE_S: Final = 10.0  # how long jobs stall after the leader has died
 
 DROP_LISTS_INTERVAL_S: Final = 3600.0
 
 NEED_WORKERS: Final = frozenset({JobAction.REPROCESS})
 
-AT_ONCE: Final = 20
-"""Photos of a job that needs no worker, such as a deletion: a fraction of a second."""
+BATCH_SIZE: Final = 20
+"""Photos per step of a job that needs no worker, such as a deletion: under a second of work."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,12 +52,12 @@ class JobRunner:
     actions: Mapping[JobAction, Action]
     process: str
     role: str = "leader"
-    room: Throttle | None = None  # for actions that need workers
+    throttle: Throttle | None = None  # for actions that need workers
 
     async def run(self, stop: asyncio.Event) -> int:
         """Work on jobs until none is left. May raise a RetryableError.
 
-        The jobs go on side by side, and a slow step of one delays no other.
+        The jobs run concurrently, and a slow step of one delays no other.
         """
         steps: dict[int, asyncio.Task[None]] = {}
         now = asyncio.get_running_loop().time
@@ -71,35 +71,35 @@ class JobRunner:
                     if not jobs and not busy:
                         break
                     if now() >= leads_until:
-                        if not await self.jobs.lead(self.process, LEAD_S, self.role):
+                        if not await self.jobs.lead(self.process, LEASE_S, self.role):
                             break
-                        leads_until = now() + LEAD_S / 2
-                    room = await self._room(jobs)
+                        leads_until = now() + LEASE_S / 2
+                    capacity = await self._capacity(jobs)
                     for job in (job for job in jobs if job.id not in busy):
-                        steps[job.id] = group.create_task(self._step(job, room))
+                        steps[job.id] = group.create_task(self._step(job, capacity))
                     await wait_for_stop(stop, STEP_S)
-            if now() < leads_until:  # let another process go on at once
+            if now() < leads_until:  # let another process take over at once
                 await self.jobs.lead(self.process, 0, self.role)
         return 0
 
-    async def _room(self, jobs: Sequence[Job]) -> float:
+    async def _capacity(self, jobs: Sequence[Job]) -> float:
         """Return how many photos each of those *jobs* may start that need workers."""
         active = [len(job.active) for job in jobs if job.action in NEED_WORKERS]
-        if not active or self.room is None:
+        if not active or self.throttle is None:
             return 0
         try:
-            return await self.room.may_start(sum(active)) / len(active)
+            return await self.throttle.may_start(sum(active)) / len(active)
         except BrokerUnavailableError:  # photos that were started can end nevertheless
             return 0
 
-    async def _step(self, job: Job, room: float) -> None:
-        share = int(room + random.random())  # noqa: S311  # jobs that share one place take turns
+    async def _step(self, job: Job, capacity: float) -> None:
+        share = int(capacity + random.random())  # noqa: S311  # jobs that share one slot take turns
         now = asyncio.get_running_loop().time
         until = now() + STEP_S
         try:
-            # Skipped photos need no worker, so others take their places at once.
+            # Skipped photos need no worker, so others take their slots at once.
             while (
-                await self.advance(job, share if job.action in NEED_WORKERS else AT_ONCE)
+                await self.advance(job, share if job.action in NEED_WORKERS else BATCH_SIZE)
                 and now() < until
             ):
                 job = await self.jobs.get(job.id)
@@ -110,13 +110,13 @@ class JobRunner:
             log.exception("job.step_failed", job=job.id, error=str(error))
             await asyncio.sleep(PAUSE_S)
 
-    async def advance(self, job: Job, room: int) -> bool:
-        """Start at most *room* more photos of *job*, and count those that have ended.
+    async def advance(self, job: Job, capacity: int) -> bool:
+        """Start at most *capacity* more photos of *job*, and count those that have ended.
 
         Return whether all of them were skipped. Raises a RetryableError when a server is
         unavailable.
         """
-        begun = await self._begin(job, min(room, MAX_ACTIVE - len(job.active)))
+        begun = await self._begin(job, min(capacity, MAX_ACTIVE - len(job.active)))
         if begun is None:
             return False  # changed meanwhile: the next step reads it again
         job = begun
@@ -146,8 +146,8 @@ class JobRunner:
             return Ended(Result.FAILED, f"{type(error).__name__}: {error}")
 
     async def _count(self, job: Job, ended: Mapping[str, Ended]) -> None:
-        if job.action in NEED_WORKERS and self.room is not None:
-            self.room.add_ended(sum(end != SKIPPED for end in ended.values()))
+        if job.action in NEED_WORKERS and self.throttle is not None:
+            self.throttle.add_ended(sum(end != SKIPPED for end in ended.values()))
         while True:
             at = utc_now()
             following = job.end(ended, at).measure(at)
@@ -165,6 +165,6 @@ class JobRunner:
         if not ids:
             raise LookupError(f"photo {job.begun} of {job.total} is missing in the list of the job")
         now = await self.photos.runs(ids)
-        gone = (0, PhotoStatus.DELETED)
-        photos = (ActivePhoto(id=each, run=now.get(each, gone)[0]) for each in ids)
+        deleted = (0, PhotoStatus.DELETED)
+        photos = (ActivePhoto(id=each, run=now.get(each, deleted)[0]) for each in ids)
         return await self.jobs.save(job.begin(tuple(photos)))

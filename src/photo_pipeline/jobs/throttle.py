@@ -1,7 +1,7 @@
 """Decide how many photos may be started so that uploads hardly wait for them.
 
 Waiting work stays in MongoDB. A queue of RabbitMQ is first in, first out, so a new photo waits for
-all that are in it. (Versions of RabbitMQ differ in what they make of priorities.)
+all that are in it. (Versions of RabbitMQ treat priorities differently.)
 """
 
 import math
@@ -12,7 +12,7 @@ from typing import Final
 from photo_pipeline.broker.queue_counts import CountQueues
 
 AHEAD_S: Final = 0.1
-"""How much work may wait in the queues, so that the workers have some until the next look. It is a
+"""How much work may wait in the queues, so that the workers have some until the next poll. It is a
 time and not a number of photos, because their sizes, the models and the workers differ."""
 
 FULL_S: Final = 0.5
@@ -28,10 +28,10 @@ SPEED_OVER_S: Final = 2.0
 
 
 class Throttle:
-    """How much room the workers have for photos that can wait.
+    """Estimate the workers' spare capacity for background photos.
 
-    ``places`` is how many photos they have taken at a time, which depends on their number and
-    settings. ``speed`` is how many photos that could wait end per second.
+    ``slots`` is how many photos they process at a time, which depends on their number and
+    settings. ``speed`` is how many background photos end per second.
     """
 
     def __init__(
@@ -53,10 +53,7 @@ class Throttle:
         self._ended += photos
 
     async def may_start(self, active: int) -> int:
-        """Return how many photos may be started while *active* ones have not ended.
-
-        Raises BrokerUnavailableError.
-        """
+        """Return how many photos may start besides *active* ones; raise BrokerUnavailableError."""
         counts = await self._count_queues(self._queues)
         ready = sum(count.ready for count in counts.values())
         self._measure()

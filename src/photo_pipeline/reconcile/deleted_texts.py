@@ -74,7 +74,8 @@ class DeletedTexts:
         for stage, case_ids in by_stage.items():
             if stop.is_set():
                 return
-            # The queue of a removed subscriber is missing for good, and must not block the others.
+            # The queue of a removed subscriber is missing permanently, and must not block the
+            # others.
             try:
                 await self.remove_dead_messages(stage, case_ids)
             except BrokerUnavailableError as error:  # the next full scan tries again

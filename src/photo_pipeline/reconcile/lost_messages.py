@@ -4,7 +4,7 @@ Messages are lost when a queue is purged or RabbitMQ loses its disk. The status 
 and say at which stage each photo waits and since when.
 
 A long wait proves nothing, because a photo may wait for hours in a long queue. But queues are first
-in, first out. So a message is lost if its queue has moved past the photo's place: the queue is
+in, first out. So a message is lost if its queue has moved past the photo's position: the queue is
 empty, or a photo that was queued later is already being processed.
 """
 
@@ -34,8 +34,8 @@ MARGIN_S: Final = 60.0
 """Allows for what status documents do not show: differing clocks, a message between record and
 forward, a consumer that holds a delivery while a server is unavailable."""
 
-FEW: Final = 10
-"""So many messages may have arrived since the queue was counted as empty: from uploads, or from
+MAX_NEW: Final = 10
+"""This many messages may have arrived since the queue was counted as empty: from uploads, or from
 another reconcile process."""
 
 
@@ -93,7 +93,7 @@ async def republish_lost(
             total, republished = total + 1, republished + 1
             # RabbitMQ also counts 0 if the queue has no leader. After a confirmed publish it has
             # one, so count again.
-            if republished == 1 and ready == 0 and await _ready(queue, count_queues) > FEW:
+            if republished == 1 and ready == 0 and await _ready(queue, count_queues) > MAX_NEW:
                 log.info("reconcile.not_empty", queue=queue)
                 break
     return total

@@ -2,8 +2,8 @@
 
 A process that dies during an upload leaves a temporary file. If it dies before it inserts the
 status document, it leaves an original; between record and deletion of replaced renditions, it
-leaves those. Such files are never served, but take up space. Pictures in other sizes are deleted in
-the same way: they are made again when somebody asks for them.
+leaves those. Such files are never served, but take up space. On-demand sizes are deleted in the
+same way, and made again on request.
 """
 
 import asyncio
@@ -29,18 +29,17 @@ AGE: Final = timedelta(days=1)
 """A younger file may belong to an upload or a run in progress; none takes this long."""
 
 AGE_UNKNOWN: Final = timedelta(days=7)
-"""For files of photos without a status document. A database restored from last night's backup does
-not contain today's photos; this leaves time to notice and repair that."""
+"""The minimum age of files without a status document. A database restored from last night's backup
+does not contain today's photos; this leaves time to notice and repair that."""
 
 INTERVAL_S: Final = 300.0
-"""Sweeps one of 256 shards at a time: all of them within a day, without load peaks on a large
-storage."""
+"""Sweeps the 256 shards one by one within a day, without load peaks on a large storage."""
 
 
 def sweep_task(
     photos: Photos, blobs: Blobs, metrics: Metrics
 ) -> Callable[[asyncio.Event], Awaitable[int]]:
-    """Return a chore that sweeps another shard each time; it may raise a RetryableError.
+    """Return a periodic task that sweeps another shard each time; it may raise a RetryableError.
 
     Their order is random, so that several replicas, or one that restarts often, cover them all.
     """

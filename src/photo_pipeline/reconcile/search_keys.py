@@ -12,7 +12,7 @@ from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 INTERVAL_S: Final = 5.0
 """Jobs begin slowly while any photo has outdated keys, and finding none costs two lookups."""
 PAUSE_S: Final = 0.05
-"""After each batch, so that MongoDB has time for uploads. A million photos take half an hour."""
+"""Pausing after each batch leaves MongoDB time for uploads. A million photos take half an hour."""
 
 COMPARE_INTERVAL_S: Final = 60.0
 """Comparing reads every changed photo, so it should see each only once during its run."""
@@ -24,7 +24,7 @@ Keys of an earlier version are recognised at any time."""
 
 
 def reindex_task(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[int]]:
-    """Return the chore that adds and corrects search keys."""
+    """Return the periodic task that adds and corrects search keys."""
     started = utc_now()
     since = started - UPGRADE
 

@@ -1,4 +1,4 @@
-"""Warn of events that stayed behind when PHOTO_TOPOLOGY_PREFIX was changed.
+"""Warn of events that were stranded when PHOTO_TOPOLOGY_PREFIX was changed.
 
 They are not fetched: the database may be a copy, and the queues those of the original installation.
 """
@@ -15,12 +15,12 @@ log = structlog.get_logger()
 
 INTERVAL_S: Final = 3600.0
 
-CountLeft = Callable[[Iterable[str]], Awaitable[Mapping[str, Mapping[str, int]]]]
+CountStranded = Callable[[Iterable[str]], Awaitable[Mapping[str, Mapping[str, int]]]]
 """Return how many messages no process takes, by prefix and queue."""
 
 
 async def warn_of_stranded_events(
-    prefix: str, prefixes: MongoTopologyPrefixes, count_stranded: CountLeft, _: asyncio.Event
+    prefix: str, prefixes: MongoTopologyPrefixes, count_stranded: CountStranded, _: asyncio.Event
 ) -> int:
     """Log the queues of earlier prefixes that still have events; repair nothing.
 

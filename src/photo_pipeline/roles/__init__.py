@@ -11,7 +11,7 @@ from photo_pipeline import __version__, extensions
 from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.http.addresses import check_port
-from photo_pipeline.roles.legacy_defaults import report_earlier_defaults
+from photo_pipeline.roles.legacy_defaults import report_legacy_defaults
 from photo_pipeline.roles.resources import Resources, open_resources
 from photo_pipeline.running.garbage import leave_alone_what_exists
 from photo_pipeline.running.lifecycle import run_in_background, stop_on_signals
@@ -21,14 +21,14 @@ from photo_pipeline.text.typed_text import find_word, split_list
 log = structlog.get_logger()
 
 ROLES: Final = ("api", *PIPELINE, *SUBSCRIBERS, "reconcile")
-"""The built-in ones. Each stage and subscriber of an installed package is one too."""
+"""The built-in roles. Each stage and subscriber of an installed package is a role too."""
 GROUPS: Final = ("workers", "subscribers", "all")
 
-Address = str | None
+ApiUrl = str | None
 
 
-def _open_part(roles: Sequence[str], resources: Resources) -> AbstractAsyncContextManager[Address]:
-    """Return one role, or several stages; its block yields the web address, if there is one.
+def _open_part(roles: Sequence[str], resources: Resources) -> AbstractAsyncContextManager[ApiUrl]:
+    """Return one role, or several stages; its block yields the API's URL, if it serves one.
 
     Imports only what it opens, so that a worker does not load the API.
     """
@@ -88,36 +88,36 @@ async def run_roles(
     roles: Iterable[str],
     settings: Settings,
     stop: asyncio.Event,
-    on_ready: Callable[[Address], None] = lambda _: None,
+    on_ready: Callable[[ApiUrl], None] = lambda _: None,
 ) -> None:
     """Run *roles* concurrently until *stop*, and let each finish its work in progress.
 
     All stages run as one part, because they share their child processes.
 
-    Calls *on_ready* once all have started, with the web address if there is one. If a role fails,
-    the others stop as after *stop*, and its error is raised.
+    Calls *on_ready* once all have started, with the API's URL if this process serves it. If a role
+    fails, the others stop as after *stop*, and its error is raised.
     """
     roles = tuple(roles)
     log.info("process.starting", roles=",".join(roles), version=__version__)
     stages = [role for role in roles if role in extensions.stage_names()]
     parts = [[role] for role in roles if role not in stages] + ([stages] if stages else [])
-    addresses: list[Address] = []
+    urls: list[ApiUrl] = []
 
     async def run(part: Sequence[str], resources: Resources) -> None:
         try:
-            async with _open_part(part, resources) as address:
-                addresses.append(address)
-                if len(addresses) == len(parts):
+            async with _open_part(part, resources) as url:
+                urls.append(url)
+                if len(urls) == len(parts):
                     resources.health.started()
                     leave_alone_what_exists()
-                    on_ready(next(filter(None, addresses), None))
+                    on_ready(next(filter(None, urls), None))
                 await stop.wait()
         finally:
             stop.set()
 
     async with (
         open_resources(settings) as resources,
-        run_in_background(report_earlier_defaults(settings, roles, resources.defaults)),
+        run_in_background(report_legacy_defaults(settings, roles, resources.defaults)),
     ):
         results = await asyncio.gather(
             *(run(part, resources) for part in parts), return_exceptions=True

@@ -78,7 +78,7 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
         app = make_app(
             services, access, public_url=resources.public_url, allowed_origins=http.allowed_origins
         )
-        address = await stack.enter_async_context(
+        api_url = await stack.enter_async_context(
             serving(app, http.http_host, http.http_port, grace_s)
         )
         health = resources.health
@@ -86,4 +86,4 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
         stack.enter_context(health.watching("status feed", link.check, needs_broker=True))
         space = app[UPLOAD_LIMITER].check_space
         stack.enter_context(health.watching("uploads", space, optional=True))
-        yield address
+        yield api_url

@@ -1,6 +1,6 @@
 """Work on the jobs that copy what the archive lacks.
 
-The role ``archive`` does so itself: no other process needs the address of the archive.
+The role ``archive`` does so itself: no other process needs the URL of the archive.
 """
 
 import asyncio
@@ -22,18 +22,18 @@ from photo_pipeline.storage.photos import Photos, find_photo
 from photo_pipeline.subscribers.archive import Archive
 from photo_pipeline.urls.public_url import PublicUrl
 
-AT_ONCE: Final = 4
-"""Photos, so that new outcomes get most of the bandwidth."""
+CONCURRENCY: Final = 4
+"""Archive this many photos at a time, so that new outcomes get most of the bandwidth."""
 
 
 def archive_photos(
     archive: Archive, photos: Photos, usable: Usable, public_url: PublicUrl
 ) -> Action:
-    """Return the action that archives photos; *usable* raises an error while a storage is not."""
-    places = asyncio.Semaphore(AT_ONCE)
+    """Return the action that archives photos; *usable* raises while a storage is unusable."""
+    slots = asyncio.Semaphore(CONCURRENCY)
 
     async def fill(_: Job, active: ActivePhoto, __: object) -> Ended:
-        async with places:
+        async with slots:
             await usable()
             photo = await find_photo(photos, active.id)
             if photo is None or not (events := _latest_outcomes(photo, public_url)):
@@ -68,7 +68,7 @@ async def filling_archive(
         process=resources.worker,
         role="archive",
     )
-    chore = PeriodicTask("archive", jobs.INTERVAL_S, runner.run)
-    # Cancelled at the end: whoever goes on with the job copies what is missing.
-    async with run_in_background(run_periodic_tasks([chore], asyncio.Event(), create_indexes=())):
+    task = PeriodicTask("archive", jobs.INTERVAL_S, runner.run)
+    # Cancelled at the end: whoever resumes the job copies what is missing.
+    async with run_in_background(run_periodic_tasks([task], asyncio.Event(), create_indexes=())):
         yield

@@ -1,4 +1,4 @@
-"""Report what the defaults of earlier releases leave open, where these still hold."""
+"""Warn of the insecure legacy defaults, where these still apply."""
 
 from collections.abc import Collection
 from typing import Final
@@ -18,7 +18,7 @@ NOTICE: Final = (
 
 
 def insecure_defaults(settings: Settings, roles: Collection[str]) -> list[str]:
-    """Return what the earlier defaults leave open in a process with *roles*, and strict ones not.
+    """Return what only the legacy defaults expose in a process with *roles*.
 
     Nothing if the operator has chosen the defaults.
     """
@@ -37,14 +37,14 @@ def insecure_defaults(settings: Settings, roles: Collection[str]) -> list[str]:
 
 
 def notice(settings: Settings, roles: Collection[str], defaults: Defaults) -> str | None:
-    """Return a line for operators if earlier defaults hold and leave something open."""
+    """Return a line for operators if legacy defaults apply and expose something."""
     return NOTICE if defaults.strict is False and insecure_defaults(settings, roles) else None
 
 
-async def report_earlier_defaults(
+async def report_legacy_defaults(
     settings: Settings, roles: Collection[str], defaults: Defaults
 ) -> None:
-    """Log what is open, as soon as it is known which defaults hold."""
+    """Log what is exposed, as soon as it is known which defaults apply."""
     await defaults.known()
     if notice(settings, roles, defaults):
         log.warning("defaults.earlier", open=insecure_defaults(settings, roles), remedy=REMEDY)

@@ -20,7 +20,7 @@ from photo_pipeline.text.typed_text import read_text
 _SHIPPED: Final = files("photo_pipeline") / "presets.toml"
 _FILE: Final = re.compile("(.+)[ _-]file", re.IGNORECASE)
 
-# Chats, word processors and web pages change these characters, with which no TOML file is valid.
+# Chats, word processors and web pages insert these characters, which are invalid in TOML.
 _TYPOGRAPHIC: Final = str.maketrans("\u201c\u201d\u201e\u2018\u2019\u00a0", '"""\'\' ')
 _HINT: Final = (
     "text needs quotes (single ones if it has backslashes), decimals a point, true and false small "
@@ -61,7 +61,7 @@ def _check_secrets(plans: Plans, settings: Settings) -> None:
     ]
     if signed and not settings.access.signing_secrets:
         raise SettingsError(
-            "PHOTO_SIGNING_SECRETS is missing; it signs the addresses of pictures with the "
+            "PHOTO_SIGNING_SECRETS is missing; it signs the URLs of pictures with the "
             f"preset {signed[0]!r}"
         )
 
@@ -81,7 +81,7 @@ def _with_files(table: Any, folder: Path, prefix: str, errors: list[str]) -> Any
     """Replace each key ``<name>_file`` by ``<name>``, with the file's content in base64.
 
     So workers need no access to a logo: every photo carries its preset, including the logo. Adds an
-    error for each file that cannot be read; *prefix* is the place of *table* in the presets file.
+    error for each file that cannot be read; *prefix* is the path of *table* in the presets file.
     """
     if isinstance(table, list):
         return [_with_files(v, folder, f"{prefix}{n}.", errors) for n, v in enumerate(table)]

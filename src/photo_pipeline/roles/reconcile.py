@@ -36,7 +36,7 @@ LINK_TIMEOUT_S: Final = 5.0  # ample for connecting, and short enough not to del
 
 @asynccontextmanager
 async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
-    """Run the reconcile chores, and record a case file for every dead letter."""
+    """Run the periodic tasks, and record a case file for every dead letter."""
     photos, dead_letters = resources.stores.photos, resources.stores.dead_letters
     queue = resources.names.dead_files
     url, name = resources.settings.broker.amqp_url, f"reconcile@{resources.worker}"
@@ -49,22 +49,22 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
     )
     create_indexes = [resources.stores.ensure_indexes]
     stop = asyncio.Event()
-    # If the chores fail, the task group ends the block and with it the process. Otherwise it would
+    # If the tasks fail, the task group ends the block and with it the process. Otherwise it would
     # look alive but repair nothing.
     async with (
         consuming_queue(resources, "filing", queue, recorder, prefetch=PREFETCH),
         open_link(url, name=f"{name} counter", topology=resources.topology) as link,
         asyncio.TaskGroup() as group,
     ):
-        chores = _chores(resources, link, dead_queues)
-        group.create_task(run_periodic_tasks(chores, stop, create_indexes=create_indexes))
+        tasks = _periodic_tasks(resources, link, dead_queues)
+        group.create_task(run_periodic_tasks(tasks, stop, create_indexes=create_indexes))
         try:
             yield
         finally:
             stop.set()
 
 
-def _chores(
+def _periodic_tasks(
     resources: Resources, link: Link, dead_queues: DeadLetterQueues
 ) -> tuple[PeriodicTask, ...]:
     settings, stores, blobs = resources.settings, resources.stores, resources.blobs
@@ -90,7 +90,7 @@ def _chores(
             JobAction.REPROCESS: Reprocess(stores.jobs, photos, stores.blocklist, publisher),
             JobAction.DELETE: delete_photos(photos, blobs, publisher, dead_letters),
         },
-        room=Throttle(search.queues.values(), count_queues),
+        throttle=Throttle(search.queues.values(), count_queues),
         process=resources.worker,
     )
 
@@ -98,8 +98,8 @@ def _chores(
         await stores.jobs.drop_lists()
         return 0
 
-    room = Throttle(search.queues.values(), count_queues)
-    start_waiting = partial(background_uploads.start_waiting, room, photos, publisher)
+    throttle = Throttle(search.queues.values(), count_queues)
+    start_waiting = partial(background_uploads.start_waiting, throttle, photos, publisher)
     flush_outbox = partial(
         outbox.flush_outbox, photos, blobs, publisher, metrics, dead_letters=dead_letters
     )

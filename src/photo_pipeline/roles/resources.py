@@ -59,10 +59,7 @@ class Resources:
 
 
 def installed_subscribers(settings: BrokerSettings) -> tuple[str, ...]:
-    """Return the subscribers that PHOTO_SUBSCRIBERS names, by default all.
-
-    Raises SettingsError if one is unknown.
-    """
+    """Return the subscribers in PHOTO_SUBSCRIBERS (default: all); may raise SettingsError."""
     every = extensions.subscriber_names()
     if settings.subscribers is None:
         return every
@@ -77,8 +74,8 @@ async def _probes(
 ) -> AsyncIterator[None]:
     """Serve the probe port: by default on this machine only, in earlier releases beside the API.
 
-    Until MongoDB has said which defaults hold, other machines are told whether the process is
-    ready, as their probes need it, but not why.
+    Until the defaults are read from MongoDB, other machines get the readiness that their probes
+    need, but no reasons.
     """
 
     def may_see_all(caller: str) -> bool:
@@ -114,8 +111,8 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
         defaults = await stack.enter_async_context(
             reading_defaults(database, chosen=settings.access.strict_defaults)
         )
-        answers = partial(check, database, within_s=READINESS_S)
-        stack.enter_context(health.watching("mongodb", answers))
+        ping = partial(check, database, within_s=READINESS_S)
+        stack.enter_context(health.watching("mongodb", ping))
         storage = open_storage(settings.store.storage_url, PHOTOS, database)
         blobs = await stack.enter_async_context(storage)
         stack.enter_context(health.watching("storage", blobs.check))

@@ -1,4 +1,4 @@
-"""Open the photo storage and the archive, and accept another photo storage in place of one."""
+"""Open the photo storage and the archive, or switch to another photo storage."""
 
 import socket
 from collections.abc import AsyncIterator
@@ -34,7 +34,7 @@ def storage_identity(url: str, purpose: Purpose, database: Database) -> StorageI
 async def open_storage(
     url: str, purpose: Purpose, database: Database
 ) -> AsyncIterator[ConfirmedBlobs]:
-    """Yield the storage at *url*, and compare it with the record again and again."""
+    """Yield the storage at *url*, and compare it with the record periodically."""
     identity = storage_identity(url, purpose, database)
     async with run_in_background(identity.watch()):
         yield ConfirmedBlobs(identity.blobs, identity)

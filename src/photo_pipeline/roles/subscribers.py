@@ -66,7 +66,7 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
             noting = _note_regularly(partial(uses.note, name, socket.gethostname()))
             await stack.enter_async_context(run_in_background(noting))
             if name == "archive":
-                # Imported only now, because other subscribers do without what jobs need.
+                # Imported only now, because other subscribers do not need the job modules.
                 from photo_pipeline.roles.archive_jobs import filling_archive  # noqa: PLC0415
 
                 filling = filling_archive(cast("Archive", handle), usable, resources)
@@ -101,7 +101,7 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
 
 
 async def _note_regularly(note: Callable[[], Awaitable[None]]) -> Never:
-    """Call *note* again and again, so that other processes know that this one is running."""
+    """Call *note* periodically, so that other processes know that this one is running."""
     while True:
         try:
             await note()

@@ -15,8 +15,8 @@ from photo_pipeline.storage.mongo.installation import MongoSubscriberUses, Subsc
 from photo_pipeline.subscribers import Handle
 
 REMEMBERED: Final = timedelta(minutes=10)
-"""How long events are kept for a process that has the setting, after it was last seen. Somebody who
-removes the setting everywhere sees the events end after this time."""
+"""How long events are kept for a process that has the setting, after it was last seen. Once the
+setting is removed everywhere, events are dropped after this time."""
 POLL_INTERVAL: Final = timedelta(seconds=5)
 
 

@@ -1,25 +1,25 @@
-"""Let the garbage collector leave alone what stays as long as the process."""
+"""Exempt long-lived objects from garbage collection."""
 
 import gc
 from typing import Final
 
-IMPORTING: Final = 30_000
-"""New objects from one collection to the next: modules have ten times as many, and no garbage.
-With Python's own value, collections take a tenth of a start."""
+IMPORT_THRESHOLD: Final = 30_000
+"""The collection threshold during imports, which create ten times as many objects and no garbage.
+With Python's default, collections take a tenth of the start-up time."""
 
-_USUAL: Final = gc.get_threshold()
+_DEFAULT_THRESHOLD: Final = gc.get_threshold()
 
 
 def collect_seldom() -> None:
-    """Save the time of most collections, while modules are imported."""
-    gc.set_threshold(IMPORTING)
+    """Skip most collections while modules are imported."""
+    gc.set_threshold(IMPORT_THRESHOLD)
 
 
 def leave_alone_what_exists() -> None:
     """Collect as usual, but only what is created from now on.
 
-    Else the collector walks through all modules and connections every few photos, which took a
+    Otherwise the collector walks through all modules and connections every few photos, which took a
     seventh of a worker's CPU time.
     """
     gc.freeze()
-    gc.set_threshold(*_USUAL)
+    gc.set_threshold(*_DEFAULT_THRESHOLD)

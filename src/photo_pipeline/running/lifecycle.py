@@ -16,8 +16,8 @@ _SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
 _SIGNAL_EXIT_BASE: Final = 128  # the convention of shells: 128 + signal number
 
 MAX_OPEN_FILES: Final = 65_536
-"""More than the connections that one process can serve. A private RabbitMQ inherits the limit, and
-needs memory for each file that it might open."""
+"""More than the connections that one process can serve. An embedded RabbitMQ inherits the limit,
+and needs memory for each file that it might open."""
 
 
 def raise_open_files_limit() -> None:

@@ -1,6 +1,6 @@
-"""Repeat the reconcile chores until the process stops.
+"""Run periodic tasks until the process stops.
 
-Several replicas may run. Every chore tolerates that another replica does the same; at worst a
+Several replicas may run. Every task tolerates that another replica does the same; at worst a
 message is published twice, which a stage tolerates too.
 """
 
@@ -26,43 +26,43 @@ CreateIndexes = Callable[[], Awaitable[None]]
 
 @dataclass(frozen=True, slots=True)
 class PeriodicTask:
-    """Something to repair every *every_s* seconds.
+    """A task that runs every *interval_s* seconds.
 
     ``do`` gets the stop event and returns how many photos it has repaired. It may raise a
     RetryableError when a server is unavailable.
     """
 
     name: str
-    every_s: float
+    interval_s: float
     do: Callable[[asyncio.Event], Awaitable[int]]
 
 
 async def run_periodic_tasks(
-    chores: Sequence[PeriodicTask], stop: asyncio.Event, *, create_indexes: Sequence[CreateIndexes]
+    tasks: Sequence[PeriodicTask], stop: asyncio.Event, *, create_indexes: Sequence[CreateIndexes]
 ) -> None:
-    """Run all *chores* concurrently until *stop*, and create missing indexes meanwhile."""
+    """Run all *tasks* concurrently until *stop*, and create missing indexes meanwhile."""
     async with asyncio.TaskGroup() as group:
         indexing = [group.create_task(_create_indexes(create)) for create in create_indexes]
-        for chore in chores:
-            group.create_task(_repeat(chore, stop))
+        for periodic in tasks:
+            group.create_task(_repeat(periodic, stop))
         await stop.wait()
         for task in indexing:
             task.cancel()
 
 
-async def _repeat(chore: PeriodicTask, stop: asyncio.Event) -> None:
+async def _repeat(task: PeriodicTask, stop: asyncio.Event) -> None:
     while not stop.is_set():
         try:
-            if photos := await chore.do(stop):
-                log.info("reconcile.done", chore=chore.name, photos=photos)
+            if photos := await task.do(stop):
+                log.info("reconcile.done", chore=task.name, photos=photos)
         except RetryableError as error:
             log.warning(
-                "reconcile.interrupted", chore=chore.name, code=error.code, error=error.message
+                "reconcile.interrupted", chore=task.name, code=error.code, error=error.message
             )
         except Exception as error:
             # A single invalid document must not end the role, and with it the process.
-            log.exception("reconcile.failed", chore=chore.name, error=str(error))
-        await wait_for_stop(stop, chore.every_s * random.uniform(*SPREAD))  # noqa: S311  # no secret
+            log.exception("reconcile.failed", chore=task.name, error=str(error))
+        await wait_for_stop(stop, task.interval_s * random.uniform(*SPREAD))  # noqa: S311  # no secret
 
 
 async def _create_indexes(create: CreateIndexes) -> None:

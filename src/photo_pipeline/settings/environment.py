@@ -1,6 +1,8 @@
 """Read the settings from ``PHOTO_…`` environment variables.
 
 All errors are reported together, without the values, because these may be secrets.
+pydantic-settings lacks ``_FILE`` variables and suggestions for misspelt names, so this module feeds
+the pydantic models itself.
 """
 
 import os
@@ -87,7 +89,7 @@ def _read_values(environment: Environment) -> tuple[dict[str, str], list[str]]:
 
 def _read_file(path: str) -> str:
     """Return the text of the file at *path*; raise OSError or ValueError."""
-    data = Path(os.path.expanduser(path)).read_bytes()  # noqa: PTH111  # an unknown ~user may stand
+    data = Path(os.path.expanduser(path)).read_bytes()  # noqa: PTH111  # keeps an unknown ~user
     return clean(decode_text(data))
 
 

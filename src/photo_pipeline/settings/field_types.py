@@ -98,10 +98,7 @@ def _with_scheme(*schemes: str, hint: str = "") -> AfterValidator:
 
 
 def _split_hosts(url: str) -> tuple[str, list[str], str]:
-    """Split *url* into its start, its hosts and its end.
-
-    User, password, path and query may contain commas.
-    """
+    """Split *url* into start, hosts and end; user, password, path and query may contain commas."""
     scheme, separator, rest = url.partition("://")
     authority, slash, path = rest.partition("/")
     user, at, hosts = authority.rpartition("@")
@@ -173,8 +170,8 @@ def _parse_folder(text: str) -> str:
 FolderUrl = Annotated[str, AfterValidator(_parse_folder)]
 
 
-def _web_address(text: str, wanted: str) -> URL:
-    """Parse the address of a website, as ``http`` or ``https``; *wanted* describes a valid one."""
+def _web_url(text: str, wanted: str) -> URL:
+    """Parse the URL of a website, as ``http`` or ``https``; *wanted* describes a valid one."""
     try:
         url = URL(text)
     except ValueError:
@@ -185,8 +182,8 @@ def _web_address(text: str, wanted: str) -> URL:
 
 
 def _parse_public_url(text: str) -> PublicUrl:
-    wanted = "the address of the API for its clients, such as https://example.org/photos-api"
-    url = _web_address(text, wanted)
+    wanted = "the public URL of the API, such as https://example.org/photos-api"
+    url = _web_url(text, wanted)
     if url.scheme not in ("http", "https"):
         raise ValueError(f"must be {wanted}")
     return PublicUrl(f"{url.origin()}{url.raw_path.rstrip('/')}")
@@ -199,7 +196,7 @@ def _parse_web_page(text: str) -> str:
     except ValueError:
         url = URL()
     if url.scheme not in ("http", "https") or not url.host or url.user:
-        raise ValueError("must be the address of a page, such as https://example.org/licence")
+        raise ValueError("must be the URL of a page, such as https://example.org/licence")
     return str(url)
 
 
@@ -210,12 +207,12 @@ def _parse_origin(text: str) -> str:
             "must name one origin, because * would let any web page that somebody visits change "
             "photos"
         )
-    url = _web_address(text, "an origin, such as https://example.org or http://localhost:3000")
+    url = _web_url(text, "an origin, such as https://example.org or http://localhost:3000")
     if url.raw_path not in ("", "/"):
         raise ValueError("must end after the host, because an origin has no path")
     return str(url.origin())
 
 
-PublicAddress = Annotated[PublicUrl, _typed(_parse_public_url)]
+PublicUrlSetting = Annotated[PublicUrl, _typed(_parse_public_url)]
 WebPage = Annotated[str, AfterValidator(_parse_web_page)]
 Origins = Annotated[tuple[Annotated[str, AfterValidator(_parse_origin)], ...], _typed(split_urls)]

@@ -16,7 +16,7 @@ _BUCKET: Final = re.compile(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]")
 _AMAZON: Final = re.compile(
     r"(?:(?P<bucket>[^/]+)\.)?s3(?:[.-](?P<region>[a-z]{2}-[a-z-]+-\d))?\.amazonaws\.com"
 )
-"""The hosts of https addresses, as the AWS console shows them."""
+"""The hosts of https URLs, as the AWS console shows them."""
 _QUERY: Final = re.compile(r"\?(?=[^/?.=]*=|$)")  # any other question mark belongs to a key
 
 

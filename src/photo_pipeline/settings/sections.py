@@ -23,7 +23,7 @@ from photo_pipeline.settings.field_types import (
     Networks,
     Origins,
     Pixels,
-    PublicAddress,
+    PublicUrlSetting,
     Seconds,
     Secrets,
     Sentences,
@@ -79,15 +79,15 @@ class HttpSettings(Section):
     url: str | None = None  # of the service, for the commands that call it
     http_host: Hosts = "127.0.0.1"
     http_port: int = Field(8000, ge=0, le=65_535)
-    health_host: Hosts | None = None  # depends on the defaults that hold: storage/defaults.py
+    health_host: Hosts | None = None  # depends on strict or legacy defaults: storage/defaults.py
     health_port: int = Field(0, ge=0, le=65_535)
-    public_url: PublicAddress = UNKNOWN
+    public_url: PublicUrlSetting = UNKNOWN
     allowed_origins: Origins = ()
     picture_delivery: Delivery = "api"
     tdm_policy_url: WebPage | None = None
     max_upload_bytes: Bytes = Field(100 * MIB, ge=1)
     refused_formats: Names = ()
-    reject_reasons: Sentences = Field((), max_length=9)  # each has a digit on the page
+    reject_reasons: Sentences = Field((), max_length=9)  # digit keys 1 to 9 in the web UI
     # Each may use 2 MiB of memory. An idle API process uses 60 MiB, and its container has 512.
     max_uploads: int = Field(100, ge=1, le=10_000)
     min_upload_bytes_per_s: Bytes = Field(1000, ge=0)  # slower than any phone; 0: no limit
@@ -98,8 +98,8 @@ class HttpSettings(Section):
 class AccessSettings(Section):
     """Who may call the API: everybody, unless there are keys or trusted proxies.
 
-    ``open_to_everybody`` allows to listen beyond this machine without either. ``strict_defaults``
-    overrides which defaults hold for this installation.
+    ``open_to_everybody`` allows listening beyond this machine without either. ``strict_defaults``
+    overrides the installation's choice of strict or legacy defaults.
     """
 
     open_to_everybody: bool = False
@@ -127,7 +127,7 @@ class AccessSettings(Section):
 
     @property
     def signer(self) -> Signer:
-        """What signs the addresses of pictures."""
+        """The signer of picture URLs."""
         secrets = tuple(each.get_secret_value().encode() for each in self.signing_secrets)
         return Signer(secrets=secrets, lifetime_s=int(self.signing_lifetime_s))
 
@@ -215,7 +215,7 @@ class ArchiveSettings(Section):
 
 
 class ProcessSettings(Section):
-    """Presets, private servers, shutdown, logging and traces."""
+    """Presets, embedded servers, shutdown, logging and traces."""
 
     presets_file: FilePath | None = None
     embedded_port: int = Field(0, ge=0, le=65_000)

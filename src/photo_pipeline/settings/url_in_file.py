@@ -1,4 +1,4 @@
-"""URLs that follow the files they come from, because the passwords in them change."""
+"""URLs that are re-read from their files, because their passwords are rotated."""
 
 from collections.abc import Callable
 from contextlib import suppress

@@ -18,7 +18,7 @@ _S3: Final = "s3:"
 def open_blobs(url: str) -> Blobs:
     """Return the blob store for *url*: ``file:///absolute/folder`` or ``s3://bucket/folder``.
 
-    Raises SettingsError if S3 cannot be used for want of a package or of credentials.
+    Raises SettingsError if S3 cannot be used because a package or the credentials are missing.
     """
     if not url.startswith(_S3):
         return FileBlobs(Path(unquote(urlsplit(url).path)))
@@ -28,7 +28,7 @@ def open_blobs(url: str) -> Blobs:
 
 
 def open_picture_links(url: str) -> PictureLinks:
-    """Return what makes addresses of the blobs at *url*.
+    """Return the maker of presigned URLs for the blobs at *url*.
 
     Raises SettingsError if clients cannot reach them there.
     """
@@ -45,7 +45,7 @@ def open_picture_links(url: str) -> PictureLinks:
 class Bucket(Protocol):
     """The objects in a bucket that another program has filled, by their complete keys.
 
-    The methods raise BlobUnavailableError, if S3 does not answer also StorageDownError.
+    The methods raise BlobUnavailableError, or its subclass StorageDownError in an outage.
     """
 
     def keys(self, folder: str) -> Iterator[str]:
@@ -56,9 +56,9 @@ class Bucket(Protocol):
 
 
 def open_bucket(url: S3Url) -> Bucket:
-    """Return what reads the bucket of *url*.
+    """Return a reader for the bucket of *url*.
 
-    Raises SettingsError if S3 cannot be used for want of a package or of credentials.
+    Raises SettingsError if S3 cannot be used because a package or the credentials are missing.
     """
     with _needing_extra():
         from photo_pipeline.storage.s3.reading import S3Bucket  # noqa: PLC0415  # optional

@@ -27,7 +27,7 @@ the disk, small enough that a hundred concurrent streams fit in memory."""
 _MAX_NAME_LENGTH: Final = 100  # characters; file systems allow 255 bytes
 _UNSAFE: Final = re.compile(r"[^A-Za-z0-9._-]+")
 _MISREAD: Final = re.compile(r"(?<=Slow)(?=Down)|(?<=Internal)(?=Error)")
-"""Between words that clients of S3 take for a failure, wherever an answer has them."""
+"""Splits words that S3 clients mistake for an error code anywhere in a response."""
 
 _SIZES: Final = "size-"
 
@@ -63,10 +63,7 @@ class Upload(Protocol):
 
 
 class Blobs(Protocol):
-    """A store of immutable blobs under slash-separated keys.
-
-    Every method may raise BlobUnavailableError.
-    """
+    """Immutable blobs under slash-separated keys. Every method may raise BlobUnavailableError."""
 
     def upload(self) -> AbstractAsyncContextManager[Upload]:
         """Start an upload; leaving the block without ``commit`` discards its bytes."""
@@ -75,10 +72,7 @@ class Blobs(Protocol):
         """Return a blob or raise MissingBlobError."""
 
     async def open(self, key: str) -> BinaryIO:
-        """Return a blob as a file at its beginning, or raise MissingBlobError.
-
-        The caller closes it.
-        """
+        """Open a blob as a file at offset 0, which the caller closes; raise MissingBlobError."""
 
     def stream(
         self, key: str, start: int = 0, stop: int | None = None
@@ -94,10 +88,7 @@ class Blobs(Protocol):
         """Store *data* durably under *key*. Writing the same bytes again is harmless."""
 
     async def write_all(self, blobs: Mapping[str, bytes]) -> None:
-        """Store several blobs durably, faster than one by one.
-
-        After an error any of them may have been written.
-        """
+        """Store *blobs* durably, faster than one by one; after an error some may be written."""
 
     async def size(self, key: str) -> int | None:
         """Return the size of a blob in bytes, or None if it does not exist."""
@@ -118,10 +109,7 @@ class Blobs(Protocol):
         """Return the names of the blobs in *folder*, without subfolders."""
 
     def aged(self, shard: str, before: datetime) -> AsyncIterator[tuple[str, list[str]]]:
-        """Yield the old blobs of one of the SHARDS, as photo id and keys.
-
-        Old blobs were written before *before*.
-        """
+        """Yield the blobs of one of the SHARDS written before *before*, as photo id and keys."""
 
     async def drop_stale(self, before: datetime) -> int:
         """Discard abandoned uploads, last written to before *before*; return how many."""
@@ -147,7 +135,7 @@ def photo_prefixes(photo_id: str) -> tuple[str, ...]:
 
 
 def original_key(photo_id: str, filename: str, format_: str | None = None) -> str:
-    """Return the key of an original, with an ending of its format, if that is known."""
+    """Return the key of an original, with an extension of its format, if that is known."""
     name = safe_name(filename) if format_ is None else _stored_name(filename, format_)
     return f"{ORIGINALS}/{_shard(photo_id)}/{photo_id}/{name}"
 
@@ -158,13 +146,13 @@ def rendition_key(photo_id: str, recipe: str, name: str, extension: str) -> str:
 
 
 def size_key(picture: SizedPicture) -> str:
-    """Return the key of a picture in another size, which no status document names."""
+    """Return the key of an on-demand size, which no status document names."""
     recipe = f"{_SIZES}{picture.sha256[:16]}"
     return rendition_key(picture.photo.id, recipe, picture.size.name, picture.extension)
 
 
 def is_size(key: str) -> bool:
-    """Return whether *key* is that of a picture in another size."""
+    """Return whether *key* is that of an on-demand size."""
     return f"/{_SIZES}" in key
 
 
@@ -176,7 +164,7 @@ def archived_folder(photo: Photo) -> str:
 def archived_original_key(photo: Photo) -> str:
     """Return the key of an original in the archive."""
     name = safe_name(photo.filename)
-    if not photo.original.endswith(name):  # else its copy may have this name since long ago
+    if not photo.original.endswith(name):  # else an old copy may already have this name
         name = _stored_name(photo.filename, photo.format)
     return f"{archived_folder(photo)}/original/{name}"
 

@@ -1,4 +1,4 @@
-"""The interface of the list of known pictures."""
+"""The interface of the blocklist."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Protocol
@@ -9,33 +9,33 @@ from photo_pipeline.domain.photo import DETECT, Photo
 
 
 class Blocklist(Protocol):
-    """The pictures that are to stay out. Every method may raise StoreUnavailableError."""
+    """The store of blocked pictures. Every method may raise StoreUnavailableError."""
 
     async def ensure_indexes(self) -> None:
         """Create the indexes for the queries below; idempotent."""
 
     async def label_of(self, likeness: Likeness, ignore: str | None = None) -> str | None:
-        """Return the label of the most similar known picture, None if there is none.
+        """Return the label of the most similar entry, None if there is none.
 
-        The picture with the id *ignore* does not count.
+        The entry with the id *ignore* is skipped.
         """
 
     async def put(self, pictures: Sequence[BlocklistEntry]) -> int:
-        """Remember *pictures*, instead of those with the same ids; return how many are new."""
+        """Store *pictures*, replacing those with the same ids; return how many are new."""
 
     async def remove(self, picture_id: str) -> bool:
-        """Forget a picture; return whether it was known."""
+        """Remove an entry; return whether it existed."""
 
     async def remove_labelled(self, label: str, limit: int) -> int:
-        """Forget at most *limit* pictures with *label*; return how many."""
+        """Remove at most *limit* entries with *label*; return how many."""
 
     async def count(self) -> int:
-        """Return about how many pictures are known."""
+        """Return the estimated number of entries."""
 
     async def page(
         self, before: str | None, limit: int, label: str | None = None
     ) -> list[BlocklistEntry]:
-        """Return at most *limit* pictures, newest first, that come after the place *before*.
+        """Return at most *limit* entries, newest first, with sort keys below *before*.
 
         With a *label*, only those that have it.
         """
@@ -51,17 +51,17 @@ async def find_label(
     return None
 
 
-async def label_to_hold(photo: Photo, known: Blocklist) -> str | None:
+async def label_to_hold(photo: Photo, blocklist: Blocklist) -> str | None:
     """Return the label under which *photo* must be held.
 
-    Return None if its picture is not known, or if a moderator has approved this photo.
+    Return None if its picture is not on the blocklist, or if a moderator has approved this photo.
     """
     if approved(photo):
         return None
-    if (label := await find_label(photo, known.label_of)) is not None:
+    if (label := await find_label(photo, blocklist.label_of)) is not None:
         return label
     # A preset without detection drops the hash that matched: then the label must leave the list.
     label = blocklist_label_of(photo.moderation)
     was_detected = any(entry.stage == DETECT for entry in photo.timeline)
     lost_hash = was_detected and not any(likeness.hash for likeness in likenesses(photo))
-    return label if label and lost_hash and await known.page(None, 1, label) else None
+    return label if label and lost_hash and await blocklist.page(None, 1, label) else None

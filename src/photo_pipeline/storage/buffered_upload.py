@@ -24,7 +24,7 @@ T = TypeVar("T")
 class BufferedUpload:
     """An upload into the file that *create* opens; *commit* stores it under a key.
 
-    These functions are those of the storage: one in a folder renames the file, S3 gets a copy.
+    The storage provides these functions: a local one renames the file, S3 uploads a copy.
 
     A thread hashes and writes, because both block. Switching to it costs more than handling a few
     chunks, so chunks are buffered, and written while the next ones arrive. The last ones are
@@ -53,7 +53,7 @@ class BufferedUpload:
 
     async def __aexit__(self, *_: object) -> None:
         # Shielded, because a client that disconnects cancels this task, and its temporary file must
-        # be deleted all the same.
+        # be deleted anyway.
         await asyncio.shield(self._end())
 
     async def write(self, chunk: bytes) -> None:

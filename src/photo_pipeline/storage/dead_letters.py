@@ -8,7 +8,7 @@ from typing import Final, Protocol
 from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseFile, CaseState
 
 KEPT: Final = timedelta(days=90)
-"""How long a replayed or discarded case is kept for questions. Open cases never expire."""
+"""How long a replayed or discarded case is kept for reference. Open cases never expire."""
 
 GROUPS: Final = 100  # listed at a time; a longer list would not be read
 
@@ -32,7 +32,7 @@ class CaseSelection:
 class CaseGroup:
     """All cases with one fingerprint; ``latest`` is the one recorded last.
 
-    ``uploaders`` counts them by who has uploaded the photo; None is unknown.
+    ``uploaders`` counts them by uploader; None is unknown.
     """
 
     fingerprint: str

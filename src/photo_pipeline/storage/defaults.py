@@ -1,4 +1,4 @@
-"""Which defaults hold in this process: the strict ones, or those of earlier releases.
+"""Choose between the strict defaults and the legacy defaults of earlier releases.
 
 An installation keeps the defaults with which it began, so that an upgrade locks nobody out.
 """
@@ -17,7 +17,7 @@ RETRY_S: Final = 1.0
 
 
 class Defaults:
-    """Whether the strict defaults hold: ``strict`` is None until MongoDB has answered."""
+    """Whether the strict defaults apply: ``strict`` is None until it is read from MongoDB."""
 
     def __init__(self, *, strict: bool | None = None) -> None:
         self.strict = strict
@@ -26,12 +26,12 @@ class Defaults:
             self._known.set()
 
     def decide(self, *, strict: bool) -> None:
-        """Record the answer."""
+        """Record which defaults apply."""
         self.strict = strict
         self._known.set()
 
     async def known(self, within_s: float | None = None) -> bool | None:
-        """Wait for the answer and return it; None if it does not come *within_s*."""
+        """Wait for ``strict`` and return it; None if it is not known *within_s*."""
         with suppress(TimeoutError):
             async with asyncio.timeout(within_s):
                 await self._known.wait()

@@ -24,8 +24,5 @@ class DeliveryLog(Protocol):
 
 
 def delivery_key(subscriber: str, event_id: str, target: str) -> str:
-    """Return the key of one event's delivery to one target.
-
-    The target is hashed, because a URL may contain a secret.
-    """
+    """Return the key of one delivery; *target* is hashed, because a URL may contain a secret."""
     return f"{subscriber}:{event_id}:{sha256(target.encode()).hexdigest()}"

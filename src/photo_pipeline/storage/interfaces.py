@@ -20,16 +20,16 @@ KEY_LIFETIME: Final = timedelta(hours=24)
 meanwhile, and makes a new key."""
 
 FOLLOWED: Final = timedelta(days=1)
-"""How long after the expiry of its address a photo can still be followed with the token. Until then
-a late upload also learns that the address has expired."""
+"""How long after an upload URL expires its token still gives access to the photo's status. Until
+then a late upload also gets the error that the URL has expired."""
 
 LINK_VALID_S: Final = 300
-"""Long enough to begin to load a picture over a slow connection. The same picture has the same
-address for this time, so that a browser need not load it again."""
+"""Long enough to begin to load a picture over a slow connection. The same picture has the same URL
+for this time, so that a browser need not load it again."""
 
 
 class Sessions(Protocol):
-    """Remembers for which API key each browser session was begun, both by their hashes."""
+    """Maps browser sessions to API keys, both by their hashes."""
 
     async def begin(self, session: str, key: str) -> None:
         """Begin a session for *key*, or renew it."""
@@ -62,12 +62,11 @@ class IdempotencyKeys(Protocol):
 
 
 class UploadUrl(BaseModel):
-    """What may be uploaded at an address; ``token`` is the SHA-256 of its secret part, in hex.
+    """An upload URL and its limits; ``token`` is the SHA-256 of its secret part, in hex.
 
-    Its photo has the id ``photo_id``. The store of photos accepts an id once, which makes the
-    address valid for one photo at all API processes. ``sender`` is the key or person who asked for
-    the address, ``max_per_day`` the limit of that key; earlier releases stored neither, and no
-    ``batch``.
+    Its photo has the id ``photo_id``. The store of photos accepts an id once, which makes the URL
+    valid for one photo at all API processes. ``sender`` is the key or person who requested the URL,
+    ``max_per_day`` the limit of that key; earlier releases stored neither, and no ``batch``.
     """
 
     model_config = ConfigDict(frozen=True, populate_by_name=True)
@@ -84,13 +83,13 @@ class UploadUrl(BaseModel):
 
 
 class UploadUrls(Protocol):
-    """The one-time upload addresses, until FOLLOWED after their expiry."""
+    """The upload URLs, until FOLLOWED after their expiry."""
 
-    async def add(self, address: UploadUrl) -> None:
-        """Store a new address."""
+    async def add(self, upload_url: UploadUrl) -> None:
+        """Store a new upload URL."""
 
     async def find(self, photo_id: str) -> UploadUrl | None:
-        """Return the address for the photo *photo_id*, or None if there is none (any more)."""
+        """Return the upload URL for the photo *photo_id*, or None if there is none (any more)."""
 
 
 class Download(BaseModel):
@@ -124,7 +123,7 @@ class UploadCounts(Protocol):
         """Count one more photo, unless *limit* is reached; return whether it was counted."""
 
     async def take_back(self, sender: str) -> None:
-        """Count one photo less, because it was not accepted after all."""
+        """Undo ``add`` for a photo that was not accepted after all."""
 
 
 class Batches(Protocol):
@@ -134,14 +133,14 @@ class Batches(Protocol):
         """Remember that *sender* sends photos of *batch*; idempotent."""
 
     async def page(self, before: str | None, limit: int, only: Sequence[str] = ()) -> list[Batch]:
-        """Return at most *limit* batches, newest first, whose places are before *before*.
+        """Return at most *limit* batches, newest first, whose sort keys are below *before*.
 
         With *only*, those of these ids.
         """
 
 
 JOBS_KEPT: Final = timedelta(days=90)
-"""How long a job is kept after its end, for questions."""
+"""How long a job is kept after its end, for reference."""
 
 
 class Jobs(Protocol):
@@ -175,9 +174,9 @@ class Jobs(Protocol):
         """Return the presets of a job."""
 
     async def lead(self, process: str, for_s: float, role: str = "leader") -> bool:
-        """Let *process* alone work on the jobs of a *role*; return False if another one does.
+        """Take the lease on the jobs of a *role*; return False if another process holds it.
 
-        It ends after *for_s* seconds.
+        The lease of *process* ends after *for_s* seconds.
         """
 
     async def drop_lists(self) -> int:
@@ -194,22 +193,22 @@ class StagePauses(Protocol):
         """Let photos wait before *stage*, until ``resume``."""
 
     async def resume(self, stage: str) -> None:
-        """Let *stage* go on; without effect if it is not paused."""
+        """Resume *stage*; without effect if it is not paused."""
 
 
 class PictureLinks(Protocol):
-    """Makes temporary addresses, at which clients fetch pictures from the storage itself."""
+    """Makes presigned URLs, at which clients fetch pictures from the storage itself."""
 
     @property
     def origin(self) -> str:
-        """The origin of all addresses (RFC 6454, 6.2)."""
+        """The origin of all URLs (RFC 6454, 6.2)."""
 
     def link(
         self, key: str, *, content_type: str, disposition: str, cache_control: str, cors: bool
     ) -> str:
-        """Return an address of a blob, whose response has these headers.
+        """Return a URL of a blob, whose response has these headers.
 
         It needs no credentials, and is valid for at least LINK_VALID_S seconds. Requests with CORS
-        get an address of their own (*cors*): a browser would answer them with a stored response
+        get a URL of their own (*cors*): otherwise a browser would reuse a cached response
         that has no CORS headers.
         """

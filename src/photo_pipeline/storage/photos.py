@@ -25,20 +25,19 @@ class Applied:
 class Selection:
     """Filters for listing photos; None matches all, a tuple what equals any of its values.
 
-    ``before`` is the place or the id of the last photo of the previous page. ``tag``, ``faces``
-    (the exact number) and ``colour`` are results of detection; all of ``tags`` and ``colours``
-    must match too.
-    ``ai``: only photos labelled as made with AI; ``without_alt_text``: only those that have none.
-    ``sha256`` is that of the original, ``ids`` are those of photos. ``error`` is the code of the
-    error with which a photo failed, ``fingerprint`` its cause.
+    ``before`` is the sort key or the id of the last photo of the previous page. ``tag``, ``faces``
+    (the exact number) and ``colour`` are results of detection; all of ``tags`` and ``colours`` must
+    match too. ``ai``: only photos labelled as made with AI; ``without_alt_text``: only those that
+    have none. ``sha256`` is that of the original, ``ids`` are those of photos. ``error`` is the
+    code of the error with which a photo failed, ``fingerprint`` its cause.
 
-    ``words`` begin words of the photo's texts, or of the names of its tags in other languages:
-    ``labels`` has these tags by word. ``keys`` has exact values from ``domain.words``; one of each
-    tuple must match. ``outdated``: only photos with another version of these presets.
-    ``folders``: only photos in or below one of these, in exactly this spelling; it has no index,
-    so ``keys`` should have them too.
-    ``begin`` and ``end`` limit the place, ``end`` is the first one after it. ``oldest_first`` turns
-    the order round; ``before`` is then the photo after which the page begins.
+    ``words`` are prefixes of words in the photo's texts, or of the names of its tags in other
+    languages: ``labels`` has these tags by word. ``keys`` has exact values from
+    ``domain.search.index_keys``; one of each tuple must match. ``outdated``: only photos with
+    another version of these presets. ``folders``: only photos in or below one of these, in exactly
+    this spelling; it has no index, so ``keys`` should have them too. ``begin`` and ``end`` bound
+    the sort key, ``end`` exclusively. ``oldest_first`` reverses the order; ``before`` is then the
+    photo after which the page begins.
     """
 
     statuses: tuple[PhotoStatus, ...]
@@ -78,10 +77,10 @@ class DecisionSelection:
 
 
 MAX_TAGS: Final = 500
-"""Counted for one prefix. Detection knows about 2000, of which 250 begin with the same letter."""
+"""The limit for one prefix. Detection knows about 2000 tags, 250 with the same first letter."""
 
 RECENT: Final = timedelta(seconds=10)
-"""For ``Photos.begun``: most photos are processed too quickly to be found in progress."""
+"""How far ``Photos.begun`` looks back: most photos finish too quickly to be seen in progress."""
 
 Standings = Mapping[tuple[str, StageStatus], int]
 """The number of photos by stage and status at that stage."""
@@ -107,13 +106,10 @@ class PhotoCounts(Protocol):
         """Count the photos by status."""
 
     async def between(self, begin: str, end: str) -> int:
-        """Count the photos with places from *begin* up to, but not including *end*."""
+        """Count the photos with sort keys from *begin* up to, but not including *end*."""
 
     async def selected(self, selection: Selection) -> int | None:
-        """Count all photos of *selection*, also those of other pages.
-
-        Return None if that would take long.
-        """
+        """Count the photos of *selection* on all pages; None if that would take too long."""
 
     async def of_batches(self, batches: Sequence[str]) -> Mapping[str, Mapping[PhotoStatus, int]]:
         """Count the photos of each batch by status, without statuses that none has."""
@@ -151,7 +147,7 @@ class Photos(Protocol):
         """Create the indexes for the queries below; idempotent."""
 
     async def insert(self, photo: Photo) -> bool:
-        """Store a new photo with its first message in the outbox, unless it is to wait.
+        """Store a new photo with its first message in the outbox, except for a background upload.
 
         Return False, and change nothing, if the id exists.
         """
@@ -186,10 +182,7 @@ class Photos(Protocol):
         """Return run and status of the photos with these ids, without unknown ones."""
 
     async def exact_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
-        """Return at most *limit* other photos with the same SHA-256, newest first.
-
-        Deleted photos are left out.
-        """
+        """Return at most *limit* other undeleted photos with the same SHA-256, newest first."""
 
     async def near_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
         """Return at most *limit* photos of other bytes with a similar perceptual hash.
@@ -207,7 +200,7 @@ class Photos(Protocol):
         """Count the photos that are running or retrying, by stage."""
 
     async def newest_id(self, before: str | None) -> str | None:
-        """Return the place of the newest photo, or of the newest below the place *before*.
+        """Return the sort key of the newest photo, or of the newest below the key *before*.
 
         Deleted photos are left out.
         """
@@ -231,7 +224,7 @@ class Photos(Protocol):
         """
 
     async def background(self, limit: int) -> list[Photo]:
-        """Return at most *limit* photos that wait until no other does, oldest first."""
+        """Return at most *limit* background uploads that are waiting, oldest first."""
 
     async def end_background(self, photo: Photo, at: datetime) -> Photo | None:
         """Put the first message of a photo that has waited in the background in the outbox.

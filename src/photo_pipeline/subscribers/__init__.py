@@ -117,7 +117,7 @@ def _subscriber_of(module: ModuleType) -> Subscriber:
     )
 
 
-# Functions of earlier releases, which are still promised.
+# Functions of earlier releases, kept for compatibility.
 
 
 def events_of(name: str) -> frozenset[EventType]:

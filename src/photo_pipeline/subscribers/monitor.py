@@ -24,11 +24,11 @@ from photo_pipeline.webhooks.sender import open_sender, place
 log = structlog.get_logger()
 
 TRACES_PATH: Final = "/v1/traces"  # of OTLP over HTTP
-EXPORT_TIMEOUT_S: Final = 2.0  # a collector answers at once, and a trace is not worth a delay
+EXPORT_TIMEOUT_S: Final = 2.0  # a collector responds at once, and a trace is not worth a delay
 
 _JSON: Final = {"Content-Type": "application/json"}
-_EVERYWHERE: Final = (ip_network("0.0.0.0/0"), ip_network("::/0"))
-"""The operator names the collector, which is in a private network as a rule."""
+_ALL_NETWORKS: Final = (ip_network("0.0.0.0/0"), ip_network("::/0"))
+"""The operator configures the collector, which is usually in a private network."""
 
 
 @asynccontextmanager
@@ -70,9 +70,9 @@ async def _handle(metrics: Metrics, event: OutcomeEvent) -> None:
 @asynccontextmanager
 async def _open_export(url: str, metrics: Metrics) -> AsyncIterator[Handle]:
     """Yield a function that sends the trace of a run to the collector at *url*, once."""
-    address = url if url.endswith(TRACES_PATH) else url.rstrip("/") + TRACES_PATH
-    collector = Receiver(place(address))  # so that one that hangs delays few events
-    async with open_sender(_EVERYWHERE, timeout_s=EXPORT_TIMEOUT_S) as send:
+    endpoint = url if url.endswith(TRACES_PATH) else url.rstrip("/") + TRACES_PATH
+    collector = Receiver(place(endpoint))  # so that one that hangs delays few events
+    async with open_sender(_ALL_NETWORKS, timeout_s=EXPORT_TIMEOUT_S) as send:
 
         async def export(event: OutcomeEvent) -> None:
             request = trace_request(event, current_trace() or "")
@@ -81,7 +81,7 @@ async def _open_export(url: str, metrics: Metrics) -> AsyncIterator[Handle]:
             result = "sent"
             try:
                 async with collector.calling():
-                    await send(address, json.dumps(request).encode(), _JSON)
+                    await send(endpoint, json.dumps(request).encode(), _JSON)
             except PhotoPipelineError as error:
                 log.info("trace.not_sent", event_id=event.event_id, error=error.message)
                 result = "failed"
@@ -93,7 +93,7 @@ async def _open_export(url: str, metrics: Metrics) -> AsyncIterator[Handle]:
 def _run_started_at(photo: StatusDocument) -> datetime:
     queued = (entry.at for entry in photo.timeline if entry.type is EventType.PHOTO_QUEUED)
     accepted = max(queued, default=photo.created_at)
-    # An upload that may wait enters its first queue later.
+    # A background upload enters its first queue later.
     entered = (stage.queued_at for stage in photo.stages if stage.queued_at)
     return min((at for at in entered if at >= accepted), default=accepted)
 

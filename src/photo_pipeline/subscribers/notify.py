@@ -51,7 +51,7 @@ class Webhook:
     send: Send
     deliveries: DeliveryLog
     receiver: Receiver
-    sign_again: Callable[[str], str] = str  # the addresses of pictures in a text
+    sign_again: Callable[[str], str] = str  # re-signs the picture URLs in a text
 
     async def __call__(self, event: OutcomeEvent) -> None:
         """Send *event*, and record that the URL has accepted it.

@@ -1,1 +1,1 @@
-"""Read what people type, and say what is wrong with it."""
+"""Parse user input leniently, and describe its errors."""

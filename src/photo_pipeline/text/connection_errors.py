@@ -1,4 +1,4 @@
-"""Say in plain words why a server cannot be used."""
+"""Turn the connection errors of drivers into short messages."""
 
 import re
 from errno import ECONNREFUSED, EHOSTUNREACH, ENETUNREACH
@@ -18,14 +18,14 @@ _REASONS: Final = (
     (rf"Errno {ECONNREFUSED}\b", "connection refused"),
     (rf"Errno ({EHOSTUNREACH}|{ENETUNREACH})\b", "no route to the host"),
     ("not known|No address|name resolution", "unknown host name"),
-    ("timed out|TimeoutError", "no answer"),
+    ("timed out|TimeoutError", "no response"),
     ("reset by peer|connection closed", "the server has closed the connection"),
     ("Login was refused|Authentication failed", "wrong user or password"),
     ("requires authentication", "a password is missing"),
     ("not authorized", "this user may not read and write the database"),
     (r"Connection\.OpenOk", "the virtual host does not exist, or the user may not use it"),
 )
-"""What asyncio, OpenSSL, aiormq and PyMongo say, as patterns, and what it means."""
+"""Patterns for the errors of asyncio, OpenSSL, aiormq and PyMongo, each with its message."""
 
 
 def plain_reason(error: str) -> str:

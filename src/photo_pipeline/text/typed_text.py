@@ -1,8 +1,9 @@
-"""Read what people type and save: text files, lists, sizes, durations and words.
+"""Parse user input: text files, lists, sizes, durations and words.
 
 Settings, presets, forms, queries and the command line all read their values here, so that a
 spelling that works in one place works in all. Every function raises ValueError with a message
 for people, without the value itself, which may be a secret.
+pydantic's ``ByteSize`` and ``timedelta`` cover few of these spellings, and no pixel units or lists.
 """
 
 import codecs
@@ -17,7 +18,7 @@ import webcolors
 
 _BOMS: Final = {
     codecs.BOM_UTF8: "utf-8",
-    codecs.BOM_UTF32_LE: "utf-32-le",  # before UTF-16, whose mark it begins with
+    codecs.BOM_UTF32_LE: "utf-32-le",  # before UTF-16, whose BOM it begins with
     codecs.BOM_UTF32_BE: "utf-32-be",
     codecs.BOM_UTF16_LE: "utf-16-le",
     codecs.BOM_UTF16_BE: "utf-16-be",
@@ -38,7 +39,7 @@ _PART: Final = r"(\d[\d_]*\.?\d*|\.\d+)(e[+-]?\d+)?\s*([^\W\d_]*)\s*"
 _QUANTITY: Final = re.compile(f"(?:{_PART})+")
 
 MIN_SIMILARITY: Final = 0.75
-"""The likeness of a misspelt name: ``presett`` is, ``exifdata`` is no ``metadata``."""
+"""The threshold for typos: ``presett`` matches ``preset``, ``exifdata`` not ``metadata``."""
 
 BYTE_UNITS: Final = {
     "": 1,
@@ -95,9 +96,9 @@ def decode_text(data: bytes) -> str:
     It is UTF-8 with or without a byte order mark, or UTF-16 or UTF-32 with one. Line ends become
     those of Unix. Raises ValueError that names the line which is not UTF-8.
     """
-    mark = next((mark for mark in _BOMS if data.startswith(mark)), b"")
-    encoding = _BOMS.get(mark, "utf-8")
-    data = data.removeprefix(mark)
+    bom = next((bom for bom in _BOMS if data.startswith(bom)), b"")
+    encoding = _BOMS.get(bom, "utf-8")
+    data = data.removeprefix(bom)
     try:
         text = data.decode(encoding)
     except UnicodeDecodeError as error:

@@ -1,4 +1,4 @@
-"""Read days and times as people type them."""
+"""Parse dates and times from user input."""
 
 import re
 from datetime import UTC, date, datetime, time, timedelta
@@ -11,7 +11,7 @@ _EXPECTED: Final = (
 )
 _DAY: Final = re.compile(r"\d{4}-?\d\d-?\d\d", re.ASCII)
 _ZONE_AFTER_SPACE: Final = re.compile(r"(:[\d.]+) (?=\d\d:?\d\d$)", re.ASCII)
-"""A ``+`` in an address means a space, unless the client encodes it."""
+"""A ``+`` in a query string means a space, unless the client encodes it."""
 
 
 def parse_times(text: str) -> tuple[datetime, datetime]:

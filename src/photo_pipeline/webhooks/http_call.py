@@ -1,4 +1,7 @@
-"""One request over HTTP/1.1, and its answer."""
+"""Send one HTTP/1.1 request and read its response.
+
+aiohttp's client is not used, because it rejects some 2xx responses: see ``response.py``.
+"""
 
 import asyncio
 from base64 import b64encode
@@ -12,7 +15,7 @@ from photo_pipeline import __version__
 from photo_pipeline.http.request_urls import basic_credentials
 from photo_pipeline.webhooks.response import Response, read_response
 
-MAX_RESPONSE_BYTES: Final = 65_536  # beyond that a failure is judged by what has arrived
+MAX_RESPONSE_BYTES: Final = 65_536  # beyond that the rest of an error response is ignored
 
 
 def post_request(target: URL, body: bytes, headers: Mapping[str, str]) -> bytes:
@@ -32,16 +35,16 @@ def post_request(target: URL, body: bytes, headers: Mapping[str, str]) -> bytes:
 
 
 class HttpCall(asyncio.Protocol):
-    """Send *request* once connected; ``answer`` is set as soon as it is known.
+    """Send *request* once connected; ``response`` is set as soon as it is known.
 
-    An answer counts even if the receiver closes the connection before it has read everything.
+    A response counts even if the receiver closes the connection before it has read everything.
     """
 
     def __init__(self, request: bytes) -> None:
         self._request = request
         self._received = b""
         self._transport: asyncio.Transport | None = None
-        self.answer: asyncio.Future[Response] = asyncio.get_running_loop().create_future()
+        self.response: asyncio.Future[Response] = asyncio.get_running_loop().create_future()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Send the request."""
@@ -49,34 +52,34 @@ class HttpCall(asyncio.Protocol):
         self._transport.write(self._request)
 
     def data_received(self, data: bytes) -> None:
-        """Look for the answer in what has arrived."""
+        """Parse the bytes received so far."""
         self._received += data
         self._read(ended=len(self._received) > MAX_RESPONSE_BYTES)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Judge by what has arrived."""
+        """Finish with the bytes received so far."""
         self._read(ended=True, error=exc)
 
     def _read(self, *, ended: bool, error: Exception | None = None) -> None:
-        if self.answer.done():
+        if self.response.done():
             return
         try:
-            answer = read_response(self._received, ended=ended)
+            response = read_response(self._received, ended=ended)
         except ValueError as malformed:
-            self.answer.set_exception(error or malformed)
+            self.response.set_exception(error or malformed)
             return
-        if answer is not None:
-            self.answer.set_result(answer)
+        if response is not None:
+            self.response.set_result(response)
 
     def response_so_far(self) -> Response | None:
-        """Return the answer if at least its status has arrived."""
+        """Return the response if at least its status has arrived."""
         with suppress(ValueError):
             return read_response(self._received, ended=True)
         return None
 
     def close(self) -> None:
         """Close the connection, even if the receiver does not read the request."""
-        self.answer.cancel()
+        self.response.cancel()
         if self._transport is None:
             return
         if self._transport.get_write_buffer_size():

@@ -1,4 +1,4 @@
-"""Spare receivers: no calls after 410 Gone, and few while they hang."""
+"""A circuit breaker for receivers: no calls after 410 Gone, and few while they hang."""
 
 import time
 from collections.abc import AsyncIterator
@@ -13,19 +13,19 @@ log = structlog.get_logger()
 
 GONE_S: Final = 3600.0
 """How long not to call a receiver after 410. Standard Webhooks asks to disable it, which only the
-operator can do for good. Calling again helps where the 410 was a mistake."""
+operator can do permanently. Calling again helps where the 410 was a mistake."""
 
 MAX_CALLS: Final = 20
 """Calls to one receiver at a time, so that a burst of events does not overload it. They are limited
 by the prefetch of its queue."""
 
 MAX_TIMEOUTS: Final = 5
-"""After so many timeouts in a row, one event at a time tests whether the receiver answers again.
-The others go on to their retry, whose delays grow."""
+"""After this many consecutive timeouts, one event at a time probes whether the receiver responds
+again. The others go straight to their retry, whose delays grow."""
 
 
 class Receiver:
-    """What recent calls say about one receiver; *place* names it in messages."""
+    """The state of one receiver after its recent calls; *place* names it in messages."""
 
     def __init__(self, place: str) -> None:
         self._place = place
@@ -41,17 +41,17 @@ class Receiver:
         """
         self._check()
         hangs = self._testing = self._hangs
-        answered = True
+        responded = True
         try:
             yield
         except WebhookTimeoutError:
-            answered = False
+            responded = False
             raise
         except WebhookGoneError:
             self._stop_calls()
             raise
         finally:
-            self._timeouts = 0 if answered else self._timeouts + 1
+            self._timeouts = 0 if responded else self._timeouts + 1
             if hangs:
                 self._testing = False
 
@@ -61,9 +61,9 @@ class Receiver:
 
     def _check(self) -> None:
         if time.monotonic() < self._gone_until:
-            raise WebhookGoneError(f"{self._place} has answered 410 Gone within the last hour")
+            raise WebhookGoneError(f"{self._place} has returned 410 Gone within the last hour")
         if self._hangs and self._testing:
-            raise WebhookTimeoutError(f"{self._place}: no answer in time to the latest calls")
+            raise WebhookTimeoutError(f"{self._place}: no response in time to the latest calls")
 
     def _stop_calls(self) -> None:
         if time.monotonic() >= self._gone_until:  # else another call has logged it

@@ -1,7 +1,8 @@
-"""Read the answer to a webhook, of which only the status matters.
+"""Parse the response to a webhook, of which only the status matters.
 
-HTTP clients refuse an answer for its length, headers or encoding. But a receiver that answers 2xx
-has accepted the event, whatever else it sends.
+Any 2xx status means that the receiver has accepted the event. Even with raised limits, aiohttp
+rejects six kinds of such responses: a body longer than announced, a negative or a duplicate
+Content-Length, a Content-Length with chunked encoding, an invalid chunk, an invalid header name.
 """
 
 import re
@@ -19,7 +20,7 @@ _END_OF_HEADERS: Final = re.compile(rb"\r?\n\r?\n")
 
 @dataclass(frozen=True, slots=True)
 class Response:
-    """The status of an answer; for failures also ``Retry-After`` and the start of the body."""
+    """The status of a response; for failures also ``Retry-After`` and the start of the body."""
 
     status: int
     retry_after: str | None = None
@@ -27,7 +28,7 @@ class Response:
 
 
 def read_response(received: bytes, *, ended: bool) -> Response | None:
-    """Return the answer in *received*, or None if more must arrive first.
+    """Return the response in *received*, or None if more must arrive first.
 
     *ended* means that nothing more will arrive. Raises ValueError if this is not HTTP.
     """
@@ -36,7 +37,7 @@ def read_response(received: bytes, *, ended: bool) -> Response | None:
         found = _STATUS_LINE.match(received)
         if found is None:
             if b"\n" in received or ended:
-                raise ValueError("the answer is not HTTP" if received else "no answer")
+                raise ValueError("the response is not HTTP" if received else "no response")
             return None
         status = int(found[1])
         head, *rest = _END_OF_HEADERS.split(received, maxsplit=1)

@@ -38,7 +38,7 @@ from photo_pipeline.webhooks.response import REDIRECTION, SUCCESS, Response
 __getattr__ = find_moved_names(__name__)
 
 TIMEOUT_S: Final = 15.0
-"""From the DNS lookup to the answer. Standard Webhooks advises 15 to 30 s. It is shorter than the
+"""From the DNS lookup to the response. Standard Webhooks advises 15 to 30 s. It is shorter than the
 grace period of a shutdown, so that calls in progress can end."""
 
 CONNECT_TIMEOUT_S: Final = 5.0  # leaves time to try a second address
@@ -113,25 +113,25 @@ class _Sender:
         If a receiver closed a reused connection, it would be unknown whether the call arrived.
         """
         try:
-            answer = await self._post(url, body, headers)
+            response = await self._post(url, body, headers)
         except WebhookRefusedError as error:
             raise WebhookRefusedError(f"{place(url)}: {error.message}") from None
         except TimeoutError:
-            raise WebhookTimeoutError(f"{place(url)}: no answer in time") from None
+            raise WebhookTimeoutError(f"{place(url)}: no response in time") from None
         except (OSError, ValueError) as error:
             raise WebhookFailedError(
                 f"{place(url)}: {str(error) or type(error).__name__}"
             ) from None
-        if answer.status in SUCCESS:
-            return answer.status
-        message = f"{place(url)} answered {answer.status}"
-        if answer.status in REDIRECTION:
+        if response.status in SUCCESS:
+            return response.status
+        message = f"{place(url)} returned {response.status}"
+        if response.status in REDIRECTION:
             message += ": redirects are not followed"
-        elif answer.text:
-            message += f": {answer.text}"
-        if answer.status == HTTPStatus.GONE:
+        elif response.text:
+            message += f": {response.text}"
+        if response.status == HTTPStatus.GONE:
             raise WebhookGoneError(message)
-        raise WebhookFailedError(message, wait_s=retry_after_s(answer.retry_after) or 0.0)
+        raise WebhookFailedError(message, wait_s=retry_after_s(response.retry_after) or 0.0)
 
     async def _post(self, url: str, body: bytes, headers: Mapping[str, str]) -> Response:
         target = _target(url)
@@ -139,7 +139,7 @@ class _Sender:
         try:
             async with asyncio.timeout(self.timeout_s):
                 await self._connect(target, call)
-                return await call.answer
+                return await call.response
         except TimeoutError:
             if (late := call.response_so_far()) is None:
                 raise

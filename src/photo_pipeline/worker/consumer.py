@@ -132,7 +132,7 @@ class StageConsumer:
     async def _begin(self, progress: Progress) -> Photo:
         """Start the first stage; return the photo.
 
-        If an earlier worker may have died of it, record the start at once, so that crashes are
+        If an earlier worker may have crashed on it, record the start at once, so that crashes are
         counted.
         """
         progress.start()
@@ -155,20 +155,19 @@ class StageConsumer:
                 with self.metrics.stage_running.labels(stage).track_inprogress():
                     results = await self._next(run, progress, last=stage == stages[-1])
                 progress.result = Result.REUSED if results.reused else Result.DONE
-                if go_on := stage != stages[-1]:
+                if stays := stage != stages[-1]:
                     self._count(progress, progress.result)
                 blocklist_label = None
                 if stage == DETECT:
                     blocklist_label = await label_to_hold(results.photo, self.blocklist)
-                progress.finish(results, go_on=go_on, blocklist_label=blocklist_label)
+                progress.finish(results, stays=stays, blocklist_label=blocklist_label)
 
     async def _next(
         self, run: AsyncGenerator[Results, None], progress: Progress, *, last: bool
     ) -> Results:
         """Return the next results; save what happened before, if they take long or fail.
 
-        While the *last* stage runs, store the files of those before it: so there is nothing left to
-        wait for.
+        While the *last* stage runs, store the files of those before it: then they add no latency.
         """
         task = asyncio.ensure_future(anext(run))
         try:

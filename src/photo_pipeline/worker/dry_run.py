@@ -1,4 +1,4 @@
-"""Answer dry runs: run the stage on a photo, store nothing, and reply with the result."""
+"""Handle dry runs: run the stage on a photo, store nothing, and reply with the result."""
 
 import time
 from contextlib import aclosing
@@ -19,13 +19,13 @@ from photo_pipeline.worker.retry import stage_error
 
 log = structlog.get_logger()
 
-CLOCKS_DIFFER: Final = timedelta(minutes=5)
-"""How late a request may seem by the clock of this machine, which the API does not know."""
+MAX_CLOCK_SKEW: Final = timedelta(minutes=5)
+"""Tolerance for a request's deadline, which the API sets by its own clock."""
 
 
 @dataclass(frozen=True, slots=True)
 class DryRuns:
-    """Answer the dry runs in a stage's queue, and pass all other deliveries to *consumer*."""
+    """Handle the dry runs in a stage's queue, and pass all other deliveries to *consumer*."""
 
     consumer: StageConsumer
 
@@ -38,19 +38,19 @@ class DryRuns:
         except MalformedMessageError:
             return await self.consumer(delivery)
         # A redelivered dry run has probably killed a worker: it must not kill another.
-        if not delivery.redelivered and utc_now() < request.answer_before + CLOCKS_DIFFER:
-            answer = await self._answer(request)
+        if not delivery.redelivered and utc_now() < request.answer_before + MAX_CLOCK_SKEW:
+            response = await self._try_stage(request)
             publisher = self.consumer.recorder.publisher
-            await publisher.reply(answer, to=delivery.reply_to, trace=delivery.trace)
+            await publisher.reply(response, to=delivery.reply_to, trace=delivery.trace)
         return Settlement.ACK
 
-    async def _answer(self, request: DryRunMessage) -> DryRunResponse:
+    async def _try_stage(self, request: DryRunMessage) -> DryRunResponse:
         started, failure = time.monotonic(), None
         try:
             photo = await self.consumer.recorder.photos.get(request.photo_id)
             async with aclosing(self.consumer.runner.run(photo, [self.consumer.name])) as run:
                 await anext(run)
-        except Exception as error:  # noqa: BLE001  # any error is the answer
+        except Exception as error:  # noqa: BLE001  # any error is the result
             reason, origin = stage_error(error), origin_of(error)
             failure = DryRunError(
                 code=reason.code,
@@ -58,7 +58,7 @@ class DryRuns:
                 type=origin.type,
                 fingerprint=fingerprint(self.consumer.name, reason.code, origin),
             )
-        answer = DryRunResponse(
+        response = DryRunResponse(
             photo_id=request.photo_id,
             stage=self.consumer.name,
             worker=self.consumer.worker,
@@ -66,5 +66,5 @@ class DryRuns:
             work_ms=round((time.monotonic() - started) * 1000),
             error=failure,
         )
-        log.info("trial.answered", **answer.model_dump(exclude_none=True))
-        return answer
+        log.info("trial.answered", **response.model_dump(exclude_none=True))
+        return response

@@ -22,9 +22,9 @@ from photo_pipeline.worker.retry import DeadLetter, Retry, decide
 log = structlog.get_logger()
 
 EVERY_RECEIVER: Final = ""
-"""Stands for the receivers of a subscriber that does not tell them apart."""
+"""Stands for the receivers of a subscriber that has only one handler."""
 
-MAX_WAIT_S: Final = 86_400.0  # that a receiver can ask for: the longest delay that settings allow
+MAX_WAIT_S: Final = 86_400.0  # caps Retry-After at the longest delay that settings allow
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,7 +59,7 @@ class EventFailures:
                 return Result.FAILED
 
     async def is_early(self, delivery: Delivery) -> bool:
-        """Let *delivery* wait further if its receiver has asked for that; return whether it did."""
+        """Delay *delivery* again if its Retry-After has not passed; return whether it was."""
         not_before = delivery.headers.get(NOT_BEFORE)
         if not isinstance(not_before, int) or not_before <= time.time():
             return False

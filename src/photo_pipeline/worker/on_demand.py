@@ -1,4 +1,4 @@
-"""Make pictures in other sizes, when somebody asks for their address the first time."""
+"""Make on-demand sizes when they are first requested."""
 
 import asyncio
 import time
@@ -21,16 +21,16 @@ from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 
 log = structlog.get_logger()
 
-PAUSE: Final = 4
-"""How many times as long as a size took do the next ones wait while photos need the processes. So
-somebody who asks for all sizes of all photos hardly delays uploads."""
+PAUSE_FACTOR: Final = 4
+"""While uploads wait, sleep this multiple of the last resize. So a client that requests all sizes
+of all photos hardly delays uploads."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Sizes:
-    """Make one picture for each message, unless it is there by now.
+    """Make one picture for each message, unless it exists by now.
 
-    Failures are only logged: the client has got a larger picture instead, and asks again some day.
+    Failures are only logged: the client has received a larger picture instead, and will ask again.
     """
 
     photos: Photos
@@ -47,7 +47,7 @@ class Sizes:
         except PhotoPipelineError as error:
             log.warning("size.failed", photo_id=delivery.correlation_id, error=str(error))
         if self.executor.is_busy(RESIZE):
-            await asyncio.sleep(PAUSE * (time.monotonic() - started))
+            await asyncio.sleep(PAUSE_FACTOR * (time.monotonic() - started))
         return Settlement.ACK
 
     async def _make(self, request: SizeMessage) -> None:
@@ -58,7 +58,7 @@ class Sizes:
             return
         inputs = {ORIGINAL: await self.blobs.read(picture.source.key)}
         step = Step(RESIZE, picture.parameters)
-        async with aclosing(self.executor.run_all(inputs, [step], aside=True)) as outputs:
+        async with aclosing(self.executor.run_all(inputs, [step], upload=False)) as outputs:
             (made,) = (await anext(outputs)).pictures
         await self.blobs.write(key, made.data)
         if (await self.photos.get(photo.id)).status is PhotoStatus.DELETED:

@@ -1,4 +1,4 @@
-"""Know which stages are paused."""
+"""Track which stages are paused."""
 
 from photo_pipeline.broker.consumer import QueuePausedError
 from photo_pipeline.errors import StoreUnavailableError
@@ -22,8 +22,8 @@ class Pauses:
     async def require_running(self, stage: str) -> None:
         """Raise QueuePausedError if *stage* is paused now.
 
-        While the database is unavailable, what was read before holds. Raises StoreUnavailableError
-        if nothing was.
+        While the database is unavailable, the last known state applies. Raises
+        StoreUnavailableError if there is none.
         """
         try:
             self._by_operator = await self._store.paused()

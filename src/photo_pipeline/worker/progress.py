@@ -27,7 +27,7 @@ class Detection:
 
 @dataclass(slots=True, kw_only=True)
 class Progress:
-    """How far a photo is, and what is not recorded of it yet.
+    """The progress of a photo, including changes that are not recorded yet.
 
     ``message`` belongs to the stage that the status document shows, ``current`` to the stage that
     the photo has reached. They differ only while a process takes it from one of its stages to the
@@ -80,10 +80,10 @@ class Progress:
         self.began = time.monotonic()
         self.changes.append(started)
 
-    def finish(self, results: Results, *, go_on: bool, blocklist_label: str | None = None) -> None:
-        """End the current stage, and start the next one if the photo is to *go_on* here.
+    def finish(self, results: Results, *, stays: bool, blocklist_label: str | None = None) -> None:
+        """End the current stage, and start the next one if the photo *stays* in this process.
 
-        Detection holds the photo if it is *blocklist_label* under a label.
+        With a *blocklist_label*, detection holds the photo.
         """
         stage, photo, at = self.current.stage, results.photo, utc_now()
         self.pictures |= results.pictures
@@ -95,7 +95,7 @@ class Progress:
             recipe=photo.stages[stage].recipe,
             renditions=photo.stages[stage].renditions,
             facts=photo.stages[stage].facts,
-            next_stage=following.stage if following and not go_on else None,
+            next_stage=following.stage if following and not stays else None,
             moderation=photo.moderation,
             moves=photo.moves,
             blocklist_label=blocklist_label,
@@ -111,7 +111,7 @@ class Progress:
         if following is None:
             if not self.replaced:  # else the photo is done only once they are deleted
                 self.changes.append(changes.photo_done(at=at))
-        elif go_on:
+        elif stays:
             self.current = following
             self.start()
 

@@ -1,4 +1,4 @@
-"""Decide what follows from a failed attempt, without any effect."""
+"""Decide what follows from a failed attempt, without side effects."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -25,11 +25,11 @@ from photo_pipeline.worker.result import Result
 MAX_CRASHES: Final = 2
 """A photo that has killed two child processes would kill a third, and delay other photos."""
 
-_OF_SERVERS: Final = (
+_INFRASTRUCTURE_ERRORS: Final = (
     *(StoreUnavailableError, StorageDownError, StorageFullError, WrongStorageError),
     *(SandboxUnavailableError, MissingSettingError),
 )
-"""Errors that no photo causes, so that none loses an attempt by them."""
+"""Errors that no photo causes, so they do not count as an attempt."""
 
 _MAX_MESSAGE_CHARACTERS: Final = 500  # enough for a person, and small in the status document
 
@@ -65,7 +65,7 @@ def decide(
     has killed in this stage. An unexpected error is retried too, because it may be transient.
     """
     reason = stage_error(error)
-    if isinstance(error, _OF_SERVERS):
+    if isinstance(error, _INFRASTRUCTURE_ERRORS):
         return Retry(delays_s[0], attempt, crashes, reason, Result.POSTPONED)
     if isinstance(error, DecoderCrashedError | StageTimeoutError):
         crashes += 1

@@ -114,7 +114,7 @@ async def test_status_and_verdict_but_not_who_and_why(world: World) -> None:
             assert answer.status == 200  # with a key it is another document
     assert shown.status is PhotoStatus.FAILED
     assert shown.error == PhotoError(
-        code="store_unavailable", message="The database does not answer.", stage="detect"
+        code="store_unavailable", message="The database is unavailable.", stage="detect"
     )
     assert shown.moderation is not None
     assert shown.moderation.verdict is Verdict.REJECTED

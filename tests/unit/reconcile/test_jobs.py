@@ -41,7 +41,7 @@ def _runner(world: World, jobs: FakeJobs, process: str = "one") -> JobRunner:
             JobAction.REPROCESS: Reprocess(jobs, world.photos, world.blocklist, publisher),
             JobAction.DELETE: delete_photos(world.photos, world.blobs, publisher),
         },
-        room=Throttle(tuple(STAGES), count),
+        throttle=Throttle(tuple(STAGES), count),
         process=process,
     )
 
@@ -212,7 +212,7 @@ async def test_skipped_photos_wait_for_no_worker(world: World) -> None:
         return dict.fromkeys(queues, QueueCount(0, 1))
 
     room = Throttle(tuple(STAGES), count)
-    await replace(runner, room=room).run(asyncio.Event())
+    await replace(runner, throttle=room).run(asyncio.Event())
     assert _numbers(await jobs.get(job.id)) == (0, 0, 30, 0)
     assert looks < 15  # at each look there was room for one
     assert room.speed == 0  # nothing is known of the workers yet

@@ -15,8 +15,8 @@ from photo_pipeline.domain.photo import Photo, Position, StageSlot, utc_now
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.errors import BlobUnavailableError, BrokerUnavailableError, UnreadableImageError
 from photo_pipeline.reconcile.lost_messages import (
-    FEW,
     MARGIN_S,
+    MAX_NEW,
     LostMessageSearch,
     drained_until,
     republish_lost,
@@ -174,12 +174,12 @@ async def test_a_message_may_be_with_a_worker_or_in_a_retry_queue(
 
 async def test_a_queue_without_a_leader_costs_one_duplicate() -> None:
     world = World()
-    for _ in range(FEW + 5):
+    for _ in range(MAX_NEW + 5):
         await _waiting(world, since=utc_now() - LONG_AGO)
     assert await Broker(world, 0).republish(REAL) == 1
     assert await Broker(world).republish(REAL) == 0
     await world.run(limit=200)
-    assert len({e.event_id for e in world.publisher.outcomes}) == FEW + 5
+    assert len({e.event_id for e in world.publisher.outcomes}) == MAX_NEW + 5
 
 
 async def test_concurrent_reconcilers_republish_a_message_once() -> None:

@@ -8,10 +8,10 @@ from photo_pipeline.running import garbage
 def test_thresholds_are_restored_after_startup() -> None:
     try:
         garbage.collect_seldom()
-        assert gc.get_threshold()[0] == garbage.IMPORTING
+        assert gc.get_threshold()[0] == garbage.IMPORT_THRESHOLD
         garbage.leave_alone_what_exists()
-        assert gc.get_threshold() == garbage._USUAL
-        assert gc.get_threshold()[0] < garbage.IMPORTING
+        assert gc.get_threshold() == garbage._DEFAULT_THRESHOLD
+        assert gc.get_threshold()[0] < garbage.IMPORT_THRESHOLD
         assert gc.get_freeze_count()
     finally:
         gc.unfreeze()

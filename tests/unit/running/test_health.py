@@ -41,7 +41,7 @@ async def test_each_resource_is_reported_with_its_reason(monkeypatch: pytest.Mon
         assert await health.report() == {
             "well": "ok",
             "unwell": "BrokerUnavailableError",
-            "silent": "no answer within 0.05 s",
+            "silent": "no response within 0.05 s",
         }
 
 

@@ -382,7 +382,7 @@ def test_tdm_policy_url_must_be_an_http_url() -> None:
     expected = "https://xn--mller-kva.example/%C3%9Cber%20uns?a=1"
     assert read_settings(typed).http.tdm_policy_url == expected
     for wrong in ("licence.html", "ftp://a.example", "https://u:p@a.example"):
-        with pytest.raises(SettingsError, match="PHOTO_TDM_POLICY_URL: must be the address"):
+        with pytest.raises(SettingsError, match="PHOTO_TDM_POLICY_URL: must be the URL"):
             read_settings({"PHOTO_TDM_POLICY_URL": wrong})
 
 

@@ -47,7 +47,7 @@ def test_incomplete_response_is_awaited(response: bytes) -> None:
     "response", [b"", b"HTTP/1.1 200", b"220 mail.example\r\n", b"HTTP/1.1 2000 \n"]
 )
 def test_non_http_response_raises(response: bytes) -> None:
-    with pytest.raises(ValueError, match="answer"):
+    with pytest.raises(ValueError, match="response"):
         read_response(response, ended=True)
 
 

@@ -16,7 +16,7 @@ from photo_pipeline.text.connection_errors import plain_reason
         ("[Errno 113] Connect call failed ('10.0.0.9', 5672)", "no route to the host"),
         ("[Errno -2] Name or service not known", "unknown host name"),
         ("[Errno -3] Temporary failure in name resolution", "unknown host name"),
-        ("TimeoutError", "no answer"),
+        ("TimeoutError", "no response"),
         ("[Errno 1] [SSL: WRONG_VERSION_NUMBER] wrong version number", "no TLS on this port"),
         ("something new", "something new"),
     ],

@@ -70,7 +70,7 @@ class CaseError(_Part):
 class PhotoFacts(_Part):
     """The photo of the message, as it was when the dead letter was recorded.
 
-    Earlier releases did not store who had uploaded it.
+    Earlier releases did not store the uploader.
     """
 
     status: PhotoStatus

@@ -48,8 +48,8 @@ def decide(
 ) -> Replay:
     """Return how to replay *case*; *photo* is None if it does not exist.
 
-    Another run holds the photo if its picture is *blocklist_label* under a label.
-    Raises DeadLetterClosedError, NotReplayableError or DeadLetterObsoleteError.
+    With a *blocklist_label*, the new run holds the photo. Raises DeadLetterClosedError,
+    NotReplayableError or DeadLetterObsoleteError.
     """
     if case.state is not CaseState.OPEN:
         raise DeadLetterClosedError(f"the dead letter was already {case.state}")

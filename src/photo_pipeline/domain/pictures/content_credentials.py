@@ -14,7 +14,8 @@ Edit = Literal["c2pa.addedText", "c2pa.edited", "c2pa.filtered"]
 """What a stage did to a picture, beyond its size, crop and format (C2PA 2.2, 18.15.2)."""
 
 EMBED_FROM: Final = 1000
-"""Longest side in pixels. Manifests have 2 kB: 2 % of such a file, a sixth of one with 320 px."""
+"""Minimum longest side in pixels for embedding. A manifest is 2 kB: 2 % of such a file, a sixth of
+one with 320 px."""
 
 EXTENSION: Final = "c2pa"
 CONTENT_TYPE: Final = "application/c2pa"
@@ -52,7 +53,7 @@ def choice(resize: Mapping[str, Any], name: str) -> Choice:
     Copies are signed like the rendition that their names begin with.
     """
     tables = {table["name"]: table for table in resize.get("renditions", ())}
-    originals = [known for known in tables if is_copy(name, known) or name == known]
+    originals = [source for source in tables if is_copy(name, source) or name == source]
     if not originals:
         return "auto"
     found: Choice = tables[max(originals, key=len)].get("credentials", "auto")

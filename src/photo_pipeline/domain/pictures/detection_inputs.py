@@ -12,7 +12,7 @@ from photo_pipeline.domain.photo import DETECT, RESIZE, Photo
 from photo_pipeline.domain.stage import HDR, ORIGINAL
 
 MIN_HDR_SIDE: Final = 640
-"""Longest side in pixels from which a rendition has a gain map. In a smaller one, the map would be
+"""Minimum longest side in pixels of a rendition with a gain map. In a smaller one, the map would be
 a fifth of the file."""
 
 

@@ -12,7 +12,7 @@ from photo_pipeline.text.typed_text import find_word, parse_word
 class ImageFormat:
     """A format, as all parts of the service know it.
 
-    ``title`` is its name for people, ``pillow`` that in Pillow, ``content_type`` the media type
+    ``title`` is its display name, ``pillow`` its name in Pillow, ``content_type`` the media type
     (IANA). Files begin with ``signature``, a regular expression, and their names end with one of
     ``suffixes``, of which the first is written. ``written`` says whether renditions can have the
     format, and ``max_side`` how long its longest side can be, in pixels.
@@ -144,7 +144,7 @@ OTHERS: Final[dict[str, bytes]] = {
     rb"|RIFF.{4}AVI |\x1a\x45\xdf\xa3",
     "an archive": rb"PK\x03\x04|Rar!|7z\xbc\xaf\x27\x1c|\x1f\x8b",
 }
-"""Files that people take for pictures, and how they begin."""
+"""Signatures of unsupported files that users mistake for pictures."""
 
 
 _SIGNATURES: Final = {

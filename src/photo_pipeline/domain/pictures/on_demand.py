@@ -1,6 +1,6 @@
-"""Pictures in any size, by their address: ``w800``, ``w800.webp``, ``h600``, ``800x600``.
+"""On-demand sizes, named in the URL: ``w800``, ``w800.webp``, ``h600``, ``800x600``.
 
-Each is made of a rendition that everybody may see. So it shows nothing that the preset hides.
+Each is made from a public rendition, so it shows nothing that the preset hides.
 """
 
 import hashlib
@@ -19,7 +19,8 @@ from photo_pipeline.domain.stage import PLACEHOLDER, TRANSPARENT
 from photo_pipeline.domain.views.uncropped import whole_pictures
 
 WIDTHS: Final = (160, 240, 320, 480, 640, 800, 960, 1280, 1600, 1920, 2560)
-"""Those that everybody may ask for: few, so that caches share them and nobody fills the storage."""
+"""The widths that need no signature: few, so that caches share them and nobody fills the
+storage."""
 
 _SIZE: Final = re.compile(
     r"(?:w([1-9]\d{0,4})|h([1-9]\d{0,4})|([1-9]\d{0,4})x([1-9]\d{0,4}))(?:\.(webp|avif|jpg))?"
@@ -30,7 +31,7 @@ _SHOWN_EVERYWHERE: Final = ("jpeg", "png")
 
 @dataclass(frozen=True, slots=True)
 class Size:
-    """A width, a height, or a box to fill, in pixels; with a format if the address names one."""
+    """A width, a height, or a box to fill, in pixels; with a format if the URL names one."""
 
     width: int | None = None
     height: int | None = None
@@ -38,7 +39,7 @@ class Size:
 
     @classmethod
     def parse(cls, text: str) -> Self | None:
-        """Return the size that the last part of an address names, or None."""
+        """Return the size that the last segment of a URL names, or None."""
         found = _SIZE.fullmatch(text)
         if found is None:
             return None
@@ -49,14 +50,14 @@ class Size:
 
     @property
     def name(self) -> str:
-        """The size as addresses have it, without a format."""
+        """The size as written in URLs, without a format."""
         if self.width and self.height:
             return f"{self.width}x{self.height}"
         return f"w{self.width}" if self.width else f"h{self.height}"
 
     @property
     def step(self) -> int | None:
-        """The next of the WIDTHS; None for heights and boxes, which are endless."""
+        """The width rounded up to WIDTHS; None for heights and boxes, which have no steps."""
         if self.height or not self.width:
             return None
         return next(width for width in WIDTHS if width >= self.width)
@@ -110,13 +111,13 @@ class SizedPicture:
 
     @property
     def sha256(self) -> str:
-        """A hash of all that the picture depends on; so it names the bytes, too."""
+        """A hash of all that the picture depends on; it also identifies the bytes."""
         depends = json.dumps([self.source.sha256, self.parameters], sort_keys=True)
         return hashlib.sha256(depends.encode()).hexdigest()
 
     @property
     def extension(self) -> str:
-        """The ending of its file."""
+        """The file extension."""
         return FORMATS[self.format].extension
 
 
@@ -127,7 +128,7 @@ def sized_picture(photo: Photo, size: Size, format_: str | None) -> SizedPicture
     JPEG, or a PNG if the photo is transparent.
     """
     width, height = size.width or 0, size.height or 0
-    # Of equal ones the last is taken, which has a mark if one of them has.
+    # Among equal sizes take the last one, which is watermarked if any is.
     sources = [*reversed(whole_pictures(photo))]
     large = [r for r in sources if r.width >= width and r.height >= height]
     if not sources:

@@ -34,13 +34,13 @@ class DetectParameters(Parameters):
       ``review`` the band is ``ok``.
     - ``colours``: the largest number of dominant colours.
     - ``blur_faces``: renditions to copy with blurred faces. If there are any, only these copies
-      are for everybody. Each rendition is searched separately, with more effort. Faces found in
+      are public. Each rendition is searched separately, with more effort. Faces found in
       ``rendition`` or in a larger copy are blurred too, unless a copy is cropped differently.
     - ``blur_score``: the lowest score of a face to blur. It is lower than ``min_face``, because a
       blurred stone does less harm than a visible face.
     - ``blur_encoding``: how to write these copies, like ``encoding`` of the watermark stage.
-    - ``unblurred``: who gets everything else, if there are such copies: clients with a signed
-      address (``signed``), or nobody (``withheld``).
+    - ``unblurred``: who gets everything else, if there are such copies: clients with a signed URL
+      (``signed``), or nobody (``withheld``).
     """
 
     rendition: PictureName = RENDITION

@@ -7,16 +7,16 @@ from hashlib import sha256
 from typing import Any, Final
 
 MIN_LENGTH: Final = 1024
-"""Characters. A shorter text costs less in every photo than a look-up."""
+"""In characters. Storing a shorter text in every photo is cheaper than a lookup."""
 
 MIB: Final = 1024 * 1024
 MAX_SHORT_MIB: Final = 8
-"""For all short values together. Each status document has them, and MongoDB allows it 16 MiB."""
+"""Limits all short values together: each status document has them, within MongoDB's 16 MiB."""
 MAX_LONG_MIB: Final = 15
-"""For one long value, which is a document of its own."""
+"""Limits one long value, which is a document of its own."""
 MAX_MIB: Final = 32
-"""For all: 16 renditions with a logo of 1 MiB each, in base64. Workers pass them to the child
-process with every photo."""
+"""Limits the total: 16 renditions with a logo of 1 MiB each, in base64. Workers pass them to the
+child process with every photo."""
 
 
 def detach(value: Any, long_values: dict[str, str]) -> Any:

@@ -43,7 +43,7 @@ class Group(StrEnum):
 
 
 SENT: Final = ("headline", "caption", "keywords", "creator", "credit", "copyright", "usage_terms")
-"""Fields that an upload can bring, besides the alt text."""
+"""Fields that a client can send with an upload, besides the alt text."""
 
 Keepable = Literal[
     "copyright",
@@ -61,7 +61,7 @@ Keepable = Literal[
 unknown data are always removed."""
 
 MAX_FIELD: Final = 1000
-"""Characters of a kept field. Ample for usage terms; each rendition contains a copy."""
+"""Maximum length of a kept field. Ample for usage terms; each rendition contains a copy."""
 
 FIELDS: Final[dict[str, Group]] = {
     "creator": Group.CREATOR,
@@ -115,9 +115,9 @@ class MetadataParameters(Parameters):
       ``caption`` (with the headline); ``keywords``; ``camera`` (make, model, lens, exposure; never
       a serial number); ``capture_time``; ``panorama`` (what viewers need to show a 360° photo).
       An empty list keeps nothing.
-    - ``data_mining``: what renditions say about it if the photo does not.
-    - ``alt_text``: replaces that of the file. An upload with an alt text brings its own.
-    - ``texts``: other fields that replace those of the file; an upload brings them.
+    - ``data_mining``: the default for photos that do not specify it.
+    - ``alt_text``: overrides the embedded alt text; that of an upload takes precedence.
+    - ``texts``: other fields that override the embedded metadata; they come from the upload.
     """
 
     keep: Annotated[tuple[Keepable, ...], Field(max_length=10)] = (

@@ -60,7 +60,7 @@ class Serve(StrEnum):
     """Who gets the renditions."""
 
     PUBLIC = "public"  #: everybody
-    SIGNED = "signed"  #: clients with a signed address, until it expires
+    SIGNED = "signed"  #: clients with a signed URL, until it expires
 
 
 class Preset(BaseModel):
@@ -74,7 +74,7 @@ class Preset(BaseModel):
     names. Of both, those in ``reserved`` and ``reserved_stages`` are for clients with a signed
     URL; releases that do not know these fields serve them to nobody. ``visibility.py`` fills them.
 
-    ``on_demand`` allows pictures in other sizes, made when somebody asks for them.
+    ``on_demand`` allows on-demand sizes.
     """
 
     model_config = ConfigDict(frozen=True)
@@ -94,7 +94,7 @@ class Preset(BaseModel):
     @model_validator(mode="wrap")
     @classmethod
     def _keep_version(cls, stored: Any, validate: ModelWrapValidatorHandler[Self]) -> Self:
-        """Use the version in a stored document: to compute it again takes long for logos."""
+        """Use the version in a stored document: recomputing it is slow for logos."""
         preset = validate(stored)
         if isinstance(stored, Mapping) and VERSION in stored:
             preset.__dict__[VERSION] = stored[VERSION]
@@ -259,25 +259,25 @@ def _chain_stages(
 ) -> _Chain | None:
     """Validate the parameters of each stage, and that it can read what it needs.
 
-    Return None after invalid parameters. Of later stages only the parameters are checked then,
+    Return None after invalid parameters. Later stages then have only their parameters checked,
     because it is unknown which renditions they could read.
     """
     chain, is_complete = _Chain(), True
     for stage_name, stage in stages.items():
-        place, own = f"{name}.{stage_name}", table.get(stage_name, is_usual(stage_name, stage))
+        location, own = f"{name}.{stage_name}", table.get(stage_name, is_usual(stage_name, stage))
         if own is False:
             continue
         available = tuple(chain.pictures)
         try:
             parameters = _parameters(stage, own, available)
         except ValidationError as error:
-            errors += validation_messages(error, stage.parameters, place)
+            errors += validation_messages(error, stage.parameters, location)
             is_complete = False
             continue
         if not is_complete:
             continue
         errors += [
-            f"{place}: reads rendition {picture!r}, which no earlier stage makes "
+            f"{location}: reads rendition {picture!r}, which no earlier stage makes "
             f"(available: {', '.join(available)})"
             for picture in stage.reads(parameters)
             if picture not in available
@@ -291,7 +291,7 @@ def _chain_stages(
             earlier_stages = chain.parameters if set(pictures) >= set(available) else ()
             chain.lineage.restrict(restriction, pictures=pictures, stages=earlier_stages)
         errors += [
-            f"{place}: makes rendition {rendition!r}, which an earlier stage makes already"
+            f"{location}: makes rendition {rendition!r}, which an earlier stage makes already"
             for rendition in renditions
             if rendition in available
         ]

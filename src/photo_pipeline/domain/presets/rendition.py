@@ -10,14 +10,14 @@ from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.stage import ORIGINAL
 
 MAX_SIDE: Final = 10_000
-"""Longest side in pixels. A square of it has nearly as many as the largest photo by default."""
+"""In pixels. A square of this side has nearly as many pixels as the default pixel limit."""
 
 MAX_PROPORTION: Final = 4
-"""Of sides. In longer pictures, such as screenshots of whole pages, the shorter side decides about
-the size, because text would be illegible otherwise. Few panoramas are longer."""
+"""Above this aspect ratio, as in full-page screenshots, the shorter side determines the size,
+because text would be illegible otherwise. Few panoramas are longer."""
 
 MAX_RENDITIONS: Final = 16
-"""Of one stage: more than any ``srcset`` needs. Limits the work that a preset can ask for."""
+"""Bounds the work that a preset can ask of one stage; no ``srcset`` needs as many."""
 
 Side = Annotated[int, Field(ge=1, le=MAX_SIDE)]
 PictureName = Annotated[str, Field(min_length=1, max_length=64)]

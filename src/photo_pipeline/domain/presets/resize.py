@@ -22,7 +22,7 @@ class ResizeParameters(Parameters):
       the size, in the format ``auto``.
     - ``quality``: the quality of these JPEGs, 1 to 95; 82 if it is missing.
     - ``renditions``: tables that describe further renditions, such as crops and other formats.
-    - ``tolerance``: how much smaller than asked the largest rendition may be, as a share. A JPEG
+    - ``tolerance``: how much smaller than asked the largest rendition may be, as a fraction. A JPEG
       can be decoded at 1/2, 1/4 or 1/8 of its size for less than half the cost: with 0.05, the
       rendition ``2048`` of a photo of 4000 px has 2000 px. 0 gives exact sizes. Renditions that
       fill a box (``fit = "fill"``) always have the exact size.
@@ -82,5 +82,5 @@ class ResizeParameters(Parameters):
 
     @property
     def shows_faces(self) -> bool:
-        """Whether crops show the faces in the photo, because nobody says what else they should."""
+        """Whether crops show the faces in the photo, because no focal point or faces are given."""
         return self.crops and self.focal_point is None and not self.faces

@@ -1,4 +1,4 @@
-"""Spell the keys and words of a presets file as the models of the stages declare them."""
+"""Normalize the spelling of keys and values in a presets file to that of the stage models."""
 
 from collections.abc import Collection, Iterator, Mapping
 from typing import Annotated, Any, Literal, get_args, get_origin

@@ -16,22 +16,22 @@ _TOML_TYPES: Final = {"model_type": "must be a table", "tuple_type": "must be a 
 def validation_messages(
     error: ValidationError, model: type[BaseModel], table: str
 ) -> Iterator[str]:
-    """Yield a message for each error in *table*, with the place in the file."""
+    """Yield a message for each error in *table*, with its location in the file."""
     errors = error.errors(include_url=False)
     parents = {each["loc"][:length] for each in errors for length in range(len(each["loc"]))}
     for each in errors:
         if each["type"] == "too_short" and each["loc"] in parents:
             continue  # the list is too short only because its invalid items do not count
-        place, known_keys = _place(model, each["loc"])
+        location, known_keys = _location(model, each["loc"])
         message = _TOML_TYPES.get(each["type"]) or validation_message(each)
         if each["type"] == "model_type" and not each["loc"]:
             message += ", or false to leave the stage out"
         if each["type"] == "extra_forbidden":
-            place.append(key := str(each["loc"][-1]))
+            location.append(key := str(each["loc"][-1]))
             message = unknown_key(key, known_keys)
         elif each["type"] == "literal_error" and (similar := _similar_word(each)):
             message += f"; did you mean {similar}?"
-        yield f"{'.'.join((table, *place))}: {message}"
+        yield f"{'.'.join((table, *location))}: {message}"
 
 
 def unknown_key(key: str, known: Sequence[str]) -> str:
@@ -46,19 +46,19 @@ def _similar_word(error: ErrorDetails) -> str | None:
     return find_similar(str(error["input"]), words)
 
 
-def _place(model: type[BaseModel], loc: tuple[int | str, ...]) -> tuple[list[str], list[str]]:
+def _location(model: type[BaseModel], loc: tuple[int | str, ...]) -> tuple[list[str], list[str]]:
     """Return the keys and list indexes in *loc*, and the keys that are allowed there.
 
     For a union, pydantic adds the name of the variant that it tried, which is not in the file.
     """
-    place, fields = [], fields_of(model)
+    location, fields = [], fields_of(model)
     for part in loc:
         if isinstance(part, int):
-            place.append(str(part))
+            location.append(str(part))
         elif part in fields:
-            place.append(part)
+            location.append(part)
             fields = fields_of(fields[part])
-    return place, sorted(fields)
+    return location, sorted(fields)
 
 
 def fields_of(annotation: Any) -> Mapping[str, Any]:

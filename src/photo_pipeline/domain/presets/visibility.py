@@ -53,15 +53,15 @@ class Lineage:
         self, restriction: Restriction, *, pictures: Iterable[str] = (), stages: Iterable[str] = ()
     ) -> None:
         """Raise the restriction of *pictures* and *stages* to at least *restriction*."""
-        for known, names in ((self.pictures, pictures), (self.stages, stages)):
-            known |= {name: restriction for name in names if restriction > known.get(name, 0)}
+        for levels, names in ((self.pictures, pictures), (self.stages, stages)):
+            levels |= {name: restriction for name in names if restriction > levels.get(name, 0)}
 
     def preset_fields(self) -> dict[str, tuple[str, ...]]:
         """Return the restrictions as fields of ``Preset``."""
         fields: dict[str, tuple[str, ...]] = {}
-        for suffix, known in (("", self.pictures), ("_stages", self.stages)):
-            withheld = tuple(name for name in known if known[name] is Restriction.WITHHELD)
-            reserved = tuple(name for name in known if known[name] is Restriction.RESERVED)
+        for suffix, levels in (("", self.pictures), ("_stages", self.stages)):
+            withheld = tuple(name for name in levels if levels[name] is Restriction.WITHHELD)
+            reserved = tuple(name for name in levels if levels[name] is Restriction.RESERVED)
             fields |= {f"withheld{suffix}": withheld + reserved, f"reserved{suffix}": reserved}
         return fields
 

@@ -19,8 +19,8 @@ from photo_pipeline.errors import JobEndedError
 FAILED_IN_A_ROW: Final = 20
 SAMPLE: Final = 200
 FAILED_OF_SAMPLE: Final = 10
-"""So many failures stop a job, because its preset is probably wrong. Otherwise each of a million
-photos would become a dead letter."""
+"""These failure counts stop a job, because its preset is probably wrong. Otherwise each of a
+million photos would become a dead letter."""
 
 MEASURE_S: Final = 10.0
 SPEED_OVER_S: Final = 120.0
@@ -53,14 +53,14 @@ class Result(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Ended:
-    """The end of a photo in a job, for failed ones with the *error*."""
+    """The result for one photo of a job, with the *error* if it failed."""
 
     result: Result
     error: str | None = None
 
 
 class ActivePhoto(BaseModel):
-    """A photo whose turn has come, and the run that it was on then."""
+    """A photo that the job has started on, and its run at that time."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -69,7 +69,7 @@ class ActivePhoto(BaseModel):
 
 
 class Job(BaseModel):
-    """A job; of chosen ``ids``, ``photos`` has only the first few.
+    """A job. If it selects by ``ids``, ``photos`` has only the first few.
 
     A ``waiting`` job does nothing until the store begins it, at ``begins_at`` or soon after.
     ``failed_in_a_row``, ``sampled`` and ``sample_failed`` serve to stop it after many failures,
@@ -116,7 +116,7 @@ class Job(BaseModel):
 
     @property
     def begun(self) -> int:
-        """The number of photos whose turn has come: the place of the next one in the list."""
+        """The number of photos started so far: the index of the next one in the list."""
         return self.ended + len(self.active)
 
     @property
@@ -192,14 +192,14 @@ class Job(BaseModel):
         return self.changed(speed=speed, measured_at=at, measured=self.ended)
 
     def change_state(self, state: JobState, at: datetime) -> Self:
-        """Pause the job, let it go on, or stop it for good.
+        """Pause, resume or permanently stop the job.
 
-        A job that has stopped by itself can go on too. Raises JobEndedError if it has ended.
+        A job that has stopped by itself can be resumed too. Raises JobEndedError if it has ended.
         """
         if state is self.state:
             return self
-        goes_on = state is JobState.RUNNING and self.reason is not None
-        if self.finished_at is not None and not goes_on:
+        resumes = state is JobState.RUNNING and self.reason is not None
+        if self.finished_at is not None and not resumes:
             raise JobEndedError(f"job {self.id} is {self.state}")
         return self.changed(
             state=state,

@@ -23,7 +23,7 @@ def new_photo(
 ) -> Photo:
     """Return a photo that waits for its first stage; *upload* are its fields about the upload.
 
-    It is held from the start if it is *blocklist_label* under a label.
+    With a *blocklist_label*, it is held from the start.
     """
     now, texts = utc_now(), texts or {}
     stages = {name: StageSlot() for name in pipeline}

@@ -24,10 +24,8 @@ def stage_named(name: str, pipeline: Sequence[str]) -> str:
     try:
         return parse_word(name, pipeline)
     except ValueError:
-        blocklist_label = ", ".join(pipeline)
-        raise UnknownStageError(
-            f"unknown stage {name!r}; known stages: {blocklist_label}"
-        ) from None
+        names = ", ".join(pipeline)
+        raise UnknownStageError(f"unknown stage {name!r}; known stages: {names}") from None
 
 
 class PlannedPreset(BaseModel):
@@ -41,7 +39,7 @@ class PlannedPreset(BaseModel):
 
 
 class RerunPlan(BaseModel):
-    """The presets for processing many photos again: *to* for all, or by name what is current.
+    """The presets for reprocessing: *to* for all photos, or the current presets by name.
 
     The API makes it when a job begins, because other processes have no file with presets.
     """
@@ -69,10 +67,9 @@ def rerun(
 ) -> Change:
     """Return the change that starts another run of *photo* with *preset* and a new *alt_text*.
 
-    The photo is held if its picture is *blocklist_label* under a label.
-    The run starts at *from_stage*, by default the first. Earlier stages must be done and have the
-    same parameters in the new preset. Raises PhotoDeletedError, NotFinishedError,
-    UnknownStageError or StageNotReusableError.
+    With a *blocklist_label*, the photo is held. The run starts at *from_stage*, by default the
+    first. Earlier stages must be done and have the same parameters in the new preset. Raises
+    PhotoDeletedError, NotFinishedError, UnknownStageError or StageNotReusableError.
     """
     if photo.status is PhotoStatus.DELETED:
         raise PhotoDeletedError(f"photo {photo.id} was deleted")

@@ -15,7 +15,7 @@ SOURCES: Final = (
     *("filename", "folder", "preset", "headline", "caption", "keywords"),
     *("alt_text", "metadata", "found", "batch"),
 )
-"""Fields of a status document. Stored documents rely on their places: add others at the end."""
+"""Fields of a status document. Stored documents rely on their order: only append."""
 
 PRESET: Final = "preset"
 WORD_SOURCES: Final = frozenset(SOURCES) - {PRESET, "batch"}
@@ -24,14 +24,14 @@ UNCHANGED_SOURCES: Final = frozenset({PRESET, "batch"})
 _SOURCE_BY_PREFIX: Final = {"/": "folder", "@": "batch", "#": PRESET, "=": "metadata"}
 
 KEYS_VERSION: Final = "!99"
-"""The first key of each source that has any. Count it down whenever keys change.
+"""The first key of each source that has any. Decrement it whenever keys change.
 
-It sorts before all other keys, so a source that begins with a greater key is outdated. It stands
+It sorts before all other keys, so a source that begins with a greater key is outdated. It is stored
 among the keys because older processes replace exactly these lists during a rolling upgrade.
 """
 
 MAX_KEYS: Final = 200
-"""Words of each source; a caption has 50. Exact values have no limit, or jobs would miss photos."""
+"""Limits words per source (a caption has 50), but not exact values, or jobs would miss photos."""
 MAX_KEY_LENGTH: Final = 64  # characters
 
 _LETTERS: Final = str.maketrans(
@@ -47,10 +47,10 @@ _LETTERS: Final = str.maketrans(
         "þ": "th",
     }
 )
-"""Letters that Unicode does not take apart, as people without them on their keyboards type them."""
+"""Letters that Unicode does not decompose, with their usual ASCII replacements."""
 _WITHOUT_SPACES: Final = r"\u3040-\u30ff\u3400-\u9fff\U00020000-\U0003ffff"
 _ACCENT: Final = re.compile(
-    # Of Latin, Greek and Cyrillic. Some make Cyrillic letters of their own, such as й and ї.
+    # Latin, Greek and Cyrillic accents, except those that form distinct letters, such as й and ї.
     r"(?!(?<=[ИиУу])\u0306|(?<=[Іі])\u0308|(?<=[ГгКк])\u0301)"  # noqa: RUF001
     r"[\u0300-\u036f\u0483-\u0489\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff\ufe20-\ufe2f]"
     # The optional vowel points of Hebrew, Arabic and Syriac.
@@ -63,8 +63,8 @@ _ACCENT: Final = re.compile(
 def fold(text: str) -> str:
     """Return *text* in lower case and without accents.
 
-    Marks that make another word stay, such as the vowel signs of Indian scripts, Thai tone marks
-    and the voicing marks of kana.
+    Combining marks that change the word are kept, such as the vowel signs of Indian scripts, Thai
+    tone marks and the voicing marks of kana.
     """
     if text.isascii():
         return text.lower()
@@ -88,7 +88,7 @@ def _word() -> re.Pattern[str]:
 
 
 def keys_of(document: Mapping[str, Any]) -> list[list[str]]:
-    """Return all keys of a stored document, by the place of their source."""
+    """Return all keys of a stored document, in the order of SOURCES."""
     return [search_keys(source, document.get(source)) for source in SOURCES]
 
 

@@ -8,13 +8,13 @@ from typing import Final
 from photo_pipeline.domain.search.index_keys import fold, split_words
 
 Names = Mapping[str, str | list[str]]
-"""By label: its name in a language, or a list with that and other words for it."""
+"""Maps a label to its translation, or to a list of the translation and its synonyms."""
 
-SHORTEST_BEGINNING: Final = 2
+MIN_PREFIX_LENGTH: Final = 2
 """Nearly every label has a name with a word that begins with a given letter."""
 
-PARTICLE: Final = 50
-"""A word in the names of more labels says nothing about them, such as ``de``."""
+MAX_LABELS_PER_WORD: Final = 50
+"""A word in the names of more labels is a stop word, such as ``de``."""
 
 _AFTER_ALL: Final = "\U0010ffff"
 
@@ -31,9 +31,9 @@ class LabelNames:
             for language, names in languages.items()
         }
         self._words = {language: _by_word(names) for language, names in languages.items()}
-        self._particles = {code: _frequent(words) for code, words in self._words.items()}
-        self._telling = {
-            code: [each for each in words if each[0] not in self._particles[code]]
+        self._stop_words = {code: _frequent(words) for code, words in self._words.items()}
+        self._significant = {
+            code: [each for each in words if each[0] not in self._stop_words[code]]
             for code, words in self._words.items()
         }
         self._english = {
@@ -41,36 +41,36 @@ class LabelNames:
         }
 
     def name(self, language: str, label: str) -> str | None:
-        """Return what people who speak *language* call *label*."""
+        """Return the name of *label* in *language*."""
         return self._shown.get(language, {}).get(label)
 
     def labels_of(self, word: str) -> tuple[str, ...]:
-        """Return the labels that have a name with this *word*, or with one that it begins.
+        """Return the labels whose names contain *word*, or a word with that prefix.
 
-        A word of an English label, such as ``car``, is no beginning, so that English searches do
-        not return tents (``carpa``).
+        A word of an English label, such as ``car``, is not treated as a prefix, so that English
+        searches do not return tents (``carpa``).
         """
-        if len(word) < SHORTEST_BEGINNING:
+        if len(word) < MIN_PREFIX_LENGTH:
             return ()
         whole = word in self._english
         return _unique(
             label
             for words in self._words.values()
-            for label in (_with(words, word) if whole else _beginning(words, word))
+            for label in (_with(words, word) if whole else _with_prefix(words, word))
         )
 
     def labels_like(self, language: str, text: str) -> tuple[str, ...]:
-        """Return the labels with names in *language* whose words *text* begins.
+        """Return the labels whose names in *language* match the words of *text* by prefix.
 
-        Those come first whose shown name begins with it.
+        Labels whose display name begins with *text* are sorted first.
         """
         typed = split_words(text)
-        if language not in self._words or not typed or len(text) < SHORTEST_BEGINNING:
+        if language not in self._words or not typed or len(text) < MIN_PREFIX_LENGTH:
             return ()
-        particles = self._particles[language]
-        wanted = [word for word in typed if word not in particles] or typed
-        words = self._telling[language]
-        found = set.intersection(*(set(_beginning(words, word)) for word in wanted))
+        stop_words = self._stop_words[language]
+        wanted = [word for word in typed if word not in stop_words] or typed
+        words = self._significant[language]
+        found = set.intersection(*(set(_with_prefix(words, word)) for word in wanted))
         shown, begin = self._shown[language], " ".join(typed)
         return tuple(
             sorted(found, key=lambda label: (not fold(shown[label]).startswith(begin), label))
@@ -98,16 +98,16 @@ def _by_word(names: Names) -> _Words:
 
 def _frequent(words: _Words) -> set[str]:
     labels = Counter(word for word, _ in words)
-    return {word for word, number in labels.items() if number > PARTICLE}
+    return {word for word, number in labels.items() if number > MAX_LABELS_PER_WORD}
 
 
-def _beginning(words: _Words, word: str) -> Iterator[str]:
+def _with_prefix(words: _Words, word: str) -> Iterator[str]:
     """Yield the labels of the *words* that begin with *word*, or whose plural it is."""
     begin, end = (bisect_left(words, (each,)) for each in (word, word + _AFTER_ALL))
     yield from (label for _, label in words[begin:end])
-    for ending in ("s", "es"):  # as in Spanish, French and Portuguese
-        if word.endswith(ending):
-            yield from _with(words, word.removesuffix(ending))
+    for suffix in ("s", "es"):  # as in Spanish, French and Portuguese
+        if word.endswith(suffix):
+            yield from _with(words, word.removesuffix(suffix))
 
 
 def _with(words: _Words, word: str) -> Iterator[str]:

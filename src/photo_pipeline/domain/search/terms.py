@@ -82,7 +82,7 @@ Tag = Annotated[str, Field(min_length=1, max_length=100), BeforeValidator(as_tag
 HASH_BITS: Final = 64
 NEAR: Final = 6
 """Number of differing bits up to which two pictures count as duplicates. Scaling, another format or
-slightly more light change 0 to 6 bits. Different pictures differ in 32 bits on average, and in 6 or
+slight brightening change 0 to 6 bits. Different pictures differ in 32 bits on average, and in 6 or
 fewer once in 200 billion pairs."""
 BANDS: Final = NEAR + 1
 """Number of parts of a hash. Of 7 parts at least one is equal if at most 6 bits differ (pigeonhole
@@ -106,6 +106,6 @@ def bands(value: str) -> tuple[str, ...]:
         return ()
     edges = [HASH_BITS * i // BANDS for i in range(BANDS + 1)]
     return tuple(
-        f"{place}:{number >> low & (1 << high - low) - 1:03x}"
-        for place, (low, high) in enumerate(pairwise(edges))
+        f"{index}:{number >> low & (1 << high - low) - 1:03x}"
+        for index, (low, high) in enumerate(pairwise(edges))
     )

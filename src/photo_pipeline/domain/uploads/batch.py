@@ -1,4 +1,4 @@
-"""Photos that somebody has uploaded together, under a name of the client's choice."""
+"""Batches: photos uploaded together under a name that the client chooses."""
 
 import unicodedata
 from typing import Final
@@ -22,7 +22,7 @@ class Batch(BaseModel):
 
 
 def parse_batch(text: str) -> str | None:
-    """Return the id of a batch in one spelling, because macOS writes ``é`` as two characters.
+    """Return the batch id in Unicode NFC, because macOS writes ``é`` as two characters.
 
     "" is None. Raises ValueError.
     """

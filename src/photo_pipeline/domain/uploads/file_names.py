@@ -1,4 +1,4 @@
-"""The folders and endings of file names."""
+"""The folders and extensions of file names."""
 
 import posixpath
 import re
@@ -9,17 +9,17 @@ from typing import Final
 from photo_pipeline.domain.pictures.formats import FORMATS
 
 MAX_FOLDER_LENGTH: Final = 1000
-"""Characters: enough for 20 levels, as photo archives have them, and few for each document."""
+"""Enough for the 20 levels of a photo archive, yet small in a status document."""
 _BEGINS_AT_ROOT: Final = re.compile(r"[/\\]|[A-Za-z]:")
 
-_ENDING: Final = re.compile(r"\.[A-Za-z][A-Za-z0-9]{1,4}$")
+_EXTENSION: Final = re.compile(r"\.[A-Za-z][A-Za-z0-9]{1,4}$")
 
 
 def plain_folder(path: str) -> str | None:
-    """Return the path of a folder as every system writes it: ``1890/scans``; "" is None.
+    """Return a folder path in normalized form: ``1890/scans``; "" is None.
 
-    Separators of Windows, drives, dots and control characters do not matter. ``é`` becomes one
-    character, because macOS writes two.
+    Windows separators, drives, dot segments and control characters are normalized away. ``é``
+    becomes one character, because macOS writes two.
     """
     text = unicodedata.normalize("NFC", re.sub(r"^\s*[A-Za-z]:", "", path).replace("\\", "/"))
     printable = "".join(c if c.isprintable() else " " for c in text)
@@ -39,15 +39,15 @@ def folder_of(path: str) -> str | None:
 
 
 def without_ending(filename: str) -> str:
-    """Return ``harbour`` for ``harbour.png``; ``Dr. Smith`` has no ending."""
-    return _ENDING.sub("", filename)
+    """Return ``harbour`` for ``harbour.png``; ``Dr. Smith`` has no extension."""
+    return _EXTENSION.sub("", filename)
 
 
 def with_ending(filename: str, format_: str) -> str:
-    """Return *filename* with an ending of its format, a key of FORMATS.
+    """Return *filename* with an extension of its format, a key of FORMATS.
 
-    Systems decide by the ending how to open a file: a GIF with the name ``x.html`` could run the
-    script behind the picture. Every usual ending of the format stays as it is.
+    Operating systems open a file by its extension: a GIF with the name ``x.html`` could run the
+    script behind the picture. Any usual extension of the format is kept.
     """
     image_format = FORMATS[format_]
     if PurePath(filename).suffix[1:].lower() in image_format.suffixes:

@@ -21,7 +21,7 @@ from photo_pipeline.domain.status import VERDICT_EVENTS
 from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_COUNTED: Final = 1000
-"""Of an uploader's photos. Whoever has sent more is known by then, and counting stays quick."""
+"""Count at most this many photos of an uploader: more add no information and take longer."""
 
 SHOWN_BY_BROWSERS: Final = ("jpeg", "png", "gif", "webp", "avif")
 
@@ -56,7 +56,7 @@ class DecisionDocument(BaseModel):
 
 
 class ReviewItem(BaseModel):
-    """A photo with a gate; ``pictures`` are the addresses of its pictures."""
+    """A photo with a gate; ``pictures`` are the URLs of its pictures."""
 
     model_config = ConfigDict(extra="ignore")
 
@@ -125,10 +125,7 @@ def review_item(
 
 
 def _whole(photo: Photo) -> dict[str, int]:
-    """Return the sizes of the pictures to judge.
-
-    A crop, or a still of an animation, may lack what matters.
-    """
+    """Return the sizes of the pictures to judge; crops and stills may lack what matters."""
     same = [
         r
         for r in photo.renditions

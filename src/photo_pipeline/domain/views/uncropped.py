@@ -1,4 +1,4 @@
-"""Which renditions show the whole photo, so that a page may choose from them by width."""
+"""Which renditions show the whole photo, so that a browser can choose from them by width."""
 
 from collections.abc import Collection
 from typing import Final
@@ -7,11 +7,11 @@ from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import is_copy
 
 _SAME_PICTURE: Final = ("resize", "watermark", "detect")
-"""Stages whose renditions show the photo as it is, except for marks and blurred faces."""
+"""Stages whose renditions show the photo as it is, except for watermarks and blurred faces."""
 
 
 def whole_pictures(photo: Photo, stages: Collection[str] = _SAME_PICTURE) -> list[Rendition]:
-    """Return the uncropped renditions for everybody, in the order of the pipeline.
+    """Return the public, uncropped renditions, in the order of the pipeline.
 
     Renditions of other stages than *stages* count only if they have ``in_srcset``. Animations are
     among them only if there are no stills.

@@ -1,8 +1,8 @@
-"""What somebody may know of a photo who has uploaded it without a key.
+"""What an uploader without an API key may see of a photo.
 
-That is its status, its renditions, the codes of its errors and the verdict. Not who decided, why,
-or how unsafe the photo looks, with which a picture could be changed until it passes; nor the names
-of machines and keys.
+Visible are its status, renditions, error codes and verdict. Hidden are the names of machines and
+keys, the moderator, the reason, and the unsafe score, which would help to tune a picture until it
+passes.
 """
 
 from typing import Final, TypeVar
@@ -51,6 +51,6 @@ def _general(error: E | None) -> E | None:
     """Replace the message, which may name servers and files, by what its code means."""
     if error is None:
         return None
-    known = error_class(error.code)
-    message = known.meaning() if known else "The photo could not be processed."
+    cls = error_class(error.code)
+    message = cls.meaning() if cls else "The photo could not be processed."
     return error.model_copy(update={"message": message})

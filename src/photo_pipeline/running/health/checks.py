@@ -41,8 +41,8 @@ class Health:
     ) -> Iterator[None]:
         """Include *check* while the block runs; it raises an error if the resource fails.
 
-        *needs_broker*: it fails whenever RabbitMQ is unavailable. *optional*: the process is ready
-        all the same, and only tells operators.
+        *needs_broker*: it fails whenever RabbitMQ is unavailable. *optional*: the process stays
+        ready, and only reports the failure.
         """
         self._checks[name] = check
         if needs_broker:
@@ -88,7 +88,7 @@ async def _result(check: Check) -> str:
         async with asyncio.timeout(CHECK_TIMEOUT_S):
             await check()
     except TimeoutError:
-        return f"no answer within {CHECK_TIMEOUT_S:g} s"
+        return f"no response within {CHECK_TIMEOUT_S:g} s"
     except Exception as error:  # noqa: BLE001  # any error means that the check failed
         return str(error) or type(error).__name__
     return "ok"

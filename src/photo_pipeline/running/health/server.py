@@ -20,17 +20,17 @@ log = structlog.get_logger()
 
 HEALTH: Final = web.AppKey("health", Health)
 MaySeeAll = Callable[[str], bool]
-"""Whether the caller at an address may read metrics, and why a process is not ready."""
+"""Whether the caller at an IP address may read metrics, and why a process is not ready."""
 _MAY_SEE_ALL: Final[web.AppKey[MaySeeAll]] = web.AppKey("may_see_all")
 
 
 async def get_healthz(_: web.Request) -> web.Response:
-    """Answer 200 as long as the event loop runs."""
+    """Return 200 as long as the event loop runs."""
     return json_response({"status": "ok"})
 
 
 async def get_readyz(request: web.Request) -> web.Response:
-    """Answer 200 if the process is ready, else 503; always with the result of each check."""
+    """Return 200 if the process is ready, else 503; always with the result of each check."""
     return await readiness(request.app[HEALTH], with_reasons=_may_see_all(request))
 
 
@@ -38,7 +38,7 @@ async def readiness(health: Health, *, with_reasons: bool = True) -> web.Respons
     """Return the response to a readiness probe.
 
     Without reasons it says only which checks fail, because the reasons contain addresses of
-    servers. With them, ``expires`` says until when certificates are valid, if there are any.
+    servers. With them, ``expires`` has the expiry times of certificates, if there are any.
     """
     checks = dict(await health.report())
     ready = health.is_ready(checks)
@@ -79,10 +79,7 @@ async def serving_probes(
     *,
     may_see_all: MaySeeAll = lambda _: True,
 ) -> AsyncIterator[None]:
-    """Serve probes and metrics on *port* while the block runs; port 0 serves nothing.
-
-    *host* may be a list.
-    """
+    """Serve probes and metrics while the block runs, unless *port* is 0; *host* may be a list."""
     if not port:
         yield
         return

@@ -1,4 +1,4 @@
-"""Show log lines to people, without anything that a terminal would obey."""
+"""Format log lines for the console, with control characters escaped."""
 
 import traceback
 from collections.abc import MutableMapping

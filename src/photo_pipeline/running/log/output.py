@@ -12,15 +12,15 @@ import structlog
 
 log = structlog.get_logger()
 
-MAX_WAITING_BYTES: Final = 1024 * 1024  # some thousand lines, for a reader that is late
+MAX_WAITING_BYTES: Final = 1024 * 1024  # a few thousand lines, for a slow reader
 LAST_LINES_S: Final = 1.0  # how long the end of the process waits for the reader
 
 
 class LogOutput:
     """Write to *stream*, usually standard error, from any thread.
 
-    A line is written at once if there is room in the pipe. If the reader stands still, a thread
-    waits for it, so that the event loop goes on. Lines that do not fit into MAX_WAITING_BYTES are
+    A line is written at once if there is room in the pipe. If the reader stalls, a thread waits for
+    it, so that the event loop is not blocked. Lines that do not fit into MAX_WAITING_BYTES are
     dropped and counted. Lines that cannot be written at all (full disk, closed pipe) are lost.
     """
 
@@ -88,7 +88,7 @@ class LogOutput:
                 atexit.register(thread.join, LAST_LINES_S)
 
     def _catch_up(self) -> None:
-        """Write the waiting lines as fast as they are read, then say how many were dropped."""
+        """Write the waiting lines as fast as they are read, then log how many were dropped."""
         while True:
             with self._lock:
                 rest = memoryview(bytes(self._waiting))

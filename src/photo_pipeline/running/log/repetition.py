@@ -1,4 +1,4 @@
-"""Thin out warnings that a library repeats many times a second."""
+"""Rate-limit warnings that a library repeats many times a second."""
 
 import logging
 import time

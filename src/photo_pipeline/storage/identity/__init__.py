@@ -5,7 +5,7 @@ missing, and ``reconcile`` could delete the photos of another installation. So t
 record with a random id, and its storage has a small blob that is named after the id. A copy of the
 storage has that blob too.
 
-A role that finds no record writes the blob first and then the record. The first record stands, so
+A role that finds no record writes the blob first and then the record. The first record wins, so
 roles that start at the same time agree, and no crash leaves a record without its blob.
 
 The archive has a record for each URL, because another URL begins another archive.

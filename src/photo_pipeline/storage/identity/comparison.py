@@ -26,15 +26,15 @@ from photo_pipeline.storage.photos import Photos, Selection
 
 log = structlog.get_logger()
 
-CHECK_INTERVAL_S: Final = 5.0  # one query and one look at a file, whatever the number of photos
+CHECK_INTERVAL_S: Final = 5.0  # one query and one file lookup, whatever the number of photos
 
-FIRST_S: Final = 2.0  # far more than a comparison takes while all servers answer
+FIRST_S: Final = 2.0  # far more than a comparison takes while all servers respond
 
 RENEW: Final = timedelta(seconds=10)
 """How often the roles renew the record, together."""
 
 UNUSED: Final = timedelta(seconds=30)
-"""A record that was not renewed for so long has no running role."""
+"""A record that was not renewed for this long has no running role."""
 
 COMPARED: Final = 20
 """How many photos are looked for. A few may have been deleted by hand."""
@@ -54,7 +54,7 @@ class Problem:
 class StorageIdentity:
     """Compares the storage at *url*, which is ``blobs``, with the record in the database.
 
-    *host* and *database* name this process and the database for people.
+    *host* and *database* name this process and the database in messages.
     """
 
     def __init__(
@@ -88,17 +88,14 @@ class StorageIdentity:
         return self._problem is not None
 
     async def require(self) -> None:
-        """Raise WrongStorageError if this was another storage when last compared.
-
-        The first call compares.
-        """
+        """Raise WrongStorageError if the storage was last found wrong; the first call compares."""
         if not self._known:
             await self.compare()
         elif self._problem is not None:
             raise WrongStorageError(WrongStorageError.meaning())
 
     async def require_usable(self) -> None:
-        """Raise also StorageDownError if the last comparison failed with it.
+        """Also raise StorageDownError if the last comparison failed with it.
 
         Consumers pause then, instead of taking every photo of their queue only to postpone it. They
         wait FIRST_S at most, because they ask while they connect to RabbitMQ.
@@ -144,7 +141,7 @@ class StorageIdentity:
         await self.require()
 
     async def watch(self) -> Never:
-        """Compare again and again, to notice when the right volume appears or disappears."""
+        """Compare periodically, to notice when the right volume appears or disappears."""
         while True:
             try:
                 await self.compare()
@@ -168,7 +165,7 @@ class StorageIdentity:
                 if may_claim and utc_now() - record.used_at > RENEW:
                     await self._records.put(self._record(record.id), instead_of=record)
                     if is_nameless(size):
-                        with suppress(BlobUnavailableError):  # not needed to go on
+                        with suppress(BlobUnavailableError):  # the note is optional
                             await self._write_note(record.id)
                 return None
             photos = await self._photos.page(Selection(statuses=NOT_DELETED), COMPARED)
@@ -193,8 +190,8 @@ class StorageIdentity:
         keeps_id = record is not None and lacks_blob_only
         storage_id = record.id if record is not None and keeps_id else self._new_id
         await self._write_note(storage_id)
-        standing = await self._records.put(self._record(storage_id), instead_of=record)
-        if standing is not None and standing.id == storage_id:
+        stored = await self._records.put(self._record(storage_id), instead_of=record)
+        if stored is not None and stored.id == storage_id:
             log.info("storage.recorded", url=self._url)
             return True
         if not keeps_id:

@@ -25,8 +25,8 @@ async def require_room(blobs: Blobs) -> int:
 class ConfirmedBlobs:
     """The blob store *blobs*, whose methods raise WrongStorageError while it is the wrong one.
 
-    They rely on the last comparison, which costs nothing. A new one precedes what would be wrong
-    for good: to call a blob missing, and to list blobs for deletion.
+    They rely on the last comparison, which costs nothing. They compare again before an irreversible
+    step: reporting a blob as missing, or listing blobs for deletion.
     """
 
     def __init__(self, blobs: Blobs, identity: StorageIdentity) -> None:
@@ -101,7 +101,7 @@ class ConfirmedBlobs:
 
     async def check(self) -> None:
         if not self._identity.is_wrong:  # else it would write there
-            await self._blobs.check()  # first, because it answers in time when a server is down
+            await self._blobs.check()  # first, because it fails fast when a server is down
         await self._identity.check()
 
     async def require_usable(self) -> None:

@@ -15,7 +15,7 @@ class Purpose:
 
     ``original`` returns the key of a photo's original there. ``one_per_url``: another URL begins
     another, empty storage, so each URL has its own record. ``remedy`` says how to correct a wrong
-    storage, and ``if_lost`` what else helps if its photos are lost for good.
+    storage, and ``if_lost`` what else helps if its photos are permanently lost.
     """
 
     original: Callable[[Photo], str]

@@ -21,10 +21,7 @@ def inside(root: Path, key: str) -> Path:
 
 
 def write(descriptor: int, chunks: Sequence[bytes]) -> None:
-    """Write all *chunks* with one system call.
-
-    Each call releases Python's global lock, and has to wait for it again.
-    """
+    """Write all *chunks* with one system call, because each call has to reacquire the GIL."""
     left = sum(map(len, chunks))
     if left and (left := left - os.writev(descriptor, chunks)):
         # The disk is full, or a signal interrupted the call: the next one continues or says why.

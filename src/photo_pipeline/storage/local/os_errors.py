@@ -1,4 +1,4 @@
-"""Say what an error of the operating system means for the photo storage."""
+"""Translate an OSError into a storage error."""
 
 import errno
 import os

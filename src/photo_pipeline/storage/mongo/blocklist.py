@@ -1,4 +1,4 @@
-"""Store the list of known pictures in MongoDB."""
+"""Store the blocklist in MongoDB."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -12,16 +12,13 @@ _BATCH: Final = 1000
 """Decoding a batch blocks the event loop, and writing one must end within the time limit."""
 
 _HASHES: Final = {"_id": False, "hash": True, "sha256": True}
-"""The index has these as well, so that no document is read of the many candidates. With a million
-pictures and a small cache, that takes a quarter of the time."""
+"""The index covers these fields, so the documents of the many candidates are not read. With a
+million pictures and a small cache, that takes a quarter of the time."""
 _BY_KEY: Final = IndexModel([("keys", ASCENDING), ("hash", ASCENDING), ("sha256", ASCENDING)])
 
 
 class MongoBlocklist:
-    """The list in the collection ``known_pictures``.
-
-    ``keys`` are for finding similar pictures.
-    """
+    """The blocklist in the collection ``known_pictures``; ``keys`` finds similar pictures."""
 
     def __init__(self, database: Database) -> None:
         self._collection = database["known_pictures"]

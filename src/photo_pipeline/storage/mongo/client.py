@@ -205,6 +205,6 @@ async def _log_in(url: str) -> AsyncIOMotorClient[Document]:
 
 
 async def check(database: Database, *, within_s: float | None = None) -> None:
-    """Raise StoreUnavailableError unless the server answers within *within_s* or TIMEOUT_MS."""
+    """Raise StoreUnavailableError unless the server responds within *within_s* or TIMEOUT_MS."""
     with mongo_errors(), pymongo.timeout(within_s):
         await database.command("ping")

@@ -22,7 +22,7 @@ class MongoDownloads:
 
     async def find(self, download_id: str) -> Download | None:
         # MongoDB removes expired documents only about once a minute.
-        known = {"_id": download_id, "expires_at": {"$gt": utc_now()}}
+        unexpired = {"_id": download_id, "expires_at": {"$gt": utc_now()}}
         with mongo_errors():
-            found = await self._collection.find_one(known)
+            found = await self._collection.find_one(unexpired)
         return None if found is None else Download.model_validate(found)

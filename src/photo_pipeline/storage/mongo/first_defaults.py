@@ -22,7 +22,7 @@ Database = AsyncIOMotorDatabase[dict[str, Any]]
 async def began_strict(database: Database) -> bool:
     """Return whether the installation began with the strict defaults.
 
-    The first call decides it for good, also if several processes start at once.
+    The first call decides permanently, even if several processes start at once.
     """
     record = await database["installation"].find_one({"_id": _ID})
     if record is None:

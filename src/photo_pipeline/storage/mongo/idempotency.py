@@ -16,7 +16,7 @@ from photo_pipeline.storage.mongo.client import Database, Document, expire, mong
 
 _CLAIMED: Final[Document] = {"fingerprint": {"$ne": None}}
 """Release 0.1.0 reserved a key when its upload began, without a fingerprint. A record of such an
-upload that never finished claims nothing yet; its photo id stays, as the upload may go on."""
+upload that never finished claims nothing yet; its photo id stays, as the upload may continue."""
 
 
 class MongoIdempotencyKeys:

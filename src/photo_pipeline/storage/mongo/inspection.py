@@ -1,4 +1,4 @@
-"""Try what roles do with MongoDB, without changing anything."""
+"""Check that roles can use MongoDB, without changing anything."""
 
 from dataclasses import dataclass
 

@@ -17,7 +17,7 @@ from photo_pipeline.storage.mongo.client import Database, Document, create_index
 from photo_pipeline.storage.mongo.long_values import LongValues
 
 PHOTOS_PER_LIST: Final = 5000
-"""A list of so many ids has about 250 kB; MongoDB allows 16 MB."""
+"""A list of this many ids has about 250 kB; MongoDB allows 16 MB."""
 
 LIST_AGE: Final = timedelta(hours=1)
 """A younger list may belong to a job that is about to be stored."""
@@ -25,7 +25,7 @@ LIST_AGE: Final = timedelta(hours=1)
 _PHOTOS: Final = "photos"
 _PHOTOS_FOR_LATER: Final = "photos_for_later"
 """The field with the ids while a job waits. Earlier versions know neither this nor waiting jobs:
-without ids they cannot begin one too early, even after their API has paused and continued it."""
+without ids they cannot begin one too early, even after their API has paused and resumed it."""
 
 _INDEXES: Final = (
     IndexModel("needs_work", partialFilterExpression={"needs_work": True}),
@@ -166,9 +166,9 @@ class MongoJobs:
         return True
 
     async def drop_lists(self) -> int:
-        goes_on: Document = {"$or": [{"finished_at": None}, {"reason": {"$ne": None}}]}
+        resumable: Document = {"$or": [{"finished_at": None}, {"reason": {"$ne": None}}]}
         with mongo_errors():
-            needed = await self._jobs.distinct("_id", goes_on)
+            needed = await self._jobs.distinct("_id", resumable)
             old = {"job": {"$nin": needed}, "at": {"$lt": utc_now() - LIST_AGE}}
             return (await self._lists.delete_many(old)).deleted_count
 

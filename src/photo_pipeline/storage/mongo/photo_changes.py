@@ -32,16 +32,16 @@ def search_fields(document: Mapping[str, Any]) -> Document:
     }
 
 
-def short_place(place: str) -> ObjectId:
-    """Return the first 12 bytes of a place in lists: its time, and 42 random bits."""
-    return ObjectId(place.replace("-", "")[:24])
+def short_place(sort_key: str) -> ObjectId:
+    """Return the first 12 bytes of a sort key: its time, and 42 random bits."""
+    return ObjectId(sort_key.replace("-", "")[:24])
 
 
 def _changed_keys(sets: Mapping[str, Any]) -> Document:
     """Return the search keys of every text that an update sets, so that no change forgets them."""
     return {
-        f"found_by.{place}.keys": search_keys(source, sets[source])
-        for place, source in enumerate(SOURCES)
+        f"found_by.{index}.keys": search_keys(source, sets[source])
+        for index, source in enumerate(SOURCES)
         if source in sets
     }
 

@@ -15,18 +15,18 @@ from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.views.review_item import MAX_COUNTED
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.photo_indexes import BY_END
-from photo_pipeline.storage.mongo.photo_selection import TAGS, distinct_keys, places_of, query_for
+from photo_pipeline.storage.mongo.photo_selection import TAGS, distinct_keys, page_bounds, query_for
 from photo_pipeline.storage.mongo.upload_order import UploadOrder
 from photo_pipeline.storage.photos import MAX_TAGS, Ended, Selection
 
 COUNTING_S: Final = 2.0
-"""Half a million photos with a word; only some ten thousand with several that are all common."""
+"""Enough for half a million photos with one word, or tens of thousands with several common ones."""
 
 UNDER_REVIEW: Final[Document] = {"moderation.verdict": {"$in": list(WAITING)}}
 
 
-TIMED: Final = 500
-"""Of these photos an hour says how long they took. To read all would take seconds for a million."""
+DURATION_SAMPLE: Final = 500
+"""The sample size for the median duration. Reading a million photos would take seconds."""
 
 _LATEST: Final = [("finished_at", DESCENDING)]
 _BAD_HINT: Final = 2
@@ -54,7 +54,7 @@ class MongoPhotoCounts:
         return await self._order.count_between(wanted, begin, end)
 
     async def selected(self, selection: Selection) -> int | None:
-        matching, places = await query_for(selection, self._collection), places_of(selection)
+        matching, bounds = await query_for(selection, self._collection), page_bounds(selection)
         without: Document | None = None
         if selection.statuses == NOT_DELETED and "$and" in matching:
             # The index of the keys does not have the status. To subtract the few that are deleted
@@ -65,15 +65,15 @@ class MongoPhotoCounts:
         with mongo_errors():
             try:
                 with pymongo.timeout(COUNTING_S):
-                    count = await self._count(matching, places)
-                    return count - (await self._count(without, places) if without else 0)
+                    count = await self._count(matching, bounds)
+                    return count - (await self._count(without, bounds) if without else 0)
             except PyMongoError as error:
                 if error.timeout:
                     return None
                 raise
 
-    async def _count(self, matching: Document, places: Document) -> int:
-        queries = self._order.queries(matching, places)
+    async def _count(self, matching: Document, bounds: Document) -> int:
+        queries = self._order.queries(matching, bounds)
         return sum([await self._collection.count_documents(query) for query, _ in queries])
 
     async def of_batches(self, batches: Sequence[str]) -> Mapping[str, Mapping[PhotoStatus, int]]:
@@ -99,7 +99,7 @@ class MongoPhotoCounts:
             try:
                 count = self._collection.count_documents
                 counts = await count(done, hint=BY_END), await count(failed, hint=BY_END)
-                some = await latest.limit(TIMED).to_list(TIMED)
+                some = await latest.limit(DURATION_SAMPLE).to_list(DURATION_SAMPLE)
             except OperationFailure as error:
                 if error.code == _BAD_HINT:
                     return None

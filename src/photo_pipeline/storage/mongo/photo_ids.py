@@ -16,7 +16,7 @@ from photo_pipeline.domain.search.index_keys import (
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.paging import PAGE_SIZE, read_pages
-from photo_pipeline.storage.mongo.photo_selection import places_of, query_for
+from photo_pipeline.storage.mongo.photo_selection import page_bounds, query_for
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 from photo_pipeline.storage.mongo.upload_order import UploadOrder
 from photo_pipeline.storage.photos import Selection
@@ -66,7 +66,7 @@ class MongoPhotoIds:
         self, selection: Selection, fields: Sequence[str], size: int
     ) -> AsyncIterator[list[Document]]:
         matching = await query_for(selection, self._collection)
-        for query, field in UploadOrder.queries(matching, places_of(selection)):
+        for query, field in UploadOrder.queries(matching, page_bounds(selection)):
             order = [(field, DESCENDING)]
             async for page in read_pages(
                 self._collection, query, order, fields, size=size, timeout_s=PAGE_TIMEOUT_S

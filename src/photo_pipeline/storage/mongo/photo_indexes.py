@@ -23,7 +23,7 @@ WITH_OLD_KEYS: Final[Document] = {f"{KEYS}.0": {"$gt": KEYS_VERSION}}
 """Photos with a source whose keys an earlier release has written."""
 
 SHORT_PLACE: Final = "short_place"
-"""The place in lists as 12 bytes. A photo has about 20 keys, so text would double their index."""
+"""The sort key as 12 bytes. A photo has about 20 keys, so text would double their index."""
 
 DECIDED: Final[Document] = {"moderation.by": {"$gt": ""}}
 """Photos with a moderator's decision: only then is there a name."""
@@ -38,7 +38,7 @@ LATE_PHOTOS: Final = "late_photos"
 def _newest_first(*fields: str, only: Document | None = None) -> Iterator[IndexModel]:
     """Yield the indexes for lists of photos with a value of *fields*.
 
-    The second is for the few whose place in lists is not that of their id.
+    The second is for the few whose sort key is not their id.
     """
     keys = [(field, ASCENDING) for field in fields]
     partial = {} if only is None else {"partialFilterExpression": only}

@@ -9,10 +9,10 @@ from photo_pipeline.storage.mongo.photo_indexes import KEYS, MADE_WITH_AI, WITHO
 from photo_pipeline.storage.photos import Selection
 
 MAX_COMPLETIONS: Final = 20
-"""Of the words that begin with a typed one. With fewer, the index has the newest photos first."""
+"""Expand a prefix to at most this many words; the index then returns the newest photos first."""
 
 MAX_LABELS: Final = 150
-"""Of one word. From 200 values on, MongoDB sorts all photos instead of merging them in order."""
+"""The limit per word. From 200 values on, MongoDB sorts all photos instead of merging ranges."""
 
 KEYS_AT_ONCE: Final = 50  # read to find out which words begin with a typed one
 
@@ -20,7 +20,7 @@ TAGS: Final = "found.tags"
 
 
 async def query_for(selection: Selection, photos: Collection) -> Document:
-    """Return the query for the photos of *selection*, without its place in a list."""
+    """Return the query for the photos of *selection*, without the bounds of a page."""
     matching: Document = {"status": {"$in": list(selection.statuses)}}
     optional = (
         ("position.stage", selection.stage),
@@ -45,21 +45,21 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         conditions += await _having(word, selection.labels.get(word, ()), photos)
     if selection.outdated is not None:
         conditions.append({KEYS: await _outdated(selection.outdated, photos)})
-    if selection.ids is not None:  # not beside the others, because a place in the list is an id too
+    if selection.ids is not None:  # in $and, because paging also filters by _id
         conditions.append({"_id": one_or_any(selection.ids)})
     if conditions:
         matching["$and"] = conditions
     return matching
 
 
-def places_of(selection: Selection, cursor: str | None = None) -> Document:
-    """Return the conditions for places in lists, after that of *cursor* in its order."""
-    places = {"$gte": selection.begin, "$lt": selection.end}
+def page_bounds(selection: Selection, cursor: str | None = None) -> Document:
+    """Return the range of sort keys for the page after *cursor*."""
+    bounds = {"$gte": selection.begin, "$lt": selection.end}
     if selection.oldest_first:
-        places["$gt"] = cursor
+        bounds["$gt"] = cursor
     elif cursor is not None:
-        places["$lt"] = min(cursor, selection.end or cursor)
-    return {condition: place for condition, place in places.items() if place is not None}
+        bounds["$lt"] = min(cursor, selection.end or cursor)
+    return {condition: key for condition, key in bounds.items() if key is not None}
 
 
 def _in_folders(folders: Sequence[str]) -> Document:
@@ -111,18 +111,18 @@ async def _outdated(versions: Mapping[str, str], photos: Collection) -> object:
 
 
 async def distinct_keys(
-    photos: Collection, field: str, prefix: str, most: int | None, *, at_once: int = 1
+    photos: Collection, field: str, prefix: str, limit: int | None, *, at_once: int = 1
 ) -> list[str]:
-    """Return the values of *field* that begin with *prefix*, at most so many, in order.
+    """Return the values of *field* that begin with *prefix*, at most *limit*, in order.
 
-    An aggregation would read every photo, because an index on an array cannot answer alone. This
+    An aggregation would read every photo, because a multikey index cannot cover a query. This
     jumps from one value to the next in the index. With a higher *at_once* it takes fewer queries,
     but leaves values out if all their photos have an earlier one.
     """
     found: dict[str, None] = {}
     after: Document = {"$gte": prefix}
     with mongo_errors():
-        while most is None or len(found) < most:
+        while limit is None or len(found) < limit:
             cursor = photos.find({field: after}, return_key=True).limit(at_once)
             # Without a key, ``reconcile`` has not created the index yet.
             values = [key.get(field, "") for key in await cursor.to_list(at_once)]
@@ -130,4 +130,4 @@ async def distinct_keys(
             if len(values) < at_once or not values[-1].startswith(prefix):
                 break
             after = {"$gt": values[-1]}
-    return list(found)[:most]
+    return list(found)[:limit]

@@ -37,8 +37,8 @@ from photo_pipeline.storage.mongo.photo_changes import filter_for, search_fields
 from photo_pipeline.storage.mongo.photo_counts import UNDER_REVIEW, MongoPhotoCounts
 from photo_pipeline.storage.mongo.photo_ids import MongoPhotoIds
 from photo_pipeline.storage.mongo.photo_indexes import DECIDED, INDEXES
-from photo_pipeline.storage.mongo.photo_selection import places_of, query_for
-from photo_pipeline.storage.mongo.upload_order import UploadOrder, place_of
+from photo_pipeline.storage.mongo.photo_selection import page_bounds, query_for
+from photo_pipeline.storage.mongo.upload_order import UploadOrder, sort_key_of
 from photo_pipeline.storage.photos import RECENT, Applied, DecisionSelection, Selection, Standings
 
 log = structlog.get_logger()
@@ -47,8 +47,7 @@ _BATCH: Final = 1000
 """Decoding a batch blocks the event loop, so it must be small."""
 
 _STANDINGS: Final[Sequence[Document]] = (
-    # {"$gt": ""} instead of {"$exists": True}: only then does the server answer from the index
-    # alone, without reading documents.
+    # {"$gt": ""} instead of {"$exists": True}: only then does the index cover the query.
     {
         "$match": {
             "position.status": {"$in": [StageStatus.RUNNING, StageStatus.RETRYING]},
@@ -124,16 +123,16 @@ class MongoPhotos:
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         matching = await query_for(selection, self._collection)
         direction = ASCENDING if selection.oldest_first else DESCENDING
-        cursor = selection.before and await self._order.place(selection.before)
+        cursor = selection.before and await self._order.sort_key(selection.before)
         photos: list[Photo] = []
         while (missing := limit - len(photos)) > 0:
-            places = places_of(selection, cursor)
-            documents = await self._order.page(matching, places, missing, direction=direction)
+            bounds = page_bounds(selection, cursor)
+            documents = await self._order.page(matching, bounds, missing, direction=direction)
             photos += await self._readable(documents)
             if len(documents) < missing:
                 break
             # Replace unreadable documents: a short page would look like the last one.
-            cursor = place_of(documents[-1])
+            cursor = sort_key_of(documents[-1])
         return photos
 
     def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
@@ -204,9 +203,9 @@ class MongoPhotos:
 
     async def newest_id(self, before: str | None) -> str | None:
         wanted: Document = {"status": {"$in": list(NOT_DELETED)}}
-        places = {"$lt": before} if before else {}
-        found = await self._order.page(wanted, places, 1, {"listed_as": True})
-        return place_of(found[0]) if found else None
+        bounds = {"$lt": before} if before else {}
+        found = await self._order.page(wanted, bounds, 1, {"listed_as": True})
+        return sort_key_of(found[0]) if found else None
 
     async def oldest_waiting(self, stage: str) -> datetime | None:
         pending = {
@@ -342,6 +341,7 @@ class MongoPhotos:
             try:
                 photos.append(Photo.model_validate(document))
             except ValidationError as error:
-                # Written by another version or edited by hand. Skip it, so that the others go on.
+                # Written by another version or edited by hand. Skip it, so that it blocks no
+                # others.
                 log.error("photo.unreadable", photo_id=document["_id"], error=str(error))
         return photos

@@ -20,7 +20,7 @@ from photo_pipeline.storage.mongo.photo_indexes import BY_KEY, OLD_KEYS, WITH_OL
 log = structlog.get_logger()
 
 AT_ONCE: Final = 200
-"""Photos: their documents are read within 20 ms, so that other work hardly waits."""
+"""This many documents are read within 20 ms, so that other work hardly waits."""
 
 _FIELDS: Final = (*SOURCES, "listed_as", "found_by", "revision")
 _UNREADABLE: Final = (ValueError, LookupError, TypeError, AttributeError, InvalidId)
@@ -72,7 +72,7 @@ class MongoSearchKeys:
         for document in documents:
             right = _keys_and_version(document)
             if document.get("found_by") != right["found_by"]:
-                # Of a photo that changes meanwhile, the next call corrects the keys.
+                # If the photo changes meanwhile, the next call corrects its keys.
                 unchanged = {"_id": document["_id"], "revision": document.get("revision")}
                 updates.append(UpdateOne(unchanged, {"$set": right}))
         if updates:

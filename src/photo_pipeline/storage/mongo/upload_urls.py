@@ -1,4 +1,4 @@
-"""Store one-time upload addresses in MongoDB."""
+"""Store upload URLs in MongoDB."""
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.interfaces import FOLLOWED, UploadUrl
@@ -6,7 +6,7 @@ from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors
 
 
 class MongoUploadUrls:
-    """The addresses in the collection ``upload_addresses``."""
+    """The upload URLs in the collection ``upload_addresses``."""
 
     def __init__(self, database: Database) -> None:
         self._collection = database["upload_addresses"]
@@ -14,13 +14,13 @@ class MongoUploadUrls:
     async def ensure_indexes(self) -> None:
         await expire(self._collection, "expires_at", FOLLOWED)
 
-    async def add(self, address: UploadUrl) -> None:
+    async def add(self, upload_url: UploadUrl) -> None:
         with mongo_errors():
-            await self._collection.insert_one(address.model_dump(by_alias=True))
+            await self._collection.insert_one(upload_url.model_dump(by_alias=True))
 
     async def find(self, photo_id: str) -> UploadUrl | None:
         # MongoDB removes expired documents only about once a minute.
-        known = {"_id": photo_id, "expires_at": {"$gt": utc_now() - FOLLOWED}}
+        unexpired = {"_id": photo_id, "expires_at": {"$gt": utc_now() - FOLLOWED}}
         with mongo_errors():
-            found = await self._collection.find_one(known)
+            found = await self._collection.find_one(unexpired)
         return None if found is None else UploadUrl.model_validate(found)

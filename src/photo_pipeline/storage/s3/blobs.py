@@ -53,7 +53,7 @@ _MISREAD: Final = re.compile(r"SlowDown|InternalError")
 """The client takes these words for a failure where S3 repeats the key, after an upload in parts.
 Only photos of earlier releases have such keys."""
 _WANTS_CHECKSUMS: Final = re.compile(r"(?:Content-MD5|x-amz-checksum).* required", re.IGNORECASE)
-"""What S3 answers to writes without a checksum if the bucket has Object Lock."""
+"""The error of S3 for writes without a checksum if the bucket has Object Lock."""
 
 
 class S3Blobs:
@@ -76,7 +76,7 @@ class S3Blobs:
         self._checksums = checksums
         self._store = self._folder.open(checksums=checksums)
         self._checked = self._folder.open(
-            retries=timedelta(0), silence=CHECK_TIME, checksums=checksums
+            retries=timedelta(0), timeout=CHECK_TIME, checksums=checksums
         )
 
     def upload(self) -> BufferedUpload:
@@ -84,12 +84,12 @@ class S3Blobs:
 
     async def _commit(self, upload: BufferedUpload, key: str) -> None:
         with await upload.use(reopened) as file:
-            path = Path(f"/proc/self/fd/{file.fileno()}")  # read without Python's global lock
+            path = Path(f"/proc/self/fd/{file.fileno()}")  # read without the GIL
             try:
                 async with self._commits:
                     await self._put(key, path)
             except MissingBlobError:
-                # S3 has forgotten the upload: it was completed, but the answer got lost.
+                # S3 has forgotten the upload: it was completed, but the response was lost.
                 if await self.size(key) != os.fstat(file.fileno()).st_size:
                     raise StorageDownError(f"S3: lost upload of {key}") from None
 
@@ -185,7 +185,7 @@ class S3Blobs:
     async def _hide(self, key: str) -> None:
         """Delete an object; a bucket with versions keeps its bytes."""
         async with self._deletions:
-            with suppress(MissingBlobError), s3_errors(key):  # Google answers 404
+            with suppress(MissingBlobError), s3_errors(key):  # Google returns 404
                 await obstore.delete_async(self._store, key)
 
     async def _delete_versions(self, path: str) -> None:
@@ -200,7 +200,7 @@ class S3Blobs:
                 log.warning("storage.versions_kept", path=path, reason=kept)
 
     async def _has_versions(self) -> bool:
-        """Ask with a write, because a server without versions may answer anything about them."""
+        """Probe with a write: servers without versioning respond unpredictably when asked."""
         await self._put(CHECKED, b"")
         return bool(self._keeps_versions)
 

@@ -19,13 +19,13 @@ if TYPE_CHECKING:  # the package has its types in stubs only
 
 DEFAULT_REGION: Final = "us-east-1"
 
-SILENCE: Final = timedelta(seconds=30)
+READ_TIMEOUT: Final = timedelta(seconds=30)
 """How long the server may send nothing. In this time it has to receive a part of an upload."""
 RETRIES: Final = timedelta(seconds=20)
 """How long a failed request is repeated. With its last try it takes at most 50 s, which is within
 the time that a stage has for reading and storing (``settings.STAGE_OVERHEAD_S``)."""
 MAX_DURATION: Final = timedelta(hours=1)
-"""For one response: a client may read a large original slowly."""
+"""The limit for one response: a client may read a large original slowly."""
 
 MAX_RETRIES: Final = 100  # the time limit comes first
 BACKOFF: Final["BackoffConfig"] = {
@@ -37,11 +37,11 @@ BACKOFF: Final["BackoffConfig"] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class S3Folder:
-    """A folder in a bucket; ``address`` is the URL of the bucket."""
+    """A folder in a bucket; ``bucket_url`` is the URL of the bucket."""
 
     bucket: str
     folder: str
-    address: str
+    bucket_url: str
     region: str
     path_style: bool
 
@@ -72,36 +72,40 @@ class S3Folder:
         if path_style is None:
             path_style = endpoint is not None or "." in url.bucket
         # Normalized, because clients sign and send the host without capitals and default port.
-        address = str(URL(endpoint or f"https://s3.{region}.amazonaws.com")).rstrip("/")
+        bucket_url = str(URL(endpoint or f"https://s3.{region}.amazonaws.com")).rstrip("/")
         if path_style:
-            address = f"{address}/{url.bucket}"
+            bucket_url = f"{bucket_url}/{url.bucket}"
         else:
-            address = address.replace("://", f"://{url.bucket}.", 1)
+            bucket_url = bucket_url.replace("://", f"://{url.bucket}.", 1)
         return cls(
             bucket=url.bucket,
             folder=url.folder,
-            address=address,
+            bucket_url=bucket_url,
             region=region,
             path_style=path_style,
         )
 
     @property
     def origin(self) -> str:
-        """The origin of all addresses (RFC 6454, 6.2)."""
-        return str(URL(self.address).origin())
+        """The origin of all URLs (RFC 6454, 6.2)."""
+        return str(URL(self.bucket_url).origin())
 
     def key(self, key: str) -> str:
         """Return the key in the bucket of what has *key* in the folder."""
         return f"{self.folder}/{checked_key(key)}" if self.folder else checked_key(key)
 
     def open(
-        self, *, retries: timedelta = RETRIES, silence: timedelta = SILENCE, checksums: bool = False
+        self,
+        *,
+        retries: timedelta = RETRIES,
+        timeout: timedelta = READ_TIMEOUT,
+        checksums: bool = False,
     ) -> S3Store:
         """Return a client for the folder; it connects with the first request.
 
         With *checksums* it sends one with every write, which some servers refuse.
         """
-        endpoint = self.address
+        endpoint = self.bucket_url
         if self.path_style:  # the client appends the bucket
             endpoint = endpoint.removesuffix(f"/{self.bucket}")
         config: S3Config = {"checksum_algorithm": "SHA256"} if checksums else {}
@@ -109,17 +113,17 @@ class S3Folder:
             self.bucket,
             config=config,
             prefix=self.folder or None,
-            # The first of two names for the same: it wins over all variables.
+            # Of the two aliases, this one overrides all environment variables.
             aws_endpoint_url_s3=endpoint,
             region=self.region,
             virtual_hosted_style_request=not self.path_style,
-            # The answer to a bulk request has the keys, and the client takes one with the word
+            # The response to a bulk request has the keys, and the client takes one with the word
             # SlowDown or InternalError for a failure.
             disable_bulk_delete=True,
             client_options={
                 "allow_http": endpoint.startswith("http:"),
-                "connect_timeout": min(silence, timedelta(seconds=5)),
-                "read_timeout": silence,
+                "connect_timeout": min(timeout, timedelta(seconds=5)),
+                "read_timeout": timeout,
                 "timeout": MAX_DURATION,
             },
             retry_config={

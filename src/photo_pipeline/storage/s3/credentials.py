@@ -1,6 +1,7 @@
 """Find the credentials of this process, as the S3 client does.
 
 The client does not reveal the credentials that it uses, and some requests are made without it.
+botocore could find them too, but would add 33 MB to the installation.
 """
 
 import asyncio
@@ -43,7 +44,7 @@ class Credentials:
 
     @classmethod
     def read(cls, fields: Mapping[str, Any]) -> Self:
-        """Read the answer of a service for temporary credentials."""
+        """Parse the response of a service for temporary credentials."""
         return cls(
             key_id=fields["AccessKeyId"],
             secret=fields["SecretAccessKey"],
@@ -66,7 +67,7 @@ async def find_credentials(
 ) -> Credentials:
     """Return fixed credentials, or fetch those of the role of this container.
 
-    Raises ClientError or OSError without an answer, ValueError or LookupError for an invalid one.
+    Raises ClientError or OSError without a response, ValueError or LookupError for an invalid one.
     """
     if fixed := fixed_credentials(environment):
         return fixed
@@ -79,8 +80,8 @@ async def find_credentials(
         url = environment["AWS_CONTAINER_CREDENTIALS_FULL_URI"]
         token = await _read(environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"])
         headers = {hdrs.AUTHORIZATION: token}
-    async with http.get(url, headers=headers, raise_for_status=True) as answer:
-        return Credentials.read(await answer.json(content_type=None))
+    async with http.get(url, headers=headers, raise_for_status=True) as response:
+        return Credentials.read(await response.json(content_type=None))
 
 
 async def _assume_role(
@@ -95,8 +96,8 @@ async def _assume_role(
         "Version": "2011-06-15",
         "WebIdentityToken": await _read(environment["AWS_WEB_IDENTITY_TOKEN_FILE"]),
     }
-    async with http.post(url, data=form, raise_for_status=True) as answer:
-        document = ET.fromstring(await answer.text())  # noqa: S314  # of Amazon
+    async with http.post(url, data=form, raise_for_status=True) as response:
+        document = ET.fromstring(await response.text())  # noqa: S314  # of Amazon
     found = document.find(".//{*}Credentials")
     return Credentials.read({each.tag.rpartition("}")[2]: each.text for each in found or ()})
 

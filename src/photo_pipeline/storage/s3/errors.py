@@ -25,8 +25,8 @@ _REASONS: Final = (
 _PLAIN: Final = {
     "BareRedirect": "wrong region",
     "IncompleteMessage": "connection closed",
-    "TimedOut": "no answer in time",
-    "Timeout": "no answer in time",
+    "TimedOut": "no response in time",
+    "Timeout": "no response in time",
     "Connect": "cannot connect",
     "dns error": "unknown host name",
     "Expired": "expired certificate",
@@ -65,7 +65,7 @@ def s3_errors(what: str) -> Iterator[None]:
 
 
 def reason_in(text: str) -> str:
-    """Return the reason in an error of the client, or in an answer of the server."""
+    """Return the reason in an error of the client, or in a response of the server."""
     found = (pattern.search(text) for pattern in _REASONS)
     reason = next((match[1] for match in found if match), "invalid response")
     return _PLAIN.get(reason, reason)

@@ -1,4 +1,4 @@
-"""Make addresses at which clients fetch objects from S3 itself."""
+"""Make presigned URLs at which clients fetch objects from S3 itself."""
 
 import os
 import time
@@ -17,7 +17,7 @@ from photo_pipeline.storage.s3.signature import Validity, sign
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class S3Links:
-    """Signs addresses in *folder*."""
+    """Signs URLs in *folder*."""
 
     folder: S3Folder
     credentials: Credentials
@@ -30,7 +30,7 @@ class S3Links:
         if credentials is None:
             raise SettingsError(
                 "PHOTO_PICTURE_DELIVERY: redirect needs AWS_ACCESS_KEY_ID and "
-                "AWS_SECRET_ACCESS_KEY, which sign the addresses"
+                "AWS_SECRET_ACCESS_KEY, which sign the URLs"
             )
         return cls(folder=folder, credentials=credentials)
 
@@ -44,7 +44,7 @@ class S3Links:
         now = int(time.time())
         validity = Validity(
             signed_at=datetime.fromtimestamp(now - now % LINK_VALID_S, UTC),
-            seconds=2 * LINK_VALID_S + cors,  # any difference makes another address
+            seconds=2 * LINK_VALID_S + cors,  # any difference makes another URL
         )
         headers = {
             "response-cache-control": cache_control,

@@ -1,7 +1,7 @@
-"""Sign addresses of requests to S3 (AWS Signature Version 4, query parameters).
+"""Presign S3 URLs (AWS Signature Version 4, query parameters).
 
 The S3 client can sign too, but not the parameters that name a version or set headers of the
-response.
+response. botocore computes the same signature, but would add 33 MB to the installation.
 """
 
 import hashlib
@@ -21,7 +21,7 @@ _ALGORITHM: Final = "AWS4-HMAC-SHA256"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Validity:
-    """When an address was signed, and for how many seconds it is valid from then on."""
+    """When a URL was signed, and for how many seconds it is valid from then on."""
 
     signed_at: datetime
     seconds: int
@@ -36,7 +36,7 @@ def sign(
     *,
     method: str = "GET",
 ) -> str:
-    """Return the address of *key* in the bucket with *parameters*; no key means the bucket."""
+    """Return the URL of *key* in the bucket with *parameters*; no key means the bucket."""
     day, moment = f"{validity.signed_at:%Y%m%d}", f"{validity.signed_at:%Y%m%dT%H%M%SZ}"
     scope = (day, folder.region, "s3", "aws4_request")
     query = {
@@ -50,9 +50,9 @@ def sign(
     if credentials.token:
         query["X-Amz-Security-Token"] = credentials.token
     canonical_query = urlencode(sorted(query.items()), quote_via=quote, safe="")
-    address = urlsplit(folder.address)
-    path = f"{address.path}/{quote(key)}"
-    request = (method, path, canonical_query, f"host:{address.netloc}", "", "host")
+    base = urlsplit(folder.bucket_url)
+    path = f"{base.path}/{quote(key)}"
+    request = (method, path, canonical_query, f"host:{base.netloc}", "", "host")
     digest = hashlib.sha256("\n".join((*request, "UNSIGNED-PAYLOAD")).encode()).hexdigest()
     signing_key = reduce(_mac, scope, f"AWS4{credentials.secret}".encode())
     signature = _mac(signing_key, "\n".join((_ALGORITHM, moment, "/".join(scope), digest)))

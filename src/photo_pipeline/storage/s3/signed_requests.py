@@ -9,7 +9,7 @@ from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout, T
 from yarl import URL
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.s3.connection import SILENCE, S3Folder
+from photo_pipeline.storage.s3.connection import READ_TIMEOUT, S3Folder
 from photo_pipeline.storage.s3.credentials import Credentials, find_credentials
 from photo_pipeline.storage.s3.errors import reason_in
 from photo_pipeline.storage.s3.signature import Validity, sign
@@ -23,7 +23,7 @@ FAILURES: Final = (ClientError, OSError, ValueError, LookupError, ParseError)
 
 def open_session() -> ClientSession:
     """Return a session for requests to S3; it uses the proxy of the environment."""
-    timeout = ClientTimeout(total=None, sock_connect=5, sock_read=SILENCE.total_seconds())
+    timeout = ClientTimeout(total=None, sock_connect=5, sock_read=READ_TIMEOUT.total_seconds())
     return ClientSession(timeout=timeout, connector=TCPConnector(limit=CONCURRENCY), trust_env=True)
 
 

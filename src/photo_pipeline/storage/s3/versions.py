@@ -1,7 +1,7 @@
 """Delete the versions that a bucket keeps of deleted and replaced objects.
 
 In a bucket with versions the S3 client only hides an object: whoever knows the version can still
-read its bytes.
+read its bytes. obstore cannot list or delete versions, and botocore would add 33 MB.
 """
 
 import asyncio
@@ -38,7 +38,7 @@ class Versions:
     async def delete(self, path: str) -> str | None:
         """Delete all versions of the object *path*, or below it if it ends with a slash.
 
-        Return why S3 keeps some of them, or None. Raises StorageDownError if it does not answer.
+        Return why S3 keeps some of them, or None. Raises StorageDownError in an outage.
         """
         try:
             async with open_session() as http:
@@ -75,11 +75,11 @@ class Versions:
     async def _send(
         self, http: ClientSession, method: str, key: str, query: Mapping[str, str]
     ) -> str:
-        async with await self._requests.send(http, method, key, query) as answer:
-            if answer.ok or (method == "DELETE" and answer.status == _GONE):
-                return await answer.text()
-            reason = await refusal_reason(answer)
-            if answer.status in BUSY:
+        async with await self._requests.send(http, method, key, query) as response:
+            if response.ok or (method == "DELETE" and response.status == _GONE):
+                return await response.text()
+            reason = await refusal_reason(response)
+            if response.status in BUSY:
                 raise StorageDownError(f"S3: {reason} on a version of {key}")
             raise _RefusedError(reason)
 

@@ -36,7 +36,7 @@ _SYSTEM_FILES: Final = (
 
 
 def confine() -> tuple[Barrier, ...]:
-    """Confine this process for ever, and return the barriers that the system does not have.
+    """Confine this process permanently, and return the barriers that the system does not have.
 
     Call it before there are other threads: Landlock leaves those alone.
     """
@@ -78,7 +78,7 @@ def program_files() -> Iterator[Path]:
 
 
 def _drop_capabilities(libc: ctypes.CDLL) -> None:
-    """Give up what root may do, except for reading the files of the program, whoever owns them."""
+    """Drop all capabilities, except that to read the program's files, whoever owns them."""
     header = (ctypes.c_uint32 * 2)(_CAPABILITY_VERSION_3, 0)
     sets = (ctypes.c_uint32 * 6)()  # effective, permitted and inheritable, for 32 capabilities each
     libc.capget(header, sets)

@@ -65,8 +65,8 @@ def main() -> None:
     missing = confine() if arguments.confined else ()
     protocol.send(channel, Packet({"missing_barriers": missing}))
     while files := protocol.receive(channel):
-        for answer in _answers(stages, files):
-            protocol.send(channel, answer)
+        for response in _answers(stages, files):
+            protocol.send(channel, response)
 
 
 def _close_inherited_files() -> None:
@@ -100,7 +100,7 @@ def _set_limits(memory_bytes: int) -> None:
 
 
 def _answers(stages: Mapping[str, Stage[Any]], files: Sequence[BinaryIO]) -> Iterator[Packet]:
-    """Yield an answer for each step of the request in *files*; stop after the first error.
+    """Yield a response for each step of the request in *files*; stop after the first error.
 
     Each step can read the pictures of those before it.
     """
@@ -122,7 +122,7 @@ def _answers(stages: Mapping[str, Stage[Any]], files: Sequence[BinaryIO]) -> Ite
             output = stage.transform({name: available[name] for name in names}, parameters)
             available |= {picture.name: picture.data for picture in output.pictures}
             yield encode_output(output)
-    except Exception as error:  # noqa: BLE001  # the parent decides about any error
+    except Exception as error:  # noqa: BLE001  # the parent handles every error
         yield _error_packet(error)
 
 
@@ -142,7 +142,7 @@ def _error_packet(raised: Exception) -> Packet:
     match raised:
         case MemoryError():
             error: PhotoPipelineError = MemoryLimitError()
-            raised = error  # without frames: where memory runs out is chance
+            raised = error  # without frames: where memory runs out is arbitrary
         case PhotoPipelineError():
             error = raised
         case _:

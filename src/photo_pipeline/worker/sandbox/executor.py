@@ -2,7 +2,7 @@
 
 Each child process works on one photo at a time. It has a memory limit, and none of the worker's
 connections or secrets. If it crashes or exceeds the time limit, only its photo loses an attempt:
-the worker replaces the child process and goes on.
+the worker replaces the child process and continues.
 
 Child processes are confined (``barrier.py``), unless they run a stage of the user's own that needs
 more. Such stages have child processes of their own.
@@ -49,13 +49,13 @@ class Sandbox:
     """Barriers that should confine child processes, but that this system does not have."""
 
     async def run_all(
-        self, inputs: Mapping[str, Input], steps: Sequence[Step], *, aside: bool = False
+        self, inputs: Mapping[str, Input], steps: Sequence[Step], *, upload: bool = True
     ) -> AsyncGenerator[Output, None]:
         """Yield the output of each step; a step reads *inputs* and earlier outputs.
 
         Files among the inputs must stay open until the last output arrives. A step starts before
         the caller takes the previous output, so that storing it does not delay the next step.
-        Work *aside* is not that of a new photo.
+        Only an *upload* counts for ``is_busy``; an on-demand size is none.
 
         Raises the stage's own error, DecoderCrashedError if the child process died, or
         StageTimeoutError if the step exceeded the time limit.
@@ -66,10 +66,10 @@ class Sandbox:
             files = {name: file for name, file in inputs.items() if not isinstance(file, bytes)}
             header = {"inputs": [*blobs, *files], "steps": [step._asdict() for step in group]}
             request = Packet(header, [*blobs.values()])
-            answering = pool.answers(request, len(group), list(files.values()), aside=aside)
-            async with aclosing(answering) as answers:
-                async for answer in answers:
-                    output = decode_output(answer)
+            exchange = pool.responses(request, len(group), list(files.values()), upload=upload)
+            async with aclosing(exchange) as responses:
+                async for response in responses:
+                    output = decode_output(response)
                     if len(groups) > 1:  # other child processes may need these pictures
                         inputs = {**inputs, **{p.name: p.data for p in output.pictures}}
                     yield output
@@ -81,14 +81,11 @@ class Sandbox:
     async def check(
         self, step: Step, inputs: Mapping[str, bytes], outputs: Mapping[str, bytes]
     ) -> Mapping[str, Receipt]:
-        """Return a receipt for each of *outputs*, which the stage made of *inputs*.
-
-        Raises what ``run_all`` raises.
-        """
+        """Return receipts for the stage's *outputs*, made of *inputs*; raise like ``run_all``."""
         header = {"inputs": list(inputs), "outputs": list(outputs), "steps": [step._asdict()]}
         request = Packet(header, [*inputs.values(), *outputs.values()])
-        async with aclosing(self.pools[step.stage].answers(request, 1)) as answers:
-            return decode_receipts(await anext(answers))
+        async with aclosing(self.pools[step.stage].responses(request, 1)) as responses:
+            return decode_receipts(await anext(responses))
 
 
 @asynccontextmanager

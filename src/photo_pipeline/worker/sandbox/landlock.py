@@ -1,6 +1,7 @@
 """Restrict the files, processes and TCP ports that a process can use: landlock(7).
 
-Numbers are those of <linux/landlock.h>. The system calls have the same ones on every platform.
+The ``landlock`` package is a pre-release without TCP rules and scopes, so this module makes the
+three system calls itself. Constants are from <linux/landlock.h>, and equal on every platform.
 """
 
 import ctypes
@@ -16,13 +17,13 @@ _PATH_BENEATH: Final = 1
 
 _READ_FILE, _READ_DIR = 1 << 2, 1 << 3
 _FILE_RIGHTS: Final = {1: 13, 2: 14, 3: 15, 5: 16, 9: 17}
-"""How many rights on files there are, from a version on."""
+"""The number of file access rights, by the first ABI version that has them."""
 _TCP, _TCP_SINCE = 0b11, 4  # bind and connect
 _SCOPES, _SCOPES_SINCE = 0b11, 6  # abstract Unix sockets, signals
 
 
 def restrict_files(libc: ctypes.CDLL, readable: Iterable[Path]) -> bool:
-    """Leave this thread only *readable* files and folders, for reading; return whether it worked.
+    """Restrict this thread to reading the *readable* paths; return whether it worked.
 
     It also loses access to the memory and environment of other processes, and to TCP.
     """
@@ -48,7 +49,7 @@ def restrict_files(libc: ctypes.CDLL, readable: Iterable[Path]) -> bool:
 
 
 def _allow(libc: ctypes.CDLL, rules: int, path: Path) -> None:
-    """Allow to read *path*, and everything in it; ignore a path that is missing."""
+    """Allow reading *path*, and everything in it; ignore a path that is missing."""
     try:
         opened = os.open(path, os.O_PATH | os.O_CLOEXEC)
     except OSError:

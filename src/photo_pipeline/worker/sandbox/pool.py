@@ -66,15 +66,15 @@ class ChildPool:
         """Replace each child process before its next photo."""
         self._renewed_at = time.monotonic()
 
-    async def answers(
-        self, request: Packet, count: int, files: Sequence[BinaryIO] = (), *, aside: bool = False
+    async def responses(
+        self, request: Packet, count: int, files: Sequence[BinaryIO] = (), *, upload: bool = True
     ) -> AsyncGenerator[Packet, None]:
-        """Send a request to a free child process and yield its *count* answers.
+        """Send a request to a free child process and yield its *count* responses.
 
-        The child may read *files*, and has the time limit for each answer. It is free again after
-        the last answer, or after an error of the stage. Work *aside* is not that of a new photo.
+        The child may read *files*, and has the time limit for each response. It is free again after
+        the last response, or after an error of the stage. Only an *upload* counts for ``is_busy``.
         """
-        if not aside:
+        if upload:
             self._photo_at = asyncio.get_running_loop().time()
         slot, child = await self._take_child()
         missing = count
@@ -82,13 +82,13 @@ class ChildPool:
             child.send(request, files)
             while missing:
                 async with self._in_time():
-                    answer = await child.receive()
+                    response = await child.receive()
                 missing -= 1
                 if not missing:
                     self._free.put_nowait(slot)
-                yield answer
+                yield response
         except GeneratorExit:
-            if missing:  # the caller needs no more answers, but the child is still working
+            if missing:  # the caller needs no more responses, but the child is still working
                 self._slots.remove(slot)
                 slot = asyncio.create_task(self._finish(child, missing))
                 self._slots.add(slot)
@@ -109,7 +109,7 @@ class ChildPool:
             raise StageTimeoutError(f"not finished within {limit_s:g} s") from None
 
     async def _finish(self, child: ChildProcess, missing: int) -> ChildProcess:
-        """Return *child* after its last answers; kill it if it fails or takes too long."""
+        """Return *child* after its last responses; kill it if it fails or takes too long."""
         try:
             for _ in range(missing):
                 async with self._in_time():
@@ -142,10 +142,7 @@ class ChildPool:
         return slot, child
 
     def _replace(self, slot: asyncio.Task[ChildProcess]) -> asyncio.Task[ChildProcess]:
-        """End the child process of *slot* and start another at once.
-
-        So the next photo waits for one start at most.
-        """
+        """End the child of *slot* and start another at once, so no photo waits for two starts."""
         self._slots.remove(slot)
         ending = asyncio.create_task(_end(slot))
         self._ending.add(ending)

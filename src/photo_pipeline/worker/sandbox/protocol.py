@@ -59,7 +59,7 @@ def _create_file() -> int:
 
 
 def receive(channel: socket.socket) -> list[BinaryIO]:
-    """Return a packet's file and the files sent with it; empty when the sender has gone."""
+    """Return a packet's file and the files sent with it; empty if the socket is closed."""
     _, descriptors, _, _ = socket.recv_fds(
         channel, len(_PAYLOAD), 1 + MAX_FILES, socket.MSG_CMSG_CLOEXEC
     )

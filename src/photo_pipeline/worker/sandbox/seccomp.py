@@ -1,8 +1,8 @@
 """Refuse the system calls that reach beyond a process: seccomp(2).
 
-The filter is a program for the kernel's packet filter. For each call it sees the platform, the
-number and the arguments, but not what a pointer points to. It refuses what is known to do harm: the
-calls that libraries need differ too much between versions to list what is allowed.
+The filter is a BPF program. It sees the architecture, number and arguments of each call, but cannot
+follow pointers. It is a denylist, because the calls that libraries need vary between versions.
+It is assembled here because pyseccomp needs libseccomp and was last released in 2021.
 """
 
 import ctypes
@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 
 
 class Instruction(NamedTuple):
-    """One step of a filter: what to do, how far to jump if true and if false, and a value."""
+    """A BPF instruction: opcode, jump offsets if true and if false, and operand."""
 
     code: int
     if_true: int
@@ -25,8 +25,8 @@ class Instruction(NamedTuple):
 
 # <linux/seccomp.h>, <linux/audit.h>, <linux/bpf_common.h>, <linux/sched.h>
 _SET_MODE_FILTER: Final = 1
-_ALL_THREADS, _KEEP_SPEED = 1 << 0, 1 << 2
-"""The second leaves a protection between programs off, as Linux does since 5.16: it costs time."""
+_ALL_THREADS, _SPEC_ALLOW = 1 << 0, 1 << 2
+"""SPEC_ALLOW leaves the slow speculative store bypass mitigation off, as Linux does since 5.16."""
 _ALLOW, _FAIL = 0x7FFF0000, 0x00050000
 _LOAD, _IF_EQUAL, _IF_AT_LEAST, _IF_ANY_BIT, _RETURN = 0x20, 0x15, 0x35, 0x45, 0x06
 _NUMBER, _PLATFORM, _ARGUMENTS = 0, 4, 16  # offsets in what the filter sees
@@ -68,13 +68,13 @@ REFUSED: Final = {
     "name_to_handle_at": (303, 264), "open_by_handle_at": (304, 265), "inotify_init": (253, None),
     "inotify_init1": (294, 26), "fanotify_init": (300, 262), "mount": (165, 40),
     "umount2": (166, 39),
-    # parts of the kernel with many past holes, which no decoder needs
+    # parts of the kernel with many past vulnerabilities, which no decoder needs
     "unshare": (272, 97), "setns": (308, 268), "bpf": (321, 280), "perf_event_open": (298, 241),
     "userfaultfd": (323, 282), "add_key": (248, 217), "request_key": (249, 218),
     "keyctl": (250, 219), "io_setup": (206, 0),
 }
-FOR_ITSELF: Final = {
-    # The first argument is a process, and must be this one: signals, limits, processors.
+SELF_ONLY: Final = {
+    # The first argument is a process, and must be this one: signals, limits, CPU affinity.
     "kill": (62, 129), "tkill": (200, 130), "tgkill": (234, 131), "rt_sigqueueinfo": (129, 138),
     "rt_tgsigqueueinfo": (297, 240), "prlimit64": (302, 261), "sched_setaffinity": (203, 122),
     "sched_setparam": (142, 118), "sched_setscheduler": (144, 119), "sched_setattr": (314, 274),
@@ -89,20 +89,20 @@ _TO_OTHERS: Final = {
     # TIOCSTI and TIOCLINUX: type into the terminal.
     IOCTL: (0x8901, 0x8902, 0x5412, 0x541C),
 }
-NEWER: Final = 424
-"""From here on, all platforms have the same numbers, beginning with Linux 5.1. Libraries do without
-these calls where they are missing, so the filter says that they are."""
+FIRST_UNIFIED_CALL: Final = 424
+"""From here on, all platforms have the same numbers, beginning with Linux 5.1. Libraries have
+fallbacks for these calls, so the filter returns ENOSYS."""
 
 
 def restrict_calls(libc: ctypes.CDLL) -> bool:
-    """Refuse harmful system calls in this process, for ever; return whether it worked."""
+    """Refuse harmful system calls in this process, permanently; return whether it worked."""
     if platform.machine() not in PLATFORMS:
         return False
     code = [struct.pack("=HBBI", *each) for each in filter_for(platform.machine(), os.getpid())]
     program = ctypes.create_string_buffer(b"".join(code))
     seccomp = {"x86_64": 317, "aarch64": 277}[platform.machine()]
     head = struct.pack("@HP", len(code), ctypes.addressof(program))
-    choices = _ALL_THREADS | _KEEP_SPEED, _ALL_THREADS  # gVisor refuses the first
+    choices = _ALL_THREADS | _SPEC_ALLOW, _ALL_THREADS  # gVisor refuses the first
     return any(not libc.syscall(seccomp, _SET_MODE_FILTER, flags, head) for flags in choices)
 
 
@@ -123,12 +123,12 @@ def filter_for(machine: str, pid: int) -> list[Instruction]:
         Instruction(_IF_EQUAL, 1, 0, PLATFORMS[machine]),
         refuse,  # a call of another platform, such as 32 bits, has other numbers
         _load(_NUMBER),
-        Instruction(_IF_AT_LEAST, 0, 1, NEWER),
+        Instruction(_IF_AT_LEAST, 0, 1, FIRST_UNIFIED_CALL),
         _result(_FAIL | errno.ENOSYS),
     ]
     for call in REFUSED.values():
         code += when(call, refuse)
-    for call in FOR_ITSELF.values():
+    for call in SELF_ONLY.values():
         itself = Instruction(_IF_EQUAL, 2, 0, 0), Instruction(_IF_EQUAL, 1, 0, pid)
         code += when(call, _argument(0), *itself, refuse, allow)
     for call, flags in ((OPEN, 1), (OPENAT, 2)):
@@ -153,7 +153,7 @@ def _load(offset: int) -> Instruction:
 
 
 def _argument(number: int) -> Instruction:
-    """Load the lower half of an argument; flags, numbers of processes and commands need no more."""
+    """Load the lower half of an argument; flags, process ids and commands need no more."""
     return _load(_ARGUMENTS + 8 * number)
 
 
