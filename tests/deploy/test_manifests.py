@@ -1,10 +1,11 @@
 """The manifests: whole, valid, and free of what must not be in a repository."""
 
-import hashlib
 import re
+from pathlib import Path
 from typing import Any, Final
 
 import pytest
+import yaml
 
 from photo_pipeline.settings import read_settings
 from support.deployment.containers import read_compose
@@ -20,11 +21,16 @@ from support.deployment.manifests import (
     render,
     workloads,
 )
-from support.deployment.schemas import LATEST, SCHEMAS, check_core, faults, schema_file
+from support.deployment.schemas import LATEST, check_core, faults
 from support.paths import ROOT
 
 KUBERNETES: Final = ("1.33", LATEST)
 """The oldest version that we say we run on (docs/kubernetes.md), and the newest known."""
+
+CUSTOM_KINDS: Final = (
+    *("ScaledObject", "TriggerAuthentication", "PodMonitor", "ServiceMonitor", "PrometheusRule"),
+    *("RabbitmqCluster", "MongoDBCommunity"),
+)
 
 SERVERS: Final = ("rabbitmq", "mongo")
 
@@ -46,29 +52,38 @@ def test_core_objects_are_valid(folder: str, version: str) -> None:
         check_core(thing, version)
 
 
-@pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
-def test_custom_resources_are_valid(folder: str) -> None:
-    things = [thing for thing in render(folder) if _is_custom(thing)]
-    assert bool(things) is (folder not in ("base", SINGLE_NODE))
-    for thing in things:
-        assert list(faults(thing)) == [], thing["metadata"]["name"]
+@pytest.mark.parametrize("kind", CUSTOM_KINDS)
+def test_custom_resources_are_valid(kind: str) -> None:
+    for folder in (*RENDERED, *VARIANTS):
+        for thing in of_kind(folder, kind):
+            assert faults(thing) == [], (folder, thing["metadata"]["name"])
 
 
-def test_a_misspelt_field_of_a_custom_resource_is_a_fault() -> None:
+def test_every_custom_kind_is_checked() -> None:
+    kinds = {
+        folder: {thing["kind"] for thing in render(folder) if _is_custom(thing)}
+        for folder in (*RENDERED, *VARIANTS)
+    }
+    assert set().union(*kinds.values()) == kinds[PRODUCTION] == set(CUSTOM_KINDS)
+    assert {folder for folder, found in kinds.items() if not found} == {"base", SINGLE_NODE}
+
+
+def test_misspelt_field_of_a_custom_resource_is_a_fault() -> None:
     thing = dict(named(PRODUCTION, "ScaledObject", "resize"))
     thing["spec"] = {**thing["spec"], "maxReplicas": 3}
     assert any("maxReplicas" in fault for fault in faults(thing))
 
 
-def test_schemas_are_what_their_sources_say() -> None:
-    table = (SCHEMAS / "SOURCES.md").read_text()
-    told = dict(re.findall(r"^\| `(.+?\.json)` .* `([0-9a-f]{64})` \|$", table, flags=re.MULTILINE))
-    here = {
-        path.name: hashlib.sha256(path.read_bytes()).hexdigest() for path in SCHEMAS.glob("*.json")
-    }
-    assert here == told
-    used = {schema_file(t).name for t in render(PRODUCTION) if schema_file(t).exists()}
-    assert used == set(here)
+def test_definitions_are_read_from_crd_dir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    spec = {"type": "object", "properties": {"size": {"type": "integer"}}}
+    version = {"name": "v1", "schema": {"openAPIV3Schema": {"properties": {"spec": spec}}}}
+    definition = {"group": "example.com", "names": {"kind": "Box"}, "versions": [version]}
+    documents = [{"kind": "Namespace"}, {"kind": "CustomResourceDefinition", "spec": definition}]
+    (tmp_path / "operator.yml").write_text(yaml.safe_dump_all(documents))
+    monkeypatch.setenv("CRD_DIR", str(tmp_path))
+    box = {"apiVersion": "example.com/v1", "kind": "Box"}
+    assert faults(box | {"spec": {"size": 1}}) == []
+    assert len(faults(box | {"spec": {"size": "1", "colour": "red"}})) == 2
 
 
 def test_every_component_is_checked() -> None:
