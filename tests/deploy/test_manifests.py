@@ -1,4 +1,4 @@
-"""The manifests: whole, valid, and free of what must not be in a repository."""
+"""The manifests are complete and valid, and contain nothing that must not be committed."""
 
 import re
 from pathlib import Path
@@ -25,7 +25,7 @@ from support.deployment.schemas import LATEST, check_core, faults
 from support.paths import ROOT
 
 KUBERNETES: Final = ("1.33", LATEST)
-"""The oldest version that we say we run on (docs/kubernetes.md), and the newest known."""
+"""The oldest supported version (docs/kubernetes.md), and the newest known."""
 
 CUSTOM_KINDS: Final = (
     *("ScaledObject", "TriggerAuthentication", "PodMonitor", "ServiceMonitor", "PrometheusRule"),
@@ -35,7 +35,7 @@ CUSTOM_KINDS: Final = (
 SERVERS: Final = ("rabbitmq", "mongo")
 
 MADE_BEFORE: Final = frozenset({"private-ca", "photo-trust-list"})
-"""The ConfigMaps that docs/kubernetes.md tells to create."""
+"""The ConfigMaps that the user creates, following docs/kubernetes.md."""
 
 
 def _is_custom(thing: Any) -> bool:
@@ -109,7 +109,7 @@ def test_images_have_a_version(folder: str) -> None:
 
 
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
-def test_what_is_referred_to_exists(folder: str) -> None:
+def test_referenced_objects_exist(folder: str) -> None:
     claims, maps = (
         {thing["metadata"]["name"] for thing in of_kind(folder, kind)}
         for kind in ("PersistentVolumeClaim", "ConfigMap")
@@ -123,18 +123,18 @@ def test_what_is_referred_to_exists(folder: str) -> None:
                 assert volume["configMap"]["name"] in maps
 
 
-def test_rabbitmq_has_the_consumer_timeout_that_the_roles_reckon_with() -> None:
+def test_rabbitmq_has_the_consumer_timeout_that_roles_assume() -> None:
     files = [
         ROOT / "deploy/overlays/single-node/rabbitmq/20-photo-pipeline.conf",
         ROOT / "deploy/overlays/production/servers/rabbitmq.yaml",
     ]
     reckoned_ms = f"{read_settings({}).work.consumer_timeout_s * 1000:.0f}"
     for file in files:
-        told = re.findall(r"^\s*consumer_timeout = (\d+)$", file.read_text(), re.MULTILINE)
-        assert told == [reckoned_ms], file
+        declared = re.findall(r"^\s*consumer_timeout = (\d+)$", file.read_text(), re.MULTILINE)
+        assert declared == [reckoned_ms], file
 
 
-def test_all_name_the_same_servers() -> None:
+def test_all_manifests_name_the_same_servers() -> None:
     compose = read_compose(ROOT / "compose.yml")["services"]
     images = {compose[name]["image"].removeprefix("docker.io/library/") for name in SERVERS}
     plain = {c["image"] for w in workloads(SINGLE_NODE) for c in w.containers}

@@ -88,7 +88,7 @@ async def test_an_upload_causes_one_call_with_the_documented_signature(
 async def test_an_event_is_retried_until_the_receiver_accepts_it(
     fleet: Fleet, watcher: Watcher, receiver: Receiver, is_genuine: Callable[[Call], bool]
 ) -> None:
-    receiver.answers["/hook"] = _broken(3)
+    receiver.responses["/hook"] = _broken(3)
     await fleet.start("notify", environment=_to(f"{receiver.url}/hook"))
     event = make_outcome()
     await watcher.publish(event)
@@ -116,7 +116,7 @@ async def _notify_and_wait(watcher: Watcher, receiver: Receiver, path: str) -> N
 async def test_a_broken_url_does_not_repeat_calls_to_the_other(
     fleet: Fleet, watcher: Watcher, receiver: Receiver
 ) -> None:
-    receiver.answers["/broken"] = _broken(ATTEMPTS)
+    receiver.responses["/broken"] = _broken(ATTEMPTS)
     urls = (f"{receiver.url}/good", f"{receiver.url.replace('//', '//u:pw@')}/broken?token=t")
     notify = await fleet.start("notify", environment=_to(*urls))
     event = make_outcome()
@@ -137,7 +137,7 @@ async def test_a_broken_url_does_not_repeat_calls_to_the_other(
 async def test_410_ends_the_calls_to_one_url_alone(
     fleet: Fleet, watcher: Watcher, receiver: Receiver
 ) -> None:
-    receiver.answers |= {"/gone": deque([web.Response(status=410)]), "/moody": _broken(2)}
+    receiver.responses |= {"/gone": deque([web.Response(status=410)]), "/moody": _broken(2)}
     urls = (f"{receiver.url}/gone", f"{receiver.url}/moody")
     notify = await fleet.start("notify", environment=_to(*urls))
     events = [make_outcome(), make_outcome()]
@@ -168,7 +168,7 @@ async def test_a_receiver_can_ask_for_a_pause(
     at = time.time() + 4
     pause = formatdate(at, usegmt=True) if as_date else "4"
     busy = web.Response(status=503, headers={"Retry-After": pause})
-    receiver.answers |= {"/busy": deque([busy]), "/moody": _broken(1)}
+    receiver.responses |= {"/busy": deque([busy]), "/moody": _broken(1)}
     await watcher.publish(make_outcome())
     await until(lambda: receiver.received("/moody", 2))
     assert len(receiver.to("/busy")) == 1
@@ -180,7 +180,7 @@ async def test_a_receiver_can_ask_for_a_pause(
 async def test_webhooks_have_delays_of_their_own(
     fleet: Fleet, watcher: Watcher, receiver: Receiver
 ) -> None:
-    receiver.answers["/hook"] = _broken(9)
+    receiver.responses["/hook"] = _broken(9)
     delays = {"PHOTO_WEBHOOK_RETRY_DELAYS_S": "0.1s, 0.3s"}
     await fleet.start("notify", environment=_to(f"{receiver.url}/hook") | delays)
     await watcher.publish(make_outcome())
@@ -192,7 +192,7 @@ async def test_webhooks_have_delays_of_their_own(
 async def test_a_restart_repeats_no_call(
     fleet: Fleet, watcher: Watcher, receiver: Receiver
 ) -> None:
-    receiver.answers["/broken"] = _broken(2)
+    receiver.responses["/broken"] = _broken(2)
     environment = {
         **_to(f"{receiver.url}/good", f"{receiver.url}/broken"),
         "PHOTO_RETRY_DELAYS_S": "0.2,3,0.8",

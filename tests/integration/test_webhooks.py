@@ -147,7 +147,7 @@ async def test_body_and_headers_arrive_unchanged(send: Send, outside: Receiver) 
 
 @pytest.mark.parametrize("status", [200, 201, 202, 204, 299])
 async def test_any_2xx_is_success(send: Send, outside: Receiver, status: int) -> None:
-    outside.answers["/"] = deque([web.Response(status=status)])
+    outside.responses["/"] = deque([web.Response(status=status)])
     assert await send(outside.url, b"{}", HEADERS) == status
 
 
@@ -156,7 +156,7 @@ async def test_any_other_status_is_retryable_and_quoted_briefly(
     send: Send, outside: Receiver, status: int
 ) -> None:
     text = "no\r\n  such\x00 thing" + 1000 * "x"
-    outside.answers["/"] = deque([web.Response(status=status, text=text)])
+    outside.responses["/"] = deque([web.Response(status=status, text=text)])
     with pytest.raises(WebhookFailedError) as caught:
         await send(outside.url, b"{}", HEADERS)
     assert caught.value.retryable is (status != 410)  # which means: stop calling
@@ -170,7 +170,7 @@ async def test_redirects_are_not_followed(
     send: Send, outside: Receiver, inside: Receiver, status: int
 ) -> None:
     location = {"Location": f"{inside.url}/latest/meta-data"}
-    outside.answers["/"] = deque([web.Response(status=status, headers=location)])
+    outside.responses["/"] = deque([web.Response(status=status, headers=location)])
     with pytest.raises(WebhookFailedError, match=f"{status}: redirects are not followed"):
         await send(outside.url, b"{}", HEADERS)
     assert inside.calls == []

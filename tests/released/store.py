@@ -126,7 +126,7 @@ async def _use(
 
     await until(lambda: called("reprocessed", 2))
     # The last event reaches one of the two receivers, and then waits for a process.
-    receiver.answers["/missed"] = deque(web.Response(status=500) for _ in range(100))
+    receiver.responses["/missed"] = deque(web.Response(status=500) for _ in range(100))
     ids["late"] = await fleet.upload(api, cat, preset="small")
     await until(lambda: called("late", 1))
     documents = {name: await call("GET", f"/photos/{i}") for name, i in ids.items()}

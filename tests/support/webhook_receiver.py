@@ -22,11 +22,11 @@ class Call:
 
 @dataclass
 class Receiver:
-    """Return the next of ``answers`` for a path, or 204 after the last one."""
+    """Return the next of ``responses`` for a path, or 204 after the last one."""
 
     url: str = ""
     calls: list[Call] = field(default_factory=list)
-    answers: dict[str, deque[web.Response]] = field(default_factory=dict)
+    responses: dict[str, deque[web.Response]] = field(default_factory=dict)
     held: asyncio.Event = field(default_factory=asyncio.Event)
     """Requests to ``/slow…`` wait until this is set."""
 
@@ -44,7 +44,7 @@ class Receiver:
         self.calls.append(Call(request.path, request.headers, body, request.raw_path))
         if request.path.startswith("/slow"):
             await self.held.wait()
-        responses = self.answers.get(request.path)
+        responses = self.responses.get(request.path)
         return responses.popleft() if responses else web.Response(status=204)
 
 

@@ -1,4 +1,4 @@
-"""Run a private RabbitMQ cluster and a private MongoDB replica set."""
+"""Run an embedded RabbitMQ cluster and an embedded MongoDB replica set."""
 
 import asyncio
 import functools
@@ -85,7 +85,7 @@ def _node(scripts: Path, folder: Path, ports: Sequence[int], host: str, secret: 
     *secret* is the password and the Erlang cookie of all nodes.
     """
     names = {each: f"photo-pipeline-{HOSTS.index(each) + 1}@{each}" for each in HOSTS}
-    # A private node creates these files only where they are missing.
+    # An embedded node creates these files only where they are missing.
     for file, text in {
         "node": names[host],
         "password": secret,

@@ -1,4 +1,4 @@
-"""Run a private RabbitMQ and MongoDB that accept only TLS, with certificates of a private CA."""
+"""Run an embedded RabbitMQ and MongoDB that accept only TLS, with certificates of a private CA."""
 
 import asyncio
 import functools

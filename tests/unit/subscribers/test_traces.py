@@ -106,6 +106,6 @@ async def test_unsampled_trace_is_not_exported(world: World) -> None:
 async def test_collector_error_is_not_retried(world: World) -> None:
     event = await _outcome(world)
     async with receiving() as receiver:
-        receiver.answers["/v1/traces"] = deque([web.Response(status=503)])
+        receiver.responses["/v1/traces"] = deque([web.Response(status=503)])
         await _export(world, f"{receiver.url}/v1/traces", event)
     assert (len(receiver.calls), _sent(world, "failed")) == (1, 1)
