@@ -31,8 +31,8 @@ UNREACHABLE = "mongodb://127.0.0.1:1/none"
 UNPROVOKED = {
     ("uploadPhoto", 408): "takes a minute of silence",
     ("uploadPhoto", 409): "reserved: a repeat does not wait for the first upload",
-    ("uploadPhoto", 429): "needs a key with a limit, as in test_senders.py",
-    ("addKnown", 409): "needs a million pictures, as in test_known_list.py",
+    ("uploadPhoto", 429): "needs a key with a limit, as in test_sender.py",
+    ("addKnown", 409): "needs a million pictures, as in test_blocklist.py",
     ("streamAll", 503): "needs more streams than the process has descriptors for",
     ("getOriginal", 302): "needs photos in S3, as in test_s3.py",
     ("getRendition", 302): "likewise",

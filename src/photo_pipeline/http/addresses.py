@@ -22,7 +22,7 @@ def each_address(host: str) -> list[str]:
 
 
 def local_url(host: str, port: int) -> str:
-    """Return the URL under which this machine reaches a server on *host* and *port*."""
+    """Return the URL at which this machine reaches a server on *host* and *port*."""
     first, *more = each_address(host)
     name = f"[{first}]" if ":" in first else first
     if not {first, *more}.isdisjoint(_HERE):
@@ -39,7 +39,7 @@ def is_loopback(host: str) -> bool:
 
 
 def is_ip_address(host: str) -> bool:
-    """Return whether *host* is an address, not a name."""
+    """Return whether *host* is an IP address, not a name."""
     try:
         ip_address(host)
     except ValueError:
@@ -65,8 +65,8 @@ def _check_port(host: str, port: int, setting: str) -> None:
     except OSError as error:
         if error.errno == errno.EADDRINUSE:
             raise OSError(f"port {port} is in use: set {setting}") from error
-        place = f"port {port} of {host or 'this machine'}"
+        where = f"port {port} of {host or 'this machine'}"
         raise OSError(
-            f"cannot listen on {place}: {error.strerror}: set "
+            f"cannot listen on {where}: {error.strerror}: set "
             f"{setting.replace('PORT', 'HOST')} or {setting}"
         ) from error

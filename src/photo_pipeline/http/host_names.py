@@ -1,7 +1,7 @@
 """Recognize requests that were sent to a foreign host name (DNS rebinding).
 
-A web page can let its own name lead to this machine. A browser then takes the API for a part of the
-page's site, and lets the page read everything. But it still sends the page's name in ``Host``.
+A web page can make its own host name resolve to this machine. The browser then treats the API as
+same-origin, and lets the page read everything. But it still sends the page's name in ``Host``.
 """
 
 from dataclasses import dataclass
@@ -12,8 +12,8 @@ from photo_pipeline.http.addresses import is_ip_address
 from photo_pipeline.settings import HttpSettings
 from photo_pipeline.text.typed_text import split_list
 
-_LOCAL_ENDINGS: Final = (".local", ".internal", ".home.arpa")
-"""Reserved, so that no page can have such a name (RFC 6762; ICANN, July 2024; RFC 8375)."""
+_LOCAL_SUFFIXES: Final = (".local", ".internal", ".home.arpa")
+"""These are reserved, so no web site can use them (RFC 6762; ICANN, July 2024; RFC 8375)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,13 +26,13 @@ class HostNames:
     def include(self, host: str) -> bool:
         """Return whether *host*, the value of a ``Host`` header, has a name of the API.
 
-        No page can take over an IP address. Clients without the header are no browsers.
+        An IP address cannot be rebound. Clients without the header are not browsers.
         """
         name = _name_in(host)
         if name in ("", "localhost") or is_ip_address(name) or name in self.names:
             return True
         return name.endswith(".localhost") or (
-            self.local and ("." not in name or name.endswith(_LOCAL_ENDINGS))
+            self.local and ("." not in name or name.endswith(_LOCAL_SUFFIXES))
         )
 
 

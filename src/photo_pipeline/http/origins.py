@@ -1,8 +1,8 @@
 """Decide what web pages of other origins may do (Fetch standard, CORS protocol).
 
-A browser keeps a page from reading what another origin answers, but sends the request all the same:
+A browser keeps a page from reading a cross-origin response, but still sends the request:
 a form or a plain POST changes state, and a WebSocket is not even kept from reading. So the API
-refuses both, unless the operator has allowed the origin. Clients that are no browsers send no
+refuses both, unless the operator has allowed the origin. Other clients send no
 ``Origin`` and are not restricted.
 """
 
@@ -27,20 +27,20 @@ EXPOSED: Final = (
 """Headers of the API that a page may read, besides those that every page may read."""
 
 METHODS: Final = "GET, HEAD, POST, PATCH, DELETE"
-PREFLIGHT_S: Final = 7200  # Chromium remembers the answer to a preflight no longer
+PREFLIGHT_S: Final = 7200  # the longest that Chromium caches a preflight
 
 _READING: Final = frozenset({hdrs.METH_GET, hdrs.METH_HEAD, hdrs.METH_OPTIONS})
 _DEFAULT_PORTS: Final = {"http": ":80", "https": ":443"}
 _SITE: Final = "Sec-Fetch-Site"
-_FOR_ANY_PAGE: Final = web.RequestKey("for_any_page", bool)
+_ANY_ORIGIN: Final = web.RequestKey("any_origin", bool)
 
 
-def allow_any_page(request: web.Request) -> None:
+def allow_any_origin(request: web.Request) -> None:
     """Let pages of every origin read the response, without cookies.
 
     The response is then the same for all, so that one copy in a cache serves every page.
     """
-    request[_FOR_ANY_PAGE] = True
+    request[_ANY_ORIGIN] = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +52,7 @@ class CrossOriginRules:
 
     @web.middleware
     async def check(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """Answer preflights; raise ForeignOriginError for what a foreign page must not do."""
+        """Handle preflights; raise ForeignOriginError for what a foreign page must not do."""
         origin = request.headers.get(hdrs.ORIGIN)
         preflight = (
             request.method == hdrs.METH_OPTIONS
@@ -63,7 +63,7 @@ class CrossOriginRules:
         only_reads = request.method in _READING and not (preflight or _opens_websocket(request))
         if origin is None or only_reads or origin in self.allowed or self._is_own(request, origin):
             return await handler(request)
-        # In the log too, because a browser does not show why a WebSocket was refused.
+        # Log it too, because a browser does not show why a WebSocket was refused.
         log.info("http.foreign_origin", origin=origin, path=request.path)
         raise ForeignOriginError(
             f"pages of {origin} may not do this: PHOTO_ALLOWED_ORIGINS does not list this origin, "
@@ -71,9 +71,9 @@ class CrossOriginRules:
         )
 
     async def set_headers(self, request: web.Request, response: web.StreamResponse) -> None:
-        """Say which pages may read *response*; for errors and streams too."""
+        """Set the CORS headers of *response*, for errors and streams too."""
         headers = response.headers
-        if request.get(_FOR_ANY_PAGE):
+        if request.get(_ANY_ORIGIN):
             headers[hdrs.ACCESS_CONTROL_ALLOW_ORIGIN] = "*"
         elif self.allowed:
             vary = headers.get(hdrs.VARY)
@@ -90,8 +90,8 @@ class CrossOriginRules:
     def _is_own(self, request: web.Request, origin: str) -> bool:
         """Return whether the page comes from the API's own origin.
 
-        A browser says so itself, except for WebSockets and over plain HTTP. This also holds behind
-        a proxy that replaces ``Host``. No page can set either header.
+        Browsers send ``Sec-Fetch-Site``, except for WebSockets and over plain HTTP. This also holds
+        behind a proxy that replaces ``Host``. No page can set either header.
         """
         if origin == self.public or request.headers.get(_SITE) == "same-origin":
             return True

@@ -1,4 +1,4 @@
-"""Lists in pages: their query parameters and the link to the next page."""
+"""Cursor pagination: query parameters, reading a page, and the link to the next one."""
 
 import re
 from collections.abc import Awaitable, Callable, Sequence

@@ -1,4 +1,4 @@
-"""Serve the API below the path of its public address too.
+"""Serve the API below the path of its public URL too.
 
 Some proxies remove this path from a request, others leave it there. The API accepts both.
 """
@@ -69,11 +69,11 @@ class PrefixedRoutes(web.AbstractResource):
         return {"prefix": self._prefix}
 
     def url_for(self, **_: str) -> Never:
-        """Refuse: each route has an address of its own."""
+        """Refuse: each route has a URL of its own."""
         raise NotImplementedError
 
     def add_prefix(self, prefix: str) -> Never:
-        """Refuse: the API is no part of another application."""
+        """Refuse: the API cannot be a sub-application."""
         raise NotImplementedError
 
     def __len__(self) -> int:

@@ -30,7 +30,7 @@ Headers = Mapping[str, str] | Mapping[istr, str]
 
 
 class Problem(BaseModel):
-    """A problem detail (RFC 9457); ``code`` is stable, ``detail`` is a message for people."""
+    """A problem detail (RFC 9457); ``code`` is stable, ``detail`` is human-readable."""
 
     type: str = Field("about:blank", description="Always about:blank; see code.")
     title: str
@@ -41,7 +41,7 @@ class Problem(BaseModel):
 
 
 def problem_of(request: web.Request, error: Exception) -> web.Response:
-    """Return the response to an error of a handler; log an unexpected one and answer 500."""
+    """Return the response to an error of a handler; log an unexpected one and return 500."""
     detail: str | None = None
     headers: Headers = {}
     match error:

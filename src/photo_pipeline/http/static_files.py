@@ -11,7 +11,7 @@ from aiohttp.helpers import ETag
 IMMUTABLE: Final = "public, max-age=31536000, immutable"
 REVALIDATE: Final = "no-cache"
 _SYNC_COMPRESS_BYTES: Final = 64 * 1024  # larger bodies would block the event loop: use a thread
-_DIGEST_CHARACTERS: Final = 16  # only tells versions of a file apart
+_DIGEST_CHARACTERS: Final = 16  # only distinguishes versions of a file
 
 
 def page_policy(*, styles: str, pictures: str) -> str:

@@ -26,13 +26,13 @@ BODY_BYTES: Final = 4096  # a few short names
 MAX_VALUES: Final = 50  # of one parameter; with more, MongoDB would sort instead of using an index
 
 ANY_NAME: Final = "KEY"
-"""The end of a parameter's name in place of which clients write a name of their own."""
+"""A placeholder at the end of a parameter name, as in ``metadata.KEY``."""
 
 _INDEX: Final = re.compile(r"\[[0-9]*\]$")
 """What axios, jQuery and PHP append to the name of a parameter that has several values."""
 
 _CACHE_BUSTERS: Final = frozenset({"_", "_dc", "_t", "cb", "nocache", "rand", "random", "t", "ts"})
-"""Parameters that programs and libraries such as jQuery add, so that no cache answers."""
+"""Parameters that programs and libraries such as jQuery add, to bypass caches."""
 
 Model = TypeVar("Model", bound=BaseModel)
 T = TypeVar("T")
@@ -115,13 +115,13 @@ def body_errors() -> Iterator[None]:
         raise InvalidRequestError(message) from error
 
 
-def splitting(most: int) -> BeforeValidator:
-    """Split the values of a parameter at commas and semicolons, and accept at most so many."""
+def splitting(limit: int) -> BeforeValidator:
+    """Split the values of a parameter at commas and semicolons, and accept at most *limit*."""
 
     def split(values: list[str]) -> list[str]:
         parts = [part for value in values for part in re.split("[,;]", value)]
-        if len(parts) > most:
-            raise ValueError(f"must have at most {most} values")
+        if len(parts) > limit:
+            raise ValueError(f"must have at most {limit} values")
         return parts
 
     return BeforeValidator(split)

@@ -1,1 +1,1 @@
-"""The addresses under which clients reach the service."""
+"""The URLs at which clients reach the service."""

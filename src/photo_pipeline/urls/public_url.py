@@ -1,4 +1,4 @@
-"""The address under which clients reach the API."""
+"""The URL at which clients reach the API."""
 
 from dataclasses import dataclass, field
 from typing import Final
@@ -10,9 +10,9 @@ from photo_pipeline.urls.signed_urls import Signer
 
 @dataclass(frozen=True, slots=True)
 class PublicUrl:
-    """A URL such as ``https://example.org/photos-api``, without a slash at its end.
+    """A URL such as ``https://example.org/photos-api``, without a trailing slash.
 
-    Without text it is unknown. Addresses are then paths on the host that the client has called.
+    Without text it is unknown. URLs are then paths on the host that the client has called.
     """
 
     text: str = ""
@@ -32,11 +32,11 @@ class PublicUrl:
         return URL(self.text).raw_path.rstrip("/") if self.text else ""
 
     def http(self, path: str) -> str:
-        """Return the address of *path*."""
+        """Return the URL of *path*."""
         return self.text + path
 
     def websocket(self, path: str) -> str:
-        """Return the address of the WebSocket at *path*."""
+        """Return the URL of the WebSocket at *path*."""
         return self.text.replace("http", "ws", 1) + path
 
 

@@ -1,8 +1,8 @@
-"""Sign the addresses of pictures, and check them.
+"""Sign the URLs of pictures, and check them.
 
-Presets with ``serve = "signed"`` want this. The signature is the HMAC-SHA256 of the path with its
+Presets with ``serve = "signed"`` need this. The signature is the HMAC-SHA256 of the path with its
 expiry, such as ``/photos/01a2/640?exp=1790000000``, in hex. So other programs that have the secret
-can sign addresses too.
+can sign URLs too.
 """
 
 import re
@@ -33,16 +33,16 @@ class Signer:
     lifetime_s: int = 86_400
 
     def expiry(self) -> int:
-        """Return when an address that is signed now expires, in Unix seconds.
+        """Return when a URL that is signed now expires, in Unix seconds.
 
-        That is in at least half the lifetime. It changes only twice in a lifetime, because caches
-        know a picture by its address.
+        At least half the lifetime remains. The value changes only twice per lifetime, because the
+        URL is the cache key.
         """
         step = self.lifetime_s // 2
         return (int(time.time()) // step + 2) * step
 
     def sign(self, path: str, query: str) -> str:
-        """Return the address of *path* with *query*, signed if there is a secret."""
+        """Return the URL of *path* with *query*, signed if there is a secret."""
         if not self.secrets:
             return f"{path}?{query}"
         expiry = str(self.expiry())
@@ -50,7 +50,7 @@ class Signer:
         return f"{path}?{query}&{EXPIRY}={expiry}&{SIGNATURE}={signature}"
 
     def seconds_left(self, path: str, query: Mapping[str, str]) -> int:
-        """Return how long the address of *path* with this *query* is valid.
+        """Return how long the URL of *path* with this *query* is valid.
 
         Raises InvalidSignatureError or SignatureExpiredError.
         """
@@ -65,14 +65,14 @@ class Signer:
         return int(left)
 
     def sign_again(self, text: str) -> str:
-        """Replace the signatures of all addresses in *text*, if there is a secret."""
+        """Replace the signatures of all URLs in *text*, if there is a secret."""
         if not self.secrets:
             return text
         return _SIGNED.sub(lambda found: self.sign(found["path"], found["query"]), text)
 
 
 def without_signatures(text: str) -> str:
-    """Remove the signatures of all addresses in *text*."""
+    """Remove the signatures of all URLs in *text*."""
     return _SIGNED.sub(r"\g<path>?\g<query>", text)
 
 

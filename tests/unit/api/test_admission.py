@@ -1,4 +1,4 @@
-"""Who gets a place for an upload, and who loses one."""
+"""Which uploads get a slot, and which lose theirs."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -21,7 +21,7 @@ from support.pipeline import World
 
 
 class Client:
-    """A client that sends what it is told to, and nothing by itself."""
+    """A fake request body that yields only what the test sends."""
 
     def __init__(self) -> None:
         self._sent: asyncio.Queue[bytes] = asyncio.Queue()
@@ -37,12 +37,12 @@ class Client:
 
 
 class Uploads:
-    """Uploads in progress at a process with a few places."""
+    """Uploads in progress at a process with a few slots."""
 
-    def __init__(self, stack: AsyncExitStack, places: int) -> None:
+    def __init__(self, stack: AsyncExitStack, slots: int) -> None:
         self._stack = stack
         self._limiter = UploadLimiter(
-            LIMITS.model_copy(update={"max_uploads": places}), World().blobs
+            LIMITS.model_copy(update={"max_uploads": slots}), World().blobs
         )
 
     async def begin(self, **upload: Any) -> asyncio.Task[None]:
@@ -50,11 +50,11 @@ class Uploads:
         return (await self.begin_with_client(**upload))[0]
 
     async def begin_with_client(
-        self, sender: str = "", address: str | None = None, received: int = 0
+        self, sender: str = "", upload_url: str | None = None, received: int = 0
     ) -> tuple[asyncio.Task[None], Client]:
         """Admit an upload; return the task that reads it, and its client."""
         client = Client()
-        admitted = self._limiter.admit(client, None, sender=sender, address=address)
+        admitted = self._limiter.admit(client, None, sender=sender, upload_url=upload_url)
         body = await self._stack.enter_async_context(admitted)
         if received:
             client.send(bytes(received))
@@ -66,9 +66,9 @@ class Uploads:
 
 
 @asynccontextmanager
-async def _uploads(places: int) -> AsyncIterator[Uploads]:
+async def _uploads(slots: int) -> AsyncIterator[Uploads]:
     async with AsyncExitStack() as stack:
-        yield Uploads(stack, places)
+        yield Uploads(stack, slots)
 
 
 async def _error(task: asyncio.Task[None]) -> PhotoPipelineError:
@@ -77,7 +77,7 @@ async def _error(task: asyncio.Task[None]) -> PhotoPipelineError:
     return caught.value
 
 
-async def test_one_sender_may_use_all_places() -> None:
+async def test_one_sender_may_use_all_slots() -> None:
     async with _uploads(4) as uploads:
         for _ in range(4):
             await uploads.begin()
@@ -85,11 +85,11 @@ async def test_one_sender_may_use_all_places() -> None:
             await uploads.begin()
 
 
-async def test_half_of_the_places_are_for_others_when_they_need_them() -> None:
+async def test_sender_keeps_half_of_the_slots_under_contention() -> None:
     async with _uploads(4) as uploads:
         theirs = [await uploads.begin(sender="import", received=size) for size in (30, 10, 20, 40)]
         await uploads.begin(sender="website")
-        assert isinstance(await _error(theirs[1]), OverloadedError)  # the least was lost
+        assert isinstance(await _error(theirs[1]), OverloadedError)  # it had sent the least
         await uploads.begin(sender="website")
         assert isinstance(await _error(theirs[2]), OverloadedError)
         for sender in ("website", "import", "another"):
@@ -99,23 +99,23 @@ async def test_half_of_the_places_are_for_others_when_they_need_them() -> None:
         assert not theirs[3].done()
 
 
-async def test_a_single_place_is_not_taken_away() -> None:
+async def test_single_slot_is_not_preempted() -> None:
     async with _uploads(1) as uploads:
         await uploads.begin(sender="import")
         with pytest.raises(OverloadedError):
             await uploads.begin(sender="website")
 
 
-async def test_an_address_has_one_upload_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_upload_url_accepts_one_upload_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
     async with _uploads(4) as uploads:
         monkeypatch.setattr(admission, "LOST_AFTER_S", 0.1)
-        first, client = await uploads.begin_with_client(address="a")
-        await uploads.begin(address="b")
+        first, client = await uploads.begin_with_client(upload_url="a")
+        await uploads.begin(upload_url="b")
         sending = asyncio.create_task(_send_slowly(client))
         with pytest.raises(UploadInProgressError):
-            await uploads.begin(address="a")
+            await uploads.begin(upload_url="a")
         sending.cancel()  # the connection is lost, and the client tries again
-        await uploads.begin(address="a")
+        await uploads.begin(upload_url="a")
         assert isinstance(await _error(first), UploadInProgressError)
 
 
@@ -126,7 +126,7 @@ async def _send_slowly(client: Client) -> None:
 
 
 async def test_slow_bytes_end_an_upload(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(incoming, "PATIENCE_S", 0.05)
+    monkeypatch.setattr(incoming, "INITIAL_BUDGET_S", 0.05)
     client = Client()
 
     async def drip() -> None:
@@ -147,7 +147,7 @@ async def _read_all(body: IncomingBody) -> None:
 
 
 async def test_a_fast_beginning_allows_a_pause(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(incoming, "PATIENCE_S", 0.01)
+    monkeypatch.setattr(incoming, "INITIAL_BUDGET_S", 0.01)
     client = Client()
     body = IncomingBody(client, 1000)
     client.send(bytes(60_000))
@@ -167,7 +167,7 @@ async def test_bytes_after_a_long_pause_allow_another_one(monkeypatch: pytest.Mo
 
 
 async def test_the_speed_limit_can_be_off(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(incoming, "PATIENCE_S", 0)
+    monkeypatch.setattr(incoming, "INITIAL_BUDGET_S", 0)
     client = Client()
     asyncio.get_running_loop().call_later(0.05, client.send, b"late")
     assert await IncomingBody(client, 0).readany() == b"late"

@@ -14,14 +14,14 @@ async def _upload(client: Client, url: str = "/upload/", **fields: str) -> tuple
     form.add_field("file", PHOTO, filename="harbour.jpg")
     for name, value in fields.items():
         form.add_field(name, value)
-    async with client.post(url, data=form) as answer:
-        return answer.status, await answer.json()
+    async with client.post(url, data=form) as response:
+        return response.status, await response.json()
 
 
 async def _get(client: Client, path: str) -> Any:
-    async with client.get(path) as answer:
-        assert answer.status == 200, await answer.text()
-        return await answer.json()
+    async with client.get(path) as response:
+        assert response.status == 200, await response.text()
+        return await response.json()
 
 
 async def test_a_batch_is_kept_and_found(client: Client, world: World) -> None:
@@ -44,14 +44,14 @@ async def test_a_batch_is_kept_and_found(client: Client, world: World) -> None:
 
 @pytest.mark.parametrize("batch", ["a" * 65, "a\nb"])
 async def test_an_upload_url_with_an_invalid_batch_is_refused(client: Client, batch: str) -> None:
-    async with client.post("/uploads", json={"batch": batch}) as answer:
-        assert answer.status == 400
+    async with client.post("/uploads", json={"batch": batch}) as response:
+        assert response.status == 400
 
 
-async def test_an_upload_address_decides_the_batch(client: Client) -> None:
+async def test_upload_url_determines_the_batch(client: Client) -> None:
     for given, kept in ((" order-7", "order-7"), (None, None)):
-        async with client.post("/uploads", json={"batch": given}) as answer:
-            address = await answer.json()
-        status, photo = await _upload(client, address["url"], batch="of another form")
+        async with client.post("/uploads", json={"batch": given}) as response:
+            created = await response.json()
+        status, photo = await _upload(client, created["url"], batch="of another form")
         assert status == 202
         assert (await _get(client, f"/status/{photo['id']}"))["batch"] == kept

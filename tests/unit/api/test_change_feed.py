@@ -26,7 +26,7 @@ class WatchedPhotos(FakePhotos):
     def __init__(self) -> None:
         super().__init__()
         self.reads = 0
-        self.away = False
+        self.unavailable = False
 
     async def get(self, photo_id: str) -> Photo:
         self._read()
@@ -39,7 +39,7 @@ class WatchedPhotos(FakePhotos):
 
     def _read(self) -> None:
         self.reads += 1
-        if self.away:
+        if self.unavailable:
             raise StoreUnavailableError("away")
 
 
@@ -57,8 +57,8 @@ async def feed(photos: WatchedPhotos) -> AsyncIterator[ChangeFeed]:
 @pytest.fixture
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
     """Sweep and try again at once."""
-    monkeypatch.setattr(change_feed, "SWEEP_S", 0.01)
-    monkeypatch.setattr(change_feed, "PAUSE_S", 0.01)
+    monkeypatch.setattr(change_feed, "SWEEP_INTERVAL_S", 0.01)
+    monkeypatch.setattr(change_feed, "RETRY_DELAY_S", 0.01)
 
 
 async def _take(inbox: Inbox, count: int) -> list[StatusEvent]:
@@ -83,15 +83,15 @@ def _all(count: int = REVISIONS, first: int = 1) -> list[int]:
 async def test_lost_repeated_and_shuffled_hints_make_a_complete_sequence(
     quick: None, photos: WatchedPhotos, feed: ChangeFeed, seed: int
 ) -> None:
-    chance = random.Random(seed)  # noqa: S311  # it is to repeat itself
+    rng = random.Random(seed)  # noqa: S311  # seeded, not for secrets
     stories = [await PhotoLifecycle.begin(photos) for _ in range(5)]
     with feed.subscribe() as inbox:
         hints = [hint for story in stories for hint in await story.turns()]
-        kept = [hint for hint in hints for _ in range(chance.choice((0, 1, 1, 2)))]
-        chance.shuffle(kept)
+        kept = [hint for hint in hints for _ in range(rng.choice((0, 1, 1, 2)))]
+        rng.shuffle(kept)
         for hint in kept:
             feed.offer(hint)
-            if chance.random() < 0.2:
+            if rng.random() < 0.2:
                 await asyncio.sleep(0)
         events = await _take(inbox, 5 * REVISIONS)
     assert _revisions(events) == {story.id: _all() for story in stories}
@@ -117,7 +117,7 @@ async def test_hints_in_order_are_delivered_without_reading(
 
 async def _slept(feed: ChangeFeed) -> bool:
     """Return whether the feed is waiting for hints."""
-    return bool(feed._hints._getters)  # type: ignore[attr-defined]
+    return bool(feed._hints._getters)
 
 
 async def test_a_sweep_finds_changes_without_a_hint(
@@ -149,7 +149,7 @@ async def test_a_forgotten_photo_is_not_delivered_again(
     quick: None, photos: WatchedPhotos, feed: ChangeFeed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The feed remembers one photo here, and sweeps do not overlap, which would hide a fault."""
-    monkeypatch.setattr(change_feed, "_REMEMBERED", 1)
+    monkeypatch.setattr(change_feed, "_MAX_CACHED", 1)
     monkeypatch.setattr(change_feed, "OVERLAP", timedelta(0))
     with feed.subscribe() as inbox:
         stories = []
@@ -170,7 +170,7 @@ async def _swept(feed: ChangeFeed, since: datetime) -> bool:
     return feed._complete_until > since
 
 
-async def test_after_a_failure_a_sweep_comes_first(
+async def test_sweep_precedes_hints_after_a_failure(
     quick: None, photos: WatchedPhotos, feed: ChangeFeed
 ) -> None:
     """Otherwise a client could resume after a change that it never received."""
@@ -179,7 +179,7 @@ async def test_after_a_failure_a_sweep_comes_first(
         await _take(inbox, 2)
         await lost.turns(2)  # its hints are lost
         hints = await hinted.turns(2)
-        photos.away = True
+        photos.unavailable = True
         reads = photos.reads
         for hint in hints:
             feed.offer(hint)
@@ -189,7 +189,7 @@ async def test_after_a_failure_a_sweep_comes_first(
 
         await until(tried)
         seen_before_it_was_back = inbox.qsize()
-        photos.away = False
+        photos.unavailable = False
         events = await _take(inbox, 4)
     assert _revisions(events) == {lost.id: [2, 3], hinted.id: [2, 3]}
     assert seen_before_it_was_back <= 2  # from before the first failed sweep

@@ -1,4 +1,4 @@
-"""Who asks for the numbers gets those that its scopes allow."""
+"""A caller gets the counts that its scopes allow."""
 
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
@@ -25,7 +25,7 @@ PHOTOS = {"queued": 2, "processing": 0, "done": 0, "failed": 0}
         ([Scope.UPLOAD], None),
     ],
 )
-async def test_a_caller_gets_the_numbers_of_what_it_may_list(
+async def test_counts_are_filtered_by_scope(
     scopes: list[Scope], expected: tuple[object, ...] | None
 ) -> None:
     key = make_key()
@@ -36,10 +36,10 @@ async def test_a_caller_gets_the_numbers_of_what_it_may_list(
         await world.photos.insert(make_photo())
     await app[SERVICES].stores.dead_letters.file(make_case(make_photo()))
     async with TestClient(TestServer(app)) as client:
-        answer = await client.get("/counts", headers={"X-API-Key": key})
-        body = await answer.json()
+        response = await client.get("/counts", headers={"X-API-Key": key})
+        body = await response.json()
     if expected is None:
-        assert (answer.status, body["code"]) == (403, "missing_scope")
+        assert (response.status, body["code"]) == (403, "missing_scope")
     else:
-        assert answer.headers["Cache-Control"] == "no-store"
+        assert response.headers["Cache-Control"] == "no-store"
         assert tuple(body.values()) == expected

@@ -26,9 +26,9 @@ async def client() -> AsyncIterator[Client]:
     world = World()
     for at in TIMES:
         await world.photos.insert(make_photo(id=first_id(at)))
-    gone = make_photo(id=first_id(TIMES[-1] + timedelta(days=1)))
-    await world.photos.insert(gone)
-    await world.photos.apply(gone.id, 1, changes.photo_deleted(gone, at=utc_now()))
+    deleted = make_photo(id=first_id(TIMES[-1] + timedelta(days=1)))
+    await world.photos.insert(deleted)
+    await world.photos.apply(deleted.id, 1, changes.photo_deleted(deleted, at=utc_now()))
     async with TestClient(TestServer(api_over(world))) as client:
         yield client
 

@@ -1,4 +1,4 @@
-"""Dead letters say who has sent their photos, so that somebody can be asked for a file again."""
+"""Dead letters name the uploaders of their photos, so that operators can ask for a new file."""
 
 from aiohttp.test_utils import TestClient, TestServer
 
@@ -10,7 +10,7 @@ from support.fakes.dead_letters import make_case
 from support.pipeline import World, make_photo
 
 
-async def test_who_has_sent_the_photos(world: World) -> None:
+async def test_dead_letters_list_their_uploaders(world: World) -> None:
     app = api_over(world)
     sent = {"uploaded_by": "ada", "folder": "Iceland", "batch": "summer", "metadata": {"order": 7}}
     photos = [make_photo(**sent) for _ in range(3)]
@@ -18,8 +18,8 @@ async def test_who_has_sent_the_photos(world: World) -> None:
     for photo in photos:
         await world.photos.insert(photo)
         await app[SERVICES].stores.dead_letters.file(make_case(photo))
-    gone = photos[0]
-    await world.photos.apply(gone.id, 1, photo_deleted(gone, at=utc_now()))
+    deleted = photos[0]
+    await world.photos.apply(deleted.id, 1, photo_deleted(deleted, at=utc_now()))
     async with TestClient(TestServer(app)) as client:
         page = await (await client.get("/dead")).json()
     (group,) = page["groups"]

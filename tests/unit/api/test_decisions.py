@@ -30,17 +30,17 @@ async def _held(world: World, **more: Any) -> Photo:
 
 
 async def _ask(client: Client, path: str) -> Any:
-    async with client.get(path) as answer:
-        return await answer.json()
+    async with client.get(path) as response:
+        return await response.json()
 
 
 async def _decide(client: Client, photo: Photo, verdict: str, by: str, **more: str) -> None:
     body = {"verdict": verdict, "by": by, **more}
-    async with client.post(f"/review/{photo.id}", json=body) as answer:
-        assert answer.status == 200
+    async with client.post(f"/review/{photo.id}", json=body) as response:
+        assert response.status == 200
 
 
-async def test_decisions_are_listed_with_those_before_them(client: Client, world: World) -> None:
+async def test_decisions_are_listed_with_their_history(client: Client, world: World) -> None:
     first, second, third = [await _held(world) for _ in range(3)]
     await _decide(client, first, "approve", "ada")
     await _decide(client, second, "reject", "bob", reason="Spam")
@@ -86,7 +86,7 @@ async def test_pages_have_the_latest_first(
     assert found == [ids[number] for number in expected]
 
 
-async def test_a_held_photo_says_what_is_known_of_it(client: Client, world: World) -> None:
+async def test_review_item_has_texts_labels_and_uploader(client: Client, world: World) -> None:
     texts = {"folder": "1890/scans", "metadata": {"order": 7}, "caption": "A drum"}
     photo = await _held(world, **texts)
     for verdict in (Verdict.BLOCKED, Verdict.REJECTED, Verdict.REJECTED, Verdict.PASSED):
@@ -116,7 +116,7 @@ def _rendition(name: str, width: int, height: int, **more: Any) -> Rendition:
         ("640", True, {"original": 900}),
     ],
 )
-async def test_all_of_the_photo_is_judged(
+async def test_review_shows_an_uncropped_picture(
     client: Client, world: World, names: str, moves: bool, whole: Any
 ) -> None:
     every = {

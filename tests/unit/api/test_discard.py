@@ -24,9 +24,9 @@ async def test_a_group_is_discarded_and_others_stay(monkeypatch: pytest.MonkeyPa
         for more in (True, False):
             body = {"fingerprint": group[0].fingerprint}
             async with client.post("/dead/discard", json=body) as response:
-                answer = await response.json()
-            assert answer["more"] is more
-            discarded += answer["discarded"]
+                result = await response.json()
+            assert result["more"] is more
+            discarded += result["discarded"]
     assert sorted(discarded) == sorted(case.id for case in group)
     assert {(await store.get(case.id)).state for case in group} == {CaseState.DISCARDED}
     assert (await store.get(other.id)).state is CaseState.OPEN

@@ -47,7 +47,7 @@ async def test_a_rendition_is_named_after_its_upload(
         (".html", "png", "photo.png"),
     ],
 )
-async def test_an_original_has_the_ending_of_its_format(
+async def test_original_has_the_extension_of_its_format(
     world: World, client: Client, upload: str, format_: str, saved: str
 ) -> None:
     photo = make_photo(filename=upload, format=format_)

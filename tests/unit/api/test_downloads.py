@@ -29,26 +29,26 @@ async def _finished(world: World, **fields: object) -> Photo:
 
 
 async def _download(client: Client, photos: object, **more: str) -> dict[str, bytes]:
-    """Return the files in the ZIP; it must be the same at a prepared address."""
+    """Return the files in the ZIP; it must be the same at a prepared URL."""
     body = {"photos": photos, **more}
-    async with client.post("/photos/download", json=body) as answer:
-        assert (answer.status, answer.content_type) == (200, "application/zip")
-        assert answer.headers["Content-Disposition"].startswith('attachment; filename="photos-')
-        sent = await answer.read()
+    async with client.post("/photos/download", json=body) as response:
+        assert (response.status, response.content_type) == (200, "application/zip")
+        assert response.headers["Content-Disposition"].startswith('attachment; filename="photos-')
+        sent = await response.read()
     with ZipFile(io.BytesIO(sent)) as files:
         assert files.testzip() is None
         found = {name: files.read(name) for name in files.namelist()}
-    async with client.post("/downloads", json=body) as answer:
-        assert answer.status == 201
-        address = (await answer.json())["url"]
-    async with client.get(address) as answer:
-        with ZipFile(io.BytesIO(await answer.read())) as files:
+    async with client.post("/downloads", json=body) as response:
+        assert response.status == 201
+        url = (await response.json())["url"]
+    async with client.get(url) as response:
+        with ZipFile(io.BytesIO(await response.read())) as files:
             assert files.namelist() == list(found)
     return found
 
 
 @pytest.mark.parametrize("kept", [0, contents.KEPT_BYTES])
-async def test_files_have_their_names_and_folders_and_what_is_missing_has_a_reason(
+async def test_zip_keeps_names_and_lists_missing_photos(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch, kept: int
 ) -> None:
     monkeypatch.setattr(contents, "KEPT_BYTES", kept)
@@ -66,8 +66,8 @@ async def test_files_have_their_names_and_folders_and_what_is_missing_has_a_reas
     assert found == {"Island/Hafen.jpeg": b"photo", "Island/Hafen (2).jpeg": b"photo"}
     assert remarks[0] == "4 of 6 photos are missing here:"
     reasons = ("held.jpg: photo", "lost.jpg: ", "gone.jpg: photo", "")
-    assert [line.startswith(start) for line, start in zip(remarks[1:], reasons, strict=True)]
-    assert ["is held" in remarks[1], "is missing" in remarks[2], "was deleted" in remarks[3]]
+    assert all(line.startswith(start) for line, start in zip(remarks[1:], reasons, strict=True))
+    assert all(["is held" in remarks[1], "is missing" in remarks[2], "was deleted" in remarks[3]])
 
     found = await _download(client, {"folder": "Island"}, picture="one")
     assert {name.rpartition(".")[0] for name in found} == {"Island/Hafen", "Island/Hafen (2)"}
@@ -86,10 +86,10 @@ async def test_an_empty_zip_is_an_error(world: World, client: Client) -> None:
     ]
     for body, *expected in cases:
         for path in ("/photos/download", "/downloads"):
-            async with client.post(path, json=body) as answer:
-                assert [answer.status, (await answer.json())["code"]] == expected, body
-    async with client.get("/downloads/nothing") as answer:
-        assert (answer.status, (await answer.json())["code"]) == (404, "unknown_download")
+            async with client.post(path, json=body) as response:
+                assert [response.status, (await response.json())["code"]] == expected, body
+    async with client.get("/downloads/nothing") as response:
+        assert (response.status, (await response.json())["code"]) == (404, "unknown_download")
 
 
 async def test_a_search_that_finds_too_much_is_refused(
@@ -98,9 +98,9 @@ async def test_a_search_that_finds_too_much_is_refused(
     monkeypatch.setattr(photo_choice, "MAX_IDS", 1)
     for _ in range(2):
         await _finished(world)
-    async with client.post("/photos/download", json={"photos": {}}) as answer:
-        assert answer.status == 400
-        assert "more than 1 photos match" in (await answer.json())["detail"]
+    async with client.post("/photos/download", json={"photos": {}}) as response:
+        assert response.status == 400
+        assert "more than 1 photos match" in (await response.json())["detail"]
 
 
 async def test_a_short_failure_of_the_storage_does_no_harm(
@@ -133,8 +133,8 @@ async def test_a_download_ends_without_a_zip_if_the_storage_is_down(
     monkeypatch.setattr(world.blobs, "stream", down)
     monkeypatch.setattr(contents, "backoff_s", lambda _: 0)
     body = {"photos": {"ids": [photo.id for photo in photos]}}
-    async with client.post("/photos/download", json=body) as answer:
-        assert (answer.status, (await answer.json())["code"]) == (503, "storage_unavailable")
+    async with client.post("/photos/download", json=body) as response:
+        assert (response.status, (await response.json())["code"]) == (503, "storage_unavailable")
 
 
 def _after_first_header(monkeypatch: pytest.MonkeyPatch, change: Callable[[], Any]) -> None:
@@ -152,7 +152,7 @@ def _after_first_header(monkeypatch: pytest.MonkeyPatch, change: Callable[[], An
 
 
 @pytest.mark.parametrize("kept", [0, contents.KEPT_BYTES], ids=["large", "small"])
-async def test_each_photo_is_checked_at_its_turn_and_a_begun_file_is_completed(
+async def test_access_is_checked_per_file_and_a_started_file_completes(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch, kept: int
 ) -> None:
     names = ("begun", "deleted", "rejected", "withheld", "last")

@@ -1,4 +1,4 @@
-"""Texts and metadata of a photo change without another run, and what was written stays."""
+"""Texts and metadata of a photo change without another run, and edits persist."""
 
 import asyncio
 import json
@@ -23,8 +23,8 @@ OF_FILE = {"alt_text": "a file", "headline": "File", "caption": "Of the file", "
 
 
 async def _edit(client: Client, photo: Photo, edits: Any, **more: Any) -> tuple[int, Any]:
-    async with client.patch(f"/photos/{photo.id}", json=edits, **more) as answer:
-        return answer.status, await answer.json()
+    async with client.patch(f"/photos/{photo.id}", json=edits, **more) as response:
+        return response.status, await response.json()
 
 
 async def _resize(world: World, photo: Photo) -> Photo:
@@ -47,7 +47,7 @@ async def _resize(world: World, photo: Photo) -> Photo:
 
 
 @pytest.mark.parametrize("edited_first", [True, False])
-async def test_what_was_written_stays_over_what_the_file_says(
+async def test_edits_override_embedded_metadata(
     client: Client, world: World, edited_first: bool
 ) -> None:
     photo = make_photo([RESIZE])
@@ -69,8 +69,8 @@ async def test_what_was_written_stays_over_what_the_file_says(
         world.photos._documents[photo.id]["status"] = PhotoStatus.DONE
         again = rerun(ended, preset=now.preset, pipeline=[RESIZE], from_stage=None, at=utc_now())
         await _resize(world, (await world.photos.apply(photo.id, now.run, again)).photo)
-    async with client.get(f"/status/{photo.id}") as answer:
-        found = await answer.json()
+    async with client.get(f"/status/{photo.id}") as response:
+        found = await response.json()
     texts = {name: found[name] for name in OF_FILE}
     assert texts == {
         "alt_text": None,
@@ -93,8 +93,8 @@ async def test_an_edit_is_a_revision_but_no_outcome(client: Client, world: World
     while world.publisher.hints[-1].type is not EventType.PHOTO_EDITED:
         await asyncio.sleep(0)
     # Its stream ends although the edit came after the outcome.
-    async with client.get(f"/events/{photo.id}?since={done.revision - 1}") as answer:
-        assert (await answer.text()).count("data: ") == 2
+    async with client.get(f"/events/{photo.id}?since={done.revision - 1}") as response:
+        assert (await response.text()).count("data: ") == 2
     assert (await _edit(client, photo, {}))[1] == body
     assert (await _edit(client, photo, {"metadata": None}))[1]["metadata"] == {}
 

@@ -14,7 +14,7 @@ from support.pipeline import World, make_photo
 HOUR = timedelta(hours=1)
 
 
-async def test_the_last_hours(world: World) -> None:
+async def test_finished_photos_are_counted_by_hour(world: World) -> None:
     now = utc_now()
     for ago, status in (
         *((0.1, PhotoStatus.DONE), (0.2, PhotoStatus.DONE), (0.9, PhotoStatus.FAILED)),
@@ -24,8 +24,8 @@ async def test_the_last_hours(world: World) -> None:
         times = {"created_at": end - timedelta(seconds=4), "finished_at": end}
         await world.photos.become(make_photo(status=status, **times))
     async with TestClient(TestServer(api_over(world))) as client:
-        answer = await (await client.get("/hours")).json()
-    latest, items = answer["latest"], answer["items"]
+        hours = await (await client.get("/hours")).json()
+    latest, items = hours["latest"], hours["items"]
     assert (latest["done"], latest["failed"], latest["typical_s"]) == (2, 1, 4)
     begins = [datetime.fromisoformat(item["at"]) for item in items]
     assert begins[-1] <= now < begins[-1] + HOUR + timedelta(minutes=1)
@@ -35,7 +35,7 @@ async def test_the_last_hours(world: World) -> None:
     assert sum(item["failed"] for item in items) == 3
 
 
-async def test_there_are_none_while_an_upgrade_creates_the_index(
+async def test_hours_are_empty_until_the_index_exists(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def no_index(*_: object) -> None:

@@ -56,7 +56,7 @@ def _headers(*values: str) -> CIMultiDictProxy[str]:
         ("x" * MAX_KEY_LENGTH, "x" * MAX_KEY_LENGTH),
     ],
 )
-def test_a_key(value: str, key: str) -> None:
+def test_key_is_parsed(value: str, key: str) -> None:
     assert idempotency_key(_headers(value)) == key
 
 
@@ -80,7 +80,7 @@ def test_no_key() -> None:
         ["a", "a"],
     ],
 )
-def test_an_invalid_key(values: list[str]) -> None:
+def test_invalid_key_is_refused(values: list[str]) -> None:
     with pytest.raises(InvalidRequestError, match="Idempotency-Key"):
         idempotency_key(_headers(*values))
 
@@ -102,15 +102,17 @@ async def client(world: World, keys: FakeIdempotencyKeys) -> AsyncIterator[Clien
 async def _post(
     client: Client, form: object, headers: Mapping[str, str] = KEY
 ) -> tuple[int, dict[str, Any], Mapping[str, str]]:
-    async with client.post("/upload/", data=form, headers=headers) as answer:
-        return answer.status, await answer.json(), answer.headers
+    async with client.post("/upload/", data=form, headers=headers) as response:
+        return response.status, await response.json(), response.headers
 
 
 def _photos(world: World) -> list[str]:
     return sorted(world.photos._documents)
 
 
-async def test_a_repeat_has_the_same_answer_and_is_marked(client: Client, world: World) -> None:
+async def test_retry_gets_the_same_response_with_the_replayed_header(
+    client: Client, world: World
+) -> None:
     fields = {"preset": "default", "focal_point": "0.5,0.25", "metadata": '{"a": 1, "b": 2}'}
     status, first, headers = await _post(client, _form(fields={**fields, "_charset_": "UTF-8"}))
     assert (status, headers.get(REPLAYED)) == (202, None)
@@ -123,7 +125,7 @@ async def test_a_repeat_has_the_same_answer_and_is_marked(client: Client, world:
     assert headers[hdrs.LOCATION] == first["links"]["self"]
     assert _photos(world) == [first["id"]]
     assert len(world.blobs.data) == 1
-    # The answer stays the same when the photo is done, and when it was deleted.
+    # The response stays the same when the photo is done, and when it was deleted.
     await world.run()
     assert (await _post(client, _form(fields=again)))[1] == first
     photo = await world.photos.get(first["id"])
@@ -160,14 +162,14 @@ class Slow:
     """An upload that pauses in the middle of its body."""
 
     def __init__(self, client: Client, key: str = KEY[NAME]) -> None:
-        self.goes_on = asyncio.Event()
+        self.resume = asyncio.Event()
         headers = {NAME: key, "Content-Type": "multipart/form-data; boundary=b"}
-        self.answer = asyncio.create_task(_post(client, self._body(), headers))
+        self.response = asyncio.create_task(_post(client, self._body(), headers))
 
     async def _body(self) -> AsyncIterator[bytes]:
         start, end = multipart().split(PHOTO)
         yield start + PHOTO[:1000]
-        await self.goes_on.wait()
+        await self.resume.wait()
         yield PHOTO[1000:] + end
 
 
@@ -184,9 +186,9 @@ async def test_a_repeat_does_not_wait_for_the_first(client: Client, world: World
     await _in_progress(world, 1)
     status, accepted, headers = await _post(client, _form())
     assert (status, headers.get(REPLAYED)) == (202, None)
-    first.goes_on.set()
-    status, answered, headers = await first.answer
-    assert (status, answered, headers[REPLAYED]) == (202, accepted, "true")
+    first.resume.set()
+    status, replayed, headers = await first.response
+    assert (status, replayed, headers[REPLAYED]) == (202, accepted, "true")
     assert (_photos(world), len(world.blobs.data)) == ([accepted["id"]], 1)
 
 
@@ -195,8 +197,8 @@ async def test_of_two_uploads_the_first_to_finish_has_the_key(client: Client, wo
     await _in_progress(world, 1)
     status, accepted, _ = await _post(client, _form(OTHER))
     assert status == 202
-    first.goes_on.set()
-    status, problem, _ = await first.answer
+    first.resume.set()
+    status, problem, _ = await first.response
     assert (status, problem["code"]) == (422, "idempotency_key_reused")
     assert (_photos(world), len(world.blobs.data)) == ([accepted["id"]], 1)
 
@@ -214,8 +216,8 @@ async def test_a_client_that_hangs_up_leaves_the_key_free(
 ) -> None:
     first = Slow(client)
     await _in_progress(world, 1)
-    first.answer.cancel()
-    await asyncio.gather(first.answer, return_exceptions=True)
+    first.response.cancel()
+    await asyncio.gather(first.response, return_exceptions=True)
     await _in_progress(world, 0)
     assert keys.records == {}
     assert (await _post(client, _form(OTHER)))[0] == 202
@@ -234,14 +236,14 @@ async def test_the_same_upload_twice_at_a_time_is_one_photo(
     deleted: bool,
 ) -> None:
     """One upload pauses around each effect, while the other is accepted, and maybe deleted."""
-    paused, goes_on = asyncio.Event(), asyncio.Event()
+    paused, resume = asyncio.Event(), asyncio.Event()
     store: Any = {"write": world.blobs, "insert": world.photos}.get(effect, keys)
     real = getattr(store, effect)
 
     async def pause() -> None:
         if not paused.is_set():
             paused.set()
-            await goes_on.wait()
+            await resume.wait()
 
     async def pausing(*arguments: object) -> object:
         if not paused_after:
@@ -260,9 +262,9 @@ async def test_the_same_upload_twice_at_a_time_is_one_photo(
         photo = await world.photos.get(accepted["id"])
         await world.photos.apply(photo.id, photo.run, photo_deleted(photo, at=utc_now()))
         world.blobs.data.clear()
-    goes_on.set()
-    status, answered, headers = await late
-    assert (status, answered) == (202, accepted)
+    resume.set()
+    status, replayed, headers = await late
+    assert (status, replayed) == (202, accepted)
     assert sorted([*replays, headers.get(REPLAYED)], key=bool) == [None, "true"]
     assert (_photos(world), len(world.blobs.data)) == ([accepted["id"]], 0 if deleted else 1)
 
@@ -276,13 +278,13 @@ async def test_concurrent_uploads_are_limited(client: Client, world: World) -> N
     status, problem, headers = await _post(client, _form(), {})
     assert (status, problem["code"]) == (503, "overloaded")
     assert int(headers[hdrs.RETRY_AFTER]) == OverloadedError.retry_after_s
-    inside[0].goes_on.set()
-    assert (await inside[0].answer)[0] == 202
+    inside[0].resume.set()
+    assert (await inside[0].response)[0] == 202
     assert (await _post(client, _form(), {}))[0] == 202
     for slow in inside:
-        slow.goes_on.set()
-    assert [(await slow.answer)[0] for slow in inside] == [202] * LIMITS.max_uploads
-    # A refused upload frees its place too.
+        slow.resume.set()
+    assert [(await slow.response)[0] for slow in inside] == [202] * LIMITS.max_uploads
+    # A refused upload frees its slot too.
     for _ in range(LIMITS.max_uploads + 1):
         assert (await _post(client, _form(b"<html>"), {}))[0] == 415
 
@@ -293,9 +295,9 @@ async def test_uploads_leave_the_reserve_of_the_storage_free(
     body = multipart()
     headers = {**KEY, "Content-Type": "multipart/form-data; boundary=b"}
     world.blobs.room = LIMITS.storage_reserve_bytes + len(body) - 1
-    status, problem, answered = await _post(client, body, headers)
+    status, problem, received = await _post(client, body, headers)
     assert (status, problem["code"]) == (503, "storage_full")
-    assert int(answered[hdrs.RETRY_AFTER]) == StorageFullError.retry_after_s
+    assert int(received[hdrs.RETRY_AFTER]) == StorageFullError.retry_after_s
     assert (_photos(world), world.blobs.data, keys.records) == ([], {}, {})
     world.blobs.room += 1
     assert (await _post(client, body, headers))[0] == 202

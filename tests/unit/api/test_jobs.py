@@ -94,12 +94,12 @@ async def test_chosen_photos_count_once_and_only_if_they_exist(
 async def test_a_mistake_is_named(
     client: Client, body: dict[str, Any], status: int, detail: str
 ) -> None:
-    answered, problem = await _post(client, "/jobs", body)
-    assert (answered, detail in problem["detail"]) == (status, True), problem
+    actual, problem = await _post(client, "/jobs", body)
+    assert (actual, detail in problem["detail"]) == (status, True), problem
     assert problem["detail"].count("invalid request body") == (status == 400)
 
 
-async def test_a_job_is_paused_continued_and_stopped_for_good(world: World, client: Client) -> None:
+async def test_job_is_paused_resumed_and_stopped(world: World, client: Client) -> None:
     await _photos(world)
     body = {"action": "reprocess", "photos": {}, "state": "paused"}
     jobs = [(await _post(client, "/jobs", body))[1] for _ in range(3)]
@@ -120,7 +120,7 @@ async def test_a_job_is_paused_continued_and_stopped_for_good(world: World, clie
     assert ([job["id"] for job in page["items"]], page["next_cursor"]) == ([jobs[0]["id"]], None)
 
 
-async def test_a_job_that_begins_later_can_be_taken_back(world: World, client: Client) -> None:
+async def test_delayed_job_can_be_undone(world: World, client: Client) -> None:
     await _photos(world)
     body = {"action": "delete", "photos": {}, "begins_in_s": 30}
     status, job = await _post(client, "/jobs", body)
@@ -136,7 +136,7 @@ async def test_a_job_that_begins_later_can_be_taken_back(world: World, client: C
 
 
 @pytest.mark.parametrize("job_id", ["99", "x", "-1", "1e3"])
-async def test_an_unknown_job(client: Client, job_id: str) -> None:
+async def test_unknown_job_gets_404(client: Client, job_id: str) -> None:
     async with client.get(f"/jobs/{job_id}") as response:
         assert (response.status, (await response.json())["code"]) == (404, "unknown_job")
 

@@ -1,4 +1,4 @@
-"""Labels, days and searches in the words of people who speak another language."""
+"""Labels, days and searches with translated label names."""
 
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime
@@ -26,8 +26,8 @@ async def client() -> AsyncIterator[Client]:
     world = World()
     for day, (name, tags, colours) in enumerate(PHOTOS, 1):
         found = SearchTerms(tags=tags, colours=colours)
-        place = first_id(datetime(2026, 12, day, tzinfo=UTC))
-        await world.photos.insert(make_photo(id=place, filename=name, found=found))
+        photo_id = first_id(datetime(2026, 12, day, tzinfo=UTC))
+        await world.photos.insert(make_photo(id=photo_id, filename=name, found=found))
     async with TestClient(TestServer(api_over(world))) as client:
         yield client
 
@@ -82,7 +82,7 @@ async def test_labels_have_names_and_numbers(
     assert ("text" in found[0]) is (next(iter(labels.values()))[0] is not None)
 
 
-async def test_every_label_or_any(client: Client) -> None:
+async def test_match_all_requires_every_label(client: Client) -> None:
     async def names(query: str) -> list[str]:
         return [item["filename"] for item in (await _get(client, f"/photos?{query}"))["items"]]
 
@@ -94,7 +94,7 @@ async def test_every_label_or_any(client: Client) -> None:
             assert response.status == 400, query
 
 
-async def test_days_of_a_search(client: Client) -> None:
+async def test_days_count_only_matching_photos(client: Client) -> None:
     async def days(query: str) -> dict[str, int]:
         return {item["day"]: item["photos"] for item in (await _get(client, query))["items"]}
 
@@ -109,7 +109,7 @@ async def test_days_of_a_search(client: Client) -> None:
     assert await days(f"/days?label=cat&limit=1&cursor={page['next_cursor']}") == {"2026-12-02": 1}
 
 
-async def test_what_is_no_language_or_day_is_refused(client: Client) -> None:
+async def test_invalid_language_or_day_is_refused(client: Client) -> None:
     for query in ("/labels?prefix=ga&language=1", "/days?day=soon"):
         async with client.get(query) as response:
             assert response.status == 400, query

@@ -45,18 +45,18 @@ async def _read(
     return found
 
 
-def _nasty(chance: random.Random) -> bytes:
-    while LIMIT in (data := b"".join(chance.choices(NASTY, k=chance.randrange(60)))):
+def _nasty(rng: random.Random) -> bytes:
+    while LIMIT in (data := b"".join(rng.choices(NASTY, k=rng.randrange(60)))):
         pass
     return data
 
 
 @pytest.mark.parametrize("seed", range(100))
 async def test_parts_are_read_however_the_network_splits_them(seed: int) -> None:
-    chance = random.Random(seed)  # noqa: S311  # not for secrets
-    sent = [_nasty(chance) for _ in range(3)]
+    rng = random.Random(seed)  # noqa: S311  # not for secrets
+    sent = [_nasty(rng) for _ in range(3)]
     body = b"".join(LIMIT + b"\r\n" + HEAD + data for data in sent)[2:] + LIMIT + b"--\r\n"
-    cuts = sorted(chance.choices(range(len(body)), k=chance.choice([0, 1, 5, len(body)])))
+    cuts = sorted(rng.choices(range(len(body)), k=rng.choice([0, 1, 5, len(body)])))
     pieces = [body[a:b] for a, b in zip([0, *cuts], [*cuts, len(body)], strict=True) if a < b]
     assert await _read(*pieces) == [("file", "a.jpg", data) for data in sent]
 
@@ -130,7 +130,7 @@ async def test_other_headers_of_a_part_are_ignored() -> None:
 
 
 async def test_nothing_is_read_after_the_last_boundary() -> None:
-    """A client could send without end there, and keep its place among the concurrent uploads."""
+    """A client could send without end there, and keep its upload slot."""
     assert await _read(LIMIT + b"\r\n" + HEAD + LIMIT + b"--", stalls=True) == [
         ("file", "a.jpg", b"")
     ]

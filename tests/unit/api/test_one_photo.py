@@ -41,17 +41,17 @@ def _hint(router: HintRouter, event: StatusEvent) -> None:
 async def test_a_stream_is_complete_whatever_hints_arrive(
     photos: FakePhotos, monkeypatch: pytest.MonkeyPatch, since: int | None, seed: int
 ) -> None:
-    monkeypatch.setattr(one_photo, "READ_AGAIN_S", 0.01)
-    chance = random.Random(seed)  # noqa: S311  # it is to repeat itself
+    monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
+    rng = random.Random(seed)  # noqa: S311  # seeded, not for secrets
     router = HintRouter()
     story = await PhotoLifecycle.begin(photos)
-    before = await story.turns(chance.randint(since or 0, REVISIONS - 1)) if since else []
+    before = await story.turns(rng.randint(since or 0, REVISIONS - 1)) if since else []
 
     async def work() -> None:
         hints = before.copy()
         for _ in range(REVISIONS - 1 - len(before)):
             hints.append(await story.turn())
-            for hint in chance.choices(hints, k=chance.randint(0, 2)):
+            for hint in rng.choices(hints, k=rng.randint(0, 2)):
                 _hint(router, hint)
             await asyncio.sleep(0)
 
@@ -232,7 +232,7 @@ async def test_a_photo_that_changes_during_the_replay_is_not_repeated(photos: Fa
         yield photo
         yield later
 
-    photos.changed_since = changed_since  # type: ignore[method-assign,assignment]
+    photos.changed_since = changed_since
     inbox: Inbox = asyncio.Queue()
     for hint in hints:
         inbox.put_nowait(hint)

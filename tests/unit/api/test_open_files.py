@@ -1,4 +1,4 @@
-"""What a process does that has nearly as many open files as it may."""
+"""A process that is near its file descriptor limit."""
 
 import errno
 import resource
@@ -19,18 +19,18 @@ async def _stream(_: web.Request) -> web.Response:
 
 
 @pytest.mark.parametrize(("limit", "status"), [(4, 503), (resource.RLIM_INFINITY, 200)])
-async def test_a_stream_gets_none_of_the_last_descriptors(
+async def test_stream_is_refused_near_the_fd_limit(
     limit: int, status: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(resource, "getrlimit", lambda _: (limit, limit))
     app = web.Application()
     app[PUBLIC_URL] = PublicUrl()
     app.router.add_get("/ws", refuse_near_fd_limit(_stream))
-    async with TestClient(TestServer(app)) as client, client.get("/ws") as answer:
-        assert answer.status == status
-        assert (answer.headers.get("Connection") == "close") is (status == 503)
+    async with TestClient(TestServer(app)) as client, client.get("/ws") as response:
+        assert response.status == status
+        assert (response.headers.get("Connection") == "close") is (status == 503)
 
 
-def test_no_photo_loses_an_attempt_by_too_many_open_files() -> None:
+def test_emfile_costs_no_attempt() -> None:
     with pytest.raises(StorageDownError, match="this process has too many"), os_errors("a photo"):
         raise OSError(errno.EMFILE, "Too many open files")

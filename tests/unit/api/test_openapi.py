@@ -43,8 +43,8 @@ def operations(document: dict[str, Any]) -> Iterator[tuple[str, str, dict[str, A
 
 
 def bodies(operation: dict[str, Any]) -> Iterator[tuple[str, str, dict[str, Any]]]:
-    for status, answer in operation["responses"].items():
-        for content_type, body in answer.get("content", {}).items():
+    for status, response in operation["responses"].items():
+        for content_type, body in response.get("content", {}).items():
             yield status, content_type, body
 
 
@@ -67,7 +67,7 @@ def test_is_valid_openapi(document: dict[str, Any]) -> None:
     assert document["servers"] == [{"url": "/"}]
 
 
-def test_linters_of_others_find_no_error(document: dict[str, Any]) -> None:
+def test_follows_redocly_and_spectral_rules(document: dict[str, Any]) -> None:
     """Rules of Redocly (security-defined) and Spectral (array-items)."""
     assert "security" in document
     arrays = [each for each in _schemas(document) if each.get("type") == "array"]
@@ -137,10 +137,10 @@ def test_recorded_responses_match_their_models() -> None:
     used = {"streamStatus", "streamAll", "streamEvents 200", "getLiveness 200"}
     used |= {"getReadiness 200", "getReadiness 503"}  # the others without a model
     for endpoint in all_endpoints():
-        for status, answer in endpoint.responses.items():
+        for status, response in endpoint.responses.items():
             name = f"{endpoint.operation_id} {status}"
-            if isinstance(answer.content, type) and name in EXAMPLES:
-                written = answer.content.model_validate(EXAMPLES[name]).model_dump_json()
+            if isinstance(response.content, type) and name in EXAMPLES:
+                written = response.content.model_validate(EXAMPLES[name]).model_dump_json()
                 assert json.loads(written) == EXAMPLES[name], name
                 used.add(name)
     assert used == set(EXAMPLES)
@@ -154,8 +154,8 @@ def test_reprocess_example_names_a_shipped_preset(document: dict[str, Any]) -> N
 
 
 def test_examples_keep_null_values(document: dict[str, Any]) -> None:
-    answer = document["paths"]["/status/{id}"]["get"]["responses"]["200"]
-    assert answer["content"]["application/json"]["example"]["error"] is None
+    response = document["paths"]["/status/{id}"]["get"]["responses"]["200"]
+    assert response["content"]["application/json"]["example"]["error"] is None
 
 
 def test_operation_ids_are_unique(document: dict[str, Any]) -> None:

@@ -84,7 +84,7 @@ async def test_valid_parameter(client: Client, path: str) -> None:
         assert response.status == 200
 
 
-async def test_an_unknown_parameter_is_answered_with_the_known_ones(client: Client) -> None:
+async def test_unknown_parameter_error_lists_the_known_ones(client: Client) -> None:
     async with client.get("/photos?since=2026-01-01") as response:
         problem = await response.json()
     known = (
@@ -205,7 +205,7 @@ async def test_the_status_document(world: World, client: Client, path: str) -> N
         assert response.headers["Cache-Control"] == "no-cache"
 
 
-async def test_a_long_poll_answers_before_a_proxy_gives_up(
+async def test_long_poll_returns_before_proxy_timeouts(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert status.MAX_POLL_S < 50

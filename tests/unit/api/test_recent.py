@@ -2,11 +2,11 @@ import asyncio
 
 import pytest
 
-from photo_pipeline.api.services.recent import PAUSE, SHORTEST_S, RecentResponses
+from photo_pipeline.api.services.recent import MIN_TTL_S, TTL_FACTOR, RecentResponses
 
 
 class Counter:
-    """Something costly, on a clock that only its own work moves."""
+    """A slow query with a fake clock that only the query advances."""
 
     def __init__(self, seconds: float = 0) -> None:
         self.now = 1000.0
@@ -23,27 +23,27 @@ class Counter:
         return self.calls
 
 
-async def test_requests_within_a_second_share_an_answer() -> None:
+async def test_requests_within_a_second_share_a_result() -> None:
     counter = Counter()
     recent = RecentResponses(counter.clock)
-    answers = await asyncio.gather(*(recent.get("a", counter.find) for _ in range(9)))
-    assert answers == [1] * 9
+    results = await asyncio.gather(*(recent.get("a", counter.find) for _ in range(9)))
+    assert results == [1] * 9
     assert await recent.get("b", counter.find) == 2
-    counter.now += SHORTEST_S
+    counter.now += MIN_TTL_S
     assert await recent.get("a", counter.find) == 3
 
 
-async def test_what_takes_long_is_repeated_for_longer() -> None:
+async def test_slow_query_is_cached_longer() -> None:
     counter = Counter(seconds=0.5)
     recent = RecentResponses(counter.clock)
     assert await recent.get("a", counter.find) == 1
-    counter.now += PAUSE * 0.5 - 0.1
+    counter.now += TTL_FACTOR * 0.5 - 0.1
     assert await recent.get("a", counter.find) == 1
     counter.now += 0.2
     assert await recent.get("a", counter.find) == 2
 
 
-async def test_a_failure_is_not_repeated() -> None:
+async def test_failure_is_not_cached() -> None:
     async def fail() -> int:
         raise ConnectionError
 
@@ -63,7 +63,7 @@ async def test_requests_during_a_search_share_the_next_one() -> None:
         return await recent.share("a", counter.find)
 
     # Each asks later than the one before, and before the first search ends.
-    answers = await asyncio.gather(*(later(0.01) for _ in range(9)))
-    assert answers == [1] + [2] * 8
+    results = await asyncio.gather(*(later(0.01) for _ in range(9)))
+    assert results == [1] + [2] * 8
     counter.now += 0.01
     assert await recent.share("a", counter.find) == 3

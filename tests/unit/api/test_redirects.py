@@ -1,4 +1,4 @@
-"""Pictures that clients fetch from the storage: whom the API leads there, and for how long."""
+"""Pictures that clients fetch from the storage: whom the API redirects, and for how long."""
 
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
-from photo_pipeline.api.endpoints.pictures.caching import CONFIRMED_CACHE
+from photo_pipeline.api.endpoints.pictures.caching import PRIVATE_CACHE
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
@@ -22,7 +22,7 @@ SIGNER = Signer(secrets=(b"a secret of the test",))
 
 @dataclass(frozen=True)
 class Links:
-    """Addresses that show what they were made of."""
+    """Fake presigned URLs that show their arguments."""
 
     origin: str = "https://storage.example"
 
@@ -46,14 +46,12 @@ async def _done(world: World, **changes: Any) -> Photo:
 
 
 async def _get(client: TestClient[Any, Any], path: str) -> tuple[int, str, str]:
-    async with client.get(path, allow_redirects=False) as answer:
-        headers = answer.headers
-        return answer.status, headers.get("Location", ""), headers.get("Cache-Control", "")
+    async with client.get(path, allow_redirects=False) as response:
+        headers = response.headers
+        return response.status, headers.get("Location", ""), headers.get("Cache-Control", "")
 
 
-async def test_a_picture_with_a_signed_address_needs_it(
-    client: TestClient[Any, Any], world: World
-) -> None:
+async def test_redirect_requires_the_signed_url(client: TestClient[Any, Any], world: World) -> None:
     stages: dict[str, Any] = {name: {} for name in STAGES}
     photo = await _done(world, preset=Preset(name="members", stages=stages, serve=Serve.SIGNED))
     path = f"/photos/{photo.id}/one"
@@ -63,7 +61,7 @@ async def test_a_picture_with_a_signed_address_needs_it(
     assert location.startswith("https://storage.example/renditions/")
 
 
-async def test_a_gate_is_asked_each_time(client: TestClient[Any, Any], world: World) -> None:
+async def test_gate_is_checked_on_every_request(client: TestClient[Any, Any], world: World) -> None:
     photo = await _done(world)
     for verdict, expected in ((Verdict.APPROVED, 302), (Verdict.REJECTED, 403)):
         moderation = Moderation(gate=Gate.HOLD, verdict=verdict)
@@ -71,14 +69,12 @@ async def test_a_gate_is_asked_each_time(client: TestClient[Any, Any], world: Wo
         status, location, cached = await _get(client, f"/photos/{photo.id}/one")
         assert status == expected
         if status == 302:
-            assert cached == CONFIRMED_CACHE
-            assert location.endswith(CONFIRMED_CACHE)
+            assert cached == PRIVATE_CACHE
+            assert location.endswith(PRIVATE_CACHE)
 
 
-async def test_scripts_get_an_address_of_their_own(
-    client: TestClient[Any, Any], world: World
-) -> None:
-    """The browser has stored the picture of the other one without CORS headers."""
+async def test_cors_requests_get_their_own_url(client: TestClient[Any, Any], world: World) -> None:
+    """The browser has stored the picture at the other URL without CORS headers."""
     photo = await _done(world)
     for headers, cors in (
         ({"Sec-Fetch-Mode": "no-cors"}, False),
@@ -86,6 +82,6 @@ async def test_scripts_get_an_address_of_their_own(
         ({"Origin": "http://localhost:5000"}, True),
     ):
         path = f"/photos/{photo.id}/one"
-        async with client.get(path, headers=headers, allow_redirects=False) as answer:
-            assert f"{cors=}" in answer.headers["Location"]
-            assert answer.headers["Vary"] == "Sec-Fetch-Mode, Origin"
+        async with client.get(path, headers=headers, allow_redirects=False) as response:
+            assert f"{cors=}" in response.headers["Location"]
+            assert response.headers["Vary"] == "Sec-Fetch-Mode, Origin"

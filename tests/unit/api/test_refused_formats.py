@@ -17,15 +17,15 @@ from support.pipeline import World
 async def test_a_format_that_is_switched_off_is_refused(world: World) -> None:
     app = api_over(world)
     app[SERVICES] = replace(app[SERVICES], refused_formats=parse_formats([".JPG", "HEIF"]))
-    answers = {}
+    results = {}
     async with TestClient(TestServer(app)) as client:
         for name, data in (("a.png", PHOTO), ("b.jpg", save(Image.new("L", (9, 9)), "PNG"))):
             form = FormData()
             form.add_field("file", data, filename=name)
             async with client.post("/upload/", data=form) as response:
-                answers[name] = response.status, (await response.json()).get("detail")
+                results[name] = response.status, (await response.json()).get("detail")
     supported = "PNG, WebP, GIF, TIFF, BMP, AVIF, JPEG 2000"
-    assert answers == {  # the bytes decide, not the name
+    assert results == {  # the bytes decide, not the name
         "a.png": (415, f"This service does not accept JPEG files. Supported formats: {supported}."),
         "b.jpg": (202, None),
     }
@@ -44,6 +44,6 @@ def test_formats_as_people_type_them(words: list[str], names: set[str]) -> None:
     assert parse_formats(words) == names
 
 
-def test_an_unknown_format_is_answered_with_the_known_ones() -> None:
+def test_unknown_format_error_lists_the_known_ones() -> None:
     with pytest.raises(ValueError, match=r"must be one of: jpeg, png, .*; did you mean webp\?"):
         parse_formats(["heic", "webpp"])

@@ -34,8 +34,8 @@ async def test_a_variable_matches_no_word_of_another_path(endpoints: tuple[Endpo
             ("POST", "/photos/near-by/", 200, "found"),
             ("GET", "/photos/near-by", 405, "405: Method Not Allowed"),
         ):
-            async with client.request(method, path) as answer:
-                assert (answer.status, await answer.text()) == (status, text), path
+            async with client.request(method, path) as response:
+                assert (response.status, await response.text()) == (status, text), path
 
 
 def test_the_handler_names_and_summarizes_its_endpoint() -> None:

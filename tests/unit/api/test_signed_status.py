@@ -1,4 +1,4 @@
-"""The status document of a photo whose addresses are signed."""
+"""The status document of a photo whose URLs are signed."""
 
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
@@ -12,7 +12,7 @@ from support.pipeline import World, make_photo
 NOON = 1_790_000_000 // 86_400 * 86_400 + 43_200
 
 
-async def test_it_is_sent_again_when_its_addresses_change(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_etag_changes_when_urls_are_signed_again(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [NOON]
     monkeypatch.setattr("photo_pipeline.urls.signed_urls.time.time", lambda: now[0])
     world = World()
@@ -24,8 +24,8 @@ async def test_it_is_sent_again_when_its_addresses_change(monkeypatch: pytest.Mo
 
         async def status(known: str = "") -> tuple[int, str]:
             headers = {"If-None-Match": known} if known else {}
-            async with client.get(f"/status/{photo.id}", headers=headers) as answer:
-                return answer.status, answer.headers["ETag"]
+            async with client.get(f"/status/{photo.id}", headers=headers) as response:
+                return response.status, response.headers["ETag"]
 
         _, tag = await status()
         assert tag == f'"1-{NOON + 86_400}"'

@@ -32,12 +32,12 @@ from support.waiting import until
 
 
 class FailingPhotos(FakePhotos):
-    """A store that fails while ``away`` is set."""
+    """A store that fails while ``unavailable`` is set."""
 
-    away = False
+    unavailable = False
 
     async def get(self, photo_id: str) -> Photo:
-        if self.away:
+        if self.unavailable:
             raise StoreUnavailableError("away")
         return await super().get(photo_id)
 
@@ -65,7 +65,7 @@ async def client(photos: FailingPhotos) -> AsyncIterator[Client]:
 
 
 def _app(client: Client) -> web.Application:
-    app = client.server.app  # type: ignore[attr-defined]
+    app = client.server.app
     assert isinstance(app, web.Application)
     return app
 
@@ -80,13 +80,13 @@ async def test_events_start_with_a_snapshot_and_end_with_the_outcome(
     client: Client, photos: FailingPhotos
 ) -> None:
     photo = await PhotoLifecycle.begin(photos)
-    async with client.get(f"/events/{photo.id}") as answer:
-        assert answer.status == 200
-        assert answer.headers["Content-Type"] == "text/event-stream"
-        assert answer.headers["Cache-Control"] == "no-cache"
+    async with client.get(f"/events/{photo.id}") as response:
+        assert response.status == 200
+        assert response.headers["Content-Type"] == "text/event-stream"
+        assert response.headers["Cache-Control"] == "no-cache"
         for hint in await photo.turns():
             _app(client)[SERVICES].hint_router.on_body(hint.encode())
-        text = await asyncio.wait_for(answer.text(), 10)
+        text = await asyncio.wait_for(response.text(), 10)
     assert text.startswith("retry: 1000\nid: 1\n")
     snapshot, *events = _events(text)
     assert snapshot[1]["type"] == "snapshot"
@@ -108,21 +108,21 @@ async def test_events_resume_after_the_last_revision(
 ) -> None:
     photo = await PhotoLifecycle.begin(photos)
     await photo.turns()
-    async with client.get(f"/events/{photo.id}{query}", headers=headers) as answer:
-        events = _events(await answer.text())
+    async with client.get(f"/events/{photo.id}{query}", headers=headers) as response:
+        events = _events(await response.text())
     assert [n for n, _ in events] == list(range(first, REVISIONS + 1))
 
 
 @pytest.mark.parametrize("by", ["header", "query"])
-async def test_events_answer_204_after_the_last_revision(
+async def test_events_return_204_after_the_last_revision(
     client: Client, photos: FailingPhotos, by: str
 ) -> None:
     photo = await PhotoLifecycle.begin(photos)
     await photo.turns()
     headers = {"Last-Event-ID": str(REVISIONS)} if by == "header" else {}
     query = f"?since={REVISIONS}" if by == "query" else ""
-    async with client.get(f"/events/{photo.id}{query}", headers=headers) as answer:
-        assert answer.status == 204
+    async with client.get(f"/events/{photo.id}{query}", headers=headers) as response:
+        assert response.status == 204
 
 
 async def test_events_send_pings(
@@ -131,20 +131,20 @@ async def test_events_send_pings(
     assert one_photo.HEARTBEAT_S == 20
     monkeypatch.setattr(server_sent_events, "HEARTBEAT_S", 0.01)
     photo = await PhotoLifecycle.begin(photos)
-    async with client.get(f"/events/{photo.id}?since=1") as answer:
+    async with client.get(f"/events/{photo.id}?since=1") as response:
         # An empty line ends an event, also for clients that know no comments.
-        assert await answer.content.readexactly(26) == b"retry: 1000\n: ping\n: ping\n"
+        assert await response.content.readexactly(26) == b"retry: 1000\n: ping\n: ping\n"
 
 
 async def test_events_end_when_the_replica_stops(
     client: Client, photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(one_photo, "READ_AGAIN_S", 0.01)
+    monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
     photo = await PhotoLifecycle.begin(photos)
-    async with client.get(f"/events/{photo.id}?since=0") as answer:
-        await answer.content.readuntil(b"id: 1\n")
+    async with client.get(f"/events/{photo.id}?since=0") as response:
+        await response.content.readuntil(b"id: 1\n")
         _app(client)[SERVICES].stopping.set()
-        await asyncio.wait_for(answer.read(), 10)  # no error: the body ends regularly
+        await asyncio.wait_for(response.read(), 10)  # no error: the body ends regularly
 
 
 async def test_events_are_empty_for_a_client_that_resumes_while_the_store_fails(
@@ -152,20 +152,20 @@ async def test_events_are_empty_for_a_client_that_resumes_while_the_store_fails(
 ) -> None:
     """A browser stops reconnecting after any status but 200."""
     photo = await PhotoLifecycle.begin(photos)
-    photos.away = True
-    async with client.get(f"/events/{photo.id}", headers={"Last-Event-ID": "1"}) as answer:
-        assert answer.status == 200
-        assert await answer.text() == "retry: 1000\n"
+    photos.unavailable = True
+    async with client.get(f"/events/{photo.id}", headers={"Last-Event-ID": "1"}) as response:
+        assert response.status == 200
+        assert await response.text() == "retry: 1000\n"
 
 
 async def test_events_unsubscribe_after_a_disconnect(
     client: Client, photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(one_photo, "READ_AGAIN_S", 0.01)
+    monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
     photo = await PhotoLifecycle.begin(photos)
-    answer = await client.get(f"/events/{photo.id}")
-    await answer.content.readline()
-    answer.close()
+    response = await client.get(f"/events/{photo.id}")
+    await response.content.readline()
+    response.close()
 
     async def is_unsubscribed() -> bool:
         return not _app(client)[SERVICES].hint_router._followers
@@ -189,11 +189,11 @@ async def test_websocket_closes_with_1001_while_the_replica_stops(
 async def test_websocket_closes_with_1013_when_the_store_fails(
     client: Client, photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(one_photo, "READ_AGAIN_S", 0.01)
+    monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
     photo = await PhotoLifecycle.begin(photos)
     async with client.ws_connect(f"/ws/{photo.id}") as socket_:
         await socket_.receive_json()
-        photos.away = True
+        photos.unavailable = True
         message = await socket_.receive(timeout=10)
     assert (message.type, message.data) == (aiohttp.WSMsgType.CLOSE, 1013)
     assert message.extra == "store_unavailable"
@@ -210,8 +210,8 @@ async def test_websocket_of_all_photos_starts_or_resumes(
     at = (utc_now() - timedelta(seconds=1)).isoformat().replace("+00:00", "Z")
     async with client.ws_connect(f"/ws?since={at}") as socket_:
         assert [(await socket_.receive_json())["revision"] for _ in range(2)] == [1, 2]
-    async with client.get("/ws?since=yesterday") as answer:
-        assert answer.status == 500  # InvalidRequestError: the middleware is not here
+    async with client.get("/ws?since=yesterday") as response:
+        assert response.status == 500  # InvalidRequestError: the middleware is not here
 
 
 @pytest.mark.parametrize(
@@ -260,7 +260,7 @@ def _long_hint(photo_id: str, revision: int) -> StatusEvent:
     )
 
 
-async def test_websocket_drops_a_client_that_answers_no_ping(
+async def test_websocket_drops_a_client_without_pong(
     client: Client, photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Even though more data waits for it than it will ever read."""

@@ -33,7 +33,7 @@ class Service:
         self._key = key
 
     async def upload(self, injector: FaultInjector) -> Accepted | None:
-        """Upload to a new process; return its answer, or None if it died first."""
+        """Upload to a new process; return its response, or None if it died first."""
         self.world.use(injector)
         self.keys._injector = injector
         app = api_over(self.world, self.keys)
@@ -101,32 +101,32 @@ async def test_repeats_make_one_photo_wherever_the_process_died(after: bool) -> 
     for n in range(1, effects + 1):
         for m in range(effects + 1):  # 0: the first repeat survives
             service = Service(key="k")
-            answers = [
+            results = [
                 await service.upload(Death(n, after=after)),
                 await service.upload(Death(m, after=after)),
                 await service.upload(FaultInjector()),
             ]
             await service.recover()
-            assert answers[-1] is not None
-            assert {answer.id for answer in answers if answer} == {answers[-1].id}, (n, m)
-            assert len({a.model_dump_json() for a in answers if a}) == 1, (n, m)
-            await service.check_one_photo(answers[-1].id, (n, m))
+            assert results[-1] is not None
+            assert {accepted.id for accepted in results if accepted} == {results[-1].id}, (n, m)
+            assert len({a.model_dump_json() for a in results if a}) == 1, (n, m)
+            await service.check_one_photo(results[-1].id, (n, m))
 
 
 @AFTER
-async def test_without_a_key_nothing_accepted_is_lost_and_every_byte_can_be_found(
+async def test_crash_without_a_key_loses_no_accepted_photo_or_file(
     after: bool,
 ) -> None:
     for n in range(1, await _effects(None) + 1):
         service = Service(key=None)
-        answer = await service.upload(Death(n, after=after))
+        accepted = await service.upload(Death(n, after=after))
         await service.recover()
         documents = list(service.world.photos._documents)
         if documents:
             await service.check_one_photo(documents[0], n)
-            assert answer is None or answer.id == documents[0], n
+            assert accepted is None or accepted.id == documents[0], n
         else:
-            assert answer is None, n
+            assert accepted is None, n
             # At most an original is left, in a folder named after its photo. The reconcile role
             # deletes it, because that photo has no status document.
             found = [path.split("/") for path in service.world.blobs.data]
@@ -135,15 +135,15 @@ async def test_without_a_key_nothing_accepted_is_lost_and_every_byte_can_be_foun
 
 
 @pytest.mark.parametrize("key", [None, "k"])
-async def test_a_database_that_goes_away_in_between_leaves_one_photo_or_none(
+async def test_database_outage_leaves_one_photo_or_none(
     key: str | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     service = Service(key=key)
     insert = service.world.photos.insert
 
     async def unknown(photo: object) -> bool:
-        await insert(photo)  # type: ignore[arg-type]  # passed on unchanged
-        raise StoreUnavailableError("did not answer in time")
+        await insert(photo)
+        raise StoreUnavailableError("timed out")
 
     monkeypatch.setattr(service.world.photos, "insert", unknown)
     with pytest.raises(StoreUnavailableError):
@@ -152,7 +152,7 @@ async def test_a_database_that_goes_away_in_between_leaves_one_photo_or_none(
     if key is None:  # the client cannot ask for it, so nothing may remain
         assert service.world.photos._documents == {}
         assert service.world.blobs.data == {}
-    answer = await service.upload(FaultInjector())
-    assert answer is not None
+    accepted = await service.upload(FaultInjector())
+    assert accepted is not None
     await service.recover()
-    await service.check_one_photo(answer.id, key)
+    await service.check_one_photo(accepted.id, key)

@@ -51,8 +51,8 @@ def _form(parts: Iterable[Part]) -> FormData:
 )
 async def test_fields_that_others_add_are_ignored(client: Client, parts: list[Part]) -> None:
     async with client.post("/upload/", data=_form(parts)) as response:
-        answer = await response.json()
-    assert (response.status, answer.get("filename")) == (202, "harbour.jpg"), answer
+        body = await response.json()
+    assert (response.status, body.get("filename")) == (202, "harbour.jpg"), body
 
 
 @pytest.mark.parametrize(
@@ -77,9 +77,7 @@ async def test_a_mistake_is_named(client: Client, parts: list[Part], detail: str
     assert problem["detail"].startswith(detail)
 
 
-async def test_texts_of_an_upload_come_before_those_of_its_file(
-    world: World, client: Client
-) -> None:
+async def test_form_texts_override_embedded_metadata(world: World, client: Client) -> None:
     texts = [("caption", "Two\r\nships"), ("keywords", "harbour, ships,"), ("creator", "Ann Lee")]
     async with client.post("/upload/", data=_form([FILE, ("headline", " "), *texts])) as response:
         photo = await world.photos.get((await response.json())["id"])
@@ -135,9 +133,9 @@ async def test_a_preset_as_people_type_it(client: Client, preset: str) -> None:
 )
 async def test_the_folder_of_a_file(client: Client, parts: list[Part], folder: str | None) -> None:
     async with client.post("/upload/", data=_form(parts)) as response:
-        answer = await response.json()
-    assert answer["filename"] == "harbour.jpg"
-    async with client.get(f"/status/{answer['id']}") as response:
+        body = await response.json()
+    assert body["filename"] == "harbour.jpg"
+    async with client.get(f"/status/{body['id']}") as response:
         assert (await response.json())["folder"] == folder
     async with client.get("/photos") as response:
         shown = (await response.json())["items"][0]
@@ -148,7 +146,7 @@ async def test_the_folder_of_a_file(client: Client, parts: list[Part], folder: s
     )
 
 
-async def test_the_trace_of_a_request_goes_on(world: World, client: Client) -> None:
+async def test_trace_of_the_request_is_continued(world: World, client: Client) -> None:
     parent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
     headers = [("traceparent", parent), ("tracestate", "rojo=1"), ("tracestate", "congo=2")]
     async with client.post("/upload/", data=_form([FILE]), headers=headers) as response:
@@ -161,7 +159,7 @@ async def test_the_trace_of_a_request_goes_on(world: World, client: Client) -> N
     ("value", "waits"),
     [("true", True), ("on", True), (" True\n", True), ("false", False), ("", False)],
 )
-async def test_an_upload_that_may_wait_says_so(
+async def test_background_upload_shows_what_it_waits_for(
     client: Client, world: World, value: str, waits: bool
 ) -> None:
     async with client.post("/upload/", data=_form([FILE, ("background", value)])) as response:

@@ -1,4 +1,4 @@
-"""What somebody learns of a photo who has uploaded it at an address, without a key."""
+"""What the token of an upload URL reveals about its photo."""
 
 import json
 from datetime import timedelta
@@ -20,6 +20,7 @@ from photo_pipeline.domain.photo import (
     utc_now,
 )
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.interfaces import UploadUrl
 from support.api import api_over
 from support.fakes.stores import FakeSessions
@@ -46,15 +47,16 @@ def _rejected_photo() -> Photo:
     failed = TimelineEntry(
         at=now, type=EventType.STAGE_FAILED, stage="detect", worker="worker-7", error=error
     )
+    ended = TimelineEntry(at=now, type=EventType.PHOTO_FAILED, stage="detect", error=error)
     judged = TimelineEntry(
         at=now, type=EventType.PHOTO_REJECTED, by="ada@example.org", reason="too much skin"
     )
     return make_photo(
         ("detect",),
         status=PhotoStatus.FAILED,
-        revision=3,
+        revision=4,
         stages={"detect": slot},
-        timeline=(queued, failed, judged),
+        timeline=(queued, failed, ended, judged),
         error=PhotoError(code=error.code, message=error.message, stage="detect"),
         moderation=Moderation(
             gate=Gate.HOLD,
@@ -68,7 +70,7 @@ def _rejected_photo() -> Photo:
     )
 
 
-async def test_status_and_verdict_but_not_who_and_why(world: World) -> None:
+async def test_token_shows_the_verdict_but_no_internal_details(world: World) -> None:
     photo, (token, digest) = _rejected_photo(), make_token()
     await world.photos.insert(photo)
     keys = parse_keys(key_line("reader", [Scope.READ], KEY))
@@ -87,9 +89,9 @@ async def test_status_and_verdict_but_not_who_and_why(world: World) -> None:
     async with TestClient(TestServer(app)) as client:
 
         async def read(path: str, **headers: str) -> str:
-            async with client.get(f"{path}?token={token}", headers=headers) as answer:
-                assert answer.status == 200
-                return await answer.text()
+            async with client.get(f"{path}?token={token}", headers=headers) as response:
+                assert response.status == 200
+                return await response.text()
 
         async def frames(**headers: str) -> str:
             path = f"/ws/{photo.id}?token={token}"
@@ -99,22 +101,22 @@ async def test_status_and_verdict_but_not_who_and_why(world: World) -> None:
             ):
                 return "".join([str(m.data) for each in (snapshot, changes) async for m in each])
 
-        paths = [f"/{place}/{photo.id}" for place in ("status", "photos", "events")]
+        paths = [f"/{route}/{photo.id}" for route in ("status", "photos", "events")]
         operator = {"Authorization": f"Bearer {KEY}"}
         full = [*[await read(path, **operator) for path in paths], await frames(**operator)]
         assert all(secret in text for text in full for secret in SECRETS)
         seen = [*[await read(path) for path in paths], await frames()]
         assert [secret for text in seen for secret in SECRETS if secret in text] == []
         shown = StatusDocument.model_validate_json(seen[0])
-        async with client.head(f"/status/{photo.id}?token={token}") as answer:
-            tag = answer.headers["ETag"]
+        async with client.head(f"/status/{photo.id}?token={token}") as response:
+            tag = response.headers["ETag"]
         async with client.get(
             f"/status/{photo.id}?token={token}", headers={"If-None-Match": tag, **operator}
-        ) as answer:
-            assert answer.status == 200  # with a key it is another document
+        ) as response:
+            assert response.status == 200  # with a key it is another document
     assert shown.status is PhotoStatus.FAILED
     assert shown.error == PhotoError(
-        code="store_unavailable", message="The database is unavailable.", stage="detect"
+        code="store_unavailable", message=StoreUnavailableError.meaning(), stage="detect"
     )
     assert shown.moderation is not None
     assert shown.moderation.verdict is Verdict.REJECTED

@@ -21,7 +21,7 @@ from photo_pipeline.settings import read_settings
         ("::, 0.0.0.0", ["::1", "127.0.0.1"], "http://localhost:80"),
     ],
 )
-async def test_a_server_answers_at_each_address(typed: str, reachable: list[str], url: str) -> None:
+async def test_server_listens_on_each_address(typed: str, reachable: list[str], url: str) -> None:
     host = read_settings({"PHOTO_HTTP_HOST": typed}).http.http_host
     assert local_url(host, 80) == url
     assert is_loopback(host) is ("::" not in typed.split(", ", maxsplit=1)[0].split())
@@ -40,8 +40,8 @@ async def test_a_server_answers_at_each_address(typed: str, reachable: list[str]
         async with ClientSession() as http:
             for address in reachable:
                 name = f"[{address}]" if ":" in address else address
-                async with http.get(f"http://{name}:{port}/") as answer:
-                    caller = await answer.text()
+                async with http.get(f"http://{name}:{port}/") as response:
+                    caller = await response.text()
                 # Not as ::ffff:127.0.0.1, which no list of proxies or networks contains.
                 assert (":" in caller) is (":" in address)
     finally:

@@ -38,7 +38,7 @@ SETTINGS = read_settings(
         ("[::1", False, False),
     ],
 )
-def test_only_names_that_no_page_can_take_are_the_apis_own(
+def test_only_names_safe_from_rebinding_are_accepted(
     host: str, own: bool, own_in_local_network: bool
 ) -> None:
     assert own_host_names(SETTINGS.http, local=False).include(host) is own

@@ -49,22 +49,22 @@ async def client(world: World) -> AsyncIterator[Client]:
 
 
 @pytest.mark.parametrize(("method", "path", "operation"), [*_calls()])
-async def test_every_route_answers_preflights_of_allowed_origins_only(
+async def test_preflights_succeed_for_allowed_origins_only(
     client: Client, method: str, path: str, operation: Mapping[str, Any]
 ) -> None:
     headers = {
         "Access-Control-Request-Method": method,
         "Access-Control-Request-Headers": "authorization,idempotency-key",
     }
-    async with client.options(path, headers={"Origin": GALLERY, **headers}) as answer:
-        assert answer.status == 204
-        assert answer.headers["Access-Control-Allow-Origin"] == GALLERY
-        assert method in answer.headers["Access-Control-Allow-Methods"].split(", ")
-        assert answer.headers["Access-Control-Allow-Headers"] == "authorization,idempotency-key"
-    async with client.options(path, headers={"Origin": OTHER, **headers}) as answer:
-        assert answer.status == 403
-        assert "Access-Control-Allow-Origin" not in answer.headers
-        assert "PHOTO_ALLOWED_ORIGINS" in (await answer.json())["detail"]
+    async with client.options(path, headers={"Origin": GALLERY, **headers}) as response:
+        assert response.status == 204
+        assert response.headers["Access-Control-Allow-Origin"] == GALLERY
+        assert method in response.headers["Access-Control-Allow-Methods"].split(", ")
+        assert response.headers["Access-Control-Allow-Headers"] == "authorization,idempotency-key"
+    async with client.options(path, headers={"Origin": OTHER, **headers}) as response:
+        assert response.status == 403
+        assert "Access-Control-Allow-Origin" not in response.headers
+        assert "PHOTO_ALLOWED_ORIGINS" in (await response.json())["detail"]
 
 
 @pytest.mark.parametrize(("method", "path", "operation"), [*_calls()])
@@ -81,9 +81,9 @@ async def test_a_foreign_page_changes_nothing_and_opens_no_websocket(
     for origin in (GALLERY, OTHER, "null"):
         async with client.request(
             method, path, headers={"Origin": origin, **headers}, data="{}"
-        ) as answer:
-            refused[origin] = '"foreign_origin"' in await answer.text()
-            assert answer.status == 403 or not refused[origin]
+        ) as response:
+            refused[origin] = '"foreign_origin"' in await response.text()
+            assert response.status == 403 or not refused[origin]
     assert refused == {GALLERY: False, OTHER: True, "null": True}
     assert "foreign_origin" in json.dumps(operation["responses"]["403"])
 
@@ -92,12 +92,12 @@ async def test_a_foreign_form_uploads_nothing(client: Client, world: World) -> N
     for origin, status in ((OTHER, 403), (GALLERY, 202)):
         form = FormData()
         form.add_field("file", PHOTO, filename="cat.jpg")
-        async with client.post("/upload/", data=form, headers={"Origin": origin}) as answer:
-            assert answer.status == status
+        async with client.post("/upload/", data=form, headers={"Origin": origin}) as response:
+            assert response.status == status
         assert len(world.blobs.data) == len(await world.photos._all()) == (status == 202)
 
 
-async def test_an_allowed_page_reads_answers_errors_and_streams(
+async def test_allowed_origin_reads_responses_errors_and_streams(
     client: Client, photo: Photo
 ) -> None:
     for path, status in (
@@ -107,17 +107,17 @@ async def test_an_allowed_page_reads_answers_errors_and_streams(
         (f"/events/{photo.id}", 200),
         ("/openapi.json", 200),
     ):
-        async with client.get(path, headers={"Origin": GALLERY}) as answer:
-            assert answer.status == status, path
-            assert answer.headers["Access-Control-Allow-Origin"] == GALLERY
-            assert answer.headers["Access-Control-Allow-Credentials"] == "true"
-            assert "Location" in answer.headers["Access-Control-Expose-Headers"]
+        async with client.get(path, headers={"Origin": GALLERY}) as response:
+            assert response.status == status, path
+            assert response.headers["Access-Control-Allow-Origin"] == GALLERY
+            assert response.headers["Access-Control-Allow-Credentials"] == "true"
+            assert "Location" in response.headers["Access-Control-Expose-Headers"]
         for headers in ({}, {"Origin": OTHER}):
-            async with client.get(path, headers=headers) as answer:
-                assert answer.status == status, path
-                assert "Access-Control-Allow-Origin" not in answer.headers
+            async with client.get(path, headers=headers) as response:
+                assert response.status == status, path
+                assert "Access-Control-Allow-Origin" not in response.headers
                 # Otherwise a cache would give the page this copy, which it may not read.
-                assert "Origin" in answer.headers["Vary"].split(", ")
+                assert "Origin" in response.headers["Vary"].split(", ")
 
 
 async def test_a_websocket_opens_for_allowed_pages_and_plain_clients(
@@ -135,13 +135,13 @@ async def test_every_page_may_read_renditions_but_not_originals(
     client: Client, photo: Photo
 ) -> None:
     for headers in ({}, {"Origin": OTHER}, {"Origin": GALLERY}):
-        async with client.get(f"/photos/{photo.id}/one", headers=headers) as answer:
-            assert answer.status == 200
-            assert answer.headers["Access-Control-Allow-Origin"] == "*"
-            assert "Access-Control-Allow-Credentials" not in answer.headers
-            assert "Vary" not in answer.headers  # one copy in a cache serves all pages
-    async with client.get(f"/photos/{photo.id}/original", headers={"Origin": OTHER}) as answer:
-        assert "Access-Control-Allow-Origin" not in answer.headers
+        async with client.get(f"/photos/{photo.id}/one", headers=headers) as response:
+            assert response.status == 200
+            assert response.headers["Access-Control-Allow-Origin"] == "*"
+            assert "Access-Control-Allow-Credentials" not in response.headers
+            assert "Vary" not in response.headers  # one copy in a cache serves all pages
+    async with client.get(f"/photos/{photo.id}/original", headers={"Origin": OTHER}) as response:
+        assert "Access-Control-Allow-Origin" not in response.headers
 
 
 @pytest.mark.parametrize(
@@ -151,7 +151,7 @@ async def test_every_page_may_read_renditions_but_not_originals(
         ({"Origin": "http://localhost:8000", "Host": "localhost:8000"}, True),
         ({"Origin": "http://LocalHost", "Host": "localhost:80"}, True),
         ({"Origin": "https://photos.example", "Host": "photos.example"}, True),  # TLS ends before
-        ({"Origin": "https://photos.example", "Host": "10.0.0.7:8000"}, True),  # the public address
+        ({"Origin": "https://photos.example", "Host": "10.0.0.7:8000"}, True),  # the public URL
         ({"Origin": "https://elsewhere.example", "Sec-Fetch-Site": "same-origin"}, True),
         ({"Origin": "http://localhost:3000", "Host": "localhost:8000"}, False),
         ({"Origin": "http://localhost:3000", "Sec-Fetch-Site": "same-site"}, False),
@@ -162,23 +162,23 @@ async def test_every_page_may_read_renditions_but_not_originals(
 async def test_pages_of_the_api_itself_need_no_permission(
     client: Client, headers: dict[str, str], own: bool
 ) -> None:
-    async with client.delete("/photos/nothing", headers=headers) as answer:
-        assert answer.status == (404 if own else 403)
+    async with client.delete("/photos/nothing", headers=headers) as response:
+        assert response.status == (404 if own else 403)
 
 
 async def test_without_the_setting_reading_is_as_before(world: World, photo: Photo) -> None:
     async with (
         TestClient(TestServer(api_over(world))) as client,
-        client.get(f"/status/{photo.id}", headers={"Origin": OTHER}) as answer,
+        client.get(f"/status/{photo.id}", headers={"Origin": OTHER}) as response,
     ):
-        assert answer.status == 200
-        assert not [name for name in answer.headers if name.startswith("Access-Control")]
-        assert "Vary" not in answer.headers
+        assert response.status == 200
+        assert not [name for name in response.headers if name.startswith("Access-Control")]
+        assert "Vary" not in response.headers
 
 
 def test_pages_can_use_every_documented_header_and_method() -> None:
-    answers = [each for *_, operation in _calls() for each in operation["responses"].values()]
-    documented = {name.lower() for answer in answers for name in answer.get("headers", ())}
+    responses = [each for *_, operation in _calls() for each in operation["responses"].values()]
+    documented = {name.lower() for response in responses for name in response.get("headers", ())}
     # A cookie is for the browser alone.
     assert documented - {"set-cookie"} <= {name.lower() for name in (*EXPOSED, *READABLE)}
     assert {method for method, *_ in _calls()} <= set(METHODS.split(", "))

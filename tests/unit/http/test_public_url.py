@@ -1,4 +1,4 @@
-"""Every address that the API gives away leads to it, below a path prefix and behind TLS."""
+"""Every URL that the API returns is valid, below a path prefix and behind TLS."""
 
 import json
 import re
@@ -42,35 +42,35 @@ async def photo(world: World) -> Photo:
 
 
 def incomplete(text: str) -> list[str]:
-    """Return addresses that lack the public one."""
+    """Return the URLs that do not start with the public URL."""
     return PATHS.findall(re.sub(r"(https|wss)://example\.org/photos-api/[^\"\s>]*", "", text))
 
 
-def test_incomplete_addresses_are_found() -> None:
+def test_incomplete_urls_are_found() -> None:
     text = '"/ws/1", "https://example.org/photos-api/status/1 320w, /photos/1/640?v=1 640w"'
     assert incomplete(text) == ["/ws/1", "/photos/1/640?v=1"]
 
 
 @pytest.mark.parametrize("prefix", ["", "/photos-api"], ids=["removed", "kept"])
-async def test_all_addresses_are_complete_whether_or_not_the_proxy_removes_the_prefix(
+async def test_urls_are_absolute_with_and_without_the_prefix(
     client: Client, photo: Photo, prefix: str
 ) -> None:
     for path in (
         *(f"/status/{photo.id}", f"/photos/{photo.id}", "/photos?limit=1", "/review?limit=1"),
         *(f"/photos/{photo.id}/duplicates", f"/events/{photo.id}", "/photos/nothing/one"),
     ):
-        async with client.get(prefix + path) as answer:
-            text = await answer.text()
-            assert answer.status == (404 if "nothing" in path else 200), text
+        async with client.get(prefix + path) as response:
+            text = await response.text()
+            assert response.status == (404 if "nothing" in path else 200), text
             assert "photos-api/" in text
             assert incomplete(text.replace('"instance":"/photos-api/', "")) == []
-            assert incomplete(answer.headers.get("Link", "")) == []
+            assert incomplete(response.headers.get("Link", "")) == []
     form = FormData()
     form.add_field("file", PHOTO, filename="cat.jpg")
-    async with client.post(f"{prefix}/upload/", data=form) as answer:
-        assert answer.status == 202
-        links = (await answer.json())["links"]
-        assert answer.headers["Location"] == links["self"]
+    async with client.post(f"{prefix}/upload/", data=form) as response:
+        assert response.status == 202
+        links = (await response.json())["links"]
+        assert response.headers["Location"] == links["self"]
         assert links["stream"].startswith("wss://example.org/photos-api/ws/")
     for path in ("/ws", f"/ws/{photo.id}"):
         async with client.ws_connect(prefix + path) as stream:
@@ -79,20 +79,20 @@ async def test_all_addresses_are_complete_whether_or_not_the_proxy_removes_the_p
             assert incomplete(text) == []
 
 
-async def test_the_root_leads_programs_to_the_documentation(client: Client) -> None:
+async def test_root_redirects_programs_to_the_docs(client: Client) -> None:
     for path in ("/", "/photos-api", "/photos-api/"):
-        async with client.get(path, allow_redirects=False) as answer:
-            assert (answer.status, answer.headers["Location"]) == (302, "/photos-api/docs")
+        async with client.get(path, allow_redirects=False) as response:
+            assert (response.status, response.headers["Location"]) == (302, "/photos-api/docs")
 
 
-async def test_the_page_has_a_slash_at_its_end(client: Client) -> None:
-    """Because the addresses in it are relative."""
+async def test_web_ui_redirects_to_a_trailing_slash(client: Client) -> None:
+    """Because the URLs in it are relative."""
     browser = {"Accept": "text/html"}
-    async with client.get("/photos-api", headers=browser, allow_redirects=False) as answer:
-        assert (answer.status, answer.headers["Location"]) == (302, "/photos-api/")
+    async with client.get("/photos-api", headers=browser, allow_redirects=False) as response:
+        assert (response.status, response.headers["Location"]) == (302, "/photos-api/")
     for path in ("/", "/photos-api/"):
-        async with client.get(path, headers=browser, allow_redirects=False) as answer:
-            assert answer.status == 200
+        async with client.get(path, headers=browser, allow_redirects=False) as response:
+            assert response.status == 200
 
 
 @pytest.mark.parametrize("path", ["/docs", "/docs/"])
@@ -101,31 +101,31 @@ async def test_the_documentation_page_finds_its_files_below_any_prefix(
 ) -> None:
     """Even without the setting."""
     async with TestClient(TestServer(api_over(world))) as client:
-        async with client.get(path) as answer:
-            page = await answer.text()
+        async with client.get(path) as response:
+            page = await response.text()
         files = re.findall(r'(?:href|src)="(.*?)"', page)
         assert len(files) == 5
         for file in files:
             url = urljoin(f"https://example.org/any{path}", file)
             assert url.startswith("https://example.org/any/")
-            async with client.get(url.removeprefix("https://example.org/any")) as answer:
-                assert answer.status == 200
-                immutable = "immutable" in answer.headers["Cache-Control"]
+            async with client.get(url.removeprefix("https://example.org/any")) as response:
+                assert response.status == 200
+                immutable = "immutable" in response.headers["Cache-Control"]
                 assert immutable is ("?v=" in file)
 
 
-async def test_the_contracts_name_the_public_address(client: Client) -> None:
-    async with client.get("/openapi.json") as answer:
-        document = await answer.json()
+async def test_contracts_name_the_public_url(client: Client) -> None:
+    async with client.get("/openapi.json") as response:
+        document = await response.json()
     assert [server["url"] for server in document["servers"]] == [PUBLIC.text, "/photos-api"]
     assert "](https://example.org/photos-api/asyncapi.json)" in document["info"]["description"]
-    async with client.get("/asyncapi.json") as answer:
-        server = (await answer.json())["servers"]["api"]
-    address = server["protocol"], server["host"], server["pathname"]
-    assert address == ("wss", "example.org", "/photos-api")
+    async with client.get("/asyncapi.json") as response:
+        server = (await response.json())["servers"]["api"]
+    parts = server["protocol"], server["host"], server["pathname"]
+    assert parts == ("wss", "example.org", "/photos-api")
 
 
-async def test_events_have_complete_addresses(world: World, photo: Photo) -> None:
+async def test_events_have_absolute_urls(world: World, photo: Photo) -> None:
     world.publisher.public_url = PUBLIC
     await world.reprocess(photo.id)
     await world.run()
@@ -142,8 +142,8 @@ async def test_a_prefix_may_be_called_like_a_route(world: World, photo: Photo) -
     async with TestClient(TestServer(app)) as client:
 
         async def get(path: str) -> Any:
-            async with client.get(path) as answer:
-                return json.loads(await answer.text())
+            async with client.get(path) as response:
+                return json.loads(await response.text())
 
         listed = await get("/photos")
         assert [photo["id"] for photo in listed["items"]].count(photo.id) == 1
@@ -157,20 +157,20 @@ async def test_a_prefix_may_be_called_like_a_route(world: World, photo: Photo) -
 async def test_a_prefix_may_have_any_characters(world: World, photo: Photo) -> None:
     public_url = PublicUrl("https://example.org/fotos%20f%C3%BCr%20alle")
     async with TestClient(TestServer(api_over(world, public_url=public_url))) as client:
-        async with client.get(f"/fotos für alle/status/{photo.id}") as answer:
-            url = (await answer.json())["links"]["self"]
-        async with client.get(url.removeprefix("https://example.org")) as answer:
-            assert answer.status == 200
+        async with client.get(f"/fotos für alle/status/{photo.id}") as response:
+            url = (await response.json())["links"]["self"]
+        async with client.get(url.removeprefix("https://example.org")) as response:
+            assert response.status == 200
 
 
 async def test_errors_are_the_same_below_the_prefix(client: Client) -> None:
     for path, status in (("/status/x", 405), ("/nothing", 404), ("/photos-api" * 700, 404)):
-        answers = []
+        results = []
         for prefix in ("", "/photos-api"):
-            async with client.put(prefix + path) as answer:
-                problem = await answer.json()
-                answers.append((answer.status, problem, answer.headers.get("Allow")))
-        assert answers[0][0] == status
+            async with client.put(prefix + path) as response:
+                problem = await response.json()
+                results.append((response.status, problem, response.headers.get("Allow")))
+        assert results[0][0] == status
         if status == 405:
-            assert answers[0] == answers[1]
-            assert answers[0][1]["instance"] == "/photos-api/status/x"
+            assert results[0] == results[1]
+            assert results[0][1]["instance"] == "/photos-api/status/x"

@@ -1,1 +1,1 @@
-"""Who may do what: API keys, browser sessions, and people whom a proxy has identified."""
+"""Access control: API keys, browser sessions, and users that a proxy has authenticated."""

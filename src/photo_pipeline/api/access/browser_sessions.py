@@ -1,7 +1,7 @@
-"""Sessions of browsers, which cannot send a key with a WebSocket, an EventSource or a picture.
+"""Manage browser sessions: browsers cannot send a key with WebSockets, EventSource or images.
 
-The cookie holds a random token, not the key. The session ends with its key, because the scopes
-are those that the key has at the moment of each request.
+The cookie holds a random token, not the key. The session ends with its key, because each request
+looks up the key's current scopes.
 """
 
 from typing import Final
@@ -13,8 +13,8 @@ from photo_pipeline.storage.interfaces import SESSION_LIFETIME, Sessions
 
 COOKIE: Final = "photo_pipeline_session"
 SECURE_COOKIE: Final = f"__Host-{COOKIE}"
-"""With HTTPS. Browsers accept this name only from the host itself (RFC 6265bis, 4.1.3.2), so that
-no other site below the same domain can replace the session."""
+"""The name over HTTPS. Browsers accept it only from the host itself (RFC 6265bis, 4.1.3.2), so that
+no sibling subdomain can replace the session."""
 
 
 async def begin_session(
@@ -33,7 +33,7 @@ async def begin_session(
             await sessions.end(earlier)
     await sessions.begin(digest, key.digest.hex())
     secure = _is_encrypted(request)
-    # The other one is for API processes of release 0.1.0, which run beside this one in an upgrade.
+    # COOKIE is for API processes of release 0.1.0, which still run during a rolling upgrade.
     for name in (SECURE_COOKIE, COOKIE) if secure else (COOKIE,):
         response.set_cookie(
             name,
@@ -57,7 +57,7 @@ async def end_session(request: web.Request, response: web.Response, sessions: Se
 async def key_of_session(
     request: web.Request, sessions: Sessions, keyring: Keyring
 ) -> ApiKey | None:
-    """Return the key for which the session of *request* was begun, if both are still valid."""
+    """Return the key that began the session of *request*, if both are still valid."""
     for token in _tokens(request):
         if digest := await sessions.key_of(digest_of(token).hex()):
             return keyring.find(bytes.fromhex(digest))
@@ -71,9 +71,9 @@ def _tokens(request: web.Request) -> list[str]:
 
 
 def _is_encrypted(request: web.Request) -> bool:
-    """Return whether the browser uses HTTPS, also if a proxy decrypts it.
+    """Return whether the browser uses HTTPS, even if a proxy terminates TLS.
 
-    A wrong claim does no harm: it only changes the cookie of who makes it.
+    A forged header is harmless: it only changes the sender's own cookie.
     """
     forwarded = request.headers.get("X-Forwarded-Proto", "").lower() == "https"
     return request.secure or forwarded or request.headers.get(hdrs.ORIGIN, "").startswith("https:")

@@ -21,8 +21,7 @@ class Scope(StrEnum):
 class Caller:
     """Who sent a request, and what it may do.
 
-    ``name`` is that of a key, or of a *person* whom a proxy has identified. ``limits`` are those
-    of the key.
+    ``name`` names a key, or a *person* that a proxy has authenticated. Only keys have ``limits``.
     """
 
     name: str | None

@@ -30,8 +30,8 @@ from photo_pipeline.urls.signed_urls import SIGNATURE
 
 log = structlog.get_logger()
 
-RECHECK_S: Final = 30.0  # how long a stream goes on without its key
-PERSON_S: Final = 900.0  # how long a stream of a person goes on whom a proxy has identified
+RECHECK_INTERVAL_S: Final = 30.0  # how long a stream can outlive its key
+MAX_PROXY_STREAM_S: Final = 900.0  # for a user that a proxy has authenticated
 KEY_HEADER: Final = "X-API-Key"
 _BEARER: Final = "bearer"
 
@@ -40,7 +40,7 @@ _BEARER: Final = "bearer"
 class AccessControl:
     """Who may call the API; without keys and proxies, *keyless* decides.
 
-    ``notice`` returns what operators should know about the defaults that hold.
+    ``notice`` returns what operators should know about the active defaults.
     """
 
     sessions: Sessions
@@ -66,7 +66,7 @@ def caller_of(request: web.Request) -> Caller:
 
 
 def follows_by_token(request: web.Request) -> bool:
-    """Return whether only the token of an upload address allows *request*."""
+    """Return whether only the token of an upload URL allows *request*."""
     return _BY_TOKEN in request
 
 
@@ -92,7 +92,7 @@ async def identify(request: web.Request) -> Caller:
 
 
 async def has_key_to_read(request: web.Request) -> bool:
-    """Return whether a key, session or proxy lets the caller read, of whom nothing is needed."""
+    """Return whether a key, session or proxy grants the scope ``read``, on a public endpoint."""
     try:
         caller = await identify(request)
     except AccessError:
@@ -101,16 +101,16 @@ async def has_key_to_read(request: web.Request) -> bool:
 
 
 async def wait_until_refused(request: web.Request) -> bool:
-    """Wait until the caller must not go on with a stream; return whether a new one may follow.
+    """Wait until the caller loses access to a stream; return whether it may reconnect.
 
-    That is not so if the key or session has ended. Whether a person is still signed in only the
-    proxy knows, which sees the next request.
+    It may not if its key or session has ended. Only the proxy knows whether a user is still signed
+    in, and it checks that on the next request.
     """
     needed = rule_of(request).scopes
     loop = asyncio.get_running_loop()
-    ends_at = loop.time() + PERSON_S
+    ends_at = loop.time() + MAX_PROXY_STREAM_S
     while True:
-        await asyncio.sleep(RECHECK_S)
+        await asyncio.sleep(RECHECK_INTERVAL_S)
         try:
             caller = await identify(request)
             if not (caller.scopes & needed or await may_follow(request)):
@@ -120,7 +120,7 @@ async def wait_until_refused(request: web.Request) -> bool:
         except NotAuthenticatedError:
             return False
         except StoreUnavailableError:
-            log.debug("access.unchecked")  # the next time decides
+            log.debug("access.unchecked")  # the next check decides
 
 
 @web.middleware
@@ -159,7 +159,7 @@ def _refusal(caller: Caller, needed: frozenset[Scope]) -> AccessError:
 
 
 def sent_key(headers: Mapping[str, str]) -> str:
-    """Return the key in the headers; other kinds of credentials are meant for a proxy."""
+    """Return the key in the headers; other auth schemes are meant for a proxy."""
     if key := headers.get(KEY_HEADER, "").strip():
         return key
     scheme, _, credentials = headers.get(hdrs.AUTHORIZATION, "").strip().partition(" ")

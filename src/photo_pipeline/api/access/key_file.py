@@ -1,4 +1,4 @@
-"""Follow the changes of the file with the keys."""
+"""Reload the API key file when it changes."""
 
 import asyncio
 import signal
@@ -49,16 +49,16 @@ def read_keys(path: Path) -> tuple[ApiKey, ...]:
 async def _follow(path: Path, keyring: Keyring, hangup: asyncio.Event) -> Never:
     reported = ""
     while True:
-        asked = await wait_for_stop(hangup, CHECK_INTERVAL_S)
+        signalled = await wait_for_stop(hangup, CHECK_INTERVAL_S)
         hangup.clear()
         try:
             keys = await asyncio.to_thread(read_keys, path)
         except ValueError as error:
-            if asked or reported != str(error):
+            if signalled or reported != str(error):
                 log.error("keys.invalid", error=str(error), kept=len(keyring.keys))
             reported = str(error)
             continue
         reported = ""
-        if asked or keys != keyring.keys:
+        if signalled or keys != keyring.keys:
             keyring.keys = keys
             log.info("keys.loaded", names=",".join(sorted({key.name for key in keys})))

@@ -1,4 +1,4 @@
-"""What the line of an API key limits, such as ``preset=community max_per_day=1000``."""
+"""Parse the limits of an API key, such as ``preset=community max_per_day=1000``."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields

@@ -1,4 +1,4 @@
-"""Whom an API without keys answers."""
+"""Decide which requests an API without keys accepts."""
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -40,31 +40,31 @@ class KeylessAccess:
 
     @property
     def exposed(self) -> bool:
-        """Whether other machines reach the API although nobody has allowed it."""
+        """Whether other machines can reach the API although the operator has not allowed it."""
         return not (self.allowed or is_loopback(self.host))
 
     def check(self, request: web.Request) -> None:
         """Raise ForeignHostError unless a caller without a key may use the API.
 
-        Raises StoreUnavailableError for a request that only some defaults allow, until MongoDB has
-        said which ones hold.
+        Raises StoreUnavailableError for a request that only some defaults allow, until the active
+        ones have been read from MongoDB.
         """
         host = request.headers.get(hdrs.HOST, "")
         if self.defaults.strict is False or (self.names.include(host) and not self.exposed):
             return
         if self.defaults.strict is None:
-            raise StoreUnavailableError("MongoDB has not said yet which defaults hold")
-        # In the log too, because a browser does not show why a WebSocket was refused.
+            raise StoreUnavailableError("the active defaults have not been read from MongoDB yet")
+        # Log it too, because a browser does not show why a WebSocket was refused.
         log.info("http.foreign_host", host=host, path=request.path)
         raise ForeignHostError(
             f"the API has no keys, and {host} is not one of its names: call it by localhost or an "
-            "IP address, set PHOTO_PUBLIC_URL to the address that people use, or make a key with "
+            "IP address, set PHOTO_PUBLIC_URL to the URL that people use, or make a key with "
             "`photo-pipeline key`. See docs/access.md"
         )
 
 
 def keyless_access(settings: Settings, defaults: Defaults) -> KeylessAccess:
-    """Return whom an API with *settings* answers without keys."""
+    """Return the rules for an API with *settings* that has no keys."""
     allowed = settings.access.open_to_everybody
     return KeylessAccess(
         host=settings.http.http_host,
@@ -78,13 +78,13 @@ def keyless_access(settings: Settings, defaults: Defaults) -> KeylessAccess:
 async def serving_without_keys(keyless: KeylessAccess) -> AsyncIterator[None]:
     """Raise SettingsError if the API must not listen there; warn if it is open to others.
 
-    If MongoDB says only later which defaults hold, the error ends the block.
+    If the active defaults can only be read from MongoDB later, the error ends the block.
     """
     if not keyless.exposed or await keyless.defaults.known(READINESS_S) is not None:
         _refuse_or_warn(keyless)
         yield
         return
-    log.warning("api.closed", reason="no keys, and MongoDB does not answer yet", remedy=_REMEDY)
+    log.warning("api.closed", reason="no keys, and MongoDB is not available yet", remedy=_REMEDY)
     async with run_in_background(_refuse_or_warn_later(keyless)):
         yield
 

@@ -1,6 +1,6 @@
 """API keys: make them, parse the list of their hashes, and find the one that was sent.
 
-Only hashes are stored, so the list does not help anybody to call the API.
+Only hashes are stored, so a leaked list gives no access.
 """
 
 import re
@@ -14,8 +14,8 @@ from typing import Final
 from photo_pipeline.api.access.caller import Caller, Scope, parse_scopes
 from photo_pipeline.api.access.key_limits import UNLIMITED, KeyLimits
 
-KEY_PREFIX: Final = "photo_"  # by which people and scanners for leaked secrets recognise a key
-RANDOM_BYTES: Final = 32  # enough for a plain SHA-256: nobody can try them all
+KEY_PREFIX: Final = "photo_"  # lets people and secret scanners recognise a key
+RANDOM_BYTES: Final = 32  # enough for a plain SHA-256: too many to brute-force
 
 _NAME: Final = re.compile(r"[\w.@+-]{1,64}")
 _DIGEST: Final = re.compile(r"[0-9a-fA-F]{64}")
@@ -65,9 +65,9 @@ def key_line(name: str, scopes: Iterable[Scope], key: str, limits: KeyLimits = U
 
 
 def parse_keys(text: str) -> tuple[ApiKey, ...]:
-    """Parse keys, one a line or separated by semicolons; ``#`` begins a comment.
+    """Parse keys, one per line or separated by semicolons; ``#`` begins a comment.
 
-    Several keys may have the same name, so that a key can be replaced without a pause. Raises
+    Several keys may have the same name, so that a key can be rotated without downtime. Raises
     ValueError, which names the entry but never quotes it.
     """
     keys: dict[bytes, ApiKey] = {}
@@ -109,7 +109,7 @@ class Keyring:
     keys: tuple[ApiKey, ...] = ()
 
     def find(self, digest: bytes) -> ApiKey | None:
-        """Return the key with this SHA-256, in the same time whether or not there is one."""
+        """Return the key with this SHA-256, in constant time."""
         found = None
         for key in self.keys:
             if compare_digest(key.digest, digest):

@@ -1,4 +1,4 @@
-"""People whom a trusted proxy has identified, as single sign-on does."""
+"""Accept users that a trusted proxy has authenticated, as with single sign-on."""
 
 import re
 from collections.abc import Mapping
@@ -19,7 +19,7 @@ _BETWEEN_GROUPS: Final = re.compile(r"[,;|]")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TrustedProxies:
-    """The addresses of the proxies, their headers, and the scopes of each group of people."""
+    """The networks of the proxies, their headers, and the scopes of each user group."""
 
     networks: tuple[IPv4Network | IPv6Network, ...] = ()
     user_header: str = ""
@@ -59,7 +59,7 @@ def _only_value(request: web.Request, header: str) -> str:
 
 
 def parse_group_scopes(text: str) -> dict[str, frozenset[Scope]]:
-    """Parse ``GROUP=SCOPE[,SCOPE]``, one a line or separated by semicolons; ``*`` is everyone.
+    """Parse ``GROUP=SCOPE[,SCOPE]``, one per line or separated by semicolons; ``*`` is everyone.
 
     Raises ValueError.
     """

@@ -13,8 +13,8 @@ from photo_pipeline.api.access.caller import Scope
 class Rule:
     """A caller needs one of *scopes*; without scopes, everybody may call the endpoint.
 
-    *by_token*: the token of the photo's upload address is enough, too. *by_signature*: a signed
-    address is enough, too.
+    *by_token*: the token of the photo's upload URL is enough, too. *by_signature*: a signed
+    URL is enough, too.
     """
 
     scopes: frozenset[Scope] = frozenset()
@@ -29,13 +29,13 @@ FOLLOW: Final = Rule(READ.scopes, by_token=True)
 READ_OR_SIGNED: Final = Rule(READ.scopes, by_signature=True)
 
 RULES: Final[web.AppKey[Mapping[str, Rule]]] = web.AppKey("rules")
-"""By method and path, such as ``GET /photos/{id}``, without a slash at the end."""
+"""The keys are method and path, such as ``GET /photos/{id}``, without a trailing slash."""
 
 
 def rule_of(request: web.Request) -> Rule:
     """Return the rule of the endpoint; raise KeyError for a route without one."""
     resource = request.match_info.route.resource
-    if resource is None:  # there is no such endpoint: the handler answers 404 or 405
+    if resource is None:  # there is no such endpoint: the handler returns 404 or 405
         return PUBLIC
     method = hdrs.METH_GET if request.method == hdrs.METH_HEAD else request.method
     return request.app[RULES][f"{method} {resource.canonical}".rstrip("/")]

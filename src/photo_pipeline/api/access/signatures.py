@@ -1,4 +1,4 @@
-"""Check the signed addresses of pictures."""
+"""Check the signed URLs of pictures."""
 
 from aiohttp import web
 
@@ -7,10 +7,10 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 
 
 def seconds_left(request: web.Request) -> int:
-    """Return how long the signed address of a picture is valid.
+    """Return how long the signed URL of a picture is valid.
 
     Raises InvalidSignatureError or SignatureExpiredError.
     """
-    asked = request.match_info
-    path = f"/photos/{asked['id']}/{asked.get('rendition', ORIGINAL)}"
+    match = request.match_info
+    path = f"/photos/{match['id']}/{match.get('rendition', ORIGINAL)}"
     return request.app[PUBLIC_URL].signer.seconds_left(path, request.query)

@@ -1,4 +1,4 @@
-"""Recognize the token of an upload address, which also allows to follow the address's photo."""
+"""Recognize the token of an upload URL, which also grants access to its photo's status."""
 
 from hmac import compare_digest
 from typing import Final
@@ -11,23 +11,23 @@ from photo_pipeline.errors import UnknownUploadAddressError
 from photo_pipeline.storage.interfaces import UploadUrl, UploadUrls
 
 TOKEN: Final = "token"  # noqa: S105  # the name of the query parameter
-UPLOAD_ADDRESSES: Final = web.AppKey("upload_addresses", UploadUrls)
+UPLOAD_URLS: Final = web.AppKey("upload_urls", UploadUrls)
 
 
 async def upload_url(request: web.Request) -> UploadUrl:
-    """Return the upload address of the photo in the path, if *request* has its token.
+    """Return the upload URL of the photo in the path, if *request* has its token.
 
     Raises UnknownUploadAddressError.
     """
-    address = await request.app[UPLOAD_ADDRESSES].find(request.match_info["id"])
+    url = await request.app[UPLOAD_URLS].find(request.match_info["id"])
     sent = digest_of(request.query.get(TOKEN, "")).hex()
-    if address is None or not compare_digest(address.token, sent):
+    if url is None or not compare_digest(url.token, sent):
         raise UnknownUploadAddressError
-    return address
+    return url
 
 
 async def may_follow(request: web.Request) -> bool:
-    """Return whether *request* follows a photo with the token of its upload address."""
+    """Return whether *request* follows a photo with the token of its upload URL."""
     if not (rule_of(request).by_token and request.query.get(TOKEN)):
         return False
     try:

@@ -1,1 +1,5 @@
-"""The API's documentation: an OpenAPI document, an AsyncAPI document, and a page."""
+"""The API's documentation: an OpenAPI document and an AsyncAPI document.
+
+Both are built as plain dictionaries. A library such as openapi-pydantic has only the types, and
+would not derive routes, access rules and errors from one ``Endpoint``.
+"""

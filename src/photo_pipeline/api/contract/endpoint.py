@@ -30,7 +30,7 @@ async def _not_implemented(_: web.Request) -> web.StreamResponse:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Endpoint:
-    """A method and path such as ``GET /photos/{id}``, who may call it, and what it answers.
+    """A method and path such as ``GET /photos/{id}``, who may call it, and its responses.
 
     Use it as the decorator of its handler. The first line of the handler's docstring becomes the
     summary in the documentation, and its name the operation id. Endpoints without a *tag* are not
@@ -65,7 +65,7 @@ class Endpoint:
 
     @property
     def operation_id(self) -> str:
-        """The handler's name as JavaScript writes it: ``listPhotos`` for ``list_photos``."""
+        """The handler's name in camel case: ``listPhotos`` for ``list_photos``."""
         first, *others = self.handler.__name__.split("_")
         return first + "".join(map(str.capitalize, others))
 

@@ -47,7 +47,7 @@ def documented_page(model: type[BaseModel], path: str, example: str = "listPhoto
 
 
 def json_body(model: type[BaseModel], limit: int, *, required: bool, **examples: Json) -> Json:
-    """Describe a JSON body; the documentation page fills its form with the first example."""
+    """Describe a JSON body; Swagger UI fills its form with the first example."""
     optional = "" if required else "Optional. "
     return {
         "required": required,
@@ -65,7 +65,7 @@ def json_body(model: type[BaseModel], limit: int, *, required: bool, **examples:
 
 
 def in_path(name: str, description: str, example: str) -> Json:
-    """Describe a part of the path."""
+    """Describe a path parameter."""
     described = in_query(name, description, TEXT)
     return {**described, "in": "path", "required": True, "example": example}
 
@@ -78,8 +78,7 @@ def in_query(name: str, description: str, schema: Json) -> Json:
 def in_header(name: str, description: str, example: str) -> Json:
     """Describe an optional request header.
 
-    The example belongs to the schema, because the documentation page would send an example of the
-    parameter itself.
+    The example belongs to the schema, because Swagger UI would send a parameter's example.
     """
     schema = {**TEXT, "examples": [example]}
     return {"in": "header", "name": name, "description": description, "schema": schema}
@@ -87,5 +86,5 @@ def in_header(name: str, description: str, example: str) -> Json:
 
 PHOTO_ID: Final[str] = EXAMPLES["uploadPhoto 202"]["id"]
 ID: Final = in_path("id", "The photo's id, from the response to its upload.", PHOTO_ID)
-STATUS_ADDRESS: Final = {"Location": header("The status document.", f"/status/{PHOTO_ID}")}
+STATUS_LOCATION: Final = {"Location": header("The status document.", f"/status/{PHOTO_ID}")}
 IF_MATCH: Final = in_header("If-Match", "The `ETag` or revision of your copy.", '"7"')

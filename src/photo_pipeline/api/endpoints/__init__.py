@@ -42,7 +42,7 @@ MODULES: Final = (
     "web_ui",
     "documentation",
 )
-"""In the order of the documentation."""
+"""The documentation lists the endpoints in this order."""
 
 
 @cache

@@ -1,4 +1,4 @@
-"""List, add and remove the pictures that are to stay out."""
+"""List, add and remove blocklist entries."""
 
 import re
 from datetime import datetime
@@ -39,11 +39,11 @@ log = structlog.get_logger()
 
 MAX_PICTURES: Final = 5000  # in one request, so that it takes about a second
 MAX_REMOVED: Final = 10_000  # likewise
-KNOWN_BODY_BYTES: Final = 1_000_000  # that many, with both hashes and line breaks
+ADD_BODY_BYTES: Final = 1_000_000  # MAX_PICTURES entries, with both hashes and line breaks
 
 
 def _digits(number: int) -> BeforeValidator:
-    """Validate that a text has so many hexadecimal digits, and quote a wrong one of many."""
+    """Validate that a hash has *number* hex digits; quote a bad one, as a request has many."""
 
     def check(value: Any) -> Any:
         text = str(value).strip().lower()
@@ -55,18 +55,18 @@ def _digits(number: int) -> BeforeValidator:
 
 
 _Sha256 = Annotated[str, _digits(64), Field(pattern="^[0-9a-f]{64}$")]
-_Look = Annotated[str, _digits(16), Field(pattern="^[0-9a-f]{16}$")]
+_PerceptualHash = Annotated[str, _digits(16), Field(pattern="^[0-9a-f]{16}$")]
 
 
 class PictureHashes(BaseModel):
-    """The hashes of a picture, of which one is enough."""
+    """The hashes of a picture; at least one is required."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    sha256: _Sha256 | None = Field(None, description="Of the file: holds the same file.")
-    hash: _Look | None = Field(
+    sha256: _Sha256 | None = Field(None, description="The file's SHA-256: blocks identical files.")
+    hash: _PerceptualHash | None = Field(
         None,
-        description="The `dct_hash` of a status document: holds pictures that look the same. "
+        description="The `dct_hash` of a status document: blocks pictures that look the same. "
         "Refused for nearly blank pictures, because they all look alike.",
     )
 
@@ -80,7 +80,7 @@ class PictureHashes(BaseModel):
 
 
 class KnownBody(BaseModel):
-    """Pictures to keep out, and their label."""
+    """Pictures to block, and their label."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -89,14 +89,14 @@ class KnownBody(BaseModel):
 
 
 class KnownAdded(BaseModel):
-    """How many of the pictures are new; `changed` ones were known before."""
+    """How many of the pictures are new; `changed` ones were already on the blocklist."""
 
     added: int
     changed: int
 
 
 class KnownDocument(BaseModel):
-    """A picture that is kept out."""
+    """A blocklist entry."""
 
     id: str
     label: str
@@ -104,21 +104,21 @@ class KnownDocument(BaseModel):
         description="`phash64`: pictures that look the same are held. `sha256`: only the same file."
     )
     hash: str = Field(description="The hash of this kind.")
-    sha256: str | None = Field(description="Of the file, if it is known: always held.")
-    photo_id: str | None = Field(description="The rejected photo; null for an entry of a list.")
+    sha256: str | None = Field(description="The file's SHA-256, if known; it is always held.")
+    photo_id: str | None = Field(description="The rejected photo; null for an imported hash.")
     by: str | None
     at: datetime
 
 
 class KnownPage(BaseModel):
-    """A page of known pictures, newest first; ``next_cursor`` leads to the next page."""
+    """A page of the blocklist, newest first; ``next_cursor`` leads to the next page."""
 
     items: list[KnownDocument]
     next_cursor: str | None
 
 
 class KnownQuery(PhotoPageQuery):
-    """The query parameters of the list of known pictures."""
+    """The query parameters of the blocklist."""
 
     label: Label | None = Field(None, description="Only the pictures with this label.")
 
@@ -128,7 +128,7 @@ class RemovalQuery(BaseModel):
 
     model_config = ConfigDict(extra="forbid")
 
-    label: Label = Field(description="That of the pictures to let in again.")
+    label: Label = Field(description="The label of the entries to remove.")
 
 
 class KnownRemoved(BaseModel):
@@ -150,13 +150,13 @@ _ID: Final = in_path("id", "The entry's id.", EXAMPLES["listKnown 200"]["items"]
     "GET /known",
     REVIEW,
     PHOTOS,
-    "Return a page of the pictures that are kept out, newest first: those that were rejected with "
-    "a label in `known`, and those of lists.",
+    "Return a page of the blocklist, newest first: pictures that were rejected with a label in "
+    "`known`, and imported hashes.",
     query=KnownQuery,
     responses={200: documented_page(KnownPage, "/known", "listKnown")},
 )
 async def list_known(request: web.Request) -> web.Response:
-    """List known pictures."""
+    """List the blocklist."""
     query = read_query(request, KnownQuery)
     read = partial(request.app[SERVICES].stores.blocklist.page, query.cursor, label=query.label)
     shown, cursor = await read_page(read, query.limit, lambda entry: entry.sort_key)
@@ -168,32 +168,32 @@ async def list_known(request: web.Request) -> web.Response:
     "POST /known",
     REVIEW,
     PHOTOS,
-    "Keep pictures out by their hashes: photos with these pictures are held from now on, with the "
+    "Add pictures to the blocklist by their hashes. Matching photos are held from now on, with the "
     "verdict `blocked` and the reason `known picture: LABEL`. Adding a picture again changes its "
-    f"label. There can be {MAX_KNOWN:,} known pictures, of which a request has at most "
+    f"label. The blocklist has at most {MAX_KNOWN:,} entries, and a request at most "
     f"{MAX_PICTURES}.",
     body=json_body(
         KnownBody,
-        KNOWN_BODY_BYTES,
+        ADD_BODY_BYTES,
         required=True,
         the_same_file={"label": "list-a", "pictures": [{"sha256": "0f" * 32}]},
-        what_looks_the_same={"label": "spam", "pictures": [{"hash": "9c3a5f1e07d2b648"}]},
+        similar_pictures={"label": "spam", "pictures": [{"hash": "9c3a5f1e07d2b648"}]},
     ),
-    responses={200: Response("All are kept out.", KnownAdded)},
+    responses={200: Response("All are on the blocklist.", KnownAdded)},
     errors=(errors.KnownPicturesFullError,),
 )
 async def add_known(request: web.Request) -> web.Response:
-    """Keep pictures out."""
-    body = await read_body(request, KnownBody, limit=KNOWN_BODY_BYTES)
-    known, by, at = request.app[SERVICES].stores.blocklist, caller_of(request).name, utc_now()
-    if await known.count() + len(body.pictures) > MAX_KNOWN:
-        raise errors.KnownPicturesFullError(f"there can be {MAX_KNOWN:,} known pictures")
+    """Add pictures to the blocklist."""
+    body = await read_body(request, KnownBody, limit=ADD_BODY_BYTES)
+    blocklist, by, at = request.app[SERVICES].stores.blocklist, caller_of(request).name, utc_now()
+    if await blocklist.count() + len(body.pictures) > MAX_KNOWN:
+        raise errors.KnownPicturesFullError(f"the blocklist is limited to {MAX_KNOWN:,} entries")
     pictures = {
         picture.id: picture
         for each in body.pictures
         for picture in [listed_picture(each.sha256, each.hash, label=body.label, by=by, at=at)]
     }
-    added = await known.put([*pictures.values()])
+    added = await blocklist.put([*pictures.values()])
     log.info("known.added", label=body.label, pictures=added, by=by)
     return json_response(KnownAdded(added=added, changed=len(pictures) - added))
 
@@ -202,17 +202,17 @@ async def add_known(request: web.Request) -> web.Response:
     "DELETE /known/{id}",
     REVIEW,
     PHOTOS,
-    "Let a picture in again. Photos that are held already stay so until somebody approves them or "
-    "they are processed again.",
+    "Remove an entry from the blocklist. Held photos stay held until they are approved or "
+    "reprocessed.",
     parameters=(_ID,),
-    responses={200: Response("The picture is no longer kept out.", KnownRemoved)},
+    responses={200: Response("Removed.", KnownRemoved)},
     errors=(errors.UnknownPictureError,),
 )
 async def remove_known(request: web.Request) -> web.Response:
-    """Let a picture in again."""
+    """Remove a blocklist entry."""
     picture_id = request.match_info["id"]
     if not await request.app[SERVICES].stores.blocklist.remove(picture_id.lower()):
-        raise errors.UnknownPictureError(f"no known picture {picture_id}")
+        raise errors.UnknownPictureError(f"no blocklist entry {picture_id}")
     log.info("known.removed", id=picture_id, by=caller_of(request).name)
     return json_response(KnownRemoved(removed=1))
 
@@ -221,13 +221,13 @@ async def remove_known(request: web.Request) -> web.Response:
     "DELETE /known",
     REVIEW,
     PHOTOS,
-    "Let all pictures with a label in again, such as those of a list that was added by mistake. A "
+    "Remove all blocklist entries with a label, such as a list that was imported by mistake. A "
     f"request removes at most {MAX_REMOVED:,}: repeat it while `more` is true.",
     query=RemovalQuery,
-    responses={200: Response("They are no longer kept out.", LabelRemoved)},
+    responses={200: Response("Removed.", LabelRemoved)},
 )
 async def remove_known_with_label(request: web.Request) -> web.Response:
-    """Let all pictures with a label in again."""
+    """Remove all blocklist entries with a label."""
     query = read_query(request, RemovalQuery)
     removed = await request.app[SERVICES].stores.blocklist.remove_labelled(query.label, MAX_REMOVED)
     log.info("known.removed", label=query.label, pictures=removed, by=caller_of(request).name)

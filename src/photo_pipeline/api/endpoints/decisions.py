@@ -25,7 +25,7 @@ from photo_pipeline.http.paging import (
 from photo_pipeline.http.validation import OneOf, Several, read_query
 from photo_pipeline.storage.photos import DecisionSelection
 
-MAX_BY: Final = 200  # a person and the key of the program, both as the timeline has them
+MAX_BY: Final = 200  # a user's name and a key's name, as in the timeline
 
 
 class DecisionQuery(PageQuery):
@@ -41,7 +41,7 @@ class DecisionQuery(PageQuery):
 
 
 class Decision(DecisionDocument):
-    """A decision that is in force, and the photo that it is about."""
+    """A current decision and its photo."""
 
     photo: ReviewItem
 
@@ -57,9 +57,9 @@ class DecisionPage(BaseModel):
     "GET /review/decisions",
     REVIEW,
     PHOTOS,
-    "Return a page of the decisions of moderators that are in force, the latest first. Each photo "
-    "has one; `decisions` of the photo also has those before it. A decision that was withdrawn, or "
-    "whose photo was deleted, is not listed any more.",
+    "Return a page of the current decisions of moderators, the latest first. Each photo "
+    "has one; `decisions` of the photo also has the earlier ones. A decision that was withdrawn, "
+    "or whose photo was deleted, is not listed any more.",
     query=DecisionQuery,
     responses={200: documented_page(DecisionPage, "/review/decisions", "listDecisions")},
 )

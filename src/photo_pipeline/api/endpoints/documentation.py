@@ -1,6 +1,6 @@
 """Serve the API's documentation: ``/docs``, ``/openapi.json`` and ``/asyncapi.json``.
 
-All files of the page (Swagger UI) come from the package, so that browsers contact no other host.
+All files of Swagger UI come from the package, so that browsers contact no other host.
 """
 
 import asyncio
@@ -40,13 +40,13 @@ _FILES: Final = {
     "swagger-ui.css": "vendor/swagger-ui/swagger-ui.css",
     "favicon-32x32.png": "vendor/swagger-ui/favicon-32x32.png",
 }
-"""The files of the page by their name in the URL, relative to ``web/`` in the package."""
+"""The files of Swagger UI by their name in the URL, relative to ``web/`` in the package."""
 _TYPES: Final = {".js": "text/javascript", ".css": "text/css", ".png": "image/png"}
 
 
 @Endpoint("GET /docs", PUBLIC)
 async def get_docs(request: web.Request) -> web.StreamResponse:
-    """Return the page, whose addresses are relative: so they are right behind every proxy."""
+    """Return Swagger UI; its URLs are relative, so that they work behind any proxy."""
     root = "../" if request.path.endswith("/") else ""
     response = file_response(request, await asyncio.to_thread(_page, root), "text/html", REVALIDATE)
     response.headers["Content-Security-Policy"] = CSP
@@ -55,7 +55,7 @@ async def get_docs(request: web.Request) -> web.StreamResponse:
 
 @Endpoint("GET /docs/{asset}", PUBLIC)
 async def get_docs_asset(request: web.Request) -> web.StreamResponse:
-    """Return a file of the page; caches may keep it forever if the URL has its digest."""
+    """Return a file of Swagger UI; caches may keep it forever if the URL has its digest."""
     path = _FILES.get(request.match_info["asset"])
     if path is None:
         raise web.HTTPNotFound
@@ -87,7 +87,7 @@ async def get_asyncapi(request: web.Request) -> web.StreamResponse:
 
 @cache
 def _page(root: str) -> bytes:
-    """Return the page with addresses relative to it; *root* leads to the root of the API.
+    """Return the HTML with relative URLs; *root* leads to the root of the API.
 
     Each file's digest is in its URL, so that a new version has a new URL.
     """

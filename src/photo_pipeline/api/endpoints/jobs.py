@@ -1,4 +1,4 @@
-"""Begin jobs, which work on many photos, show them, and change their state."""
+"""Create and show bulk jobs, and change their state."""
 
 import re
 from datetime import datetime, timedelta
@@ -23,7 +23,12 @@ from photo_pipeline.api.contract.parts import (
     json_body,
 )
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.photo_choice import CHOICE_BYTES, MAX_IDS, SHOWN_IDS, choose_photos
+from photo_pipeline.api.services.photo_choice import (
+    MAX_IDS,
+    SELECTION_BYTES,
+    SHOWN_IDS,
+    choose_photos,
+)
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
@@ -41,7 +46,7 @@ from photo_pipeline.http.validation import (
 
 log = structlog.get_logger()
 
-MAX_DELAY_S: Final = 3600  # a way back for people, not a calendar
+MAX_DELAY_S: Final = 3600  # time to undo, not a scheduler
 _NUMBER: Final = "[0-9]{1,9}"
 
 
@@ -53,10 +58,10 @@ class JobBody(BaseModel):
     action: Annotated[str, OneOf(JobAction)]
     photos: dict[str, Any] = Field(
         description=f"`ids`: a list of at most {MAX_IDS} ids; or parameters of `GET /photos`; "
-        "`{}` is all photos. Look at the same search before you delete: `q` also matches "
-        "beginnings of what labels are called in other languages. `folder` selects only the folder "
-        "with exactly this spelling. If there is none but one with other letter case or accents, "
-        "`delete` is refused and other actions take that."
+        "`{}` is all photos. Preview the search before you delete: `q` also matches prefixes of "
+        "translated label names. `folder` selects only the folder with exactly this spelling. If "
+        "only a folder with different case or accents exists, `delete` is refused and other "
+        "actions use that folder."
     )
     to: str | None = Field(
         None,
@@ -74,8 +79,8 @@ class JobBody(BaseModel):
         0,
         ge=0,
         le=MAX_DELAY_S,
-        description="Do nothing for so many seconds. Until then, `stopped` takes the job back "
-        "completely.",
+        description="Delay the start by this many seconds. Until then, `stopped` cancels the job "
+        "without any effect.",
     )
 
 
@@ -108,7 +113,7 @@ class JobDocument(BaseModel):
         description="When a job with `begins_in_s` begins; null for others."
     )
     finished_at: datetime | None
-    by: str | None = Field(description="The key or person that began it.")
+    by: str | None = Field(description="The key or person that created it.")
     ends_at: datetime | None = Field(description="An estimate.")
     reason: str | None = Field(description="Why the job has stopped by itself.")
     last_error: str | None = Field(description="Why the latest photo failed.")
@@ -136,23 +141,22 @@ _ID: Final = in_path("id", "The job's id.", EXAMPLES["createJob 202"]["id"])
     "POST /jobs",
     OPERATE,
     OPERATION,
-    "Begin a job: process many photos again, delete them, or copy what the archive lacks of them "
-    "(`archive`), in the background. New uploads go first. The job has the photos that exist and "
-    "match now, each once.\n\n"
-    "With `begins_in_s`, people can take a deletion back: the job exists at once, but does nothing "
-    "until `begins_at`. `POST /jobs/{id}` with `stopped` ends it before that, and no photo has "
-    "changed.\n\n"
-    "Photos that are processed again stay as they are until their turn comes. Each gets an "
+    "Create a background job that reprocesses or deletes many photos, or copies their missing "
+    "files to the archive (`archive`). New uploads take priority. The job covers the photos that "
+    "exist and match now, each once.\n\n"
+    "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
+    "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
+    "Photos stay unchanged until the job reprocesses them. Each gets an "
     "outcome event, as after an upload. A job stops by itself after many failures, for example "
     f"{FAILED_IN_A_ROW} in a row; `reason` says why.",
     body=json_body(
         JobBody,
-        CHOICE_BYTES,
+        SELECTION_BYTES,
         required=True,
         reprocess_photos_of_a_preset={"action": "reprocess", "photos": {"preset": "web"}},
         another_preset={"action": "reprocess", "photos": {"label": "cat"}, "to": "web"},
         delete_photos={"action": "delete", "photos": {"ids": [PHOTO_ID]}},
-        delete_photos_with_a_way_back={
+        delete_photos_with_undo={
             "action": "delete",
             "photos": {"ids": [PHOTO_ID]},
             "begins_in_s": 30,
@@ -163,8 +167,8 @@ _ID: Final = in_path("id", "The job's id.", EXAMPLES["createJob 202"]["id"])
     errors=(errors.UnknownPresetError, errors.UnknownStageError, errors.DetectionUnavailableError),
 )
 async def create_job(request: web.Request) -> web.Response:
-    """Begin a job."""
-    body = await read_body(request, JobBody, limit=CHOICE_BYTES)
+    """Create a job."""
+    body = await read_body(request, JobBody, limit=SELECTION_BYTES)
     services, now = request.app[SERVICES], utc_now()
     if body.action == JobAction.ARCHIVE and not await services.has_archive():
         raise _invalid("no process runs the role archive with PHOTO_ARCHIVE_URL", "action")
@@ -256,22 +260,22 @@ async def get_job(request: web.Request) -> web.Response:
     "POST /jobs/{id}",
     OPERATE,
     OPERATION,
-    "Pause a job, let it go on (`running`), or stop it for good. Photos whose turn has come are "
-    "finished. A job that has stopped by itself can go on too.",
+    "Pause a job, resume it (`running`), or stop it permanently. Photos in progress are finished. "
+    "A job that has stopped by itself can be resumed too.",
     parameters=(_ID,),
     body=json_body(
         JobStateBody,
         BODY_BYTES,
         required=True,
         pause={"state": "paused"},
-        go_on={"state": "running"},
+        resume={"state": "running"},
         stop={"state": "stopped"},
     ),
     responses={200: Response("The job in its new state.", JobDocument)},
     errors=(errors.UnknownJobError, errors.JobEndedError),
 )
 async def change_job(request: web.Request) -> web.Response:
-    """Pause, continue or stop a job."""
+    """Pause, resume or stop a job."""
     body = await read_body(request, JobStateBody)
     jobs, saved = request.app[SERVICES].stores.jobs, None
     while saved is None:  # it has changed meanwhile: decide again

@@ -30,11 +30,9 @@ class PresetDocument(BaseModel):
         description="The parameters of each stage. Long data, such as a logo, is left out."
     )
     gate: Gate = Field(description="What happens to photos that detection flags as unsafe.")
-    serve: Serve = Field(description="Whether renditions need a signed address.")
+    serve: Serve = Field(description="Whether renditions need a signed URL.")
     withheld: tuple[str, ...] = Field(description="Pictures that exist but are never served.")
-    reserved: tuple[str, ...] = Field(
-        description="Pictures for clients with a signed address, or a key, only."
-    )
+    reserved: tuple[str, ...] = Field(description="Pictures that need a signed URL or a key.")
 
 
 class PresetsDocument(BaseModel):
@@ -60,11 +58,11 @@ async def get_presets(request: web.Request) -> web.Response:
     if only := caller_of(request).limits.preset:  # which an operator may have removed
         default = find_word(only, [preset.name for preset in presets])
         presets = [preset for preset in presets if preset.name == default]
-    answer = PresetsDocument(
+    document = PresetsDocument(
         presets=[_document(preset, default) for preset in presets],
         max_upload_bytes=services.settings.http.max_upload_bytes,
     )
-    return json_response(answer, headers={hdrs.CACHE_CONTROL: "no-cache"})
+    return json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 
 def _document(preset: Preset, default: str | None) -> PresetDocument:

@@ -41,7 +41,7 @@ from photo_pipeline.storage.blocklist import Blocklist, find_label
 
 log = structlog.get_logger()
 
-MAX_BY: Final = 100  # a name or an address
+MAX_BY: Final = 100  # a name or an e-mail address
 MAX_REASON: Final = 500  # a few sentences, because every status document contains them
 
 UNDECIDED: Final = "undecided"
@@ -61,8 +61,8 @@ class ReviewBody(BaseModel):
     reason: Annotated[str, Field(max_length=MAX_REASON)] | None = None
     known: Label | None = Field(
         None,
-        description="With `reject`: also hold this picture whenever it comes again, for this "
-        "reason, such as `spam`.",
+        description="With `reject`: also add this picture to the blocklist, with this label, such "
+        "as `spam`.",
     )
 
 
@@ -72,8 +72,7 @@ class ReviewPage(BaseModel):
     items: list[ReviewItem]
     next_cursor: str | None
     reject_reasons: list[str] = Field(
-        description="The reasons for rejecting that the service offers; empty: as the page has "
-        "them."
+        description="The suggested reasons for a rejection; if empty, the web UI uses its own."
     )
 
 
@@ -105,15 +104,15 @@ async def list_review(request: web.Request) -> web.Response:
     "POST /review/{id}",
     REVIEW,
     PHOTOS,
-    "Give a verdict on a photo. Any photo can be rejected, with or without a `gate`, also while it "
-    "is processed or after it has failed; from the response on only its status document is served. "
-    "A photo that has a verdict can be approved, and is then served. The verdict also applies to "
-    "the current run and later ones, and can be changed at any time; `undecided` withdraws it, and "
-    "the verdict of detection applies again.\n\n"
+    "Give a verdict on a photo. Any photo can be rejected, with or without a `gate`, even while it "
+    "is processed or after it has failed; from then on only its status document is served. A photo "
+    "that has a verdict can be approved, and is then served. The verdict also applies to the "
+    "current run and later ones, and can be changed at any time; `undecided` withdraws it, and the "
+    "verdict of detection applies again.\n\n"
     "With `If-Match`, the verdict is only given if the photo still has that revision.\n\n"
-    "A picture that is rejected with a label in `known` stays out: photos that look the same are "
-    "held with the verdict `blocked` and the reason `known picture: …`, until the photo is "
-    "approved or `undecided`.\n\n"
+    "A picture that is rejected with a label in `known` is added to the blocklist: photos that "
+    "look the same are held with the verdict `blocked` and the reason `known picture: …`, until "
+    "the photo is approved or `undecided`.\n\n"
     "The timeline records who decided and why. A changed verdict is published as an outcome "
     "event: `photo.approved`, `photo.rejected` or `photo.undecided`. Repeating a verdict changes "
     "nothing and publishes nothing.",
@@ -124,7 +123,7 @@ async def list_review(request: web.Request) -> web.Response:
         required=True,
         approve={"verdict": "approve", "by": "ada", "reason": "a statue"},
         reject={"verdict": "reject", "by": "ada"},
-        reject_and_keep_out={"verdict": "reject", "known": "spam", "by": "ada"},
+        reject_and_block={"verdict": "reject", "known": "spam", "by": "ada"},
         undo={"verdict": "undecided", "by": "ada"},
     ),
     responses={
@@ -167,7 +166,7 @@ async def review_photo(request: web.Request) -> web.Response:
     return response
 
 
-async def _change(photo: Photo, body: ReviewBody, by: str, known: Blocklist) -> Change | None:
+async def _change(photo: Photo, body: ReviewBody, by: str, blocklist: Blocklist) -> Change | None:
     """Return the change that gives *photo* the verdict of *body*, None if it has it."""
     if body.verdict != "reject":
         _require_verdict(photo)
@@ -175,7 +174,7 @@ async def _change(photo: Photo, body: ReviewBody, by: str, known: Blocklist) -> 
     if body.verdict == UNDECIDED:
         if moderation.verdict not in BY_A_PERSON:
             return None
-        label = await find_label(photo, lambda each: known.label_of(each, ignore=photo.id))
+        label = await find_label(photo, lambda each: blocklist.label_of(each, ignore=photo.id))
         return decision_withdrawn(photo, by=by, reason=body.reason, blocklist_label=label, at=at)
     approve = body.verdict == "approve"
     if moderation.verdict is (Verdict.APPROVED if approve else Verdict.REJECTED):
@@ -185,7 +184,7 @@ async def _change(photo: Photo, body: ReviewBody, by: str, known: Blocklist) -> 
 
 
 def _reviewer(caller: Caller, by: str | None) -> str:
-    """Return who decides: the caller, after the name of whom a program says it acts for."""
+    """Return the moderator's name: the caller, or ``BY (KEY)`` if a key acts for a user."""
     if caller.name is None:
         if by is None:
             raise errors.InvalidRequestError("invalid request body: by: is missing")

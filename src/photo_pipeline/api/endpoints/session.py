@@ -1,4 +1,4 @@
-"""Trade an API key for a session cookie, and end the session."""
+"""Exchange an API key for a session cookie, and end the session."""
 
 from datetime import timedelta
 
@@ -61,10 +61,10 @@ async def get_session(request: web.Request) -> web.Response:
     "POST /session",
     PUBLIC,
     SESSION,
-    "Trade an API key for a cookie, which a browser also sends with WebSockets, an `EventSource` "
-    "and pictures. Send the key in the body, or in a header as with other requests. The session "
-    f"lasts {SESSION_LIFETIME // timedelta(hours=1)} hours, and ends with the key, or when the "
-    "browser sends another key. With HTTPS the cookie is called "
+    "Exchange an API key for a cookie, which a browser also sends with WebSockets, an "
+    "`EventSource` and pictures. Send the key in the body, or in a header as with other requests. "
+    f"The session lasts {SESSION_LIFETIME // timedelta(hours=1)} hours, and ends with the key, or "
+    "when the browser sends another key. With HTTPS the cookie is called "
     f"`{browser_sessions.SECURE_COOKIE}`.",
     body=json_body(SessionBody, BODY_BYTES, required=False, a_key={"key": "photo_…"}),
     responses={
@@ -111,5 +111,5 @@ async def end_session(request: web.Request) -> web.Response:
 def _response(request: web.Request, caller: Caller) -> web.Response:
     scopes = [scope for scope in Scope if scope in caller.scopes]
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
-    answer = CallerDocument(name=caller.name, scopes=scopes, notice=notice)
-    return json_response(answer, headers={hdrs.CACHE_CONTROL: "no-store"})
+    document = CallerDocument(name=caller.name, scopes=scopes, notice=notice)
+    return json_response(document, headers={hdrs.CACHE_CONTROL: "no-store"})

@@ -1,4 +1,4 @@
-"""Read the languages of the page: a file for each, with its texts and its names of labels."""
+"""Read the locales of the web UI: one file per language, with messages and label names."""
 
 import json
 from collections.abc import Mapping
@@ -14,7 +14,7 @@ LABELS: Final = "labels"
 
 @cache
 def languages() -> Mapping[str, Mapping[str, Any]]:
-    """Return the texts by language, then by the area of the page that uses them."""
+    """Return the texts by language, then by the area of the web UI that uses them."""
     folder = files("photo_pipeline").joinpath("web", "page", "words")
     return {
         PurePosixPath(file.name).stem: json.loads(file.read_text("utf-8"))

@@ -1,4 +1,4 @@
-"""Choose many photos: by their ids, or by the terms of a search."""
+"""Select many photos, by id or by search terms."""
 
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -15,9 +15,9 @@ from photo_pipeline.text.typed_text import clean
 
 MAX_IDS: Final = 10_000
 SHOWN_IDS: Final = 100
-CHOICE_BYTES: Final = 1_000_000  # of a request body: MAX_IDS ids, each in a line of its own
+SELECTION_BYTES: Final = 1_000_000  # of a request body: MAX_IDS ids, each in a line of its own
 _IDS: Final = "ids"
-_AT_ONCE: Final = 1000  # ids in a query
+_IDS_PER_QUERY: Final = 1000  # ids in a query
 
 Terms = Mapping[str, Any]
 
@@ -25,7 +25,7 @@ Terms = Mapping[str, Any]
 def choose_photos(
     photos: Terms, services: Services, *, deleting: bool = False
 ) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
-    """Return the choice of photos to show, and the ids of those that exist."""
+    """Return the selection to display, and the ids of those that exist."""
     if _IDS not in photos:
         return photos, _found(
             _selection(photos, services), services.stores.photos, deleting=deleting
@@ -81,9 +81,9 @@ async def _found(
 ) -> AsyncIterator[Sequence[str]]:
     """Yield the ids of *selection*.
 
-    A folder is taken as it is spelt. If it only exists with other letter case or accents, folders
-    match as in lists. A deletion accepts only other letter case, because repeating the deletion of
-    ``año`` must not delete ``ano``.
+    Folders match exactly. If one only exists with different case or accents, they match as in
+    lists. A deletion only tolerates different case, because repeating the deletion of ``año`` must
+    not delete ``ano``.
     """
     for folder in selection.folders:
         if other := await _other_spelling(folder, photos):
@@ -131,8 +131,8 @@ def _parameters(terms: Terms) -> Iterator[tuple[str, str]]:
 
 
 async def _existing(photo_ids: Sequence[str], photos: Photos) -> AsyncIterator[Sequence[str]]:
-    for start in range(0, len(photo_ids), _AT_ONCE):
-        some = photo_ids[start : start + _AT_ONCE]
+    for start in range(0, len(photo_ids), _IDS_PER_QUERY):
+        some = photo_ids[start : start + _IDS_PER_QUERY]
         runs = await photos.runs(some)
         yield [each for each in some if each in runs and runs[each][1] is not PhotoStatus.DELETED]
 

@@ -39,9 +39,9 @@ ANY: Final = "any"
 ALL: Final = "all"
 MAX_WORDS: Final = 20
 SHA256: Final = matching("[0-9A-Fa-f]{64}", "64 hexadecimal digits")
-MAX_QUERY_IDS: Final = 100  # with more, the address would be too long for some servers
+MAX_QUERY_IDS: Final = 100  # with more, the URL would be too long for some servers
 MAX_EXACT_VALUES: Final = 1000
-"""Values of ``folder``, of ``batch``, and of all ``metadata`` terms together."""
+"""This limits ``folder``, ``batch``, and all ``metadata`` terms together."""
 _ID: Final = matching("[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}", "the id of a photo")
 _CODE: Final = matching(r"[\w-]{1,100}", "an error code, such as unreadable_image")
 _FINGERPRINT: Final = matching("[0-9A-Fa-f]{16}", "16 hexadecimal digits")
@@ -87,11 +87,11 @@ def _limit_metadata(terms: Mapping[str, Sequence[str]]) -> Mapping[str, Sequence
     return terms
 
 
-def _first_place(text: str) -> str:
+def _first_sort_key(text: str) -> str:
     return first_id(parse_times(text)[0])
 
 
-def _end_of_places(text: str) -> str:
+def _end_sort_key(text: str) -> str:
     return first_id(parse_times(text)[1])
 
 
@@ -104,10 +104,10 @@ class PhotoTerms(BaseModel):
         tuple[str, ...], BeforeValidator(_parse_words), WithJsonSchema({"type": "string"})
     ] = Field(
         default_factory=tuple,
-        description="Words. Each must begin a part of the photo's file name, folder, headline, "
-        "caption, keywords, alt text, a label, or a value of its `metadata`. Labels are also found "
-        "in other languages: `gato` finds cats. Letter case, accents and separators make no "
-        "difference.",
+        description="Words. Each must be the prefix of a word in the photo's file name, folder, "
+        "headline, caption, keywords, alt text, a label, or a value of its `metadata`. Labels are "
+        "also found in other languages: `gato` finds cats. Letter case, accents and separators "
+        "make no difference.",
         examples=["harbour 2041"],
     )
     preset: Several[str] = Field(
@@ -116,14 +116,14 @@ class PhotoTerms(BaseModel):
     outdated: bool = Field(
         default=False, description="`true`: only photos whose preset has been edited since."
     )
-    from_: Annotated[str | None, BeforeValidator(_first_place)] = Field(
+    from_: Annotated[str | None, BeforeValidator(_first_sort_key)] = Field(
         None,
         alias="from",
         description="Only photos uploaded on this day or later, or since this time. Days are in "
         "UTC; a time may have a zone.",
         examples=["2026-12-24"],
     )
-    to: Annotated[str | None, BeforeValidator(_end_of_places)] = Field(
+    to: Annotated[str | None, BeforeValidator(_end_sort_key)] = Field(
         None,
         description="Only photos uploaded on this day or earlier, or until this time.",
         examples=["2026-12-24"],
@@ -144,7 +144,7 @@ class PhotoTerms(BaseModel):
         None,
         alias=f"metadata.{ANY_NAME}",
         description="Only photos whose `metadata` have this value under this name, such as "
-        "`metadata.order=7`. Dots lead to nested names.",
+        "`metadata.order=7`. Dots select nested names.",
         examples=["7"],
     )
 

@@ -1,4 +1,4 @@
-"""Repeat answers for a while, so that many open pages cost hardly more than one."""
+"""Cache query results briefly, so that many open tabs cost hardly more than one."""
 
 import asyncio
 import time
@@ -7,65 +7,64 @@ from collections.abc import Awaitable, Callable, Hashable
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeVar
 
-SHORTEST_S: Final = 1.0  # for which an answer is repeated
-PAUSE: Final = 20
-"""How many times as long as it took to find is an answer repeated. So finding it takes at most a
-twentieth of the time of one connection to MongoDB, however many photos there are."""
-_ANSWERS: Final = 200  # kept; they are small
+MIN_TTL_S: Final = 1.0
+TTL_FACTOR: Final = 20
+"""Cache a result for this multiple of its query time. So the query keeps one MongoDB connection
+busy for at most a twentieth of the time, however many photos there are."""
+_MAX_ENTRIES: Final = 200  # results are small
 
 T = TypeVar("T")
 
 
 @dataclass(slots=True)
-class _Answer:
+class _Entry:
     value: Any = None
-    began: float = float("-inf")  # when the search for it began
+    began: float = float("-inf")  # when its query began
     valid_until: float = 0.0
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
 
 class RecentResponses:
-    """The latest answers by key."""
+    """An LRU cache of query results."""
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
-        self._answers: OrderedDict[Hashable, _Answer] = OrderedDict()
+        self._entries: OrderedDict[Hashable, _Entry] = OrderedDict()
 
     async def get(self, key: Hashable, find: Callable[[], Awaitable[T]]) -> T:
         """Return what *find* has returned for *key* recently, or call it.
 
-        Requests that arrive meanwhile wait for the same answer.
+        Requests that arrive meanwhile wait for the same result.
         """
-        answer = self._latest(key)
-        async with answer.lock:
+        entry = self._latest(key)
+        async with entry.lock:
             started = self._clock()
-            if started >= answer.valid_until:
-                answer.value = await find()
+            if started >= entry.valid_until:
+                entry.value = await find()
                 found = self._clock()
-                answer.valid_until = found + max(SHORTEST_S, PAUSE * (found - started))
-            value: T = answer.value
+                entry.valid_until = found + max(MIN_TTL_S, TTL_FACTOR * (found - started))
+            value: T = entry.value
             return value
 
     async def share(self, key: Hashable, find: Callable[[], Awaitable[T]]) -> T:
-        """Return what *find* returns from now on.
+        """Return the result of a call of *find* that starts after this request.
 
-        Requests that arrive while it is at work share the next answer. The present one may lack
-        what has happened before they asked.
+        Requests that arrive during a call share the next one, because the current one may be stale.
         """
-        asked = self._clock()
-        answer = self._latest(key)
-        async with answer.lock:
-            if answer.began < asked:
+        requested = self._clock()
+        entry = self._latest(key)
+        async with entry.lock:
+            if entry.began < requested:
                 began = self._clock()
-                answer.value = await find()
-                answer.began = began
-            value: T = answer.value
+                entry.value = await find()
+                entry.began = began
+            value: T = entry.value
             return value
 
-    def _latest(self, key: Hashable) -> _Answer:
-        """Return the latest answer for *key*, or an empty one, and forget the oldest."""
-        answer = self._answers.setdefault(key, _Answer())
-        self._answers.move_to_end(key)
-        if len(self._answers) > _ANSWERS:
-            self._answers.popitem(last=False)
-        return answer
+    def _latest(self, key: Hashable) -> _Entry:
+        """Return the entry for *key*, or an empty one, and evict the oldest."""
+        entry = self._entries.setdefault(key, _Entry())
+        self._entries.move_to_end(key)
+        if len(self._entries) > _MAX_ENTRIES:
+            self._entries.popitem(last=False)
+        return entry

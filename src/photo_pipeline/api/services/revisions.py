@@ -14,7 +14,7 @@ def require_match(request: web.Request, photo: Photo) -> None:
     """
     if request.if_match is None:
         return
-    # In tags of photos with signed URLs, more follows the revision.
+    # With signed URLs, the ETag has a suffix after the revision.
     named = {tag.value.partition("-")[0] for tag in request.if_match}
     if named.isdisjoint({str(photo.revision), ETAG_ANY}):
         raise PreconditionFailedError(

@@ -1,4 +1,4 @@
-"""Start a run of a photo, and answer 202."""
+"""Start a run of a photo, and respond with 202."""
 
 from collections.abc import Sequence
 from typing import Annotated
@@ -50,11 +50,11 @@ def start_processing(services: Services, photo: Photo) -> None:
 
 def accepted_response(request: web.Request, photo: Photo, ignored: Ignored = ()) -> web.Response:
     """Return the response to a request that started a run."""
-    answer = Accepted(
+    accepted = Accepted(
         id=photo.id,
         status=PhotoStatus.QUEUED,
         filename=photo.filename,
         links=links(photo, request.app[PUBLIC_URL]),
         ignored=ignored,
     )
-    return json_response(answer, status=202, headers={hdrs.LOCATION: answer.links.self})
+    return json_response(accepted, status=202, headers={hdrs.LOCATION: accepted.links.self})

@@ -10,7 +10,7 @@ from aiohttp import web
 
 from photo_pipeline.api.access.control import ACCESS, AccessControl, authorize
 from photo_pipeline.api.access.rules import RULES
-from photo_pipeline.api.access.upload_tokens import UPLOAD_ADDRESSES
+from photo_pipeline.api.access.upload_tokens import UPLOAD_URLS
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.serving.connections import Connections
@@ -29,9 +29,8 @@ log = structlog.get_logger()
 
 CUT_S: Final = 1.0  # to abort requests; aiohttp waits up to twice this long, and 0 means no limit
 
-MAX_ADDRESS_BYTES: Final = 64 * 1024
-"""For searches with many terms. aiohttp refuses longer addresses as plain text, and without this
-limit from 8 kB on."""
+MAX_URL_BYTES: Final = 64 * 1024
+"""Searches with many terms exceed aiohttp's default of 8 kB. Longer URLs get a plain-text error."""
 
 
 def make_app(
@@ -44,13 +43,13 @@ def make_app(
     """Return the application with all routes."""
     origins = CrossOriginRules(allowed_origins, public_url.origin)
     app = web.Application(
-        # Preflights have no key, so they are answered before keys are checked.
+        # Preflights have no key, so they are handled before keys are checked.
         middlewares=[observe, origins.check, authorize],
         client_max_size=services.settings.http.max_upload_bytes,
     )
     app[PUBLIC_URL] = public_url
     app[ACCESS] = access
-    app[UPLOAD_ADDRESSES] = services.stores.upload_urls
+    app[UPLOAD_URLS] = services.stores.upload_urls
     app[SERVICES] = services
     app[UPLOAD_LIMITER] = UploadLimiter(services.settings.http, services.blobs)
     app[HEALTH] = services.health
@@ -85,7 +84,7 @@ async def serving(app: web.Application, host: str, port: int, grace_s: float) ->
     runner = web.AppRunner(
         app,
         access_log=None,
-        max_line_size=MAX_ADDRESS_BYTES,
+        max_line_size=MAX_URL_BYTES,
         shutdown_timeout=grace_s,
         lingering_time=0,  # Connections drains bodies instead
     )

@@ -1,4 +1,4 @@
-"""Limit what clients can do with a connection besides requests that the API answers."""
+"""Limit how long clients can hold a connection outside of a request."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -12,13 +12,13 @@ from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings import MIB
 
 FIRST_REQUEST_S: Final = 30.0
-"""In which the head of the first request must arrive. aiohttp has only one limit, of an hour, for
-this and for idle connections; with a shorter one, proxies would lose theirs."""
+"""The first request's headers must arrive within this time. aiohttp only has its keep-alive
+timeout of an hour; a shorter one would close the idle connections of proxies."""
 CHECK_INTERVAL_S: Final = 1.0
 
 DRAIN_S: Final = 60.0
 DRAIN_BYTES: Final = 256 * MIB
-"""How much of a refused body to read: a film of a minute, from a phone that sends 3 MB/s."""
+"""Read at most this much of a refused body: a one-minute video, from a phone that sends 3 MB/s."""
 
 
 class Connections:
@@ -57,7 +57,7 @@ class Connections:
             self._draining.discard(limit)
 
     def stop_draining(self) -> None:
-        """Close the connections whose requests are answered already."""
+        """Close the connections whose response has been sent."""
         for limit in self._draining:
             if not limit.expired():
                 limit.reschedule(0)

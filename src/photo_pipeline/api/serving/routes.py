@@ -27,7 +27,7 @@ def routes(endpoints: Sequence[Endpoint]) -> list[web.RouteDef]:
 def _pattern(path: str, paths: Sequence[str]) -> str:
     """Let a variable at the end of *path* match no word that another path has there.
 
-    So the order of the endpoints makes no difference, and ``DELETE /dead/replay`` answers 405
+    So the order of the endpoints makes no difference, and ``DELETE /dead/replay`` returns 405
     instead of looking for a dead letter with this id.
     """
     folder, _, name = path.rpartition("/")

@@ -8,7 +8,7 @@ from typing import Final
 
 from pydantic import TypeAdapter, ValidationError
 
-from photo_pipeline.api.streaming.change_feed import OVERLAP, SWEEP_S, ClientTooSlow, Inbox
+from photo_pipeline.api.streaming.change_feed import OVERLAP, SWEEP_INTERVAL_S, ClientTooSlow, Inbox
 from photo_pipeline.api.streaming.frames import Frame, SnapshotOfAll, change_frame
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.domain.messages import StatusEvent, status_events
@@ -21,12 +21,12 @@ from photo_pipeline.text.typed_text import clean
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 MAX_REPLAY: Final = timedelta(hours=1)
-RESUME_OVERLAP: Final = OVERLAP + 2 * timedelta(seconds=SWEEP_S)
+RESUME_OVERLAP: Final = OVERLAP + 2 * timedelta(seconds=SWEEP_INTERVAL_S)
 """How far a replay goes back before the newest change that a client has seen. It may have missed an
 older one whose hint was lost, because that one arrives only with the next sweep."""
 
 SNAPSHOT_PHOTOS: Final = 50
-_BURST: Final = 50  # changes turned into frames at once, so that other tasks get their turn
+_BURST: Final = 50  # changes turned into frames at once, so that other tasks can run
 _FLAG: Final = TypeAdapter(bool)
 
 FirstFrame = tuple[dict[str, int], Frame]

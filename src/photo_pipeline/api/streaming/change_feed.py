@@ -2,7 +2,8 @@
 
 One task per process merges status hints into a complete sequence for each photo. It reads the
 status document when a revision is missing, and regularly sweeps MongoDB for changes whose hint was
-lost. Each client has a bounded inbox. A client that does not keep up is cut off, and can resume.
+lost. Each client has a bounded inbox. A client that does not keep up is disconnected, and can
+resume.
 """
 
 import asyncio
@@ -23,15 +24,15 @@ from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
 
-SWEEP_S: Final = 3.0  # longest delay of a change whose hint was lost
-PAUSE_S: Final = 1.0  # before the next try when MongoDB does not answer
+SWEEP_INTERVAL_S: Final = 3.0  # longest delay of a change whose hint was lost
+RETRY_DELAY_S: Final = 1.0  # before the next try when MongoDB is unavailable
 OVERLAP: Final = timedelta(seconds=10)
 """How far a sweep goes back before the previous one: the clocks of workers may differ, and a change
 becomes visible some time after the time that it carries."""
 
-_HINTS: Final = 10_000  # waiting to be merged; further ones are dropped, and found by a sweep
+_MAX_HINTS: Final = 10_000  # waiting to be merged; further ones are dropped, and found by a sweep
 _INBOX: Final = 1000  # changes waiting for one client: about a minute of a busy service
-_REMEMBERED: Final = 100_000  # photos whose delivered revision is remembered
+_MAX_CACHED: Final = 100_000  # photos whose delivered revision is remembered
 
 Inbox = asyncio.Queue[StatusEvent | None]
 """The changes that wait for one client. None is the end: the next change did not fit."""
@@ -46,7 +47,7 @@ class ChangeFeed:
 
     def __init__(self, photos: Photos) -> None:
         self._photos = photos
-        self._hints: asyncio.Queue[StatusEvent] = asyncio.Queue(_HINTS)
+        self._hints: asyncio.Queue[StatusEvent] = asyncio.Queue(_MAX_HINTS)
         self._inboxes: set[Inbox] = set()
         self._delivered: OrderedDict[str, int] = OrderedDict()  # revision by photo id
         self._complete_until = utc_now()  # all changes in MongoDB by then have been delivered
@@ -83,16 +84,16 @@ class ChangeFeed:
                 await self._merge_hints()
             except RetryableError as error:
                 log.warning("hub.interrupted", code=error.code, error=error.message)
-                await asyncio.sleep(PAUSE_S)
+                await asyncio.sleep(RETRY_DELAY_S)
             except Exception as error:
                 # Nothing awaits this task. If it ended, all streams would fall silent.
                 log.exception("hub.failed", error=str(error))
-                await asyncio.sleep(PAUSE_S)
+                await asyncio.sleep(RETRY_DELAY_S)
 
     async def _merge_hints(self) -> None:
         """Deliver the changes that hints announce, until the next sweep is due."""
         loop = asyncio.get_running_loop()
-        sweep_at = loop.time() + SWEEP_S
+        sweep_at = loop.time() + SWEEP_INTERVAL_S
         with suppress(TimeoutError):
             while loop.time() < sweep_at:
                 async with asyncio.timeout_at(sweep_at):
@@ -129,7 +130,7 @@ class ChangeFeed:
             photo = await self._photos.get(photo_id)
         except UnknownPhotoError:
             return
-        except ValidationError as error:  # skip it, so that the other photos go on
+        except ValidationError as error:  # skip it, so that the other photos continue
             log.error("hub.unreadable", photo_id=photo_id, error=str(error))
             return
         self._deliver(status_events(photo, self._delivered_revision(photo, hinted)))
@@ -161,7 +162,7 @@ class ChangeFeed:
     def _remember(self, photo_id: str, revision: int) -> None:
         self._delivered[photo_id] = max(revision, self._delivered.get(photo_id, 0))
         self._delivered.move_to_end(photo_id)
-        if len(self._delivered) > _REMEMBERED:
+        if len(self._delivered) > _MAX_CACHED:
             self._delivered.popitem(last=False)
 
 

@@ -1,6 +1,6 @@
 """Pass status hints from RabbitMQ to the clients of this process that follow photos.
 
-A hint says that a photo has changed; the truth is its status document. So a full inbox may drop
+A hint says that a photo has changed; its status document is authoritative. So a full inbox may drop
 hints: a stream that sees a gap, or no hint for a while, reads the document.
 """
 

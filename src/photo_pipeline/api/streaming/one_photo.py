@@ -21,8 +21,8 @@ from photo_pipeline.text.typed_text import clean
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 HEARTBEAT_S: Final = 20.0
-SEND_TIMEOUT_S: Final = 10.0  # a client that accepts no data for this long is cut, and may resume
-READ_AGAIN_S: Final = 2.0  # longest delay of a change whose hint was lost
+SEND_TIMEOUT_S: Final = 10.0  # a client that accepts no data for this long is dropped
+POLL_INTERVAL_S: Final = 2.0  # longest delay of a change whose hint was lost
 _REVISION_DIGITS: Final = 9
 
 
@@ -50,15 +50,15 @@ async def stream_photo(
     inbox: Hints,
     photo_id: str,
     since: int | None,
-    gone: Callable[[], bool] = lambda: False,
+    closed: Callable[[], bool] = lambda: False,
     *,
     public_url: PublicUrl = UNKNOWN,
     for_uploader: bool = False,
 ) -> AsyncIterator[Frame]:
     """Yield a snapshot, or the changes after revision *since*, then each further change.
 
-    *for_uploader*: only what somebody without a key may know.
-    Ends when the run has ended, or when *gone* says that the client has left or lost its key.
+    *for_uploader*: omit what a caller without a key must not see.
+    Ends when the run has ended, or when *closed* reports that the client has left or lost its key.
     """
     photo = await photos.get(photo_id)
     if since is None:
@@ -71,9 +71,9 @@ async def stream_photo(
             seen = change.revision
             if change.type not in WITHOUT_STATUS:
                 ended = change.ends_photo
-        if ended or gone():
+        if ended or closed():
             return
-        hint = await next_hint(inbox, READ_AGAIN_S)
+        hint = await next_hint(inbox, POLL_INTERVAL_S)
         if hint is not None and hint.revision <= seen + 1:
             changes = [hint] if hint.revision > seen else []
         else:
@@ -83,9 +83,9 @@ async def stream_photo(
 async def next_hint(inbox: Hints, timeout_s: float) -> StatusEvent | None:
     """Return the next hint, or None when it is time to read the status document again.
 
-    That is after *timeout_s*, or READ_AGAIN_S if that is shorter.
+    That is after *timeout_s*, or POLL_INTERVAL_S if that is shorter.
     """
     with suppress(TimeoutError):
-        async with asyncio.timeout(min(timeout_s, READ_AGAIN_S)):
+        async with asyncio.timeout(min(timeout_s, POLL_INTERVAL_S)):
             return await inbox.get()
     return None

@@ -1,4 +1,4 @@
-"""Leave file descriptors to ordinary requests, because streams keep theirs for hours."""
+"""Reserve file descriptors for ordinary requests, because streams keep theirs for hours."""
 
 import resource
 from functools import wraps
@@ -11,7 +11,7 @@ from photo_pipeline.http.problems import problem_of
 
 
 def refuse_near_fd_limit(handler: Handler) -> Handler:
-    """Let *handler* serve no stream on one of the last quarter of this process's descriptors."""
+    """Refuse new streams once three quarters of the file descriptor limit are in use."""
 
     @wraps(handler)
     async def serve(request: web.Request) -> web.StreamResponse:
@@ -25,7 +25,7 @@ def refuse_near_fd_limit(handler: Handler) -> Handler:
 
 
 def _near_fd_limit(request: web.Request) -> bool:
-    """Compare descriptor and limit: a new one is the lowest free number, so it tells how many."""
+    """Estimate the usage from the new descriptor, which is always the lowest free number."""
     limit, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     connection = request.get_extra_info("socket")
     return (

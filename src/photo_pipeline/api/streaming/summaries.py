@@ -14,9 +14,9 @@ from photo_pipeline.storage.photos import Photos
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 SHOWN: Final = OUTCOMES | WITHOUT_STATUS | {EventType.PHOTO_QUEUED, EventType.STAGE_DONE}
-"""Changes after which a list shows another picture, status or text."""
+"""These events change the picture, status or text that a list shows."""
 
-_REMEMBERED: Final = 1000  # summaries, of about 4 kB
+_MAX_CACHED: Final = 1000  # summaries, of about 4 kB
 
 
 class RecentSummaries:
@@ -26,7 +26,7 @@ class RecentSummaries:
         self._photos = photos
         self._public_url = public_url
         self._summaries: OrderedDict[str, tuple[int, str]] = OrderedDict()  # revision and JSON
-        self._expiry = 0  # of the signed addresses in them
+        self._expiry = 0  # of the signed URLs in them
         self._reading = asyncio.Lock()
 
     async def frames(self, changes: Sequence[StatusEvent], *read: Photo) -> list[Frame]:
@@ -50,15 +50,17 @@ class RecentSummaries:
                 self._summaries.clear()
                 self._expiry = expiry
             self._remember(read)
-            missing = [id_ for id_, least in revisions.items() if self._revision(id_) < least]
+            missing = [
+                id_ for id_, min_revision in revisions.items() if self._revision(id_) < min_revision
+            ]
             if missing:
                 self._remember(await self._photos.get_all(missing))
             found = {
                 id_: self._summaries[id_][1]
-                for id_, least in revisions.items()
-                if self._revision(id_) >= least  # else the document cannot be read
+                for id_, min_revision in revisions.items()
+                if self._revision(id_) >= min_revision  # else the document cannot be read
             }
-            while len(self._summaries) > _REMEMBERED:
+            while len(self._summaries) > _MAX_CACHED:
                 self._summaries.popitem(last=False)
             return found
 

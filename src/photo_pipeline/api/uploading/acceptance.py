@@ -1,14 +1,13 @@
-"""Accept an upload: store the photo durably, answer, and start its first run.
+"""Accept an upload: store the photo durably, respond, and start its first run.
 
 1. Stream the file into temporary storage, under limits, while hashing it.
 2. Validate the preset and the picture.
 3. Claim the idempotency key, if there is one: the same upload gets the same photo id everywhere.
 4. Give the file its final name.
 5. Insert the status document, with the first message in its outbox. This accepts the photo.
-6. Answer, publish the message, clear the outbox. A photo that may wait has no message yet.
+6. Respond, publish the message, clear the outbox. A background upload has no message yet.
 
-An upload address decides the preset, the metadata and the id of its photo. So the insert also
-decides which photo uses the address up.
+An upload URL fixes the preset, metadata and photo id, so the insert also decides which upload wins.
 
 A refused upload leaves nothing behind. If the process dies, or if the same upload arrives several
 times at once, each repeat writes the same bytes to the same name, and only one insert succeeds.
@@ -62,12 +61,12 @@ async def accept(
     request: web.Request,
     respond: Callable[[Photo, Ignored], web.Response],
     sender: Sender,
-    address: UploadUrl | None = None,
+    url: UploadUrl | None = None,
 ) -> web.Response:
     """Accept one photo, start its first run, and return the response that *respond* builds."""
     result, form = "refused", Form()
     try:
-        received = await receive(request, form, sender, address)
+        received = await receive(request, form, sender, url)
         result = "accepted" if isinstance(received, Photo) else "replayed"
     except PhotoPipelineError as error:
         result = error.code
@@ -78,9 +77,9 @@ async def accept(
     match received:
         case AlreadyAccepted(photo):
             log.info("photo.replayed", photo_id=photo.id)
-            answer = respond(photo, ignored)
-            answer.headers[REPLAYED] = "true"
-            return answer
+            response = respond(photo, ignored)
+            response.headers[REPLAYED] = "true"
+            return response
         case photo:
             log.info("photo.accepted", photo_id=photo.id, bytes=photo.bytes, format=photo.format)
             start_processing(request.app[SERVICES], photo)
@@ -88,33 +87,34 @@ async def accept(
 
 
 async def receive(
-    request: web.Request, form: Form, sender: Sender, address: UploadUrl | None = None
+    request: web.Request, form: Form, sender: Sender, url: UploadUrl | None = None
 ) -> Photo | AlreadyAccepted:
     """Read an upload into *form* and store it durably, unless it was accepted before.
 
-    Raises UploadAddressUsedError if another upload was accepted at *address*.
+    Raises UploadAddressUsedError if another upload has used *url*.
     """
     services = request.app[SERVICES]
     settings, stores = services.settings, services.stores
-    largest = settings.http.max_upload_bytes
+    max_bytes = settings.http.max_upload_bytes
     key = idempotency_key(request.headers)
-    if address is not None:
-        largest = min(largest, address.max_bytes)
-        key = key and f"{address.photo_id}/{key}"  # pages do not share keys with other clients
-    if not key:  # otherwise it may be the repetition of an upload that was accepted
+    if url is not None:
+        max_bytes = min(max_bytes, url.max_bytes)
+        key = key and f"{url.photo_id}/{key}"  # each upload URL has its own key space
+    if not key:  # otherwise it may be a retry of an upload that was accepted
         await sender.check_daily_limit(stores.upload_counts)
     async with (
         request.app[UPLOAD_LIMITER].admit(
             request.content,
             request.content_length,
             sender=sender.name,
-            address=None if address is None else address.photo_id,
+            upload_url=None if url is None else url.photo_id,
         ) as body,
         services.blobs.upload() as upload,
     ):
-        await read_form(request, body, form, upload, FileLimits(largest, services.refused_formats))
-        if address is not None:
-            _complete(form, address)
+        limits = FileLimits(max_bytes, services.refused_formats)
+        await read_form(request, body, form, upload, limits)
+        if url is not None:
+            _complete(form, url)
         written = await upload.written()
         fingerprint = fingerprint_of(form, written.sha256) if key else ""
         # Look for the photo before validation, because presets and limits may have changed since.
@@ -123,28 +123,28 @@ async def receive(
             return AlreadyAccepted(accepted)
         preset = sender.preset(services.plans, form.preset)
         probed = await upload.examine(partial(probe, max_pixels=settings.work.max_pixels))
-        photo_id = new_photo_id() if address is None else address.photo_id
+        photo_id = new_photo_id() if url is None else url.photo_id
         if key:  # after validation, so that a refused upload leaves its key free
             photo_id = await stores.idempotency.claim(key, fingerprint, photo_id, sender.name)
         photo = await _new_photo(request, photo_id, form, written, probed, preset, sender)
-        if address is not None:  # concurrent uploads may bring different files
+        if url is not None:  # concurrent uploads may bring different files
             name = f"{photo.sha256}-{photo.filename}"
             original = original_key(photo_id, name, photo.format)
             late = {"original": original, "listed_as": new_photo_id()}
             photo = photo.model_copy(update=late)
-        if await _store(services, photo, upload, sender, repeatable=bool(key or address)):
+        if await _store(services, photo, upload, sender, repeatable=bool(key or url)):
             return photo
     return await _created_before(services, photo, repeatable=bool(key))
 
 
-def _complete(form: Form, address: UploadUrl) -> None:
-    """Set the fields that *address* decides."""
+def _complete(form: Form, url: UploadUrl) -> None:
+    """Set the fields that *url* determines."""
     if form.preset or form.metadata:
-        raise InvalidRequestError("the upload address decides preset and metadata: omit them")
-    form.preset, form.metadata = address.preset, address.metadata
-    if form.batch and form.batch != address.batch:  # other pages may have a field of this name
+        raise InvalidRequestError("the upload URL decides preset and metadata: omit them")
+    form.preset, form.metadata = url.preset, url.metadata
+    if form.batch and form.batch != url.batch:  # other pages may have a field of this name
         form.ignore("batch", "the upload URL decides the batch")
-    form.batch = address.batch
+    form.batch = url.batch
 
 
 async def _new_photo(
@@ -215,9 +215,9 @@ async def _insert(services: Services, photo: Photo, *, repeatable: bool) -> bool
     try:
         return await services.stores.photos.insert(photo)
     except BaseException as error:
-        # If the upload can be repeated, leave the file: the repetition may need it now or later.
+        # If the upload can be repeated, leave the file: the retry may need it now or later.
         if not repeatable:
-            # Shielded, because a disconnect cancels this task, and the file must go all the same.
+            # Shielded, because a disconnect cancels this task, and the file must still be deleted.
             await asyncio.shield(_undo(services, photo, in_doubt=_in_doubt(error)))
         raise
 
@@ -243,7 +243,7 @@ async def _undo(services: Services, photo: Photo, *, in_doubt: bool) -> None:
 
 
 async def _created_before(services: Services, photo: Photo, *, repeatable: bool) -> AlreadyAccepted:
-    """Return the photo that another sending of the same upload has created.
+    """Return the photo that another attempt of the same upload has created.
 
     Raises UploadAddressUsedError if another upload has created it, or if this one has no key.
     """

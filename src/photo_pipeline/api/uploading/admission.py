@@ -1,4 +1,4 @@
-"""Accept or refuse an upload before reading its body, and share out the places."""
+"""Accept or refuse an upload before reading its body, and share the upload slots fairly."""
 
 import asyncio
 from collections import Counter
@@ -23,17 +23,17 @@ CHECK_SPACE_INTERVAL_S: Final = 1.0
 WARN_INTERVAL_S: Final = 600.0  # while there is no space for uploads
 
 LOST_AFTER_S: Final = 5.0
-"""How long an upload waits for an earlier one at its address, which ends within this time or goes
-on. If it has been silent instead, its client has probably lost the connection and tries again."""
+"""An upload waits this long for an earlier one to the same upload URL. If that one has been silent
+meanwhile, its client has probably lost the connection and is retrying."""
 
 
 @dataclass(eq=False, frozen=True, slots=True)
-class _Place:
-    """An upload in progress: its sender, and the photo id of its one-time address."""
+class _Slot:
+    """An upload in progress: its sender, and the photo id of its upload URL."""
 
     body: IncomingBody
     sender: str
-    address: str | None
+    upload_url: str | None
     ended: asyncio.Event = field(default_factory=asyncio.Event)
 
 
@@ -43,39 +43,39 @@ class UploadLimiter:
     def __init__(self, http: HttpSettings, blobs: Blobs) -> None:
         self._http = http
         self._blobs = blobs
-        self._places: set[_Place] = set()
+        self._slots: set[_Slot] = set()
         self._free_bytes = 0
         self._checked_at = self._warned_at = float("-inf")
 
     @asynccontextmanager
     async def admit(
-        self, body: Body, body_bytes: int | None, *, sender: str = "", address: str | None = None
+        self, body: Body, body_bytes: int | None, *, sender: str = "", upload_url: str | None = None
     ) -> AsyncIterator[IncomingBody]:
         """Admit one upload for the duration of the block, and yield its body.
 
-        *body_bytes* is None if unknown. If all places are taken, refuse instead of queueing: an
+        *body_bytes* is None if unknown. If all slots are taken, refuse instead of queueing: an
         open connection costs as much as an upload, and the client can decide whether to wait.
         Raises UploadInProgressError, OverloadedError, StorageFullError, BlobUnavailableError.
         """
         incoming = IncomingBody(body, self._http.min_upload_bytes_per_s)
-        place = _Place(incoming, sender, address)
-        if address is not None:
-            await self._wait_for_earlier(address)
-        if len(self._places) >= self._http.max_uploads:
+        slot = _Slot(incoming, sender, upload_url)
+        if upload_url is not None:
+            await self._wait_for_earlier(upload_url)
+        if len(self._slots) >= self._http.max_uploads:
             self._make_room(sender)
-        self._places.add(place)
+        self._slots.add(slot)
         try:
             # A larger body is refused later, for its size.
             await self._reserve(min(body_bytes or 0, self._http.max_upload_bytes))
             yield incoming
         finally:
-            place.ended.set()
-            self._places.discard(place)
+            slot.ended.set()
+            self._slots.discard(slot)
 
-    async def _wait_for_earlier(self, address: str) -> None:
-        """Wait until no upload at *address* is in progress, or raise UploadInProgressError."""
+    async def _wait_for_earlier(self, upload_url: str) -> None:
+        """Wait until no upload to *upload_url* is in progress, or raise UploadInProgressError."""
         until = asyncio.get_running_loop().time() + LOST_AFTER_S
-        while earlier := next((each for each in self._places if each.address == address), None):
+        while earlier := next((s for s in self._slots if s.upload_url == upload_url), None):
             try:
                 async with asyncio.timeout_at(until):
                     await earlier.ended.wait()
@@ -85,23 +85,23 @@ class UploadLimiter:
                 self._end(earlier, UploadInProgressError("a later upload has replaced this one"))
 
     def _make_room(self, sender: str) -> None:
-        """Take a place from a sender that has more than half of them, or raise OverloadedError.
+        """Take a slot from a sender that has more than half of them, or raise OverloadedError.
 
-        So one sender may use all places, but only as long as nobody else needs one.
+        So one sender may use all slots, but gets only half of them under contention.
         """
         fair = (self._http.max_uploads + 1) // 2
-        ((largest, places),) = Counter(place.sender for place in self._places).most_common(1)
-        if places <= fair or largest == sender:
+        ((largest, slots),) = Counter(slot.sender for slot in self._slots).most_common(1)
+        if slots <= fair or largest == sender:
             raise OverloadedError(f"too many concurrent uploads (limit {self._http.max_uploads})")
-        theirs = (place for place in self._places if place.sender == largest)
+        theirs = (slot for slot in self._slots if slot.sender == largest)
         self._end(
-            min(theirs, key=lambda place: place.body.received),  # the least is lost
-            OverloadedError(f"other callers need a place; the limit for each is {fair} then"),
+            min(theirs, key=lambda slot: slot.body.received),  # this wastes the fewest bytes
+            OverloadedError(f"other callers need an upload slot; each gets at most {fair}"),
         )
 
-    def _end(self, place: _Place, error: OverloadedError | UploadInProgressError) -> None:
-        place.body.refuse(error)
-        self._places.discard(place)
+    def _end(self, slot: _Slot, error: OverloadedError | UploadInProgressError) -> None:
+        slot.body.refuse(error)
+        self._slots.discard(slot)
 
     async def check_space(self) -> None:
         """Raise StorageReserveError while there is no space for another upload."""

@@ -15,7 +15,7 @@ from photo_pipeline.text.typed_text import clean, split_list
 
 FIELD_BYTES: Final = 16 * 1024  # enough for metadata, too small for another document
 MAX_ALT_TEXT_LENGTH: Final = 1000  # characters, as in renditions; screen readers do not skip parts
-DEEPEST_METADATA: Final = 32  # levels; MongoDB allows 100, some of them above the metadata
+MAX_METADATA_DEPTH: Final = 32  # levels; MongoDB allows 100, some of them above the metadata
 
 _SWITCHES: Final = {
     **dict.fromkeys(("true", "1", "yes", "on"), True),
@@ -92,7 +92,7 @@ def parse_switch(name: str, value: str) -> bool:
 def parse_metadata(value: str) -> dict[str, Any]:
     """Parse a JSON object (RFC 8259) that MongoDB can store unchanged; "" is an empty one.
 
-    It has at most DEEPEST_METADATA levels, integers of 64 bits, valid Unicode, and no name that
+    It has at most MAX_METADATA_DEPTH levels, integers of 64 bits, valid Unicode, and no name that
     begins with ``$``.
     """
     if not (value := clean(value)):
@@ -111,10 +111,10 @@ def parse_metadata(value: str) -> dict[str, Any]:
     return metadata
 
 
-def check_metadata(value: Any, levels: int = DEEPEST_METADATA) -> None:
+def check_metadata(value: Any, levels: int = MAX_METADATA_DEPTH) -> None:
     """Refuse JSON that BSON cannot represent."""
     if levels == 0:
-        raise InvalidRequestError(f"metadata is nested deeper than {DEEPEST_METADATA} levels")
+        raise InvalidRequestError(f"metadata is nested deeper than {MAX_METADATA_DEPTH} levels")
     match value:
         case dict():
             for name, inner in value.items():

@@ -1,7 +1,7 @@
 """Decode the names of uploaded files, in whichever way the client has encoded them.
 
-Browsers and curl send UTF-8 as it is, as RFC 7578 wants it. Others do what is right in e-mail or in
-addresses.
+Browsers and curl send UTF-8 as it is, as RFC 7578 wants it. Others encode names as in e-mail or in
+URLs.
 """
 
 import re
@@ -49,7 +49,7 @@ def _without_surrogates(name: str) -> str:
 
 
 def _encoded_words(name: str) -> str | None:
-    """Decode ``=?utf-8?B?w7w=?=`` (RFC 2047), which .NET and Spring use for other alphabets."""
+    """Decode ``=?utf-8?B?w7w=?=`` (RFC 2047), which .NET and Spring use for non-ASCII names."""
     if not _ENCODED_WORDS.fullmatch(name):
         return None
     try:
@@ -61,7 +61,7 @@ def _encoded_words(name: str) -> str | None:
 def _uri_component(name: str) -> str | None:
     """Decode ``K%C3%BCche.jpg``, as React Native and aiohttp encode names.
 
-    Names without other alphabets stay as they are: ``100%25.jpg`` may well be the name of a file.
+    Names that decode to ASCII stay as they are: ``100%25.jpg`` may well be the name of a file.
     """
     if not _URI_COMPONENT.fullmatch(name):
         return None

@@ -45,16 +45,16 @@ MAX_SHOWN_NAME: Final = 100  # characters of an ignored field's name that the re
 _FILE: Final = ("file", "filepond", "files[]")
 """Names of the part with the photo: ours, and the defaults of FilePond and jQuery File Upload."""
 _STRICT: Final = ("preset", "focal_point", "metadata", "alt_text")
-"""Fields for which an invalid value, a second value and a similar name are errors. Add none:
+"""In these fields an invalid value, a second value and a similar name are errors. Add none:
 releases have accepted all other names with any value, so clients may already send them."""
 _LENIENT: Final = ("folder", "batch", "background", *SENT)
 """Fields whose unusable values are ignored, and named in the response."""
 _PATHS: Final = ("relativePath", "resumableRelativePath", "flowRelativePath")
 """The path of the file, as Uppy, Resumable.js and Flow.js send it."""
-_PIECES: Final = frozenset(
+_CHUNK_COUNTS: Final = frozenset(
     {"dztotalchunkcount", "resumabletotalchunks", "flowtotalchunks", "qqtotalparts", "chunks"}
 )
-"""In how many pieces Dropzone, Resumable.js, Flow.js, Fine Uploader and Plupload send a file."""
+"""Dropzone, Resumable.js, Flow.js, Fine Uploader and Plupload send their chunk count in these."""
 _WHOLE: Final = (b"", b"0", b"1")
 
 
@@ -79,7 +79,7 @@ class Form:
     folder: str | None = None
     folder_of_file: str | None = None  # in the path that a browser or widget sends with the file
     batch: str | None = None
-    background: bool = False  # the photo may wait until no other does
+    background: bool = False  # low priority
     received: list[str] = field(default_factory=list)  # names of all parts
     used: set[str] = field(default_factory=set)  # lenient fields that have a value
     ignored: dict[str, str] = field(default_factory=dict)  # reasons by field name
@@ -153,7 +153,7 @@ async def _skip_field(part: Part) -> bool:
         value += chunk
         if part.filename or len(value) > FIELD_BYTES:  # a photo under another name
             raise InvalidRequestError(f"unknown field {part.name!r}; send the photo as 'file'")
-    if part.name.lower() in _PIECES and bytes(value) not in _WHOLE:
+    if part.name.lower() in _CHUNK_COUNTS and bytes(value) not in _WHOLE:
         raise InvalidRequestError("send a photo in one piece: switch off chunked uploads")
     return bool(value)
 

@@ -1,6 +1,6 @@
 """Read the ``Idempotency-Key`` of an upload, and recognize the same upload.
 
-After draft-ietf-httpapi-idempotency-key-header.
+See draft-ietf-httpapi-idempotency-key-header.
 """
 
 import json
@@ -46,7 +46,7 @@ def idempotency_key(headers: CIMultiDictProxy[str]) -> str | None:
 
 
 def fingerprint_of(form: Form, checksum: str) -> str:
-    """Return a hash of the file and all fields: equal for two sendings of the same upload."""
+    """Return a hash of the file and all fields: equal for two attempts of the same upload."""
     preset = form.preset or DEFAULT_PRESET
     parts = [checksum, form.filename, preset, form.focal_point, form.metadata]
     if form.alt_text:  # left out otherwise, so that earlier fingerprints stay valid

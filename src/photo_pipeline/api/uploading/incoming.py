@@ -1,18 +1,18 @@
-"""Receive the body of an upload, for as long as its bytes come fast enough."""
+"""Receive the body of an upload, and enforce a minimum transfer rate."""
 
 import asyncio
 from typing import Final, Protocol
 
 from photo_pipeline.errors import PhotoPipelineError, StalledUploadError
 
-PATIENCE_S: Final = 30.0
-"""How long the API waits for bytes in all, besides the time that the received bytes have earned."""
+INITIAL_BUDGET_S: Final = 30.0
+"""The initial time budget for waiting; received bytes add to it."""
 MAX_STALL_S: Final = 120.0
-"""What a fast beginning can earn: a phone in tunnels, but not a place for hours."""
+"""This caps the budget: enough for a phone in a tunnel, but not to hold a slot for hours."""
 
 
 class Body(Protocol):
-    """What is needed of aiohttp's StreamReader."""
+    """The required part of aiohttp's StreamReader."""
 
     def read_nowait(self) -> bytes:
         """Return what has arrived, possibly nothing."""
@@ -32,7 +32,7 @@ class IncomingBody:
         self.received = 0
         self._body = body
         self._min_bytes_per_s = min_bytes_per_s
-        self._patience_s = PATIENCE_S
+        self._budget_s = INITIAL_BUDGET_S
         self._waits_since: float | None = None
         self._waiting: asyncio.Timeout | None = None
         self._refusal: PhotoPipelineError | None = None
@@ -44,7 +44,7 @@ class IncomingBody:
         return 0.0 if since is None else asyncio.get_running_loop().time() - since
 
     def refuse(self, error: PhotoPipelineError) -> None:
-        """End the upload with *error*, now or when it reads on."""
+        """End the upload with *error*, now or at the next read."""
         self._refusal = error
         if self._waiting is not None and not self._waiting.expired():
             self._waiting.reschedule(asyncio.get_running_loop().time())
@@ -57,7 +57,7 @@ class IncomingBody:
 
     async def readany(self) -> bytes:
         """Wait for bytes; raises StalledUploadError if they come too slowly."""
-        limit_s = self._patience_s if self._min_bytes_per_s else None
+        limit_s = self._budget_s if self._min_bytes_per_s else None
         self._waits_since = asyncio.get_running_loop().time()
         try:
             async with asyncio.timeout(limit_s) as self._waiting:
@@ -67,13 +67,13 @@ class IncomingBody:
                 f"slower than {self._min_bytes_per_s} bytes per second"
             ) from None
         finally:
-            self._patience_s -= self.silent_s
+            self._budget_s -= self.silent_s
             self._waits_since = self._waiting = None
         return self._count(data)
 
     def _count(self, data: bytes) -> bytes:
         self.received += len(data)
         if self._min_bytes_per_s:
-            earned_s = self._patience_s + len(data) / self._min_bytes_per_s
-            self._patience_s = min(earned_s, MAX_STALL_S)
+            earned_s = self._budget_s + len(data) / self._min_bytes_per_s
+            self._budget_s = min(earned_s, MAX_STALL_S)
         return data

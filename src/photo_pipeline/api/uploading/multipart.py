@@ -4,7 +4,7 @@ Chunks are passed on as the network delivers them, so hardly a byte of a photo i
 
 The library ``multipart`` (2.0) does not replace this reader. It refuses spaces after a boundary
 (RFC 2046) and parts with a wrong Content-Length (RFC 7578: ignore it), cuts unquoted file names at
-a space, and reads on after the last boundary for as long as a client sends.
+a space, and keeps reading after the last boundary for as long as a client sends.
 """
 
 import asyncio
@@ -17,7 +17,7 @@ from photo_pipeline.api.uploading.file_names import decode_file_name
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.errors import InvalidRequestError
 
-STALL_S: Final = 60.0  # a client that sends nothing for this long has gone
+STALL_S: Final = 60.0  # a client that sends nothing for this long has disconnected
 HEADER_BYTES: Final = 16 * 1024  # of one part; browsers send about 200
 MAX_BOUNDARY_LENGTH: Final = 70  # characters (RFC 2046, 5.1.1)
 

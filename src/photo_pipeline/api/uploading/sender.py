@@ -1,4 +1,4 @@
-"""Who sends an upload, and what is limited for this sender."""
+"""Identify the sender of an upload, and apply its limits."""
 
 from dataclasses import dataclass
 from datetime import datetime, time, timedelta
@@ -29,13 +29,13 @@ class Sender:
         return cls(f"{_PERSON}{name}" if caller.person else name, caller.limits)
 
     @classmethod
-    def of_upload_url(cls, address: UploadUrl) -> Self:
-        """Return the sender who asked for *address*; its preset has been checked then."""
-        return cls(address.sender, KeyLimits(max_per_day=address.max_per_day))
+    def of_upload_url(cls, url: UploadUrl) -> Self:
+        """Return the sender who created *url*; its preset has been checked then."""
+        return cls(url.sender, KeyLimits(max_per_day=url.max_per_day))
 
     @property
     def shown_name(self) -> str | None:
-        """The name of the key or person for people to read, None without access control."""
+        """The display name of the key or person, None without access control."""
         return self.name.removeprefix(_PERSON) or None
 
     def preset(self, plans: Plans, name: str | None) -> Preset:

@@ -6,7 +6,9 @@ from typing import Final
 
 from photo_pipeline.text.typed_text import find_similar
 
-MIN_LIKENESS: Final = 0.85  # "backgroud" is a misspelt "background"; "backgroundColor" is not
+MIN_FIELD_SIMILARITY: Final = (
+    0.85  # "backgroud" is a misspelt "background"; "backgroundColor" is not
+)
 
 _AUTOMATIC: Final = re.compile(
     r"(_|dz|qq|flow|resumable|chunk).*|.*(csrf|xsrf|token|captcha|nonce).*"
@@ -20,7 +22,7 @@ def explain_unknown(name: str, known: Iterable[str]) -> str | None:
     """Return why the field *name* is ignored, or None if nobody expects it to have an effect."""
     if _AUTOMATIC.fullmatch(name):
         return None
-    if similar := find_similar(name, known, likeness=MIN_LIKENESS):
+    if similar := find_similar(name, known, likeness=MIN_FIELD_SIMILARITY):
         return f"unknown field; did you mean {similar!r}?"
     return (
         "unknown field; the preset decides how a photo is processed, "

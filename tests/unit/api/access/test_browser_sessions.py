@@ -36,14 +36,14 @@ async def sign_in(
     client: Client, headers: dict[str, str], cookies: str = "", key: str = KEY
 ) -> SimpleCookie:
     sent = {**headers, "Cookie": cookies}
-    async with client.post("/session", json={"key": key}, headers=sent) as answer:
-        assert answer.status == 200
-        return answer.cookies
+    async with client.post("/session", json={"key": key}, headers=sent) as response:
+        assert response.status == 200
+        return response.cookies
 
 
 async def reads(client: Client, cookies: str) -> bool:
-    async with client.get("/photos", headers={"Cookie": cookies}) as answer:
-        return answer.status == 200
+    async with client.get("/photos", headers={"Cookie": cookies}) as response:
+        return response.status == 200
 
 
 async def test_with_https_no_other_site_can_replace_the_cookie(client: Client) -> None:
@@ -54,8 +54,8 @@ async def test_with_https_no_other_site_can_replace_the_cookie(client: Client) -
     assert await reads(client, f"{COOKIE}=of-another-site; {SECURE_COOKIE}={own.value}")
     # Processes of release 0.1.0 know only this name.
     assert secure[COOKIE].value == own.value
-    async with client.delete("/session", headers={**HTTPS, "Cookie": f"{COOKIE}=x"}) as answer:
-        assert {*answer.cookies} == {SECURE_COOKIE, COOKIE}
+    async with client.delete("/session", headers={**HTTPS, "Cookie": f"{COOKIE}=x"}) as response:
+        assert {*response.cookies} == {SECURE_COOKIE, COOKIE}
 
 
 @pytest.mark.parametrize("headers", [{}, HTTPS])
@@ -64,7 +64,7 @@ async def test_a_browser_has_one_session(client: Client, headers: dict[str, str]
         return "; ".join(f"{name}={cookie.value}" for name, cookie in cookies.items())
 
     first = sent(await sign_in(client, headers))
-    # With the same key it goes on, because streams of other tabs use it.
+    # With the same key the session continues, because streams of other tabs use it.
     assert sent(await sign_in(client, headers, first)) == first
     assert await reads(client, first)
     second = sent(await sign_in(client, headers, first, OTHER_KEY))
@@ -72,9 +72,7 @@ async def test_a_browser_has_one_session(client: Client, headers: dict[str, str]
     assert await reads(client, second)
 
 
-async def test_a_session_from_before_the_upgrade_goes_on(
-    client: Client, access: AccessControl
-) -> None:
+async def test_session_survives_an_upgrade(client: Client, access: AccessControl) -> None:
     token, digest = make_token()
     await access.sessions.begin(digest, access.keyring.keys[0].digest.hex())
     assert await reads(client, f"{COOKIE}={token}")

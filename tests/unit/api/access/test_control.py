@@ -42,7 +42,7 @@ def access(*networks: str, groups: str = "") -> AccessControl:
     )
 
 
-async def answer_ok(_: web.Request) -> web.Response:
+async def respond_ok(_: web.Request) -> web.Response:
     return web.Response()
 
 
@@ -55,34 +55,34 @@ async def ask(
 ) -> tuple[int, str, str | None]:
     """Return status, problem code and challenge."""
     async with TestClient(TestServer(api_over(World(), access=allowed))) as client:
-        answer = await client.get(path, headers=headers)
-        body = await answer.json()
-        return answer.status, body.get("code", ""), answer.headers.get("WWW-Authenticate")
+        response = await client.get(path, headers=headers)
+        body = await response.json()
+        return response.status, body.get("code", ""), response.headers.get("WWW-Authenticate")
 
 
 def test_only_these_endpoints_need_no_key() -> None:
     assert {each.call for each in all_endpoints() if not each.access.scopes} == {
-        "GET /",  # the page asks for a key itself
+        "GET /",  # the web UI asks for a key itself
         "GET /page/{version}/{file:.+}",
         *("GET /docs", "GET /docs/{asset}", "GET /openapi.json", "GET /asyncapi.json"),
         *("GET /healthz", "GET /readyz"),  # load balancers and containers have no key
         *("GET /session", "POST /session", "DELETE /session"),
-        "POST /uploads/{id}",  # its address contains a secret
+        "POST /uploads/{id}",  # its URL contains a secret
         "GET /photos/{id}/{rendition}",  # websites show them
     }
 
 
-def test_the_token_of_an_upload_address_opens_only_these() -> None:
+def test_upload_token_opens_only_status_endpoints() -> None:
     assert {each.call for each in all_endpoints() if each.access.by_token} == {
         *("GET /status/{id}", "GET /photos/{id}", "GET /ws/{id}", "GET /events/{id}")
     }
 
 
-async def test_a_route_that_is_no_endpoint_is_an_error_not_public() -> None:
+async def test_route_without_a_rule_fails_closed() -> None:
     app = api_over(World(), access=access())
-    app.router.add_get("/new", answer_ok)
-    async with TestClient(TestServer(app)) as client, client.get("/new") as answer:
-        assert answer.status == 500
+    app.router.add_get("/new", respond_ok)
+    async with TestClient(TestServer(app)) as client, client.get("/new") as response:
+        assert response.status == 500
 
 
 @pytest.mark.parametrize(
@@ -101,7 +101,7 @@ async def test_a_key_is_accepted_in_the_usual_headers(headers: dict[str, str]) -
 @pytest.mark.parametrize(
     "headers", [{}, bearer(""), bearer("wrong"), bearer("wröng"), {"Authorization": READER}]
 )
-async def test_without_a_valid_key_the_answer_is_401(headers: dict[str, str]) -> None:
+async def test_missing_or_invalid_key_gets_401(headers: dict[str, str]) -> None:
     status, code, challenge = await ask(access(), headers)
     assert (status, code) == (401, "not_authenticated")
     assert challenge == 'Bearer realm="photo-pipeline"'
@@ -109,11 +109,11 @@ async def test_without_a_valid_key_the_answer_is_401(headers: dict[str, str]) ->
 
 async def test_a_refusal_names_the_missing_scope() -> None:
     async with TestClient(TestServer(api_over(World(), access=access()))) as client:
-        answer = await client.delete("/photos/a", headers=bearer(READER))
-        problem = await answer.json()
-    assert (answer.status, problem["code"]) == (403, "missing_scope")
+        response = await client.delete("/photos/a", headers=bearer(READER))
+        problem = await response.json()
+    assert (response.status, problem["code"]) == (403, "missing_scope")
     assert problem["detail"] == "the key 'reader' lacks the scope operate"
-    assert 'error="insufficient_scope"' in answer.headers["WWW-Authenticate"]
+    assert 'error="insufficient_scope"' in response.headers["WWW-Authenticate"]
 
 
 async def test_paths_that_do_not_exist_need_no_key() -> None:
@@ -131,20 +131,20 @@ async def test_reasons_why_the_api_is_not_ready_are_not_public() -> None:
     async with TestClient(TestServer(api_over(World(), access=access()))) as client:
         checks = []
         for headers in ({}, bearer("wrong"), bearer(READER), bearer(OPERATOR)):
-            answer = await client.get("/readyz", headers=headers)
-            assert answer.status == 503
-            checks.append((await answer.json())["checks"]["start-up"])
+            response = await client.get("/readyz", headers=headers)
+            assert response.status == 503
+            checks.append((await response.json())["checks"]["start-up"])
     assert checks == [*["failed"] * 3, "still starting"]
 
 
-async def test_keys_are_neither_logged_nor_answered() -> None:
+async def test_keys_appear_in_no_log_or_response() -> None:
     with structlog.testing.capture_logs() as logs:
         async with TestClient(TestServer(api_over(World(), access=access()))) as client:
             for key in (READER, "photo_wrong"):
                 for path in ("/photos/a", "/queues"):
-                    answer = await client.get(path, headers=bearer(key))
-                    assert answer.status in (401, 403, 404)
-                    assert key not in await answer.text()
+                    response = await client.get(path, headers=bearer(key))
+                    assert response.status in (401, 403, 404)
+                    assert key not in await response.text()
             metrics = await (await client.get("/metrics", headers=bearer(OPERATOR))).text()
     assert "http.request" in str(logs)
     for key in (READER, OPERATOR, "photo_wrong"):
@@ -166,7 +166,7 @@ STAFF = "staff=read,review; *=read"
         ({GROUPS: "staff"}, "/review", 401),
         ({USER: " "}, "/photos", 401),
         ({USER: "ada", **bearer("a token of the proxy")}, "/photos", 200),
-        ({USER: "ada", **bearer(OPERATOR)}, "/photos", 403),  # a valid key comes first
+        ({USER: "ada", **bearer(OPERATOR)}, "/photos", 403),  # a valid key takes precedence
     ],
 )
 async def test_a_trusted_proxy_names_people_and_their_groups(
@@ -176,7 +176,7 @@ async def test_a_trusted_proxy_names_people_and_their_groups(
     assert (await ask(allowed, headers, path))[0] == status
 
 
-async def test_nobody_else_can_claim_to_be_somebody() -> None:
+async def test_untrusted_client_cannot_send_proxy_headers() -> None:
     allowed = access("10.0.0.0/8", groups=STAFF)
     assert (await ask(allowed, {USER: "ada", GROUPS: "staff"}))[0] == 401
 
@@ -191,7 +191,7 @@ async def test_a_repeated_header_is_ignored() -> None:
         assert (await client.get("/review", headers=groups)).status == 403
 
 
-def test_the_scopes_of_groups_are_written_in_a_line_or_in_several() -> None:
+def test_group_scopes_parse_from_one_or_several_lines() -> None:
     expected = {"cn=mods": {Scope.REVIEW, Scope.READ}, "*": {Scope.READ}}
     assert parse_group_scopes("cn=mods = review, read; *=READ;") == expected
     assert parse_group_scopes("cn=mods=review,read\n*=read\n") == expected
@@ -210,7 +210,7 @@ def test_the_scopes_of_groups_are_written_in_a_line_or_in_several() -> None:
         (None, None),  # a Unix socket
     ],
 )
-def test_a_proxy_is_trusted_by_its_address(remote: str | None, name: str | None) -> None:
+def test_proxy_is_trusted_by_ip_address(remote: str | None, name: str | None) -> None:
     proxies = TrustedProxies(
         networks=(ip_network("10.0.3.7"),), user_header=USER, groups_header=GROUPS
     )
@@ -229,23 +229,23 @@ async def test_a_path_prefix_changes_no_rule(path: str) -> None:
 
 
 async def test_events_end_with_their_key(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(control, "RECHECK_S", 0.01)
-    monkeypatch.setattr(one_photo, "READ_AGAIN_S", 0.01)
+    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.01)
+    monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
     allowed, world = access(), World()
     photo = await PhotoLifecycle.begin(world.photos)
     async with (
         TestClient(TestServer(api_over(world, access=allowed))) as client,
-        client.get(f"/events/{photo.id}", headers=bearer(READER)) as answer,
+        client.get(f"/events/{photo.id}", headers=bearer(READER)) as response,
     ):
-        await answer.content.readuntil(b"id: 1\n")
+        await response.content.readuntil(b"id: 1\n")
         allowed.keyring.keys = parse_keys(key_line("other", Scope, make_key()))
-        await asyncio.wait_for(answer.read(), 10)
+        await asyncio.wait_for(response.read(), 10)
         assert (await client.get(f"/events/{photo.id}", headers=bearer(READER))).status == 401
 
 
 @pytest.mark.parametrize("path", ["/ws", "/ws/{id}"])
 async def test_a_websocket_ends_with_its_key(monkeypatch: pytest.MonkeyPatch, path: str) -> None:
-    monkeypatch.setattr(control, "RECHECK_S", 0.01)
+    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.01)
     allowed, world = access(), World()
     photo = await PhotoLifecycle.begin(world.photos)
     async with (
@@ -259,13 +259,13 @@ async def test_a_websocket_ends_with_its_key(monkeypatch: pytest.MonkeyPatch, pa
     assert (message.type, message.data) == (WSMsgType.CLOSE, WSCloseCode.POLICY_VIOLATION)
 
 
-async def test_a_stream_of_a_person_ends_so_that_the_proxy_identifies_them_again(
+async def test_stream_of_a_proxy_user_ends_for_reauthentication(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """The proxy sees only new requests: the headers of a stream stay as they were."""
-    monkeypatch.setattr(control, "RECHECK_S", 0.01)
-    monkeypatch.setattr(control, "PERSON_S", 0.05)
-    monkeypatch.setattr(one_photo, "READ_AGAIN_S", 0.01)
+    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.01)
+    monkeypatch.setattr(control, "MAX_PROXY_STREAM_S", 0.05)
+    monkeypatch.setattr(one_photo, "POLL_INTERVAL_S", 0.01)
     allowed, world = access("127.0.0.1", groups=STAFF), World()
     photo = await PhotoLifecycle.begin(world.photos)
     async with TestClient(TestServer(api_over(world, access=allowed))) as client:
@@ -273,8 +273,8 @@ async def test_a_stream_of_a_person_ends_so_that_the_proxy_identifies_them_again
             assert (await socket.receive_json())["type"] == "snapshot"
             message = await socket.receive(timeout=10)
             assert (message.type, message.data) == (WSMsgType.CLOSE, WSCloseCode.GOING_AWAY)
-        async with client.get(f"/events/{photo.id}", headers={USER: "ada"}) as answer:
-            assert "snapshot" in (await asyncio.wait_for(answer.read(), 10)).decode()
+        async with client.get(f"/events/{photo.id}", headers={USER: "ada"}) as response:
+            assert "snapshot" in (await asyncio.wait_for(response.read(), 10)).decode()
         async with client.ws_connect("/ws", headers=bearer(READER)) as socket:
             await socket.receive_json()
             with pytest.raises(TimeoutError):  # a key is compared with the list itself

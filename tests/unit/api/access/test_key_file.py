@@ -1,4 +1,4 @@
-"""The file with the keys is followed while the API runs."""
+"""The key file is reloaded while the API runs."""
 
 import os
 import signal

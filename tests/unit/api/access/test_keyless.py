@@ -1,4 +1,4 @@
-"""An API without keys: by which names it answers, and where it may listen."""
+"""An API without keys: which host names it accepts, and where it may listen."""
 
 import json
 import re
@@ -39,21 +39,21 @@ def _calls() -> Iterator[tuple[str, str, bool]]:
             yield method.upper(), re.sub("{.*?}", "nothing", path), refused
 
 
-async def test_a_page_that_takes_over_a_name_reads_and_changes_nothing(world: World) -> None:
+async def test_dns_rebinding_is_refused(world: World) -> None:
     access = AccessControl(sessions=FakeSessions(), keyless=keyless(True))
     async with TestClient(TestServer(api_over(world, access=access))) as client:
         for method, path, refused in _calls():
-            async with client.request(method, path, headers=ELSEWHERE) as answer:
-                found = '"foreign_host"' in await answer.text()
+            async with client.request(method, path, headers=ELSEWHERE) as response:
+                found = '"foreign_host"' in await response.text()
                 assert found is refused, (method, path)
-                assert answer.status == 403 or not refused
+                assert response.status == 403 or not refused
         refusals = [path for _, path, refused in _calls() if refused]
         assert {"/photos", "/status/nothing", "/photos/nothing/original", "/session"} <= {*refusals}
         assert not {"/healthz", "/readyz", "/photos/nothing/nothing"} & {*refusals}
-        async with client.get("/photos", headers=ELSEWHERE) as answer:
-            detail = (await answer.json())["detail"]
-        for way_out in ("localhost", "PHOTO_PUBLIC_URL", "photo-pipeline key"):
-            assert way_out in detail
+        async with client.get("/photos", headers=ELSEWHERE) as response:
+            detail = (await response.json())["detail"]
+        for remedy in ("localhost", "PHOTO_PUBLIC_URL", "photo-pipeline key"):
+            assert remedy in detail
         assert (await client.get("/photos")).status == 200
 
 
@@ -69,13 +69,13 @@ async def test_with_keys_the_name_does_not_matter(world: World) -> None:
         assert (await client.get("/photos", headers=headers)).status == 200
 
 
-async def test_earlier_installations_answer_by_every_name(world: World) -> None:
+async def test_legacy_defaults_accept_any_host(world: World) -> None:
     access = AccessControl(sessions=FakeSessions(), keyless=keyless(False))
     async with TestClient(TestServer(api_over(world, access=access))) as client:
         assert (await client.get("/photos", headers=ELSEWHERE)).status == 200
 
 
-async def test_until_mongodb_answers_the_api_is_neither_open_nor_closed(world: World) -> None:
+async def test_foreign_host_gets_503_until_defaults_are_read(world: World) -> None:
     waiting = keyless(None)
     access = AccessControl(sessions=FakeSessions(), keyless=waiting)
     async with TestClient(TestServer(api_over(world, access=access))) as client:
@@ -107,11 +107,11 @@ async def _open(environment: dict[str, str], defaults: Defaults) -> list[str]:
     return [entry["event"] for entry in logs]
 
 
-async def test_a_new_installation_opens_to_others_only_if_told() -> None:
+async def test_new_installation_is_exposed_only_by_opt_in() -> None:
     with pytest.raises(SettingsError) as refused:
         await _open(OUTSIDE, Defaults(strict=True))
-    for way_out in ("photo-pipeline key", "PHOTO_API_KEYS_FILE", "PHOTO_OPEN_TO_EVERYBODY=yes"):
-        assert way_out in refused.value.message
+    for remedy in ("photo-pipeline key", "PHOTO_API_KEYS_FILE", "PHOTO_OPEN_TO_EVERYBODY=yes"):
+        assert remedy in refused.value.message
     assert await _open(ALLOWED, Defaults(strict=True)) == ["api.open_to_everybody"]
     assert await _open(KEYS, Defaults(strict=True)) == []
     assert await _open({}, Defaults(strict=True)) == []
@@ -119,7 +119,7 @@ async def test_a_new_installation_opens_to_others_only_if_told() -> None:
 
 
 @pytest.mark.parametrize("strict", [True, False])
-async def test_what_mongodb_says_later_holds_too(
+async def test_defaults_that_are_read_late_still_apply(
     monkeypatch: pytest.MonkeyPatch, world: World, strict: bool
 ) -> None:
     monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0.01)

@@ -1,4 +1,4 @@
-"""Keys: made, written into a list, parsed from what people save, and found."""
+"""API keys are generated, written to a key file, parsed and looked up."""
 
 import pytest
 
@@ -30,7 +30,7 @@ def test_a_made_key_is_found_by_its_line() -> None:
         "{ONE}\n{other}",
     ],
 )
-def test_people_write_the_list_in_many_ways(text: str) -> None:
+def test_key_list_accepts_common_spellings(text: str) -> None:
     one, other = key_line("a", [Scope.UPLOAD, Scope.READ], ONE), key_line("b", Scope, OTHER)
     upper = one.replace("upload,read", "Upload, READ").replace(digest_of(ONE).hex(), "{}")
     upper = upper.format(digest_of(ONE).hex().upper())

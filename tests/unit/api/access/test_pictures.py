@@ -24,8 +24,8 @@ READER, UPLOADER = make_key(), make_key()
 KEYS = f"{key_line('reader', [Scope.READ], READER)}\n{key_line('up', [Scope.UPLOAD], UPLOADER)}"
 
 STAGES = {name: {} for name in ("first", "second", "third")}
-CLEAN, MARKED = "one", "two"  # made by the first and the second stage
-"""As presets with ``unmarked`` have them: the second stage marks what the first one makes."""
+CLEAN, WATERMARKED = "one", "two"  # made by the first and the second stage
+"""As presets with ``unmarked`` have them: the second stage watermarks what the first one makes."""
 WIDTH, HEIGHT = "w160", "h200"
 HIDDEN = {"withheld": ("original", CLEAN), "withheld_stages": ("first",)}
 RESERVED = HIDDEN | {"reserved": ("original", CLEAN), "reserved_stages": ("first",)}
@@ -55,36 +55,36 @@ NEVER = ORIGINAL | {SIGNED: "withheld", READ: "withheld"}
 RULES = {
     ("public", "original"): ORIGINAL,
     ("public", CLEAN): SERVED,
-    ("public", MARKED): SERVED,
+    ("public", WATERMARKED): SERVED,
     ("public", WIDTH): SERVED,
     ("public", HEIGHT): BY_SIGNATURE,
     ("members", "original"): ORIGINAL,
     ("members", CLEAN): BY_SIGNATURE,
-    ("members", MARKED): BY_SIGNATURE,
+    ("members", WATERMARKED): BY_SIGNATURE,
     ("members", WIDTH): BY_SIGNATURE,
     ("members", HEIGHT): BY_SIGNATURE,
     ("marked", "original"): NEVER,
     ("marked", CLEAN): WITHHELD,
-    ("marked", MARKED): SERVED,
+    ("marked", WATERMARKED): SERVED,
     ("marked", WIDTH): SERVED,
     ("marked", HEIGHT): BY_SIGNATURE,
     ("sold", "original"): ORIGINAL,
     ("sold", CLEAN): BY_SIGNATURE,
-    ("sold", MARKED): SERVED,
+    ("sold", WATERMARKED): SERVED,
     ("sold", WIDTH): SERVED,
     ("sold", HEIGHT): BY_SIGNATURE,
     ("sold to members", "original"): ORIGINAL,
     ("sold to members", CLEAN): BY_SIGNATURE,
-    ("sold to members", MARKED): BY_SIGNATURE,
+    ("sold to members", WATERMARKED): BY_SIGNATURE,
     ("sold to members", WIDTH): BY_SIGNATURE,
     ("sold to members", HEIGHT): BY_SIGNATURE,
 }
 
 
 def signed(path: str, seconds: int) -> str:
-    """Sign an address as docs/access.md tells other programs to."""
-    address = f"{path}?exp={int(time.time()) + seconds}"
-    return f"{address}&sig={hmac.new(SECRET.encode(), address.encode(), 'sha256').hexdigest()}"
+    """Sign a URL as docs/access.md describes it for other programs."""
+    url = f"{path}?exp={int(time.time()) + seconds}"
+    return f"{url}&sig={hmac.new(SECRET.encode(), url.encode(), 'sha256').hexdigest()}"
 
 
 async def finished(world: World, preset: str) -> Photo:
@@ -93,7 +93,7 @@ async def finished(world: World, preset: str) -> Photo:
     await world.run()
     photo = await world.photos.get(photo.id)
     stages = {}
-    for name, slot in photo.stages.items():  # as stages say that show the whole photo
+    for name, slot in photo.stages.items():  # as for renditions that show the whole photo
         shown = tuple(r.model_copy(update={"in_srcset": True}) for r in slot.renditions)
         stages[name] = slot.model_copy(update={"renditions": shown})
     photo = photo.model_copy(update={"stages": stages})
@@ -101,7 +101,7 @@ async def finished(world: World, preset: str) -> Photo:
     return photo
 
 
-async def answers(world: World, photo: Photo, picture: str) -> dict[str, str]:
+async def results(world: World, photo: Photo, picture: str) -> dict[str, str]:
     """Return what each caller gets: ``served``, or the code of the refusal."""
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
     url = PublicUrl(signer=Signer(secrets=(SECRET.encode(),)))
@@ -115,11 +115,11 @@ async def answers(world: World, photo: Photo, picture: str) -> dict[str, str]:
     }
     found = {}
     async with TestClient(TestServer(api_over(world, access=access, public_url=url))) as client:
-        for caller, (address, key) in requests.items():
+        for caller, (target, key) in requests.items():
             headers = {"X-API-Key": key} if key else {}
-            async with client.get(address, headers=headers) as answer:
-                is_served = answer.status == 200
-                found[caller] = "served" if is_served else (await answer.json())["code"]
+            async with client.get(target, headers=headers) as response:
+                is_served = response.status == 200
+                found[caller] = "served" if is_served else (await response.json())["code"]
     return found
 
 
@@ -127,7 +127,7 @@ async def answers(world: World, photo: Photo, picture: str) -> dict[str, str]:
 async def test_who_gets_a_picture(preset: str, picture: str) -> None:
     world = World()
     photo = await finished(world, preset)
-    assert await answers(world, photo, picture) == RULES[preset, picture]
+    assert await results(world, photo, picture) == RULES[preset, picture]
 
 
 async def test_a_zip_has_what_single_requests_return() -> None:
@@ -139,68 +139,68 @@ async def test_a_zip_has_what_single_requests_return() -> None:
             body = {"photos": {"ids": [photos[preset].id]}, "picture": picture}
             for caller, key in ((READ, READER), (UPLOAD, UPLOADER), (ANYONE, "")):
                 headers = {"X-API-Key": key} if key else {}
-                async with client.post("/photos/download", json=body, headers=headers) as answer:
-                    is_served = answer.status == 200
-                    found = "served" if is_served else (await answer.json())["code"]
+                async with client.post("/photos/download", json=body, headers=headers) as response:
+                    is_served = response.status == 200
+                    found = "served" if is_served else (await response.json())["code"]
                     assert found == (rules if caller == READ else ORIGINAL)[caller]
 
 
-@pytest.mark.parametrize("picture", ["original", CLEAN, MARKED, WIDTH, HEIGHT])
+@pytest.mark.parametrize("picture", ["original", CLEAN, WATERMARKED, WIDTH, HEIGHT])
 @pytest.mark.parametrize("preset", PRESETS)
-async def test_nobody_gets_a_held_photo(preset: str, picture: str) -> None:
+async def test_held_photo_is_never_served(preset: str, picture: str) -> None:
     world = World()
     photo = await finished(world, preset)
     held = Moderation(gate=Gate.HOLD, verdict=Verdict.REJECTED)
     await world.photos.become(photo.model_copy(update={"moderation": held}))
-    found = await answers(world, photo, picture)
+    found = await results(world, photo, picture)
     assert "served" not in found.values()
     assert found[SIGNED] == found[READ] == "held"
 
 
-async def test_what_is_sold_needs_a_signed_address_even_where_nobody_needs_a_key() -> None:
+async def test_reserved_picture_needs_a_signed_url_without_keys_too() -> None:
     world = World()
     photo = await finished(world, "sold")
     url = PublicUrl(signer=Signer(secrets=(SECRET.encode(),)))
     async with TestClient(TestServer(api_over(world, public_url=url))) as client:
         for picture in ("original", CLEAN):
-            address = f"/photos/{photo.id}/{picture}"
-            for path, status in ((address, 403), (signed(address, 3600), 200)):
-                async with client.get(path) as answer:
-                    assert answer.status == status
+            target = f"/photos/{photo.id}/{picture}"
+            for path, status in ((target, 403), (signed(target, 3600), 200)):
+                async with client.get(path) as response:
+                    assert response.status == status
 
 
-async def test_caches_keep_no_picture_that_a_key_has_opened() -> None:
+async def test_picture_fetched_with_a_key_is_private_in_caches() -> None:
     world = World()
     photo = await finished(world, "sold")
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
     async with TestClient(TestServer(api_over(world, access=access))) as client:
         for picture in ("original", CLEAN):
-            address = f"/photos/{photo.id}/{picture}"
-            async with client.get(address, headers={"X-API-Key": READER}) as answer:
-                assert answer.headers["Cache-Control"] == "private, no-cache"
+            target = f"/photos/{photo.id}/{picture}"
+            async with client.get(target, headers={"X-API-Key": READER}) as response:
+                assert response.headers["Cache-Control"] == "private, no-cache"
 
 
 @pytest.mark.parametrize("preset", ["marked", "sold", "sold to members"])
-async def test_a_size_shows_the_mark(preset: str) -> None:
+async def test_on_demand_size_has_the_watermark(preset: str) -> None:
     world = World()
     photo = await finished(world, preset)
-    marked = photo.rendition("three")
-    assert marked
+    watermarked = photo.rendition("three")
+    assert watermarked
     url = PublicUrl(signer=Signer(secrets=(SECRET.encode(),)))
     async with TestClient(TestServer(api_over(world, public_url=url))) as client:
         for picture in (WIDTH, HEIGHT):
-            async with client.get(signed(f"/photos/{photo.id}/{picture}", 3600)) as answer:
-                assert answer.headers["ETag"] == f'"{marked.sha256}"'
+            async with client.get(signed(f"/photos/{photo.id}/{picture}", 3600)) as response:
+                assert response.headers["ETag"] == f'"{watermarked.sha256}"'
 
 
-async def test_only_marked_pictures_are_for_pages() -> None:
+async def test_only_watermarked_renditions_have_unsigned_urls() -> None:
     world = World()
     photo = await finished(world, "sold")
     url = PublicUrl(signer=Signer(secrets=(SECRET.encode(),)))
     document = status_document(photo, url)
     assert {each.name: "sig=" in each.url for each in document.renditions} == {
         CLEAN: True,
-        MARKED: False,
+        WATERMARKED: False,
         "three": False,
     }
     assert document.links.original == f"/photos/{photo.id}/original"

@@ -191,7 +191,7 @@ def make_world(monkeypatch):
     executor = SimpleNamespace(run_all=run_all)
     sizes = Sizes(photos=world.photos, blobs=world.blobs, executor=executor)
     monkeypatch.setattr(world.publisher, "size", lambda request, **_: sizes._make(request))
-    monkeypatch.setattr(sizing, "_FIRST_LOOK_S", 0)
+    monkeypatch.setattr(sizing, "_FIRST_POLL_S", 0)
     return world
 
 

@@ -52,7 +52,7 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     ]
     assert await remove_known(DCT_HASHES[:1], url, None, label=None) == 0
     assert await remove_known(DCT_HASHES[:2], url, None, label=None) == 1
-    assert f"{DCT_HASHES[0]}: no known picture" in "".join(capsys.readouterr())
+    assert f"{DCT_HASHES[0]}: no blocklist entry" in "".join(capsys.readouterr())
     monkeypatch.setattr("photo_pipeline.api.endpoints.blocklist.MAX_REMOVED", 2)
     assert await remove_known([], url, None, label="list-a") == 0
     assert capsys.readouterr().out == "3 removed\n"

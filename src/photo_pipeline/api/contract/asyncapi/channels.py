@@ -10,6 +10,8 @@ from typing import Final
 from photo_pipeline.api.contract.asyncapi.messages import (
     DEAD_OUTCOME,
     DEAD_WORK,
+    DRY_RUN,
+    DRY_RUN_REPLY,
     MALFORMED,
     OUTCOME,
     PHOTO_FRAME,
@@ -19,8 +21,6 @@ from photo_pipeline.api.contract.asyncapi.messages import (
     SNAPSHOT_OF_ALL_FRAME,
     STATUS,
     STATUS_FRAME,
-    TRIAL,
-    TRIAL_ANSWER,
     WORK,
     Message,
     amqp,
@@ -32,7 +32,7 @@ from photo_pipeline.broker.topology import SIZES, Exchange, Names, Queue, Topolo
 BROKER: Final = "rabbitmq"
 API: Final = "api"
 FEED_QUEUE: Final = "queue.feed"
-ANSWER_QUEUE: Final = "queue.trial.answer"
+REPLY_QUEUE: Final = "queue.trial.answer"
 _FRAMES_OF_ALL: Final = (SNAPSHOT_OF_ALL_FRAME, STATUS_FRAME, PHOTO_FRAME)
 _TEMPORARY: Final = {"durable": False, "exclusive": True, "autoDelete": True}
 
@@ -61,7 +61,7 @@ def _carried(names: Names, exchange: str, key: str) -> tuple[Message, ...]:
     if exchange == names.work and key == SIZES:
         return (SIZE,)
     if exchange == names.work:
-        return (REPEATED_OUTCOME,) if to_subscriber else (WORK, TRIAL)
+        return (REPEATED_OUTCOME,) if to_subscriber else (WORK, DRY_RUN)
     if exchange == names.dead:
         return (DEAD_OUTCOME if to_subscriber else DEAD_WORK, MALFORMED)
     if exchange == names.outcomes:
@@ -105,12 +105,12 @@ def broker_channels(names: Names, topology: Topology) -> list[Channel]:
             ),
         ),
         _channel(
-            ANSWER_QUEUE,
+            REPLY_QUEUE,
             BROKER,
-            (TRIAL_ANSWER,),
-            title="The answer to one dry run",
+            (DRY_RUN_REPLY,),
+            title="The reply to one dry run",
             description="RabbitMQ names the queue and deletes it with the connection of the API. "
-            "The property `reply_to` of the request has the name; publish the answer to the "
+            "The property `reply_to` of the request has the name; publish the reply to the "
             "default exchange.",
             address=None,
             bindings=amqp({"is": "queue", "queue": _TEMPORARY}),

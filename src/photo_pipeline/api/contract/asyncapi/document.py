@@ -50,7 +50,7 @@ def asyncapi_document(
         },
         "defaultContentType": CONTENT_TYPE,
         "servers": {
-            # No address, because it would show where RabbitMQ runs, and its password.
+            # No real URL, because it would show where RabbitMQ runs, and its password.
             BROKER: {
                 "host": "{broker}",
                 "protocol": "amqp",
@@ -58,7 +58,7 @@ def asyncapi_document(
                 "title": "RabbitMQ",
                 "variables": {"broker": {"description": "Ask the operator."}},
             },
-            API: {"title": "The API", **_api_address(public_url)},
+            API: {"title": "The API", **_api_server(public_url)},
         },
         "channels": {channel.id: channel.described for channel in channels},
         "operations": operations(names, topology, streams),
@@ -67,7 +67,7 @@ def asyncapi_document(
     return json.dumps(with_schemas(document, generator=_Draft7), ensure_ascii=False)
 
 
-def _api_address(public_url: PublicUrl) -> Json:
+def _api_server(public_url: PublicUrl) -> Json:
     if public_url.text:
         scheme, host, path, *_ = urlsplit(public_url.websocket(""))
         return {"host": host, "protocol": scheme, "pathname": path or "/"}

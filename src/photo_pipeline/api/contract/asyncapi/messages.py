@@ -37,7 +37,7 @@ def amqp(binding: Json) -> Json:
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """A message; without *headers*, a frame of a WebSocket or the answer to a dry run."""
+    """A message; without *headers*, a frame of a WebSocket or the reply to a dry run."""
 
     name: str
     summary: str
@@ -48,16 +48,16 @@ class Message:
 WORK: Final = Message(
     "work", "A photo that waits for a stage, with the remaining stages.", WorkMessage, (Headers,)
 )
-TRIAL: Final = Message(
+DRY_RUN: Final = Message(
     "trial",
-    "A request for a dry run; `reply_to` names the queue for the answer.",
+    "A request for a dry run; `reply_to` names the reply queue.",
     DryRunMessage,
     (Headers,),
 )
-TRIAL_ANSWER: Final = Message("trialAnswer", "The result of a dry run.", DryRunResponse)
+DRY_RUN_REPLY: Final = Message("trialAnswer", "The result of a dry run.", DryRunResponse)
 SIZE: Final = Message(
     "size",
-    "A request for a picture in another size. It expires after 2 s.",
+    "A request for an on-demand size. It expires after 2 s.",
     SizeMessage,
     (Headers,),
 )
@@ -82,7 +82,7 @@ STATUS: Final = Message(
 )
 DEAD_WORK: Final = Message(
     "deadWork",
-    "Work that failed for good, with the reason.",
+    "Work that failed permanently, with the reason.",
     WorkMessage,
     (DeadLetterHeaders, BrokerDeathHeaders),
 )
@@ -109,7 +109,7 @@ PHOTO_FRAME: Final = Message(
 )
 
 MESSAGES: Final = (
-    *(WORK, TRIAL, TRIAL_ANSWER, SIZE, OUTCOME, REPEATED_OUTCOME, STATUS),
+    *(WORK, DRY_RUN, DRY_RUN_REPLY, SIZE, OUTCOME, REPEATED_OUTCOME, STATUS),
     *(DEAD_WORK, DEAD_OUTCOME, MALFORMED),
     *(SNAPSHOT_FRAME, SNAPSHOT_OF_ALL_FRAME, STATUS_FRAME, PHOTO_FRAME),
 )
@@ -143,7 +143,7 @@ def _describe(message: Message) -> Json:
 def _headers(message: Message) -> Json:
     described: Json = {"type": "object", "anyOf": [*message.headers]}
     if DeadLetterHeaders in message.headers:
-        # The code tells malformed messages from others, so that each fits only one description.
+        # The code distinguishes malformed messages, so that each fits only one description.
         code = DeadLetterHeaders.model_fields["code"].alias
         malformed = {
             "required": [code],

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from photo_pipeline.api.contract.asyncapi.channels import (
-    ANSWER_QUEUE,
     FEED_QUEUE,
+    REPLY_QUEUE,
     Channel,
     exchange_id,
     queue_id,
@@ -13,13 +13,13 @@ from photo_pipeline.api.contract.asyncapi.channels import (
 from photo_pipeline.api.contract.asyncapi.messages import (
     DEAD_OUTCOME,
     DEAD_WORK,
+    DRY_RUN,
+    DRY_RUN_REPLY,
     MALFORMED,
     OUTCOME,
     REPEATED_OUTCOME,
     SIZE,
     STATUS,
-    TRIAL,
-    TRIAL_ANSWER,
     WORK,
     Message,
     amqp,
@@ -61,19 +61,19 @@ def operations(names: Names, topology: Topology, streams: list[Channel]) -> Json
 
 def _of_api(names: Names, topology: Topology, streams: list[Channel]) -> Iterator[_Operation]:
     repeated = [REPEATED_OUTCOME] if topology.subscribers else []
-    yield _send(names, _API, names.work, WORK, TRIAL, SIZE, *repeated)
+    yield _send(names, _API, names.work, WORK, DRY_RUN, SIZE, *repeated)
     yield _send(names, _API, names.outcomes, OUTCOME)
-    yield _receive(_API, ANSWER_QUEUE, TRIAL_ANSWER, ack=False)
+    yield _receive(_API, REPLY_QUEUE, DRY_RUN_REPLY, ack=False)
     yield _send(names, _API, names.status, STATUS)
-    # No acknowledgements, because a lost hint does no harm: status documents have the truth.
+    # No acknowledgements, because a lost hint does no harm: status documents are authoritative.
     yield _receive(_API, FEED_QUEUE, STATUS, ack=False)
     for stream in streams:
         yield _operation(_API, "send", stream.id, stream.messages, {})
 
 
 def _of_stage(names: Names, topology: Topology, stage: str) -> Iterator[_Operation]:
-    yield _receive(stage, queue_id(names, names.stage_queue(stage)), WORK, TRIAL)
-    yield _operation(stage, "send", ANSWER_QUEUE, (TRIAL_ANSWER,), {})
+    yield _receive(stage, queue_id(names, names.stage_queue(stage)), WORK, DRY_RUN)
+    yield _operation(stage, "send", REPLY_QUEUE, (DRY_RUN_REPLY,), {})
     if stage == RESIZE:
         yield _receive(stage, queue_id(names, names.sizes), SIZE)
     if stage != topology.stages[-1]:

@@ -1,1 +1,1 @@
-"""The OpenAPI document: one module per group of endpoints."""
+"""Build the OpenAPI document from the endpoints."""

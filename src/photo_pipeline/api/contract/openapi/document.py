@@ -26,18 +26,18 @@ _EVERYWHERE: Final = "\n".join(
     for each in (NOT_FOUND, METHOD_NOT_ALLOWED, INTERNAL)
 )
 
-# One line for each paragraph, because the documentation page keeps line breaks.
+# One line for each paragraph, because Swagger UI keeps line breaks.
 _DESCRIPTION: Final = f"""\
 - Bodies are JSON, except for pictures. \
 Times are RFC 3339 in UTC. Widths and heights are pixels as displayed.
 - A trailing slash makes no difference. `HEAD` works wherever `GET` does, except for streams.
 - `{REQUEST_ID}` identifies a request in the log. Send your own id, or read it from the response.
 - Errors are problem details (RFC 9457). \
-Rely on `code`, which is stable; `detail` is a message for people. \
+Rely on `code`, which is stable; `detail` is a human-readable message. \
 With `503`, `Retry-After` says when to try again.
 - [/asyncapi.json](/asyncapi.json) describes the messages on RabbitMQ and WebSockets.
 
-Every endpoint may also answer:
+Every endpoint may also return:
 
 | Status | Code | Meaning |
 | --- | --- | --- |
@@ -65,11 +65,11 @@ def openapi_document(
             "license": {"name": "MIT", "identifier": "MIT"},
         },
         "servers": _servers(public_url),
-        "security": [],  # by default none; without the field, linters take it for forgotten
+        "security": [],  # by default none; without the field, linters report it as missing
         "tags": [
             {"name": PHOTOS, "description": "Photos, their status and their files."},
             {"name": STREAM, "description": "Changes of photos, as they happen."},
-            {"name": SESSION, "description": "Sessions of browsers, which begin with an API key."},
+            {"name": SESSION, "description": "Browser sessions, created with an API key."},
             {"name": OPERATION, "description": "Queues and dead letters."},
             {"name": PROBES, "description": "Health and metrics of the process."},
         ],
@@ -86,9 +86,8 @@ def _servers(public_url: PublicUrl) -> list[Json]:
     here = {"url": public_url.path or "/"}
     if not public_url.text:
         return [here]
-    # The documentation page may call only the host that it comes from. That is another one when an
-    # operator opens the page without the proxy.
+    # Swagger UI may only call its own host, which differs if an operator bypasses the proxy.
     return [
-        {"url": public_url.text, "description": "The public address."},
+        {"url": public_url.text, "description": "The public URL."},
         {**here, "description": "The host that serves this document."},
     ]

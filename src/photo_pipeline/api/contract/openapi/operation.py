@@ -66,22 +66,22 @@ _KEY: Final = "key"
 _UPLOAD: Final = "uploadAddress"
 
 _FOR_UPLOADERS: Final = (
-    "The token of an upload address shows less: not who decided about the photo and why, not how "
-    "unsafe it looks, no names of workers, and of errors only what their code means."
+    "The token of an upload URL hides the moderator and the reason, the unsafe score, worker "
+    "names and error details."
 )
 
 SECURITY_SCHEMES: Final[Json] = {
     _KEY: {
         "type": "http",
         "scheme": "bearer",
-        "description": f"An API key, also accepted in `{KEY_HEADER}`. It allows what its scopes "
-        f"say: {', '.join(f'`{scope}`' for scope in Scope)}.",
+        "description": f"An API key, also accepted in `{KEY_HEADER}`. It grants some of these "
+        f"scopes: {', '.join(f'`{scope}`' for scope in Scope)}.",
     },
     _UPLOAD: {
         "type": "apiKey",
         "in": "query",
         "name": TOKEN,
-        "description": "The secret part of an upload address, for its photo.",
+        "description": "The token of an upload URL; valid for its photo only.",
     },
 }
 
@@ -96,8 +96,8 @@ def operation(endpoint: Endpoint, *, with_keys: bool) -> Json:
         "operationId": endpoint.operation_id,
         "responses": {
             **{
-                str(status): _answer(answer, EXAMPLES.get(f"{endpoint.operation_id} {status}"))
-                for status, answer in endpoint.responses.items()
+                str(status): _response(response, EXAMPLES.get(f"{endpoint.operation_id} {status}"))
+                for status, response in endpoint.responses.items()
             },
             **_problems(endpoint, with_keys=with_keys),
         },
@@ -111,7 +111,7 @@ def operation(endpoint: Endpoint, *, with_keys: bool) -> Json:
         described["description"] += f"\n\nScope: {' or '.join(f'`{scope}`' for scope in scopes)}."
         described["security"] = [{_KEY: [scope]} for scope in scopes]  # one of them is enough
         if endpoint.access.by_signature:
-            described["description"] += " A signed address needs none."
+            described["description"] += " A signed URL needs none."
             described["security"].append({})
         if endpoint.access.by_token:
             described["description"] += f" {_FOR_UPLOADERS}"
@@ -119,24 +119,26 @@ def operation(endpoint: Endpoint, *, with_keys: bool) -> Json:
     return described
 
 
-def _answer(answer: Response, example: Json | None = None) -> Json:
-    described: Json = {"description": answer.text, "headers": {**answer.headers, **_REQUEST_ID}}
-    if answer.content is not None:
-        schemas = {JSON: answer.content} if isinstance(answer.content, type) else answer.content
+def _response(response: Response, example: Json | None = None) -> Json:
+    described: Json = {"description": response.text, "headers": {**response.headers, **_REQUEST_ID}}
+    if response.content is not None:
+        schemas = (
+            {JSON: response.content} if isinstance(response.content, type) else response.content
+        )
         shown = {} if example is None else {"example": example}
         described["content"] = {kind: {"schema": each, **shown} for kind, each in schemas.items()}
     return described
 
 
 def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
-    """Describe the responses to errors: those that *endpoint* names, and those that follow."""
+    """Describe the responses to errors: those that *endpoint* lists or implies."""
     needs_scope, upgrades = bool(endpoint.access.scopes), SWITCHING_PROTOCOLS in endpoint.responses
     checks_key = needs_scope or errors.NotAuthenticatedError in endpoint.errors
     implied = {
         errors.InvalidRequestError: endpoint.query or endpoint.body,
         errors.BodyTooLargeError: endpoint.body,
         errors.UnknownPhotoError: ID in endpoint.parameters,
-        errors.StoreUnavailableError: needs_scope,  # MongoDB has the sessions of browsers
+        errors.StoreUnavailableError: needs_scope,  # browser sessions are in MongoDB
         errors.NotAuthenticatedError: needs_scope and with_keys,
         errors.MissingScopeError: needs_scope and with_keys,
         errors.ForeignHostError: checks_key and not with_keys,
@@ -159,7 +161,7 @@ def _problem_response(status: int, problems: list[Problem]) -> Json:
     for each in problems:
         headers |= _HEADERS_BY_CODE.get(each.code, {})
     text = "\n".join(f"- `{each.code}`: {each.detail}" for each in problems)
-    described = _answer(Response(text, {PROBLEM_JSON: Problem}, headers))
+    described = _response(Response(text, {PROBLEM_JSON: Problem}, headers))
     described["content"][PROBLEM_JSON]["examples"] = {
         each.code: {"summary": each.code, "value": each.model_dump(exclude_none=True)}
         for each in problems

@@ -26,11 +26,11 @@ from photo_pipeline.storage.dead_letters import CaseSelection
 
 log = structlog.get_logger()
 
-MAX_DISCARDED: Final = 500  # per request, to answer within seconds
+MAX_DISCARDED: Final = 500  # per request, to respond within seconds
 
 
 class DiscardBody(BaseModel):
-    """Which open dead letters: those with *fingerprint*."""
+    """Selects the open dead letters with *fingerprint*."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -86,5 +86,5 @@ async def discard_dead_letters(request: web.Request) -> web.Response:
     )
     log.info("dead_letters.discarded", fingerprint=body.fingerprint, count=len(closed))
     await remove_messages(services, closed)
-    answer = Discarded(discarded=[case.id for case in closed], more=len(found) > MAX_DISCARDED)
-    return json_response(answer)
+    result = Discarded(discarded=[case.id for case in closed], more=len(found) > MAX_DISCARDED)
+    return json_response(result)

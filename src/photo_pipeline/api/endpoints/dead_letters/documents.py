@@ -23,7 +23,7 @@ from photo_pipeline.domain.document import BATCH_MEANS, FOLDER_MEANS, UPLOADED_B
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.storage.dead_letters import CaseGroup
 
-MAX_UPLOADERS: Final = 20  # of a group; people ask them for files, one by one
+MAX_UPLOADERS: Final = 20  # per group; operators contact them one by one for the files
 
 _CASE: Final = EXAMPLES["getDeadLetter 200"]
 ID: Final = in_path("id", "The dead letter's id, from the list.", _CASE["id"])
@@ -40,7 +40,7 @@ class DeadLetterError(BaseModel):
 
 
 class DeadLetter(BaseModel):
-    """A dead letter in the list, with what its photo says about where it comes from."""
+    """A dead letter in the list, with the origin of its photo."""
 
     id: str
     state: CaseState
@@ -63,7 +63,7 @@ class DeadLetter(BaseModel):
 
 
 class Uploader(BaseModel):
-    """Who has uploaded so many of the photos; ``name`` is null if that is unknown."""
+    """An uploader and their number of photos; ``name`` is null if that is unknown."""
 
     name: str | None
     photos: int
@@ -81,7 +81,7 @@ class DeadLetterGroup(BaseModel):
     example: str
     uploaders: list[Uploader] = Field(
         default_factory=list,
-        description=f"Who has uploaded most of the photos, at most {MAX_UPLOADERS}.",
+        description=f"The uploaders with the most photos, at most {MAX_UPLOADERS}.",
     )
 
 
@@ -124,7 +124,7 @@ class DeadLetterFile(BaseModel):
 def letter_document(case: CaseFile, photo: Photo | None) -> DeadLetter:
     """Return *case* as an item of the list.
 
-    Where the *photo* comes from is read from its document, so that a deleted one leaves none of it.
+    The origin comes from the document of *photo*, so that deleting the photo erases it.
     """
     facts = {"uploaded_by", "folder", "batch", "metadata"}
     return DeadLetter(
@@ -137,7 +137,7 @@ def letter_document(case: CaseFile, photo: Photo | None) -> DeadLetter:
 
 def group_document(group: CaseGroup) -> DeadLetterGroup:
     """Return the response model of *group*."""
-    most = sorted(group.uploaders.items(), key=lambda each: (-each[1], each[0] is None, each[0]))
+    ranked = sorted(group.uploaders.items(), key=lambda each: (-each[1], each[0] is None, each[0]))
     return DeadLetterGroup(
         fingerprint=group.fingerprint,
         count=group.count,
@@ -146,7 +146,7 @@ def group_document(group: CaseGroup) -> DeadLetterGroup:
         first_died_at=group.first_died_at,
         last_died_at=group.last_died_at,
         example=group.latest.id,
-        uploaders=[Uploader(name=name, photos=count) for name, count in most[:MAX_UPLOADERS]],
+        uploaders=[Uploader(name=name, photos=count) for name, count in ranked[:MAX_UPLOADERS]],
     )
 
 

@@ -1,4 +1,4 @@
-"""Try a replay: a worker runs the stage on the photo of one dead letter and keeps nothing."""
+"""Dry-run a replay: a worker runs the stage for one dead letter and discards the result."""
 
 from datetime import timedelta
 from typing import Final
@@ -15,7 +15,7 @@ from photo_pipeline.storage.dead_letters import CaseSelection
 from photo_pipeline.storage.photos import find_photo
 
 MARGIN_S: Final = 5.0  # for the message, and to load the photo; the stage has its own limit
-MAX_CASES: Final = 100  # checked for one that a worker can try; most are
+MAX_CASES: Final = 100  # to search for one that allows a dry run; most do
 
 
 class DeadLetterTrial(BaseModel):
@@ -33,19 +33,19 @@ class DeadLetterTrial(BaseModel):
 async def try_replay(services: Services, selection: CaseSelection) -> DeadLetterTrial:
     """Let a worker run the stage on the photo of the first suitable case.
 
-    Raises UnknownDeadLetterError if there is no case, the reason against the last one if none is
-    suitable, and TrialUnansweredError if no worker answers.
+    Raises UnknownDeadLetterError if there is no case, the last one's error if none is
+    suitable, and TrialUnansweredError if no worker replies.
     """
     case, photo = await _first_replayable(services, selection)
     queue = services.names.stage_queue(case.stage)
     if not (await services.count_queues([queue]))[queue].consumers:
         raise errors.TrialUnansweredError(f"no worker is running for stage {case.stage}")
-    longest_s = services.settings.work.stage_timeout_s + MARGIN_S
+    timeout_s = services.settings.work.stage_timeout_s + MARGIN_S
     request = DryRunMessage(
-        photo_id=photo.id, stage=case.stage, answer_before=utc_now() + timedelta(seconds=longest_s)
+        photo_id=photo.id, stage=case.stage, answer_before=utc_now() + timedelta(seconds=timeout_s)
     )
-    answer = await services.ask_worker(request, photo.trace)
-    return DeadLetterTrial(id=case.id, **answer.model_dump())
+    reply = await services.ask_worker(request, photo.trace)
+    return DeadLetterTrial(id=case.id, **reply.model_dump())
 
 
 async def _first_replayable(services: Services, selection: CaseSelection) -> tuple[CaseFile, Photo]:

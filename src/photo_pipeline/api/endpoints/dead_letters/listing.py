@@ -68,9 +68,9 @@ class DeadLetterPage(BaseModel):
     "GET /dead",
     OPERATE,
     OPERATION,
-    "Return the messages whose processing failed for good, newest first. The first page also has "
-    "the groups: dead letters with the same `fingerprint` have the same fault, which is the same "
-    "error, raised at the same place of the code, in the same stage. The list comes from case "
+    "Return the messages whose processing failed permanently, newest first. The first page also "
+    "has the groups: dead letters with the same `fingerprint` have the same fault, which is the "
+    "same error, raised at the same code location, in the same stage. The list comes from case "
     "files, which the role `reconcile` writes; the messages stay in RabbitMQ.",
     query=DeadLetterQuery,
     responses={200: documented_page(DeadLetterPage, "/dead", "listDeadLetters")},
@@ -90,7 +90,7 @@ async def list_dead_letters(request: web.Request) -> web.Response:
     shown, cursor = await read_page(
         partial(store.page, selection), query.limit, lambda c: time_cursor(c.filed_at, c.id)
     )
-    # After the page, so that they count all that it has.
+    # After the page, so that the groups count all of its items.
     groups = await store.groups(selection) if selection.before is None else []
     photo_ids = {case.photo_id for case in shown if case.photo_id}
     photos = {photo.id: photo for photo in await services.stores.photos.get_all(list(photo_ids))}

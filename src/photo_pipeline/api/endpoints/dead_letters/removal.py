@@ -15,7 +15,7 @@ log = structlog.get_logger()
 async def remove_messages(services: Services, cases: Sequence[CaseFile]) -> None:
     """Remove the messages of closed *cases* from their dead-letter queues.
 
-    Only log a failure: a spare message does no harm, and discarding its case again removes it.
+    Only log a failure: a leftover message does no harm, and discarding its case again removes it.
     """
     ids: defaultdict[str, list[str]] = defaultdict(list)
     for case in cases:

@@ -1,7 +1,8 @@
 """Replay dead letters.
 
-The order matters: first make durable what the replay causes, then close the case, then remove the
-message from RabbitMQ. A crash in between leaves an open case or a spare message, and loses nothing.
+The order matters: first persist the effects of the replay, then close the case, then remove the
+message from RabbitMQ. A crash in between leaves an open case or a leftover message, and loses
+nothing.
 """
 
 from typing import Final
@@ -38,12 +39,12 @@ from photo_pipeline.storage.photos import find_photo
 
 log = structlog.get_logger()
 
-MAX_REPLAYS: Final = 500  # per request, to answer within seconds and not to delay new photos
+MAX_REPLAYS: Final = 500  # per request, to respond within seconds and not to delay new photos
 MAX_REFUSALS: Final = 100  # listed in a response
 
 
 class ReplayBody(BaseModel):
-    """Which open dead letters: those with *fingerprint*, or all. ``dry_run`` only tries one."""
+    """Selects the open dead letters with *fingerprint*, or all. ``dry_run`` only tries one."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -77,8 +78,8 @@ class Replayed(BaseModel):
     OPERATION,
     "Process the message again, close the case and remove the message from RabbitMQ's dead "
     "letters.\n\n"
-    "- A photo that has failed gets another run, from the failed stage on, with the preset that "
-    "it was uploaded with.\n"
+    "- A photo that has failed gets another run, starting at the failed stage, with the preset "
+    "that it was uploaded with.\n"
     "- For a photo that still waits for the message, the message is published again as a first "
     "attempt.\n"
     "- An event is published again, to the one subscriber that failed. If the photo is held now, "
@@ -110,9 +111,9 @@ async def replay_dead_letter(request: web.Request) -> web.Response:
     "first. Repeat the request while `more` is true. Dead letters that cannot be replayed stay "
     "open and are listed in `refused`.\n\n"
     "With `dry_run` nothing is replayed. Instead a worker runs the stage on the photo of one dead "
-    "letter and keeps nothing; `trial` has the result. The dry run waits in the stage's queue "
-    "like other work.",
-    # The dry run first, because the documentation page sends the first example.
+    "letter and discards the output; `trial` has the result. The dry run waits in the stage's "
+    "queue like other work.",
+    # The dry run first, because Swagger UI sends the first example.
     body=json_body(
         ReplayBody,
         BODY_BYTES,

@@ -11,7 +11,7 @@ from photo_pipeline.api.access.rules import Rule
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OPERATION
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.api.services.recent import SHORTEST_S
+from photo_pipeline.api.services.recent import MIN_TTL_S
 from photo_pipeline.http.problems import json_response
 
 
@@ -25,7 +25,7 @@ class PhotoCounts(BaseModel):
 
 
 class Counts(BaseModel):
-    """How many there are; null if the caller lacks the scope to list them."""
+    """The counts; one is null if the caller lacks the scope to list them."""
 
     photos: PhotoCounts | None
     review: int | None = Field(description="Photos that wait for a moderator.")
@@ -37,20 +37,20 @@ class Counts(BaseModel):
     Rule(frozenset({Scope.READ, Scope.REVIEW, Scope.OPERATE})),  # one for each number
     OPERATION,
     "Return how many photos have each status, how many wait for a moderator, and how many dead "
-    "letters are open. This is for displays that ask every few seconds: the numbers are at least "
-    f"{SHORTEST_S:g} s old before they are counted again, and older where counting takes long.",
+    "letters are open. This is for dashboards that poll: the numbers are cached for at least "
+    f"{MIN_TTL_S:g} s, and longer if counting is slow.",
     responses={200: Response("The numbers.", Counts, NO_STORE)},
 )
 async def get_counts(request: web.Request) -> web.Response:
     """Count photos and dead letters."""
     services, scopes = request.app[SERVICES], caller_of(request).scopes
     counts = await services.recent.get("counts", lambda: _count(services))
-    answer = Counts(
+    visible = Counts(
         photos=counts.photos if Scope.READ in scopes else None,
         review=counts.review if Scope.REVIEW in scopes else None,
         dead_letters=counts.dead_letters if Scope.OPERATE in scopes else None,
     )
-    return json_response(answer, headers={hdrs.CACHE_CONTROL: "no-store"})
+    return json_response(visible, headers={hdrs.CACHE_CONTROL: "no-store"})
 
 
 async def _count(services: Services) -> Counts:

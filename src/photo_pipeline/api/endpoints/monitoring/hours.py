@@ -19,7 +19,7 @@ _HOUR: Final = timedelta(hours=1)
 
 
 class Hour(BaseModel):
-    """What ended in an hour."""
+    """The photos that finished in one hour."""
 
     at: datetime = Field(description="When the hour began.")
     done: int
@@ -30,7 +30,7 @@ class Hour(BaseModel):
 
 
 class Hours(BaseModel):
-    """The latest 60 minutes, and the hours before and with the present one, oldest first."""
+    """The last 60 minutes, and each clock hour up to the current one, oldest first."""
 
     latest: Hour | None = Field(description="Null while an upgrade creates the index for it.")
     items: list[Hour]

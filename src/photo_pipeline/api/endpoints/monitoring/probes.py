@@ -1,4 +1,4 @@
-"""Response probes on the port of the API, which may be public."""
+"""Serve the probes on the port of the API, which may be public."""
 
 from typing import Final
 
@@ -36,7 +36,7 @@ _READINESS: Final = _health(
     "GET /healthz",
     PUBLIC,  # load balancers and containers probe without a key
     PROBES,
-    "Response 200 as long as the process responds.",
+    "Return 200 as long as the process responds.",
     responses={200: Response("Alive.", _health("ok"))},
 )
 async def get_liveness(_: web.Request) -> web.Response:
@@ -59,7 +59,7 @@ async def get_liveness(_: web.Request) -> web.Response:
 async def get_readiness(request: web.Request) -> web.StreamResponse:
     """Check readiness.
 
-    The answer is that of the probe port, but gives reasons only to callers who may operate.
+    The response is the same as on the probe port, but only the scope ``operate`` sees reasons.
     """
     return await readiness(request.app[HEALTH], with_reasons=await _may_operate(request))
 

@@ -25,7 +25,7 @@ class StageQueue(BaseModel):
     """The queue of a stage, and the photos at this stage."""
 
     stage: str
-    paused: bool = Field(description="Whether an operator lets photos wait before this stage.")
+    paused: bool = Field(description="Whether an operator has paused this stage.")
     queue: str
     ready: int = Field(description="Messages that wait in the queue.")
     running: int = Field(description="Photos that workers are processing.")
@@ -34,7 +34,7 @@ class StageQueue(BaseModel):
     consumers: int
     rate: float = Field(description="Photos finished per second, over the last minute.")
     oldest_s: float | None = Field(
-        description="Seconds since the photo that waits longest for its first attempt was queued."
+        description="How many seconds the oldest queued photo has waited for its first attempt."
     )
 
 
@@ -78,7 +78,7 @@ async def get_queues(request: web.Request) -> web.Response:
     counts = await services.count_queues([*work.values(), *outcomes.values(), *dead.values()])
     standings, paused = await asyncio.gather(photos.standings(), services.stage_pauses.paused())
     oldest = dict(zip(work, await asyncio.gather(*map(photos.oldest_waiting, work)), strict=True))
-    answer = Queues(
+    queues = Queues(
         stages=[
             StageQueue(
                 stage=name,
@@ -105,7 +105,7 @@ async def get_queues(request: web.Request) -> web.Response:
             for name, queue in outcomes.items()
         ],
     )
-    return json_response(answer, headers={hdrs.CACHE_CONTROL: "no-store"})
+    return json_response(queues, headers={hdrs.CACHE_CONTROL: "no-store"})
 
 
 class Pause(BaseModel):
@@ -127,18 +127,18 @@ class StagePause(BaseModel):
     "POST /queues/{stage}",
     OPERATE,
     OPERATION,
-    "Pause a stage, or let it go on. All workers follow within seconds. They finish the photos "
-    "that they are processing; others wait before the stage, and uploads are accepted. A pause "
-    "lasts until somebody ends it, also if workers are restarted.",
+    "Pause or resume a stage. All workers follow within seconds. They finish the photos "
+    "that they are processing; others wait in the queue, and uploads are accepted. A pause "
+    "lasts until the stage is resumed, even if workers restart.",
     parameters=(in_path("stage", "The name of a stage.", "detect"),),
     body=json_body(
-        Pause, BODY_BYTES, required=True, pause={"paused": True}, go_on={"paused": False}
+        Pause, BODY_BYTES, required=True, pause={"paused": True}, resume={"paused": False}
     ),
-    responses={200: Response("What holds now.", StagePause)},
+    responses={200: Response("The new state.", StagePause)},
     errors=(errors.UnknownStageError,),
 )
 async def pause_stage(request: web.Request) -> web.Response:
-    """Pause a stage, or let it go on."""
+    """Pause or resume a stage."""
     body = await read_body(request, Pause)
     services, named = request.app[SERVICES], request.match_info["stage"]
     try:

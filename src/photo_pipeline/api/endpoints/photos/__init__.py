@@ -1,1 +1,1 @@
-"""Endpoints for photos: list, read, delete and process them again."""
+"""Endpoints for photos: list, read, delete and reprocess them."""

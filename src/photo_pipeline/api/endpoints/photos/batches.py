@@ -1,4 +1,4 @@
-"""List what was uploaded together: how far it is, and who sent it."""
+"""List upload batches with their progress and their uploaders."""
 
 from collections.abc import Mapping
 from datetime import datetime
@@ -51,9 +51,8 @@ class BatchPage(BaseModel):
     "GET /batches",
     READ,
     PHOTOS,
-    "Return what was uploaded together, with the same `batch`: who sent it, when, and how many of "
-    "its photos are ready. The batch whose first photo came last is the first one. "
-    "`GET /photos?batch=…` lists the photos.",
+    "Return the batches (photos uploaded with the same `batch`), newest first: who sent each, "
+    "when, and how many of its photos are ready. `GET /photos?batch=…` lists the photos.",
     query=BatchQuery,
     responses={200: documented_page(BatchPage, "/batches")},
 )

@@ -52,9 +52,7 @@ class Day(BaseModel):
     """A day on which photos were uploaded."""
 
     day: date
-    photos: int | None = Field(
-        description="Null only with terms of a search, if there are too many to count quickly."
-    )
+    photos: int | None = Field(description="Null if a search matches too many to count quickly.")
     cursor: str = Field(description="Pass it to `GET /photos` to begin with this day.")
 
 
@@ -70,8 +68,8 @@ class DayPage(BaseModel):
     READ,
     PHOTOS,
     "Return the days on which photos were uploaded, newest first, with the number of photos that "
-    "are left. While `next_cursor` is not null there are more. With terms of a search, only its "
-    "photos count.",
+    "are not deleted. While `next_cursor` is not null there are more. With search terms, only "
+    "matching photos count.",
     query=DayQuery,
     responses={200: documented_page(DayPage, "/days")},
 )
@@ -89,7 +87,7 @@ async def list_days(request: web.Request) -> web.Response:
 async def _count_days(photos: Photos, query: DayQuery, selection: Selection | None) -> DayPage:
     zone, before = ZoneInfo(query.zone), query.cursor
     days: list[Day] = []
-    # From one day with photos to the next: an index answers both questions at once.
+    # Skip from one day with photos to the next: an index serves both queries.
     while newest := await _newest(photos, selection, before):
         if len(days) == query.limit:
             return DayPage(items=days, next_cursor=before)

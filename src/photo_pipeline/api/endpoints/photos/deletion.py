@@ -27,10 +27,10 @@ class Deleted(BaseModel):
     "DELETE /photos/{id}",
     OPERATE,
     PHOTOS,
-    "Delete a photo in any state. From the response on, only its status document is served; its "
+    "Delete a photo in any state. From then on, only its status document is served; its "
     "files and the texts of its dead letters are erased right after, and then the event "
     "`photo.deleted` is published. Stages that are "
-    "processing the photo no longer change it. Deleting it again is no error.",
+    "processing the photo no longer change it. Deletion is idempotent.",
     parameters=(ID,),
     responses={202: Response("Deleted.", Deleted)},
 )

@@ -75,10 +75,10 @@ async def list_duplicates(request: web.Request) -> web.Response:
             NearDuplicate(**_summary(other, public_url), distance=hamming(_hash(other), own_hash))
             for other in await photos.near_duplicates(photo, MAX_DUPLICATES)
         ]
-    answer = Duplicates(
+    duplicates = Duplicates(
         id=photo.id, exact=[Duplicate(**_summary(other, public_url)) for other in exact], near=near
     )
-    return json_response(answer, headers={hdrs.CACHE_CONTROL: "no-cache"})
+    return json_response(duplicates, headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 
 def _hash(photo: Photo) -> str:

@@ -68,7 +68,7 @@ class Edits(BaseModel):
     def values(self) -> dict[str, Any]:
         """Return the given fields as status documents store them.
 
-        Raises errors.FieldTooLargeError or InvalidRequestError.
+        Raises FieldTooLargeError or InvalidRequestError.
         """
         typed = ";".join(self.keywords or ()).split(";")  # as renditions separate them
         words = list(dict.fromkeys(filter(None, map(one_line, typed))))
@@ -118,12 +118,12 @@ _MERGING: Final = json_body(
     "PATCH /photos/{id}",
     OPERATE,
     PHOTOS,
-    "Change texts and metadata of a photo in any state but `deleted`, without another run. What is "
-    "written here stays: later runs do not replace it by what the file says. Renditions that "
-    "contain these texts keep the old ones until the next run.\n\n"
+    "Change texts and metadata of a photo in any state but `deleted`, without another run. Edits "
+    "override the embedded metadata, in later runs too. Renditions that contain these texts keep "
+    "the old ones until the next run.\n\n"
     f"`metadata` replaces all of it. With `Content-Type: {MERGE_PATCH}` it is merged "
     "instead (RFC 7396): other keys stay, and `null` removes a key.\n\n"
-    "Followers get the change `photo.edited`; no outcome is published. With `If-Match`, the photo "
+    "Status streams send `photo.edited`; no outcome is published. With `If-Match`, the photo "
     "is only changed if it still has that revision.",
     parameters=(ID, IF_MATCH),
     body=_REPLACING | {"content": _REPLACING["content"] | {MERGE_PATCH: _MERGING["content"][JSON]}},

@@ -1,4 +1,4 @@
-"""List the labels that photos have, to offer them while somebody types."""
+"""List the labels that photos have, for autocompletion."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -21,10 +21,10 @@ from photo_pipeline.http.validation import matching, read_query
 from photo_pipeline.storage.photos import Selection
 
 MAX_NAMED: Final = 100
-"""Counted for a beginning in another language. Only ``ca`` and ``co`` begin more in Spanish."""
+"""At most this many labels count for a translated prefix; in Spanish only "ca", "co" match more."""
 
 MAX_COMBINED: Final = 12
-"""Of the labels, the most frequent first, whose photos are compared with other search terms."""
+"""At most this many labels, the most frequent ones, are counted again within a search."""
 
 _LANGUAGE: Final = "[A-Za-z]{2,3}([-_][A-Za-z0-9]+)*"
 
@@ -32,11 +32,13 @@ _LANGUAGE: Final = "[A-Za-z]{2,3}([-_][A-Za-z0-9]+)*"
 class LabelQuery(PhotoTerms, PageQuery):
     """The query parameters of the labels."""
 
-    prefix: Tag = Field(description="How the labels begin. Case does not matter.", examples=["ca"])
+    prefix: Tag = Field(
+        description="The prefix of the labels. Case does not matter.", examples=["ca"]
+    )
     language: Annotated[str, matching(_LANGUAGE, "the code of a language, such as es")] = Field(
         "en",
         description="Also find labels by the words of their names in this language, and add these "
-        "names as `text`. The page has names in `es`.",
+        "names as `text`. The web UI has names in `es`.",
         examples=["es"],
     )
 
@@ -64,8 +66,8 @@ class Labels(BaseModel):
     READ,
     PHOTOS,
     "Return the labels, synonyms, groups and objects that detection has found and that begin with "
-    "`prefix`, the most frequent first: to offer them while somebody types. Pass one as `label` "
-    "to `GET /photos`. With terms of a search, only its photos count.",
+    "`prefix`, the most frequent first, for autocompletion. Pass one as `label` "
+    "to `GET /photos`. With search terms, only matching photos count.",
     query=LabelQuery,
     responses={200: Response("The labels.", Labels, NO_CACHE)},
 )
@@ -81,18 +83,18 @@ async def list_labels(request: web.Request) -> web.Response:
         Label(name=name, text=label_names().name(language, name), photos=photos)
         for name, photos in sorted(found.items(), key=lambda each: (-each[1], each[0]))
     ]
-    answer = Labels(labels=labels[: query.limit])
-    return json_response(answer, headers={hdrs.CACHE_CONTROL: "no-cache"})
+    result = Labels(labels=labels[: query.limit])
+    return json_response(result, headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 
 async def _find(
     services: Services, prefix: str, language: str, selection: Selection | None
 ) -> Mapping[str, int]:
-    """Count the photos of each label that *prefix* begins in *language*."""
+    """Count the photos of each label that starts with *prefix* in *language*."""
     names = label_names()
     named = names.labels_like(language, prefix)[:MAX_NAMED]
     counts = await services.stores.photos.counts.by_tag(prefix, named)
-    # Who types "ca" in Spanish means "caballo", and not the English name of "gato".
+    # A Spanish user who types "ca" means "caballo", not "cat".
     found = {
         name: photos
         for name, photos in counts.items()

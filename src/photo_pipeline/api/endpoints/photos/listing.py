@@ -25,7 +25,7 @@ class ListQuery(PhotoTerms, PhotoPageQuery):
     """The query parameters of the list of photos."""
 
     order: Annotated[str, OneOf((NEWEST, OLDEST))] = Field(
-        NEWEST, description="Which photos come first, by upload."
+        NEWEST, description="The sort order, by upload time."
     )
     count: bool = Field(default=False, description="`true`: add the `total` of all pages.")
 

@@ -9,7 +9,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from photo_pipeline import errors
 from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
-from photo_pipeline.api.contract.parts import ID, PHOTOS, STATUS_ADDRESS, json_body
+from photo_pipeline.api.contract.parts import ID, PHOTOS, STATUS_LOCATION, json_body
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.runs import Accepted, accepted_response, start_processing
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
@@ -58,7 +58,7 @@ class ReprocessBody(BaseModel):
         from_a_stage={"from_stage": "watermark"},
         new_alt_text={"alt_text": "Two spaniels look out of a window"},
     ),
-    responses={202: Response("Accepted.", Accepted, STATUS_ADDRESS)},
+    responses={202: Response("Accepted.", Accepted, STATUS_LOCATION)},
     errors=(
         errors.PhotoDeletedError,
         errors.NotFinishedError,
@@ -69,7 +69,7 @@ class ReprocessBody(BaseModel):
     ),
 )
 async def reprocess_photo(request: web.Request) -> web.Response:
-    """Process a photo again."""
+    """Reprocess a photo."""
     body = await read_body(request, ReprocessBody, limit=REPROCESS_BODY_BYTES)
     services = request.app[SERVICES]
     photo = await services.stores.photos.get(request.match_info["id"])

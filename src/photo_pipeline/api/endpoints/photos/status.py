@@ -25,10 +25,10 @@ from photo_pipeline.http.validation import read_query
 from photo_pipeline.text.typed_text import parse_seconds
 from photo_pipeline.urls.signed_urls import Signer
 
-STOP_CHECK_S: Final = 1.0  # how late a long poll notices that this replica is stopping
-MAX_WAIT_S: Final = 60.0  # that a request may ask for
+STOP_CHECK_INTERVAL_S: Final = 1.0  # how late a long poll notices that this replica is stopping
+MAX_WAIT_S: Final = 60.0  # the largest ``wait`` that is accepted
 MAX_POLL_S: Final = 45.0
-"""When a long poll answers at the latest. Otherwise a client gets 504 from its proxy: nginx and the
+"""A long poll returns within this time. Otherwise a client gets 504 from its proxy: nginx and the
 load balancers of AWS give up after 60 s, HAProxy on Debian after 50 s."""
 
 
@@ -40,7 +40,7 @@ class StatusQuery(BaseModel):
         ge=0,
         le=MAX_WAIT_S,
         description="Wait for the outcome, at most this many seconds. The response comes after "
-        f"{MAX_POLL_S:g} s at the latest, before a proxy gives up: then ask again.",
+        f"{MAX_POLL_S:g} s at the latest, before a proxy times out: then poll again.",
     )
 
 
@@ -85,8 +85,8 @@ async def get_status(request: web.Request) -> web.Response:
     if for_uploader:
         current += "-uploader"
     # Weak comparison (RFC 9110, 13.1.2), because a proxy that compresses makes an ETag weak.
-    known = {tag.value for tag in request.if_none_match or ()}
-    if known & {current, ETAG_ANY}:
+    cached = {tag.value for tag in request.if_none_match or ()}
+    if cached & {current, ETAG_ANY}:
         response = web.Response(status=304)
     else:
         document = status_document(photo, request.app[PUBLIC_URL])
@@ -97,7 +97,7 @@ async def get_status(request: web.Request) -> web.Response:
 
 
 def _etag(photo: Photo, signer: Signer) -> str:
-    """Return the revision; if addresses are signed, with the time when they expire."""
+    """Return the revision; if URLs are signed, with the time when they expire."""
     if not photo.preset.signs:
         return str(photo.revision)
     return f"{photo.revision}-{signer.expiry()}"
@@ -115,7 +115,7 @@ async def _wait_for_outcome(request: web.Request, photo_id: str, wait_s: float) 
             disconnected = services.stopping.is_set() or request.transport is None
             if photo.status in TERMINAL or left <= 0 or disconnected:
                 return photo
-            await next_hint(inbox, min(left, STOP_CHECK_S))
+            await next_hint(inbox, min(left, STOP_CHECK_INTERVAL_S))
 
 
 @replace(get_status, call="GET /photos/{id}", text="The same as `GET /status/{id}`.")

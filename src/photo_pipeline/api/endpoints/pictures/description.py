@@ -1,4 +1,4 @@
-"""Describe what all endpoints for pictures take and answer."""
+"""Describe the parameters and responses that all picture endpoints share."""
 
 from typing import Final
 
@@ -21,7 +21,7 @@ _NOTICES: Final = {
         required=False,
     ),
     TDM_RESERVATION: header(
-        "Whether the right to mine the picture is reserved (1) or not (0); missing if unknown.",
+        "Whether the right to text and data mining is reserved (1) or not (0); missing if unknown.",
         "1",
         required=False,
     ),
@@ -43,7 +43,7 @@ def file_responses(
     }
     served = {
         **cached,
-        "Content-Disposition": header("A name to save it by.", 'inline; filename="dogs.jpg"'),
+        "Content-Disposition": header("The suggested file name.", 'inline; filename="dogs.jpg"'),
         "Accept-Ranges": header("Range requests are supported.", "bytes"),
         **headers,
         **_NOTICES,
@@ -55,15 +55,15 @@ def file_responses(
             "The requested range of the file.", content, {**served, "Content-Range": content_range}
         ),
         302: Response(
-            "With `PHOTO_PICTURE_DELIVERY=redirect`: the file is at another address for some "
+            "With `PHOTO_PICTURE_DELIVERY=redirect`: a presigned URL that is valid for some "
             "minutes.",
             headers={
-                "Location": header("The address in the photo storage.", _IN_STORAGE),
+                "Location": header("The URL in the photo storage.", _IN_STORAGE),
                 "Cache-Control": header(
-                    "Valid no longer than the address.", redirect_cache(VERSIONED_CACHE)
+                    "Valid no longer than the URL.", redirect_cache(VERSIONED_CACHE)
                 ),
                 "Vary": header(
-                    "Requests of scripts with CORS lead to another address.",
+                    "CORS requests get another URL.",
                     "Sec-Fetch-Mode, Origin",
                 ),
                 **headers,

@@ -1,7 +1,7 @@
 """Download the pictures of many photos as one ZIP file.
 
-A browser can only save an answer of any size without keeping it in memory if it navigates to an
-address. So the page sends its choice first, and gets an address for it.
+A browser streams a response to disk only if it navigates to a URL. So the web UI first posts its
+selection, and gets a URL for it.
 """
 
 import asyncio
@@ -28,12 +28,12 @@ from photo_pipeline.api.contract.parts import (
     in_path,
     json_body,
 )
-from photo_pipeline.api.endpoints.pictures.finding import Asked, find_picture
+from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, find_picture
 from photo_pipeline.api.endpoints.pictures.sizing import next_step
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
 from photo_pipeline.api.endpoints.pictures.zipping.contents import Zip
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.photo_choice import CHOICE_BYTES, MAX_IDS, choose_some
+from photo_pipeline.api.services.photo_choice import MAX_IDS, SELECTION_BYTES, choose_some
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.http.path_prefix import PUBLIC_URL
@@ -42,10 +42,9 @@ from photo_pipeline.http.validation import read_body
 from photo_pipeline.storage.interfaces import Download
 
 LIFETIME: Final = timedelta(hours=1)
-"""Long enough to try again what a browser lists as interrupted."""
+"""This is long enough to retry an interrupted download."""
 MAX_STALL_S: Final = 120.0
-"""In which a client must accept a chunk of up to 1 MiB. One that stops reading would keep its
-buffers and a file for ever."""
+"""A client must accept each chunk (up to 1 MiB) in time, or it would hold buffers and a file."""
 
 _ZIP: Final = "application/zip"
 _EXAMPLE: Final = "Vb3kQ9"
@@ -58,7 +57,7 @@ class DownloadBody(BaseModel):
 
     photos: dict[str, Any] = Field(
         description=f"`ids`: a list of at most {MAX_IDS} ids; or parameters of `GET /photos` that "
-        "find no more."
+        "match at most as many."
     )
     picture: str = Field(
         ORIGINAL,
@@ -69,26 +68,26 @@ class DownloadBody(BaseModel):
 
 
 class DownloadDocument(BaseModel):
-    """Where a browser finds the ZIP file."""
+    """The URL of the ZIP file."""
 
     url: str
-    photos: int = Field(description="How many were chosen.")
+    photos: int = Field(description="The number of selected photos.")
     expires_at: datetime
 
 
 _BODY: Final = json_body(
     DownloadBody,
-    CHOICE_BYTES,
+    SELECTION_BYTES,
     required=True,
     originals={"photos": {"ids": [PHOTO_ID]}},
     pictures_for_a_website={"photos": {"folder": "Iceland"}, "picture": "w1280"},
 )
-_ANSWER: Final = Response(
+_ZIP_RESPONSE: Final = Response(
     "The ZIP file.",
     {_ZIP: {"type": "string", "format": "binary"}},
     {
         "Content-Disposition": header(
-            "A name to save it by.", 'attachment; filename="photos-2026-12-24.zip"'
+            "The suggested file name.", 'attachment; filename="photos-2026-12-24.zip"'
         ),
         **NO_STORE,
     },
@@ -111,17 +110,17 @@ _ERRORS: Final = (
     "POST /photos/download",
     READ,
     PHOTOS,
-    "Return a picture of each photo in one ZIP file, which is written while it is sent. Files are "
-    "called as they were uploaded, in their folders. What each caller may have is the same as for "
-    "single pictures. `missing photos.txt` in the ZIP says which photos are not there, and why; if "
-    "that is so for all, the answer is the error of the first.",
+    "Return a picture of each photo in one ZIP file, which is streamed. Files keep their uploaded "
+    "names and folders. The access rules are the same as for single pictures. `missing photos.txt` "
+    "in the ZIP lists the omitted photos with the reasons; if all are missing, the response is the "
+    "first photo's error.",
     body=_BODY,
-    responses={200: _ANSWER},
+    responses={200: _ZIP_RESPONSE},
     errors=_ERRORS,
 )
 async def download_photos(request: web.Request) -> web.StreamResponse:
     """Download many photos as a ZIP file."""
-    body = await read_body(request, DownloadBody, limit=CHOICE_BYTES)
+    body = await read_body(request, DownloadBody, limit=SELECTION_BYTES)
     return await _send(request, await _checked(request, body))
 
 
@@ -129,22 +128,22 @@ async def download_photos(request: web.Request) -> web.StreamResponse:
     "POST /downloads",
     READ,
     PHOTOS,
-    "Return an address at which a browser finds the ZIP file of `POST /photos/download`. So it can "
-    "save gigabytes without keeping them in memory. The address needs a key or session with the "
+    "Return a URL for the ZIP file of `POST /photos/download`, so that a browser can "
+    "save gigabytes without keeping them in memory. The URL needs a key or session with the "
     f"scope `read`, and is valid for {LIFETIME // timedelta(minutes=1)} minutes.",
     body=_BODY,
     responses={
         201: Response(
             "Created.",
             DownloadDocument,
-            {"Location": header("The address.", f"/downloads/{_EXAMPLE}"), **NO_STORE},
+            {"Location": header("The URL.", f"/downloads/{_EXAMPLE}"), **NO_STORE},
         )
     },
     errors=_ERRORS,
 )
 async def prepare_download(request: web.Request) -> web.Response:
     """Prepare a download for a browser."""
-    body = await read_body(request, DownloadBody, limit=CHOICE_BYTES)
+    body = await read_body(request, DownloadBody, limit=SELECTION_BYTES)
     chosen = await _checked(request, body)
     token, _ = make_token()
     download = Download(
@@ -154,13 +153,13 @@ async def prepare_download(request: web.Request) -> web.Response:
         expires_at=utc_now() + LIFETIME,
     )
     await request.app[SERVICES].stores.downloads.add(download)
-    answer = DownloadDocument(
+    document = DownloadDocument(
         url=request.app[PUBLIC_URL].http(f"/downloads/{token}"),
         photos=len(download.photos),
         expires_at=download.expires_at,
     )
-    headers = {hdrs.LOCATION: answer.url, hdrs.CACHE_CONTROL: "no-store"}
-    return json_response(answer, status=201, headers=headers)
+    headers = {hdrs.LOCATION: document.url, hdrs.CACHE_CONTROL: "no-store"}
+    return json_response(document, status=201, headers=headers)
 
 
 @Endpoint(
@@ -168,8 +167,8 @@ async def prepare_download(request: web.Request) -> web.Response:
     READ,
     PHOTOS,
     "Return the ZIP file of a prepared download, as `POST /photos/download` does.",
-    parameters=(in_path("id", "The last part of the address.", _EXAMPLE),),
-    responses={200: _ANSWER},
+    parameters=(in_path("id", "The last part of the URL.", _EXAMPLE),),
+    responses={200: _ZIP_RESPONSE},
     errors=(errors.UnknownDownloadError, errors.StoreUnavailableError),
     allow_head=False,
 )
@@ -205,13 +204,13 @@ async def _find(request: web.Request, picture: str, photo: Photo) -> StoredFile:
     listed = photo.rendition(picture) is not None
 
     async def signed_for_s() -> int:
-        # Lists give everybody who may read them the signed addresses of renditions.
+        # Whoever may list photos gets the signed URLs of their renditions anyway.
         if listed or caller_of(request) is not ANYBODY:
             return 0
         raise errors.InvalidSignatureError(f"{picture!r} of photo {photo.id} needs a key")
 
     name = picture if listed else next_step(picture)
-    return await find_picture(Asked(request, name, signed_for_s), photo)
+    return await find_picture(PictureRequest(request, name, signed_for_s), photo)
 
 
 async def _send(request: web.Request, chosen: Zip) -> web.StreamResponse:
@@ -223,7 +222,7 @@ async def _send(request: web.Request, chosen: Zip) -> web.StreamResponse:
     }
     response = web.StreamResponse(headers=headers)
     async with aclosing(chosen.stream()) as chunks:
-        first = await anext(chunks)  # before the status line, so that an error has its own
+        first = await anext(chunks)  # before the status line, so that an error sets the status
         await response.prepare(request)
         await _unless_stalled(response.write(first))
         async for chunk in chunks:

@@ -22,9 +22,9 @@ from photo_pipeline.api.contract.parts import (
     in_query,
 )
 from photo_pipeline.api.endpoints.pictures.caching import (
-    CONFIRMED_CACHE,
     OUTDATED_CACHE,
     PLAIN_CACHE,
+    PRIVATE_CACHE,
     REVIEW_CACHE,
     VERSIONED_CACHE,
     signed_cache,
@@ -35,7 +35,7 @@ from photo_pipeline.api.endpoints.pictures.description import (
     IMAGE,
     file_responses,
 )
-from photo_pipeline.api.endpoints.pictures.finding import Asked, check_exists, find_picture
+from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, check_exists, find_picture
 from photo_pipeline.api.endpoints.pictures.sending import send_file
 from photo_pipeline.api.endpoints.pictures.stored_file import (
     StoredFile,
@@ -48,7 +48,7 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE
 from photo_pipeline.domain.pictures.on_demand import WIDTHS
 from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.http.origins import allow_any_page
+from photo_pipeline.http.origins import allow_any_origin
 from photo_pipeline.urls.signed_urls import EXPIRY, SIGNATURE
 
 log = structlog.get_logger()
@@ -56,8 +56,8 @@ log = structlog.get_logger()
 _HELD: Final = (errors.WithheldError, errors.HeldError, errors.AwaitingDetectionError)
 _DATES: Final = "Conditions on dates are ignored; use `ETag`."
 _SIGNED: Final = (
-    in_query(EXPIRY, "When a signed address expires, in Unix seconds.", TEXT),
-    in_query(SIGNATURE, "The signature of a signed address.", TEXT),
+    in_query(EXPIRY, "When a signed URL expires, in Unix seconds.", TEXT),
+    in_query(SIGNATURE, "The signature of a signed URL.", TEXT),
 )
 
 
@@ -70,8 +70,8 @@ _SIGNED: Final = (
     responses=file_responses(
         header(
             "Shared caches must not store it, because its metadata may contain the location. "
-            "Browsers ask again each time, with the `ETag`.",
-            CONFIRMED_CACHE,
+            "Browsers revalidate each time, with the `ETag`.",
+            PRIVATE_CACHE,
         )
     ),
     errors=(*FILE_ERRORS, *_HELD, errors.InvalidSignatureError, errors.SignatureExpiredError),
@@ -86,16 +86,16 @@ async def get_original(request: web.Request) -> web.StreamResponse:
     PUBLIC,  # websites show them
     PHOTOS,
     "Return a rendition. The status document lists them, each with its `url`; the preset "
-    "decides which there are. If a rendition has Content Credentials in a file of their own, "
-    "its name with `.c2pa` returns them, and the header `Link` has their address.\n\n"
+    "decides which there are. If a rendition has Content Credentials in a sidecar file, "
+    "its name with `.c2pa` returns them, and the header `Link` has their URL.\n\n"
     f"The parameter `{VERSION}` in that `url` identifies the file's content, so caches may "
     "keep it forever. If another run replaces the rendition, the status document has a new "
     "`url`; the old one then returns the new file, which caches must revalidate.\n\n"
     f"A size such as `w800` gives the photo in that width: {', '.join(map(str, WIDTHS))}. Other "
-    "widths lead to the next of them. `h600`, and `800x600`, which crops, need a signed address. "
-    "A photo is never enlarged. With `.webp`, `.avif` or `.jpg` at its end the picture has that "
-    "format, else the header `Accept` decides: WebP, or JPEG (PNG for a transparent photo). A size "
-    f"is immutable only with the `{VERSION}` of the rendition that it is made of.\n\n"
+    "widths redirect to the next of them. `h600`, and `800x600`, which crops, need a signed "
+    "URL. A photo is never enlarged. The extension `.webp`, `.avif` or `.jpg` selects the "
+    "format; otherwise the header `Accept` decides: WebP, or JPEG (PNG for a transparent photo). A "
+    f"size is immutable only with the `{VERSION}` of the rendition that it is made from.\n\n"
     "If the preset reserves the rendition, its `url` is valid for a limited time and has the "
     f"parameters `{EXPIRY}` and `{SIGNATURE}`. A key with the scope `read` replaces them. {_DATES}",
     parameters=(
@@ -108,21 +108,21 @@ async def get_original(request: web.Request) -> web.StreamResponse:
     responses=file_responses(
         header(
             f"With the current `{VERSION}`. Without: `{PLAIN_CACHE}`; with an old one: "
-            f"`{OUTDATED_CACHE}`. If the preset has a gate: `{CONFIRMED_CACHE}`. With a "
-            f"signed address, until it expires: `{signed_cache(3600)}`.",
+            f"`{OUTDATED_CACHE}`. If the preset has a gate: `{PRIVATE_CACHE}`. With a "
+            f"signed URL, until it expires: `{signed_cache(3600)}`.",
             VERSIONED_CACHE,
         ),
         {**IMAGE, CONTENT_TYPE: IMAGE["image/*"]},
         Link=header(
-            "The Content Credentials, if they have a file of their own.",
+            "The Content Credentials, if they are in a sidecar file.",
             f'<320.c2pa?{VERSION}=07ca>; rel="c2pa-manifest"',
             required=False,
         ),
     )
     | {
         308: Response(
-            "The next width that there is.",
-            headers={"Location": header("Its address.", f"/photos/{PHOTO_ID}/w960")},
+            "A redirect to the next available width.",
+            headers={"Location": header("Its URL.", f"/photos/{PHOTO_ID}/w960")},
         )
     },
     errors=(
@@ -136,7 +136,7 @@ async def get_original(request: web.Request) -> web.StreamResponse:
 )
 async def get_rendition(request: web.Request) -> web.StreamResponse:
     """Fetch a rendition."""
-    allow_any_page(request)
+    allow_any_origin(request)
     return await _respond(request, _find_picture)
 
 
@@ -184,7 +184,7 @@ async def _find_picture(request: web.Request, photo: Photo) -> StoredFile:
     name = request.match_info.get("rendition", ORIGINAL)
     accepted = request.headers.get(hdrs.ACCEPT, "")
     return await find_picture(
-        Asked(request, name, partial(_signed_for_s, request), accepted), photo
+        PictureRequest(request, name, partial(_signed_for_s, request), accepted), photo
     )
 
 
@@ -201,7 +201,7 @@ async def _find_reviewed(request: web.Request, photo: Photo) -> StoredFile:
 
 
 async def _signed_for_s(request: web.Request) -> int:
-    """Return how many seconds the signed address is valid; 0 if only a key allows the request.
+    """Return how many seconds the signed URL is valid; 0 if only a key allows the request.
 
     Raises InvalidSignatureError or SignatureExpiredError.
     """

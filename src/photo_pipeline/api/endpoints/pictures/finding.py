@@ -7,7 +7,7 @@ from typing import Final
 from aiohttp import web
 
 from photo_pipeline import errors
-from photo_pipeline.api.endpoints.pictures.caching import CONFIRMED_CACHE, rendition_cache
+from photo_pipeline.api.endpoints.pictures.caching import PRIVATE_CACHE, rendition_cache
 from photo_pipeline.api.endpoints.pictures.sizing import (
     SUBSTITUTE_CACHE,
     find_sized,
@@ -34,10 +34,10 @@ _MANIFEST_SUFFIX: Final = f".{EXTENSION}"
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class PictureRequest:
     """The picture that *request* asks for, ``original`` or a *name*.
 
-    *signed_for_s* returns how many seconds the signed address is valid, and 0 if none is needed;
+    *signed_for_s* returns how many seconds the signed URL is valid, and 0 if none is needed;
     else it raises InvalidSignatureError or SignatureExpiredError. *accepted* are content types.
     """
 
@@ -53,33 +53,33 @@ def check_exists(photo: Photo) -> None:
         raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
 
 
-async def find_picture(asked: Asked, photo: Photo) -> StoredFile:
+async def find_picture(wanted: PictureRequest, photo: Photo) -> StoredFile:
     """Return the original or a rendition; raise the error that explains why there is none."""
     check_exists(photo)
-    return await (_find_original if asked.name == ORIGINAL else _find_rendition)(asked, photo)
+    return await (_find_original if wanted.name == ORIGINAL else _find_rendition)(wanted, photo)
 
 
-async def _find_original(asked: Asked, photo: Photo) -> StoredFile:
+async def _find_original(wanted: PictureRequest, photo: Photo) -> StoredFile:
     if photo.preset.reserves(ORIGINAL):  # also where nobody needs a key
-        await asked.signed_for_s()
+        await wanted.signed_for_s()
     _check_served(photo, ORIGINAL, None)
-    return original_file(photo, CONFIRMED_CACHE)
+    return original_file(photo, PRIVATE_CACHE)
 
 
-async def _find_rendition(asked: Asked, photo: Photo) -> StoredFile:
-    request = asked.request
-    name = asked.name.removesuffix(_MANIFEST_SUFFIX)
+async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
+    request = wanted.request
+    name = wanted.name.removesuffix(_MANIFEST_SUFFIX)
     rendition = photo.rendition(name)
     stage = rendition.stage if rendition else None
-    left_s = await asked.signed_for_s() if photo.signs(name, stage) else None
+    left_s = await wanted.signed_for_s() if photo.signs(name, stage) else None
     _check_served(photo, name, stage)
-    size = Size.parse(asked.name) if photo.preset.on_demand else None
+    size = Size.parse(wanted.name) if photo.preset.on_demand else None
     if rendition is None and size:
         if size.step is None and left_s is None:
-            left_s = await asked.signed_for_s()
-        if left_s is None:  # whoever signs an address may take any width
-            redirect_to_step(request, photo, asked.name)
-        if picture := sized_picture(photo, size, negotiated_format(size, asked.accepted)):
+            left_s = await wanted.signed_for_s()
+        if left_s is None:  # whoever signs a URL may choose any width
+            redirect_to_step(request, photo, wanted.name)
+        if picture := sized_picture(photo, size, negotiated_format(size, wanted.accepted)):
             cache_control = SUBSTITUTE_CACHE  # a later stage may watermark or blur its source
             if photo.status in TERMINAL:
                 cache_control = _cache_control(request, photo, left_s, picture.source)
@@ -89,7 +89,7 @@ async def _find_rendition(asked: Asked, photo: Photo) -> StoredFile:
         if photo.status not in TERMINAL and (size or name in plans.renditions(photo)):
             raise errors.NotReadyError(f"rendition {name!r} is not ready yet")
         raise errors.UnknownRenditionError(f"photo {photo.id} has no rendition {name!r}")
-    manifest = _sidecar(rendition) if name != asked.name else None
+    manifest = _sidecar(rendition) if name != wanted.name else None
     cache_control = _cache_control(request, photo, left_s, manifest or rendition)
     if manifest:
         return manifest_file(photo, rendition, manifest, cache_control)
@@ -100,9 +100,9 @@ async def _find_rendition(asked: Asked, photo: Photo) -> StoredFile:
 def _cache_control(
     request: web.Request, photo: Photo, left_s: int | None, source: Rendition | Credentials
 ) -> str:
-    """Return the Cache-Control of *source*, or of an on-demand size that is made of it."""
+    """Return the Cache-Control of *source*, or of an on-demand size that is made from it."""
     if photo.moderation is not None:
-        return CONFIRMED_CACHE
+        return PRIVATE_CACHE
     requested, current = request.query.get(VERSION), version(source)
     if requested != current and requested in {*map(version, photo.renditions)}:
         requested = None  # not outdated, but it would not change with these bytes

@@ -25,7 +25,7 @@ them would break pages that show such URLs."""
 
 
 async def send_file(request: web.Request, file: StoredFile) -> web.StreamResponse:
-    """Response *request* with *file*, or raise MissingBlobError."""
+    """Respond to *request* with *file*, or raise MissingBlobError."""
     services = request.app[SERVICES]
     if await services.blobs.size(file.key) != file.size:
         raise errors.MissingBlobError(f"{file.key} is missing")
@@ -65,12 +65,12 @@ def _ignored_parameters(request: web.Request) -> dict[str, str]:
 
 
 def _redirect(request: web.Request, file: StoredFile, links: PictureLinks) -> web.Response:
-    """Lead the client to the storage, where it repeats its request with the same range.
+    """Redirect the client to the storage, where it repeats its request with the same range.
 
     A page may show a picture and read its bytes later. The second request needs CORS headers, and
     S3 sends none with the response to the first, which the browser has stored.
     """
-    address = links.link(
+    url = links.link(
         file.key,
         content_type=file.content_type,
         disposition=file.disposition,
@@ -78,9 +78,9 @@ def _redirect(request: web.Request, file: StoredFile, links: PictureLinks) -> we
         # Browsers send the mode over HTTPS only, and no origin to the API's own pages.
         cors=request.headers.get(_MODE) == "cors" or hdrs.ORIGIN in request.headers,
     )
-    # No ETag: a browser would take 304 for its stored redirect, whose address has expired.
+    # No ETag: a browser would apply a 304 to its cached redirect, whose URL has expired.
     headers: dict[str, str] = {
-        hdrs.LOCATION: address,
+        hdrs.LOCATION: url,
         hdrs.CACHE_CONTROL: redirect_cache(file.cache_control),
         hdrs.VARY: ", ".join((_MODE, hdrs.ORIGIN, *file.vary.values())),
         **file.link,

@@ -1,4 +1,4 @@
-"""Serve pictures in other sizes, which a worker makes when they are first asked for."""
+"""Serve on-demand sizes, which a worker makes on the first request."""
 
 import asyncio
 from dataclasses import replace
@@ -27,9 +27,9 @@ from photo_pipeline.storage.blobs import size_key
 log = structlog.get_logger()
 
 SUBSTITUTE_CACHE: Final = "no-store"
-"""For a larger picture that is sent instead: the next request may find the right one."""
-_FIRST_LOOK_S: Final = 0.03
-_LOOKS_GROW: Final = 1.4
+"""A larger fallback is not cached, because the next request may find the right size."""
+_FIRST_POLL_S: Final = 0.03
+_POLL_BACKOFF: Final = 1.4
 
 
 def next_step(name: str) -> str:
@@ -41,7 +41,7 @@ def next_step(name: str) -> str:
 
 
 def redirect_to_step(request: web.Request, photo: Photo, name: str) -> None:
-    """Redirect addresses with other widths than the WIDTHS to the next of them."""
+    """Redirect a width that is not in WIDTHS to the next of them."""
     if (step := next_step(name)) != name:
         query = request.rel_url.raw_query_string
         raise web.HTTPPermanentRedirect(
@@ -64,7 +64,8 @@ async def find_sized(request: web.Request, picture: SizedPicture, cache_control:
 
 
 async def _made(picture: SizedPicture, app: web.Application, cache_control: str) -> StoredFile:
-    # Requests for the same picture take turns: the first waits for a worker, the others find it.
+    # Requests for the same picture are serialized: the first waits for a worker, the others find
+    # it.
     found = await app[SERVICES].recent.share(
         ("size", size_key(picture)), partial(_wait_for, picture, app)
     )
@@ -87,10 +88,10 @@ async def _wait_for(picture: SizedPicture, app: web.Application) -> int | None:
     try:
         async with asyncio.timeout(SIZE_WAITS_S):
             await services.publisher.size(request, trace=picture.photo.trace)
-            pause_s = _FIRST_LOOK_S
+            pause_s = _FIRST_POLL_S
             while found is None:
                 await asyncio.sleep(pause_s)
-                pause_s *= _LOOKS_GROW
+                pause_s *= _POLL_BACKOFF
                 found = await services.blobs.size(key)
     except (TimeoutError, errors.BrokerUnavailableError, errors.UnroutableError) as error:
         log.info("size.late", photo_id=picture.photo.id, size=picture.size.name, error=str(error))

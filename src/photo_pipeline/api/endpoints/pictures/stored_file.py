@@ -19,10 +19,10 @@ _MAX_STEM_LENGTH: Final = 70  # characters, so that safe_name keeps the name of 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StoredFile:
-    """A stored file and its HTTP headers; ``manifest_url``: of its Content Credentials.
+    """A stored file and its HTTP headers; ``manifest_url`` points to its Content Credentials.
 
-    ``by_accept``: the header Accept of the request has decided about the format. ``too_large``: it
-    comes in place of a smaller picture that no worker has made in time.
+    ``by_accept``: the format was negotiated by the Accept header. ``too_large``: it is a fallback
+    for an on-demand size that was not ready in time.
     """
 
     key: str
@@ -38,18 +38,18 @@ class StoredFile:
 
     @property
     def link(self) -> dict[str, str]:
-        """The header that names the manifest, if it has a file of its own."""
+        """The header that names the manifest, if it is a sidecar file."""
         url = self.manifest_url
         return {hdrs.LINK: f'<{url}>; rel="c2pa-manifest"'} if url else {}
 
     @property
     def vary(self) -> dict[str, str]:
-        """The header that tells caches which requests get another file."""
+        """The Vary header, if the format was negotiated."""
         return {hdrs.VARY: hdrs.ACCEPT} if self.by_accept else {}
 
     @property
     def disposition(self) -> str:
-        """The header Content-Disposition, with a name to save the file by."""
+        """The header Content-Disposition, with the suggested file name."""
         # filename is the ASCII fallback for old clients (RFC 6266, appendix D).
         encoded = quote(self.name, safe="")
         return f"inline; filename=\"{safe_name(self.name)}\"; filename*=UTF-8''{encoded}"
@@ -95,7 +95,7 @@ def rendition_file(photo: Photo, rendition: Rendition, cache_control: str) -> St
 
 
 def sized_file(picture: SizedPicture, size: int, cache_control: str) -> StoredFile:
-    """Return a *picture* in another size, whose file has *size* bytes."""
+    """Return an on-demand *picture*, whose file has *size* bytes."""
     return StoredFile(
         key=size_key(picture),
         sha256=picture.sha256,

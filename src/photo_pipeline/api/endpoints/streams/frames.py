@@ -25,13 +25,11 @@ _ENDED: Final = "| 1000 | the photo is done, failed or deleted | nothing: the st
 
 def _close_codes(*more: str) -> str:
     again = "reconnect with `since`"
-    slow = (
-        f"the client did not read a frame within {SEND_TIMEOUT_S:g} s, or MongoDB does not answer"
-    )
+    slow = f"the client did not read a frame within {SEND_TIMEOUT_S:g} s, or MongoDB is unavailable"
     rows = "\n".join(
         (
             *more,
-            f"| 1001 | this replica shuts down, or a proxy has to identify you again | {again} |",
+            f"| 1001 | this replica shuts down, or a proxy must authenticate you again | {again} |",
             "| 1008 | the key or the session has ended | connect with a valid key |",
             f"| 1011 | an unexpected error | {again} |",
             f"| 1013 | {slow} | {again} |",
@@ -48,7 +46,7 @@ The page `/docs` cannot open a WebSocket: "Execute" shows the response to a plai
 """
 
 
-# One line for each paragraph, because the documentation page keeps line breaks.
+# One line for each paragraph, because Swagger UI keeps line breaks.
 ONE_PHOTO: Final = f"""\
 Open a WebSocket (RFC 6455) that sends every change of the photo.
 
@@ -76,9 +74,9 @@ The revisions of one photo come in order and without gaps; changes of different 
 order. After a lost connection, reconnect with the `at` of the last frame you received, and ignore \
 revisions that you already have.
 
-With `photos=true`, a frame after which a list would show something else has one more field, \
+With `photos=true`, a frame that changes the photo's list entry has one more field, \
 `photo`: the summary as in `GET /photos`. Of several changes that are sent at once, only the last \
-one has it. It may be newer than the frame; `photo.revision` says so.
+one has it. It may be newer than the frame; see `photo.revision`.
 
 {_close_codes()}"""
 

@@ -1,7 +1,7 @@
 """Stream the changes of a photo as Server-Sent Events (WHATWG HTML, 9.2).
 
-For clients behind proxies that block WebSockets. A browser's EventSource reconnects by itself and
-sends the revision of the last event in ``Last-Event-ID``.
+They serve clients behind proxies that block WebSockets. A browser's EventSource reconnects by
+itself and sends the revision of the last event in ``Last-Event-ID``.
 """
 
 import asyncio
@@ -36,10 +36,10 @@ RECONNECT_MS: Final = 1000
 
 
 class _EventStream(EventSourceResponse):
-    """Heartbeats without an empty line, which some clients take for the end of an empty event."""
+    """Heartbeats without an empty line, which some clients mistake for an empty event."""
 
     async def write(self, data: bytes | bytearray | memoryview) -> None:
-        """Write an event; of a comment, which aiohttp-sse sends as heartbeat, only one line."""
+        """Write an event; strip the empty line from a comment, which is a heartbeat."""
         line = bytes(data)
         await super().write(line.removesuffix(b"\n") if line.startswith(b":") else data)
 
@@ -83,7 +83,7 @@ async def stream_events(request: web.Request) -> web.StreamResponse:
     """Follow a photo by Server-Sent Events.
 
     An EventSource stops reconnecting after any status but 200. So a client that has seen the last
-    event gets 204. A client that reconnects while MongoDB does not answer gets an empty stream
+    event gets 204. A client that reconnects while MongoDB is unavailable gets an empty stream
     instead of an error, and tries again.
     """
     photo_id = request.match_info["id"]

@@ -105,7 +105,7 @@ async def stream_all(request: web.Request) -> web.WebSocketResponse:
     with_photos = read_flag(request.query.get("photos"), "photos")
     summaries = services.summaries if with_photos else None
     with services.change_feed.subscribe() as inbox:
-        # A hundred pages that connect again after a restart need one snapshot, not a hundred.
+        # A hundred tabs that reconnect after a restart need one snapshot, not a hundred.
         read = partial(read_snapshot, services.stores.photos, public_url)
         snapshot = partial(services.recent.share, "newest photos", read)
         frames = stream_all_photos(
@@ -126,7 +126,7 @@ async def _serve(request: web.Request, frames: AsyncIterator[Frame]) -> web.WebS
         asyncio.create_task(_close_without_key(request, socket)),
     ]
     try:
-        # Reading answers pings and notices when the client disconnects.
+        # Reading replies to pings and notices when the client disconnects.
         async for _ in socket:
             continue
     finally:

@@ -1,1 +1,1 @@
-"""Uploads: with a key, and from web pages at one-time addresses."""
+"""Uploads: with a key, and directly from browsers to upload URLs."""

@@ -1,4 +1,4 @@
-"""Describe what both ways to upload a photo take and answer."""
+"""Describe the fields, headers and errors that both upload endpoints share."""
 
 from datetime import timedelta
 from typing import Final
@@ -6,7 +6,7 @@ from typing import Final
 from photo_pipeline import errors
 from photo_pipeline.api.contract.parts import JSON, header, in_header
 from photo_pipeline.api.contract.schemas import Json
-from photo_pipeline.api.uploading.fields import DEEPEST_METADATA, FIELD_BYTES, MAX_ALT_TEXT_LENGTH
+from photo_pipeline.api.uploading.fields import FIELD_BYTES, MAX_ALT_TEXT_LENGTH, MAX_METADATA_DEPTH
 from photo_pipeline.api.uploading.idempotency import KEY, MAX_KEY_LENGTH, REPLAYED
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.metadata import MAX_FIELD
@@ -15,7 +15,7 @@ from photo_pipeline.domain.uploads.batch import MAX_BATCH_LENGTH
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.storage.interfaces import KEY_LIFETIME
 
-# Defaults, not examples, because the documentation page fills its form with both and sends them.
+# Defaults, not examples, because Swagger UI fills its form with both and sends them.
 _FIELDS: Final[Json] = {
     "file": {"type": "string", "format": "binary", "description": "The photo."},
     "preset": {
@@ -39,7 +39,8 @@ _FIELDS: Final[Json] = {
     **{
         name: {
             "type": "string",
-            "description": f"{meaning} By default as in the file. At most {MAX_FIELD} characters.",
+            "description": f"{meaning} Overrides the embedded metadata. At most {MAX_FIELD} "
+            "characters.",
             "default": "",
         }
         for name, meaning in {
@@ -47,34 +48,34 @@ _FIELDS: Final[Json] = {
             "caption": "Its caption.",
             "keywords": "Its keywords, separated by commas, or by semicolons.",
             "creator": "Who made the photo.",
-            "credit": "Whom to name beside it.",
+            "credit": "Its credit line.",
             "copyright": "Its copyright notice.",
             "usage_terms": "How it may be used.",
         }.items()
     },
     "folder": {
         "type": "string",
-        "description": "The path of the file's folder, such as `Iceland/day 1`: from the folder "
-        f"that was chosen on. At most {MAX_FOLDER_LENGTH} characters.",
+        "description": "The path of the file's folder, such as `Iceland/day 1`, relative to the "
+        f"selected folder. At most {MAX_FOLDER_LENGTH} characters.",
         "default": "",
     },
     "batch": {
         "type": "string",
-        "description": "The same text with all photos that are uploaded together, such as a UUID: "
-        "`GET /photos?batch=…` finds them, and `GET /batches` says how far they are and who sent "
-        f"them. At most {MAX_BATCH_LENGTH} characters.",
+        "description": "An id shared by all photos that are uploaded together, such as a UUID: "
+        "`GET /photos?batch=…` finds them, and `GET /batches` shows their progress and uploaders. "
+        f"At most {MAX_BATCH_LENGTH} characters.",
         "default": "",
     },
     "background": {
         "type": "boolean",
-        "description": "Whether the photo may wait: it is processed when no other photo waits.",
+        "description": "Low priority: the photo is processed only when no other photo is queued.",
         "default": False,
     },
     "metadata": {
         "type": "object",
         "additionalProperties": True,
         "description": "Your own data about the photo, returned in its status document, such as "
-        f'`{{"album": "Iceland"}}`. At most {FIELD_BYTES} bytes and {DEEPEST_METADATA} levels; '
+        f'`{{"album": "Iceland"}}`. At most {FIELD_BYTES} bytes and {MAX_METADATA_DEPTH} levels; '
         "integers up to 64 bits; no name may begin with `$`.",
         "default": {},
     },
@@ -99,7 +100,7 @@ def form_body(*fields: str) -> Json:
     }
 
 
-REPLAYED_ANSWER: Final[Json] = {
+REPLAYED_HEADER: Final[Json] = {
     REPLAYED: header(f"An earlier request with this `{KEY}` was accepted.", "true", required=False)
 }
 REFUSALS: Final = (

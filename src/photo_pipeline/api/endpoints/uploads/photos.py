@@ -8,11 +8,11 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import UPLOAD
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
-from photo_pipeline.api.contract.parts import PHOTOS, STATUS_ADDRESS, in_header
+from photo_pipeline.api.contract.parts import PHOTOS, STATUS_LOCATION, in_header
 from photo_pipeline.api.endpoints.uploads.description import (
     IDEMPOTENCY_KEY,
     REFUSALS,
-    REPLAYED_ANSWER,
+    REPLAYED_HEADER,
     form_body,
 )
 from photo_pipeline.api.services.runs import Accepted, accepted_response
@@ -56,7 +56,7 @@ from photo_pipeline.domain.presets.metadata import SENT
         *("file", "preset", "focal_point", "alt_text", *SENT, "folder", "batch"),
         *("metadata", "background"),
     ),
-    responses={202: Response("Accepted.", Accepted, {**STATUS_ADDRESS, **REPLAYED_ANSWER})},
+    responses={202: Response("Accepted.", Accepted, {**STATUS_LOCATION, **REPLAYED_HEADER})},
     errors=(*REFUSALS, errors.RequestInProgressError, errors.PresetNotAllowedError),
 )
 async def upload_photo(request: web.Request) -> web.Response:

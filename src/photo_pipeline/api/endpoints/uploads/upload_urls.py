@@ -1,8 +1,8 @@
-"""Accept photos from web pages, at one-time addresses.
+"""Accept direct uploads from web pages, at single-use upload URLs.
 
-A page needs no key, because a caller with one has asked for the address. The address has the id of
-its photo. The store of photos accepts an id once, so one photo at most is created, whichever API
-processes the page reaches.
+A page needs no key, because a caller with one has created the URL. The URL contains the id of its
+photo, and ids are unique in the store. So at most one photo is created, whichever replicas the page
+reaches.
 """
 
 from datetime import datetime, timedelta
@@ -31,7 +31,7 @@ from photo_pipeline.api.contract.parts import (
 from photo_pipeline.api.endpoints.uploads.description import (
     IDEMPOTENCY_KEY,
     REFUSALS,
-    REPLAYED_ANSWER,
+    REPLAYED_HEADER,
     form_body,
 )
 from photo_pipeline.api.services import SERVICES
@@ -52,10 +52,10 @@ from photo_pipeline.storage.interfaces import FOLLOWED, UploadUrl
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.urls.public_url import PublicUrl
 
-ADDRESS_BODY_BYTES: Final = FIELD_BYTES + BODY_BYTES  # metadata as in an upload, and the rest
+CREATE_BODY_BYTES: Final = FIELD_BYTES + BODY_BYTES  # metadata as in an upload, and the rest
 DEFAULT_LIFETIME_S: Final = 3600
 MAX_LIFETIME_S: Final = 86_400
-"""A day: a page is hardly open for longer."""
+"""A page rarely stays open for more than a day."""
 
 
 def _checked(metadata: dict[str, Any]) -> dict[str, Any]:
@@ -86,7 +86,7 @@ class UploadAddressBody(BaseModel):
         None, description="The largest file; by default what the operator allows."
     )
     lifetime_s: Seconds = Field(
-        DEFAULT_LIFETIME_S, ge=1, le=MAX_LIFETIME_S, description="How long the address is valid."
+        DEFAULT_LIFETIME_S, ge=1, le=MAX_LIFETIME_S, description="How long the URL is valid."
     )
 
 
@@ -99,7 +99,7 @@ class FollowLinks(BaseModel):
 
 
 class UploadAddressDocument(BaseModel):
-    """A new upload address; ``id`` is that of the photo to come."""
+    """A new upload URL; ``id`` is the id that its photo will have."""
 
     id: str
     url: str
@@ -125,13 +125,13 @@ _QUERY: Final = f"?{TOKEN}=Vb3…"
     "POST /uploads",
     UPLOAD,
     PHOTOS,
-    "Return an address to which a web page can upload one photo without a key. The photo will "
+    "Return a URL to which a web page can upload one photo without a key. The photo will "
     "have the returned `id`. Pass `url` and `links` to the page: `links` lead to the photo's "
     f"status document and streams, also without a key, until {FOLLOWED // timedelta(hours=1)} "
-    "hours after the address has expired.",
+    "hours after the URL has expired.",
     body=json_body(
         UploadAddressBody,
-        ADDRESS_BODY_BYTES,
+        CREATE_BODY_BYTES,
         required=False,
         defaults={},
         all_fields={
@@ -146,7 +146,7 @@ _QUERY: Final = f"?{TOKEN}=Vb3…"
         201: Response(
             "Created.",
             UploadAddressDocument,
-            {"Location": header("The upload address.", f"/uploads/{PHOTO_ID}{_QUERY}"), **NO_STORE},
+            {"Location": header("The upload URL.", f"/uploads/{PHOTO_ID}{_QUERY}"), **NO_STORE},
         )
     },
     errors=(
@@ -157,8 +157,8 @@ _QUERY: Final = f"?{TOKEN}=Vb3…"
     ),
 )
 async def create_upload_address(request: web.Request) -> web.Response:
-    """Create an upload address."""
-    body = await read_body(request, UploadAddressBody, limit=ADDRESS_BODY_BYTES)
+    """Create an upload URL."""
+    body = await read_body(request, UploadAddressBody, limit=CREATE_BODY_BYTES)
     services, public_url = request.app[SERVICES], request.app[PUBLIC_URL]
     largest = services.settings.http.max_upload_bytes
     if (body.max_bytes or 0) > largest:
@@ -169,7 +169,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
     preset = sender.preset(services.plans, body.preset)
     await sender.check_daily_limit(services.stores.upload_counts)
     token, digest = make_token()
-    address = UploadUrl(
+    url = UploadUrl(
         photo_id=new_photo_id(),
         token=digest,
         preset=preset.name,
@@ -180,29 +180,29 @@ async def create_upload_address(request: web.Request) -> web.Response:
         sender=sender.name,
         max_per_day=sender.limits.max_per_day,
     )
-    await services.stores.upload_urls.add(address)
-    answer = UploadAddressDocument(
-        id=address.photo_id,
-        url=public_url.http(f"/uploads/{address.photo_id}?{TOKEN}={token}"),
-        expires_at=address.expires_at,
-        max_bytes=address.max_bytes,
-        links=_links(address.photo_id, token, public_url),
+    await services.stores.upload_urls.add(url)
+    document = UploadAddressDocument(
+        id=url.photo_id,
+        url=public_url.http(f"/uploads/{url.photo_id}?{TOKEN}={token}"),
+        expires_at=url.expires_at,
+        max_bytes=url.max_bytes,
+        links=_links(url.photo_id, token, public_url),
     )
-    headers = {hdrs.LOCATION: answer.url, hdrs.CACHE_CONTROL: "no-store"}
-    return json_response(answer, status=201, headers=headers)
+    headers = {hdrs.LOCATION: document.url, hdrs.CACHE_CONTROL: "no-store"}
+    return json_response(document, status=201, headers=headers)
 
 
 @Endpoint(
     "POST /uploads/{id}",
-    PUBLIC,  # the address contains a secret
+    PUBLIC,  # the URL contains a secret
     PHOTOS,
-    "Accept the one photo of an upload address. The address has decided its preset, metadata "
+    "Accept the one photo of an upload URL. The URL determines its preset, metadata "
     "and batch. "
-    "A refused or interrupted upload does not use up the address. It takes one upload at a time. "
+    "A refused or interrupted upload does not use up the URL. It accepts one upload at a time. "
     f"To be able to repeat an upload whose response was lost, send an `{KEY}`.",
     parameters=(
-        in_path("id", "The photo's id, from the upload address.", PHOTO_ID),
-        {**in_query(TOKEN, "The secret part of the address.", TEXT), "required": True},
+        in_path("id", "The photo's id, from the upload URL.", PHOTO_ID),
+        {**in_query(TOKEN, "The token of the upload URL.", TEXT), "required": True},
         IDEMPOTENCY_KEY,
     ),
     body=form_body("file", "focal_point", "alt_text", *SENT, "folder"),
@@ -212,7 +212,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
             AcceptedFromPage,
             {
                 "Location": header("The status document.", f"/status/{PHOTO_ID}{_QUERY}"),
-                **REPLAYED_ANSWER,
+                **REPLAYED_HEADER,
             },
         )
     },
@@ -225,34 +225,30 @@ async def create_upload_address(request: web.Request) -> web.Response:
     ),
 )
 async def upload_to_address(request: web.Request) -> web.Response:
-    """Upload a photo at an upload address.
+    """Upload a photo to an upload URL.
 
-    Whether the address was used shows only when the photo is stored. This looks before, to refuse
-    most uploads without reading them. With an idempotency key it may be the same upload again.
+    Only the insert proves that the URL is unused. This early check refuses most other uploads
+    without reading them. With an idempotency key, the request may be a retry.
     """
-    address = await upload_url(request)
-    if await find_photo(request.app[SERVICES].stores.photos, address.photo_id):
+    url = await upload_url(request)
+    if await find_photo(request.app[SERVICES].stores.photos, url.photo_id):
         if KEY not in request.headers:
             raise errors.UploadAddressUsedError
-    elif address.expires_at <= utc_now():
-        raise errors.UploadAddressExpiredError(
-            f"the upload address expired at {address.expires_at:%FT%TZ}"
-        )
-    return await accept(
-        request, partial(_accepted, request), Sender.of_upload_url(address), address
-    )
+    elif url.expires_at <= utc_now():
+        raise errors.UploadAddressExpiredError(f"the upload URL expired at {url.expires_at:%FT%TZ}")
+    return await accept(request, partial(_accepted, request), Sender.of_upload_url(url), url)
 
 
 def _accepted(request: web.Request, photo: Photo, ignored: Ignored) -> web.Response:
     links = _links(photo.id, request.query[TOKEN], request.app[PUBLIC_URL])
-    answer = AcceptedFromPage(
+    document = AcceptedFromPage(
         id=photo.id,
         status=PhotoStatus.QUEUED,
         filename=photo.filename,
         links=links,
         ignored=ignored,
     )
-    return json_response(answer, status=202, headers={hdrs.LOCATION: links.self})
+    return json_response(document, status=202, headers={hdrs.LOCATION: links.self})
 
 
 def _links(photo_id: str, token: str, public_url: PublicUrl) -> FollowLinks:

@@ -2,7 +2,7 @@
 // The last files are kept with their bytes and go on by themselves; people choose the others again.
 
 const TOGETHER = 25; // files in a transaction, if there is no room for all
-const MAX_KEPT_BYTES = 256e6; // of an upload: copying more would slow it down
+const KEPT_BYTES = 256e6; // of an upload: copying more would slow it down
 const MAX_AGE_MS = 24 * 3600e3; // of bytes: the service remembers an Idempotency-Key for as long
 const MAX_NAME_AGE_MS = 30 * MAX_AGE_MS;
 const ANSWER_MS = 400;
@@ -76,7 +76,7 @@ export async function remember(uploads) {
   const withBytes = (from, to) =>
     entries.slice(from, to).map((entry, n) => ({ ...entry, file: uploads[from + n].file }));
   let bytes = 0;
-  const fitting = uploads.findLastIndex(({ file }) => (bytes += file.size) > MAX_KEPT_BYTES) + 1;
+  const fitting = uploads.findLastIndex(({ file }) => (bytes += file.size) > KEPT_BYTES) + 1;
   entries.forEach((entry) => names.set(entry.key, entry));
   write(entries);
   const unkept = uploads.slice(0, fitting);

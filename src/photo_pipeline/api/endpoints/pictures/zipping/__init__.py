@@ -1,1 +1,1 @@
-"""Many pictures in one ZIP file, which is written while it is sent."""
+"""Stream many pictures as one ZIP file."""

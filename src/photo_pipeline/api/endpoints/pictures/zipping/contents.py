@@ -1,6 +1,6 @@
 """Read the pictures of many photos, and write them into a ZIP file.
 
-Each file is read before the ZIP contains anything of it. So its checksum is known, and a file that
+Each file is read completely before it is added. So its checksum is known, and a file that
 cannot be read leaves no trace but a line in a list at the end. It stays in memory or open until it
 is sent, so that deleting its photo meanwhile does not break the ZIP.
 """
@@ -37,17 +37,17 @@ from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
 
-AHEAD: Final = 4
-"""Files that are read while another one is sent, so that a distant storage slows nothing down."""
+MAX_READ_AHEAD: Final = 4
+"""This many files are read while another one is sent, to hide the latency of the storage."""
 KEPT_BYTES: Final = 1024 * 1024
 """Up to this size a file is kept in memory, as most pictures for websites are. A larger one is
-opened only at its turn, because from S3 that makes a temporary copy. A ZIP thus takes 5 MiB and one
-file at most, and many people with slow connections may download one."""
-TRIES: Final = 4  # to read a file, if the storage does not answer
+opened only when it is next, because from S3 that makes a temporary copy. A ZIP thus takes 5 MiB and
+one file at most, and many people with slow connections may download one."""
+MAX_ATTEMPTS: Final = 4  # to read a file, if the storage is unavailable
 
 _FOR_ALL_PHOTOS: Final = (StoreUnavailableError, StorageDownError)
 """Errors that end the ZIP: all its photos would be missing."""
-_DOCUMENTS: Final = 50  # read at a time
+_BATCH_SIZE: Final = 50  # read at a time
 _REMARKS: Final = "missing photos.txt"
 
 Find = Callable[[Photo], Awaitable[StoredFile]]
@@ -65,8 +65,8 @@ class _Read:
 
 
 @dataclass(slots=True)
-class _Ahead:
-    """What was found and read of a photo before its turn, by the status document of that time."""
+class _Prefetched:
+    """The prefetched file of a photo, and the status document at that time."""
 
     photo_id: str
     photo: Photo | None
@@ -109,7 +109,7 @@ class Zip:
     async def stream(self) -> AsyncGenerator[bytes, None]:
         """Yield the bytes of the ZIP file; close it if its reader stops early.
 
-        Raises a RetryableError if a server stops answering.
+        Raises a RetryableError if a server becomes unavailable.
         """
         writer, names, missing = ZipWriter(), FileNames(), list[_Missing]()
         too_large: list[str] = []
@@ -133,19 +133,19 @@ class Zip:
         yield writer.end()
 
     async def _documents(self) -> AsyncIterator[tuple[str, Photo | None]]:
-        for start in range(0, len(self.photo_ids), _DOCUMENTS):
-            ids = self.photo_ids[start : start + _DOCUMENTS]
+        for start in range(0, len(self.photo_ids), _BATCH_SIZE):
+            ids = self.photo_ids[start : start + _BATCH_SIZE]
             photos = {photo.id: photo for photo in await self.photos.get_all(ids)}
             for photo_id in ids:
                 yield photo_id, photos.get(photo_id)
 
     async def _members(self) -> AsyncGenerator[_Read | _Missing, None]:
         """Yield what became of each photo, in order."""
-        reading = deque[asyncio.Task[_Ahead]]()
+        reading = deque[asyncio.Task[_Prefetched]]()
         try:
             async for photo_id, photo in self._documents():
                 reading.append(asyncio.create_task(self._read_ahead(photo_id, photo)))
-                if len(reading) > AHEAD:
+                if len(reading) > MAX_READ_AHEAD:
                     yield await self._take_turn(await reading.popleft())
             while reading:
                 yield await self._take_turn(await reading.popleft())
@@ -154,9 +154,9 @@ class Zip:
                 task.cancel()
             await asyncio.gather(*reading, return_exceptions=True)
 
-    async def _read_ahead(self, photo_id: str, photo: Photo | None) -> _Ahead:
+    async def _read_ahead(self, photo_id: str, photo: Photo | None) -> _Prefetched:
         """Find the file, and read it if it is small. Errors are for ``_take_turn`` to report."""
-        ahead = _Ahead(photo_id, photo)
+        ahead = _Prefetched(photo_id, photo)
         with suppress(PhotoPipelineError):
             existing = _existing(photo_id, photo)
             ahead.file = await self.find(existing)
@@ -164,7 +164,7 @@ class Zip:
                 ahead.read = await self._read(existing, ahead.file)
         return ahead
 
-    async def _take_turn(self, ahead: _Ahead) -> _Read | _Missing:
+    async def _take_turn(self, ahead: _Prefetched) -> _Read | _Missing:
         """Return the picture that the status document allows now, or why there is none.
 
         A slow client may get here long after the photo was read ahead.
@@ -212,7 +212,7 @@ class Zip:
                         kept.write(chunk)
             except BlobUnavailableError:
                 failures += 1
-                if failures >= TRIES:
+                if failures >= MAX_ATTEMPTS:
                     raise
                 await asyncio.sleep(backoff_s(failures))
             else:
@@ -234,12 +234,12 @@ def _existing(photo_id: str, photo: Photo | None) -> Photo:
 
 
 def _name(read: _Read) -> str:
-    """Return the name of the upload, with the ending of the picture."""
-    ending = PurePath(read.file.name).suffix
+    """Return the name of the upload, with the extension of the picture."""
+    extension = PurePath(read.file.name).suffix
     name = read.photo.filename
-    if name.lower().endswith(ending.lower()):
+    if name.lower().endswith(extension.lower()):
         return name
-    return f"{without_ending(name).rstrip('. ') or 'photo'}{ending}"
+    return f"{without_ending(name).rstrip('. ') or 'photo'}{extension}"
 
 
 def _remarks(missing: Sequence[_Missing], too_large: Sequence[str], of: int) -> bytes:

@@ -1,7 +1,8 @@
-"""Write a ZIP file piece by piece, without compression (PKWARE, APPNOTE.TXT 6.3.10).
+"""Stream a ZIP file, without compression (PKWARE, APPNOTE.TXT 6.3.10).
 
 Each file has its size and checksum before its bytes, because macOS looks for them there. ZIP64 is
-used only where a number needs it, because some programs do not know it.
+used only where a number needs it, because some programs do not support it. ``zipfile`` and
+zipstream-ng write the sizes last; stream-zip writes them first, but brings 20 MB of pycryptodome.
 """
 
 from datetime import datetime
@@ -20,7 +21,7 @@ _MANY: Final = 0xFFFF
 
 
 class ZipWriter:
-    """The state of a ZIP file: how long it is, and its directory."""
+    """The state of a ZIP file: its length and its central directory."""
 
     def __init__(self) -> None:
         self._length = 0
@@ -28,7 +29,7 @@ class ZipWriter:
         self._files = 0
 
     def begin(self, name: str, at: datetime, *, size: int, crc: int) -> bytes:
-        """Return what stands before the *size* bytes of a file, which must follow."""
+        """Return the local header for the *size* bytes of a file, which must follow."""
         encoded, start = name.encode(), self._length
         sizes = [size, size] if size >= _LARGE else []
         shared = (
@@ -52,7 +53,7 @@ class ZipWriter:
         return header
 
     def end(self) -> bytes:
-        """Return the directory, which ends the ZIP file."""
+        """Return the central directory, which ends the ZIP file."""
         files, size, start = self._files, len(self._directory), self._length
         end = b""
         if files >= _MANY or max(size, start) >= _LARGE:

@@ -10,12 +10,12 @@ _FORBIDDEN: Final = re.compile(r'[<>:"/\\|?*\x00-\x1f\x7f]')
 _DEVICE: Final = re.compile(
     r"(con|conin\$|conout\$|prn|aux|nul|com[0-9¹²³]|lpt[0-9¹²³]) *(\.|$)", re.IGNORECASE
 )
-"""Windows opens a device instead of a file with such a name, whatever its ending."""
+"""Windows opens a device instead of a file with such a name, whatever its extension."""
 
 _MAX_NAME_LENGTH: Final = 150  # bytes; file systems allow 255, and a number may follow
 _MAX_FOLDER_LENGTH: Final = 100  # UTF-16 code units, as Windows counts
 MAX_PATH: Final = 180
-"""UTF-16 code units. Windows allows 259, which leaves 79 for the folder that it is unpacked in."""
+"""Windows allows 259 UTF-16 code units, which leaves 79 for the destination folder."""
 _MAX_NUMBER_LENGTH: Final = len(" (10000)")
 
 
@@ -32,29 +32,29 @@ class FileNames:
         parts = [_usable(part) for part in (folder or "").split("/") if part]
         while _length("/".join(parts)) > _MAX_FOLDER_LENGTH:
             parts.pop(0)
-        place = ""
+        parent = ""
         for part in parts:
-            if (key := _key(place + part)) not in self._folders:
-                self._folders[key] = f"{self._unique(place, part)}/"
-            place = self._folders[key]
-        room, limit = MAX_PATH - _MAX_NUMBER_LENGTH - _length(place), _MAX_NAME_LENGTH
+            if (key := _key(parent + part)) not in self._folders:
+                self._folders[key] = f"{self._unique(parent, part)}/"
+            parent = self._folders[key]
+        room, limit = MAX_PATH - _MAX_NUMBER_LENGTH - _length(parent), _MAX_NAME_LENGTH
         while limit > _MAX_NUMBER_LENGTH and _length(_usable(name, limit)) > room:
             limit -= 1
-        return self._unique(place, _usable(name, limit))
+        return self._unique(parent, _usable(name, limit))
 
-    def _unique(self, place: str, name: str) -> str:
-        """Reserve and return the path of *name* in *place*, with a number if it is taken."""
-        path, parts = place + name, PurePosixPath(name)
+    def _unique(self, parent: str, name: str) -> str:
+        """Reserve and return the path of *name* in *parent*, with a number if it is taken."""
+        path, parts = parent + name, PurePosixPath(name)
         first = _key(path)
         while _key(path) in self._given:
             self._same[first] += 1
-            path = f"{place}{parts.stem} ({self._same[first] + 1}){parts.suffix}"
+            path = f"{parent}{parts.stem} ({self._same[first] + 1}){parts.suffix}"
         self._given.add(_key(path))
         return path
 
 
 def _key(path: str) -> str:
-    """Return what macOS compares of *path*."""
+    """Normalize *path* as macOS does to compare it."""
     return normalize("NFD", normalize("NFD", path).casefold())
 
 
@@ -67,10 +67,10 @@ def _usable(name: str, limit: int = _MAX_NAME_LENGTH) -> str:
     name = _FORBIDDEN.sub("_", normalize("NFC", name)).strip(" ").rstrip(". ")
     if _DEVICE.match(name):
         name = f"_{name}"
-    stem, dot, ending = name.rpartition(".")
-    if not stem or len(ending.encode()) > limit // 2:
+    stem, dot, extension = name.rpartition(".")
+    if not stem or len(extension.encode()) > limit // 2:
         return _cut(name, limit) or "_"
-    return f"{_cut(stem, limit - len(ending.encode()))}{dot}{ending}"
+    return f"{_cut(stem, limit - len(extension.encode()))}{dot}{extension}"
 
 
 def _cut(text: str, length: int) -> str:

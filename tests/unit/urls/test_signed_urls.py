@@ -1,4 +1,4 @@
-"""Signatures in the addresses of pictures."""
+"""Signatures in the URLs of pictures."""
 
 import json
 import re
@@ -33,8 +33,8 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> list[float]:
     return now
 
 
-def query_of(address: str) -> dict[str, str]:
-    return {name: value for name, (value,) in parse_qs(urlsplit(address).query).items()}
+def query_of(url: str) -> dict[str, str]:
+    return {name: value for name, (value,) in parse_qs(urlsplit(url).query).items()}
 
 
 def signed_photo(serve: Serve = Serve.SIGNED) -> Photo:
@@ -58,21 +58,21 @@ def signed_photo(serve: Serve = Serve.SIGNED) -> Photo:
     return photo.model_copy(update={"stages": {**photo.stages, "first": slot}})
 
 
-def test_an_address_stays_the_same_for_half_its_lifetime(clock: list[float]) -> None:
+def test_url_is_stable_for_half_its_lifetime(clock: list[float]) -> None:
     signer = Signer(secrets=(NEW,), lifetime_s=DAY_S)
-    address = signer.sign(PATH, "v=1")
-    assert signer.seconds_left(PATH, query_of(address)) == DAY_S
+    url = signer.sign(PATH, "v=1")
+    assert signer.seconds_left(PATH, query_of(url)) == DAY_S
     clock[0] += DAY_S / 2 - 1
-    assert signer.sign(PATH, "v=1") == address
-    assert signer.seconds_left(PATH, query_of(address)) == DAY_S / 2 + 1
+    assert signer.sign(PATH, "v=1") == url
+    assert signer.seconds_left(PATH, query_of(url)) == DAY_S / 2 + 1
     clock[0] += 1
-    assert signer.sign(PATH, "v=1") != address
+    assert signer.sign(PATH, "v=1") != url
     clock[0] += DAY_S / 2
     with pytest.raises(SignatureExpiredError):
-        signer.seconds_left(PATH, query_of(address))
+        signer.seconds_left(PATH, query_of(url))
 
 
-def test_secrets_are_replaced_without_a_pause(clock: list[float]) -> None:
+def test_secrets_rotate_without_downtime(clock: list[float]) -> None:
     before, both, after = (Signer(secrets=each) for each in ((OLD,), (NEW, OLD), (NEW,)))
     assert both.seconds_left(PATH, query_of(before.sign(PATH, "v=1")))
     assert after.seconds_left(PATH, query_of(both.sign(PATH, "v=1")))
@@ -80,7 +80,7 @@ def test_secrets_are_replaced_without_a_pause(clock: list[float]) -> None:
         after.seconds_left(PATH, query_of(before.sign(PATH, "v=1")))
 
 
-def test_whatever_was_changed_is_refused(clock: list[float]) -> None:
+def test_tampered_url_is_refused(clock: list[float]) -> None:
     signer = Signer(secrets=(NEW,))
     query = query_of(signer.sign(PATH, "v=1"))
     times = ("", "1", "9" * 11, f" {query['exp']}", "\ud800")
@@ -99,16 +99,16 @@ def test_whatever_was_changed_is_refused(clock: list[float]) -> None:
             Signer().seconds_left(path, sent)
 
 
-def test_the_program_of_the_page_signs(clock: list[float]) -> None:
+def test_example_in_the_manual_signs_valid_urls(clock: list[float]) -> None:
     text = (ROOT / "docs" / "access.md").read_text()
     (program,) = re.findall(r"```python\n(.*?)```", text, flags=re.DOTALL)
     names: dict[str, Any] = {}
-    exec(program, names)  # noqa: S102  # our own page
-    address = names["sign"](PATH, NEW.decode(), 60)
-    assert Signer(secrets=(NEW,)).seconds_left(PATH, query_of(address)) == 60
+    exec(program, names)  # noqa: S102  # our own manual
+    url = names["sign"](PATH, NEW.decode(), 60)
+    assert Signer(secrets=(NEW,)).seconds_left(PATH, query_of(url)) == 60
 
 
-async def test_remembered_summaries_get_new_addresses(clock: list[float]) -> None:
+async def test_cached_summaries_are_signed_again(clock: list[float]) -> None:
     photo = signed_photo()
     photos = FakePhotos()
     await photos.insert(photo)
@@ -118,24 +118,24 @@ async def test_remembered_summaries_get_new_addresses(clock: list[float]) -> Non
     clock[0] += DAY_S
     (late,) = await frames(status_events(photo))
     assert late.text != first
-    address = json.loads(late.text)["photo"]["renditions"][0]["url"]
-    assert Signer(secrets=(NEW,)).seconds_left(urlsplit(address).path, query_of(address))
+    url = json.loads(late.text)["photo"]["renditions"][0]["url"]
+    assert Signer(secrets=(NEW,)).seconds_left(urlsplit(url).path, query_of(url))
 
 
-def test_every_address_of_a_rendition_is_signed(clock: list[float]) -> None:
+def test_every_rendition_url_is_signed(clock: list[float]) -> None:
     signer = Signer(secrets=(NEW,))
     public_url = PublicUrl("https://example.org/photos", signer)
     photo = signed_photo()
     document = status_document(photo, public_url)
-    addresses = [
+    urls = [
         *(each.url for each in document.renditions),
         *(each.url for each in summary(photo, public_url).renditions),
         *(part.split()[0] for part in document.srcset["jpeg"].split(", ")),
     ]
-    assert len(addresses) == 6
-    for address in addresses:
-        path = urlsplit(address).path.removeprefix("/photos")
-        assert signer.seconds_left(path, query_of(address))
+    assert len(urls) == 6
+    for url in urls:
+        path = urlsplit(url).path.removeprefix("/photos")
+        assert signer.seconds_left(path, query_of(url))
     public = status_document(signed_photo(Serve.PUBLIC), public_url)
     assert "sig=" not in public.model_dump_json()
 

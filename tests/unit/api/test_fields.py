@@ -4,8 +4,8 @@ import bson
 import pytest
 
 from photo_pipeline.api.uploading.fields import (
-    DEEPEST_METADATA,
     MAX_ALT_TEXT_LENGTH,
+    MAX_METADATA_DEPTH,
     parse_alt_text,
     parse_focal_point,
     parse_folder,
@@ -23,14 +23,14 @@ from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
         *[("0.5 0.4", (0.5, 0.4)), ("[0.5,0.4]", (0.5, 0.4)), ('"(.5, .4)"', (0.5, 0.4))],
     ],
 )
-def test_a_focal_point(value: str, point: tuple[float, float] | None) -> None:
+def test_focal_point_is_parsed(value: str, point: tuple[float, float] | None) -> None:
     assert parse_focal_point(value) == point
 
 
 @pytest.mark.parametrize(
     "value", ["1", "1,2", "-0.1,0", "a,b", "0,0,0", "nan,0", "0,5,0,4", "300,200"]
 )
-def test_an_invalid_focal_point(value: str) -> None:
+def test_invalid_focal_point_is_refused(value: str) -> None:
     with pytest.raises(InvalidRequestError, match=r"such as 0\.5,0\.4"):
         parse_focal_point(value)
 
@@ -69,7 +69,7 @@ def test_an_alt_text_has_a_limit() -> None:
         ("ü" * MAX_FOLDER_LENGTH, "ü" * MAX_FOLDER_LENGTH),
     ],
 )
-def test_a_folder_is_written_alike_by_all_systems(value: str, folder: str | None) -> None:
+def test_folder_path_is_normalized(value: str, folder: str | None) -> None:
     assert parse_folder(value) == folder
 
 
@@ -79,7 +79,7 @@ def test_a_folder_has_a_limit() -> None:
 
 
 @pytest.mark.parametrize("value", ["", "{}", '{"a": {"b": [1, 2.5, null, true, "é"]}}'])
-def test_metadata(value: str) -> None:
+def test_metadata_survives_bson(value: str) -> None:
     metadata = parse_metadata(value)
     assert bson.decode(bson.encode(metadata)) == metadata
 
@@ -99,16 +99,16 @@ def test_metadata(value: str) -> None:
         '{"\\ud800": 1}',
         '{"a\\u0000": 1}',
         '{"a": "\\u0000"}',
-        '{"a": ' + "[" * DEEPEST_METADATA + "]" * DEEPEST_METADATA + "}",
+        '{"a": ' + "[" * MAX_METADATA_DEPTH + "]" * MAX_METADATA_DEPTH + "}",
         "[" * 100_000,
     ],
 )
-def test_metadata_that_mongodb_cannot_store(value: str) -> None:
+def test_unstorable_metadata_is_refused(value: str) -> None:
     with pytest.raises(InvalidRequestError):
         parse_metadata(value)
 
 
-def test_an_error_in_metadata_has_its_place() -> None:
+def test_metadata_error_names_its_position() -> None:
     with pytest.raises(InvalidRequestError, match="at character 7: Expecting value"):
         parse_metadata('{"a": x}')
 

@@ -1,4 +1,4 @@
-"""The list of known pictures, as its endpoints change it."""
+"""The endpoints of the blocklist."""
 
 from typing import Any
 
@@ -10,12 +10,12 @@ from support.api import Client
 from support.pipeline import World
 
 FILE = "0f" * 32
-LOOK = "9c3a5f1e07d2b648"
+PHASH = "9c3a5f1e07d2b648"
 
 
 async def _ask(client: Client, method: str, path: str, **more: Any) -> tuple[int, Any]:
-    async with client.request(method, path, **more) as answer:
-        return answer.status, await answer.json()
+    async with client.request(method, path, **more) as response:
+        return response.status, await response.json()
 
 
 async def _add(client: Client, *pictures: dict[str, str], label: str = "a") -> tuple[int, Any]:
@@ -23,11 +23,11 @@ async def _add(client: Client, *pictures: dict[str, str], label: str = "a") -> t
 
 
 async def test_pictures_are_added_listed_and_removed(client: Client, world: World) -> None:
-    assert await _add(client, {"sha256": FILE}, {"hash": LOOK}, {"hash": LOOK.upper()}) == (
+    assert await _add(client, {"sha256": FILE}, {"hash": PHASH}, {"hash": PHASH.upper()}) == (
         200,
         {"added": 2, "changed": 0},
     )
-    both = {"sha256": "1a" * 32, "hash": f"{int(LOOK, 16) ^ 0xFF:016x}"}
+    both = {"sha256": "1a" * 32, "hash": f"{int(PHASH, 16) ^ 0xFF:016x}"}
     assert await _add(client, {"sha256": FILE}, both, label=" list b ") == (
         200,
         {"added": 1, "changed": 1},
@@ -44,15 +44,15 @@ async def test_pictures_are_added_listed_and_removed(client: Client, world: Worl
     found = {item["id"]: (item["kind"], item["hash"], item["sha256"]) for item in items}
     assert found == {
         FILE: ("sha256", FILE, FILE),
-        LOOK: ("phash64", LOOK, None),
+        PHASH: ("phash64", PHASH, None),
         f"{both['hash']}-{'1a' * 8}": ("phash64", both["hash"], both["sha256"]),
     }
     _, page = await _ask(client, "GET", "/known?label=a")
     assert [(item["id"], item["label"], item["photo_id"]) for item in page["items"]] == [
-        (LOOK, "a", None)
+        (PHASH, "a", None)
     ]
-    assert await _ask(client, "DELETE", f"/known/{LOOK.upper()}") == (200, {"removed": 1})
-    status, problem = await _ask(client, "DELETE", f"/known/{LOOK}")
+    assert await _ask(client, "DELETE", f"/known/{PHASH.upper()}") == (200, {"removed": 1})
+    status, problem = await _ask(client, "DELETE", f"/known/{PHASH}")
     assert (status, problem["code"]) == (404, "unknown_picture")
     assert await _ask(client, "DELETE", "/known?label=list+b") == (
         200,
@@ -63,32 +63,32 @@ async def test_pictures_are_added_listed_and_removed(client: Client, world: Worl
 
 
 @pytest.mark.parametrize(
-    ("body", "told"),
+    ("body", "detail"),
     [
         ({"label": "a", "pictures": []}, "pictures: "),
-        ({"label": "", "pictures": [{"hash": LOOK}]}, "label: "),
+        ({"label": "", "pictures": [{"hash": PHASH}]}, "label: "),
         ({"label": "a", "pictures": [{}]}, "pictures: needs sha256 or hash"),
         (
-            {"label": "a", "pictures": [{"hash": LOOK}, {"hash": FILE}]},
+            {"label": "a", "pictures": [{"hash": PHASH}, {"hash": FILE}]},
             f"digits, not be '{FILE}'",
         ),
         ({"label": "a", "pictures": [{"hash": "0" * 16}]}, "nearly blank"),
-        ({"label": "a", "pictures": [{"hash": LOOK}] * (MAX_PICTURES + 1)}, f"{MAX_PICTURES}"),
+        ({"label": "a", "pictures": [{"hash": PHASH}] * (MAX_PICTURES + 1)}, f"{MAX_PICTURES}"),
     ],
 )
-async def test_what_cannot_be_compared_is_refused(client: Client, body: Any, told: str) -> None:
+async def test_unusable_hashes_are_refused(client: Client, body: Any, detail: str) -> None:
     status, problem = await _ask(client, "POST", "/known", json=body)
     assert (status, problem["code"]) == (400, "invalid_request")
-    assert told in problem["detail"]
+    assert detail in problem["detail"]
 
 
-async def test_a_full_list_is_refused(
+async def test_full_blocklist_refuses_entries(
     client: Client, world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def count() -> int:
         return MAX_KNOWN
 
     monkeypatch.setattr(world.blocklist, "count", count)
-    status, problem = await _add(client, {"hash": LOOK})
+    status, problem = await _add(client, {"hash": PHASH})
     assert (status, problem["code"]) == (409, "known_pictures_full")
     assert "1,000,000" in problem["detail"]

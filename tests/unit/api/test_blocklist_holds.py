@@ -1,4 +1,4 @@
-"""A picture that a moderator has rejected as known is held when it comes again."""
+"""A picture that a moderator has added to the blocklist is held when it is uploaded again."""
 
 import hashlib
 from collections.abc import AsyncIterator, Mapping
@@ -67,9 +67,9 @@ async def _again(world: World, photo: Photo, **more: Any) -> Moderation | None:
 
 async def _decide(client: Client, photo: Photo, verdict: str, **more: str) -> Any:
     body = {"verdict": verdict, "by": "ada", **more}
-    async with client.post(f"/review/{photo.id}", json=body) as answer:
-        assert answer.status == 200, await answer.text()
-        return (await answer.json())["moderation"]
+    async with client.post(f"/review/{photo.id}", json=body) as response:
+        assert response.status == 200, await response.text()
+        return (await response.json())["moderation"]
 
 
 def _verdict(moderation: Moderation | None) -> tuple[str, str | None] | None:
@@ -79,7 +79,7 @@ def _verdict(moderation: Moderation | None) -> tuple[str, str | None] | None:
 HELD = (Verdict.BLOCKED, "known picture: spam")
 
 
-async def test_a_rejected_picture_stays_out_until_the_rejection_is_withdrawn(
+async def test_picture_is_blocked_until_the_rejection_is_withdrawn(
     client: Client, world: World
 ) -> None:
     first = await _process(world, SPAM)
@@ -97,7 +97,7 @@ async def test_a_rejected_picture_stays_out_until_the_rejection_is_withdrawn(
         assert not other.held
         same_file = await _process(world, BLANK, gate, sha256=first.sha256)
         assert _verdict(same_file.moderation) == HELD
-    assert await _decide(client, first, "reject", reason="again")  # says nothing about the list
+    assert await _decide(client, first, "reject", reason="again")  # leaves the blocklist alone
     assert len(world.blocklist.pictures) == 1
 
     for verdict in ("undecided", "approve"):
@@ -105,7 +105,7 @@ async def test_a_rejected_picture_stays_out_until_the_rejection_is_withdrawn(
         await _decide(client, first, verdict)
         assert world.blocklist.pictures == {}
     assert not (await _process(world, SPAM)).held
-    assert await _again(world, again) is None  # what is processed again is judged again
+    assert await _again(world, again) is None  # reprocessing gives a new verdict
 
 
 async def test_one_photo_can_be_approved_and_stays_so(client: Client, world: World) -> None:
@@ -126,18 +126,18 @@ async def test_one_photo_can_be_approved_and_stays_so(client: Client, world: Wor
     assert await _again(world, gated, preset=photo.preset) is None  # without a gate from now on
 
 
-async def test_a_known_picture_is_held_by_a_run_that_skips_detection(
+async def test_blocklist_applies_to_a_run_that_skips_detection(
     client: Client, world: World
 ) -> None:
     first, shown = await _process(world, SPAM), await _process(world, SPAM, Gate.OFF)
     await _decide(client, first, "reject", known="spam")
     assert not shown.held
-    async with client.post(f"/photos/{shown.id}/reprocess", json={}) as answer:
-        assert answer.status == 202
+    async with client.post(f"/photos/{shown.id}/reprocess", json={}) as response:
+        assert response.status == 202
     assert _verdict((await world.photos.get(shown.id)).moderation) == HELD
 
 
-async def test_a_photo_waits_while_the_list_cannot_be_read(
+async def test_photo_waits_while_the_blocklist_is_unavailable(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     label_of = world.blocklist.label_of
@@ -154,14 +154,14 @@ async def test_a_photo_waits_while_the_list_cannot_be_read(
     assert "stage.retrying" not in [entry.type for entry in photo.timeline]
 
 
-async def test_only_a_rejection_takes_a_word(client: Client, world: World) -> None:
+async def test_only_a_rejection_accepts_a_blocklist_label(client: Client, world: World) -> None:
     photo = await _process(world, SPAM)
-    for body, told in (
+    for body, detail in (
         ({"verdict": "approve", "known": "spam"}, "known: only for reject"),
         ({"verdict": "reject", "known": " "}, "known: "),
         ({"verdict": "reject", "known": "x" * 101}, "known: "),
     ):
-        async with client.post(f"/review/{photo.id}", json={**body, "by": "ada"}) as answer:
-            assert answer.status == 400
-            assert told in (await answer.json())["detail"]
+        async with client.post(f"/review/{photo.id}", json={**body, "by": "ada"}) as response:
+            assert response.status == 400
+            assert detail in (await response.json())["detail"]
     assert world.blocklist.pictures == {}

@@ -26,7 +26,7 @@ from support.pipeline import make_photo
     ],
 )
 @pytest.mark.parametrize("repeatable", [False, True])
-async def test_bytes_go_only_if_there_will_certainly_be_no_document(
+async def test_file_is_deleted_only_if_the_insert_certainly_failed(
     error: BaseException, kept: bool, repeatable: bool
 ) -> None:
     class Failing(FakePhotos):

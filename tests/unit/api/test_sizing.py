@@ -1,4 +1,4 @@
-"""Pictures in other sizes, by address."""
+"""On-demand sizes, requested by URL."""
 
 import asyncio
 import re
@@ -63,14 +63,14 @@ async def worker(world: World):
 
 
 @pytest.mark.usefixtures("worker")
-async def test_a_size_is_made_once_for_all_who_ask(photo: Photo, client: Client) -> None:
+async def test_concurrent_requests_make_a_size_once(photo: Photo, client: Client) -> None:
     async def fetch() -> str:
-        async with client.get(f"/photos/{photo.id}/w320") as answer:
-            assert answer.status == 200
-            assert answer.content_type == "image/jpeg"
-            assert answer.headers["Cache-Control"] == "public, max-age=86400"
-            assert answer.headers["Vary"] == "Accept"
-            return await answer.text()
+        async with client.get(f"/photos/{photo.id}/w320") as response:
+            assert response.status == 200
+            assert response.content_type == "image/jpeg"
+            assert response.headers["Cache-Control"] == "public, max-age=86400"
+            assert response.headers["Vary"] == "Accept"
+            return await response.text()
 
     assert {*await asyncio.gather(*(fetch() for _ in range(50)))} == {"w320 1"}
 
@@ -85,25 +85,25 @@ async def test_a_size_is_made_once_for_all_who_ask(photo: Photo, client: Client)
         ("w320.jpg", "image/webp", "image/jpeg", False),
     ],
 )
-async def test_the_ending_or_the_client_decides_about_the_format(
+async def test_extension_or_accept_selects_the_format(
     photo: Photo, client: Client, name: str, accept: str, content_type: str, varies: bool
 ) -> None:
-    async with client.get(f"/photos/{photo.id}/{name}", headers={"Accept": accept}) as answer:
-        assert answer.content_type == content_type
-        assert ("Vary" in answer.headers) is varies
-        ending = re.sub("jpeg", "jpg", content_type.partition("/")[2])
-        assert f'filename="photo-w320.{ending}"' in answer.headers["Content-Disposition"]
+    async with client.get(f"/photos/{photo.id}/{name}", headers={"Accept": accept}) as response:
+        assert response.content_type == content_type
+        assert ("Vary" in response.headers) is varies
+        extension = re.sub("jpeg", "jpg", content_type.partition("/")[2])
+        assert f'filename="photo-w320.{extension}"' in response.headers["Content-Disposition"]
 
 
-async def test_without_a_worker_the_larger_picture_comes(
+async def test_larger_picture_is_served_without_a_worker(
     photo: Photo, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(sizing, "SIZE_WAITS_S", 0.05)
-    async with client.get(f"/photos/{photo.id}/one") as answer:
-        larger = await answer.read()
-    async with client.get(f"/photos/{photo.id}/w320") as answer:
-        assert (answer.status, await answer.read()) == (200, larger)
-        assert answer.headers["Cache-Control"] == "no-store"
+    async with client.get(f"/photos/{photo.id}/one") as response:
+        larger = await response.read()
+    async with client.get(f"/photos/{photo.id}/w320") as response:
+        assert (response.status, await response.read()) == (200, larger)
+        assert response.headers["Cache-Control"] == "no-store"
 
 
 async def test_no_size_is_made_below_the_storage_reserve(
@@ -131,39 +131,42 @@ async def test_a_size_is_immutable_only_with_the_version_of_its_source(
 
 async def test_a_size_of_a_new_photo_is_not_ready(world: World, client: Client) -> None:
     await world.accept(photo := make_photo())
-    for name, *answered in (("w320", 409, "not_ready"), ("w2561", 404, "unknown_rendition")):
-        async with client.get(f"/photos/{photo.id}/{name}") as answer:
-            assert [answer.status, (await answer.json())["code"]] == answered
+    for name, *expected in (("w320", 409, "not_ready"), ("w2561", 404, "unknown_rendition")):
+        async with client.get(f"/photos/{photo.id}/{name}") as response:
+            assert [response.status, (await response.json())["code"]] == expected
 
 
 async def test_a_photo_is_never_enlarged(photo: Photo, client: Client, world: World) -> None:
     for width in (1280, 2560):
-        async with client.get(f"/photos/{photo.id}/w{width}") as answer:
-            assert (answer.status, answer.headers["ETag"]) == (
+        async with client.get(f"/photos/{photo.id}/w{width}") as response:
+            assert (response.status, response.headers["ETag"]) == (
                 200,
                 f'"{photo.stages["first"].renditions[0].sha256}"',
             )
     assert not world.publisher.queues["sizes"]
 
 
-async def test_other_widths_lead_to_the_next_step(photo: Photo, client: Client) -> None:
-    address = f"/photos/{photo.id}"
+async def test_other_widths_redirect_to_the_next_step(photo: Photo, client: Client) -> None:
+    base = f"/photos/{photo.id}"
     for name, step in (("w813?v=1", "w960?v=1"), ("w2.webp", "w160.webp")):
-        async with client.get(f"{address}/{name}", allow_redirects=False) as answer:
-            assert (answer.status, answer.headers["Location"]) == (308, f"{address}/{step}")
-    async with client.get(f"{address}/w2561") as answer:
-        assert (answer.status, (await answer.json())["code"]) == (404, "unknown_rendition")
+        async with client.get(f"{base}/{name}", allow_redirects=False) as response:
+            assert (response.status, response.headers["Location"]) == (308, f"{base}/{step}")
+    async with client.get(f"{base}/w2561") as response:
+        assert (response.status, (await response.json())["code"]) == (404, "unknown_rendition")
 
 
-async def test_endless_sizes_need_a_signed_address(photo: Photo, client: Client) -> None:
+async def test_arbitrary_sizes_need_a_signed_url(photo: Photo, client: Client) -> None:
     for name in ("h600", "800x600.webp"):
-        async with client.get(f"/photos/{photo.id}/{name}") as answer:
-            assert (answer.status, (await answer.json())["code"]) == (403, "invalid_signature")
+        async with client.get(f"/photos/{photo.id}/{name}") as response:
+            assert (response.status, (await response.json())["code"]) == (403, "invalid_signature")
 
 
 async def test_a_preset_can_forbid_other_sizes(world: World) -> None:
     photo = await finished(world, on_demand=False)
     async with TestClient(TestServer(api_over(world))) as client:
         for name in ("w320", "h600"):
-            async with client.get(f"/photos/{photo.id}/{name}") as answer:
-                assert (answer.status, (await answer.json())["code"]) == (404, "unknown_rendition")
+            async with client.get(f"/photos/{photo.id}/{name}") as response:
+                assert (response.status, (await response.json())["code"]) == (
+                    404,
+                    "unknown_rendition",
+                )

@@ -1,4 +1,4 @@
-"""One-time upload addresses: what they allow, and what uses them up."""
+"""Upload URLs: what they allow, and what uses them up."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -32,11 +32,11 @@ async def client(world: World) -> AsyncIterator[Client]:
         yield client
 
 
-async def new_address(client: Client, **body: Any) -> dict[str, Any]:
+async def create_url(client: Client, **body: Any) -> dict[str, Any]:
     headers = {"Authorization": f"Bearer {KEY}"}
-    async with client.post("/uploads", json=body, headers=headers) as answer:
-        document: dict[str, Any] = await answer.json()
-        assert answer.status == 201, document
+    async with client.post("/uploads", json=body, headers=headers) as response:
+        document: dict[str, Any] = await response.json()
+        assert response.status == 201, document
         return document
 
 
@@ -48,9 +48,9 @@ async def post(
         form.add_field(name, value)
     form.add_field("file", photo, filename="photo")
     headers = {"Idempotency-Key": key} if key else {}
-    async with client.post(url, data=form, headers=headers) as answer:
-        body = await answer.json()
-        return answer.status, body if answer.status == 202 else body["code"]
+    async with client.post(url, data=form, headers=headers) as response:
+        body = await response.json()
+        return response.status, body if response.status == 202 else body["code"]
 
 
 def photos(world: World) -> list[str]:
@@ -58,28 +58,28 @@ def photos(world: World) -> list[str]:
 
 
 async def test_a_page_uploads_one_photo_without_a_key(client: Client, world: World) -> None:
-    address = await new_address(client, metadata={"album": "Iceland"}, max_bytes="80 kB")
-    assert address["max_bytes"] == 80_000
-    status, accepted = await post(client, address["url"], focal_point="0.5,0.4")
-    assert (status, accepted["id"]) == (202, address["id"])
-    assert accepted["links"] == address["links"]
-    photo = await world.photos.get(address["id"])
+    created = await create_url(client, metadata={"album": "Iceland"}, max_bytes="80 kB")
+    assert created["max_bytes"] == 80_000
+    status, accepted = await post(client, created["url"], focal_point="0.5,0.4")
+    assert (status, accepted["id"]) == (202, created["id"])
+    assert accepted["links"] == created["links"]
+    photo = await world.photos.get(created["id"])
     assert (photo.metadata, photo.focal_point) == ({"album": "Iceland"}, (0.5, 0.4))
     assert world.blobs.data == {photo.original: PHOTO}
     for again in (PHOTO, OTHER_PHOTO):
-        assert await post(client, address["url"], again) == (409, "upload_address_used")
+        assert await post(client, created["url"], again) == (409, "upload_address_used")
     assert photos(world) == [photo.id]
     assert world.blobs.data == {photo.original: PHOTO}
 
 
-async def test_its_token_shows_that_photo_only(client: Client) -> None:
-    mine, other = [await new_address(client) for _ in range(2)]
-    for address in (mine, other):
-        assert (await post(client, address["url"]))[0] == 202
+async def test_token_opens_only_its_own_photo(client: Client) -> None:
+    mine, other = [await create_url(client) for _ in range(2)]
+    for created in (mine, other):
+        assert (await post(client, created["url"]))[0] == 202
 
     async def status_of(path: str) -> int:
-        async with client.get(path) as answer:
-            return answer.status
+        async with client.get(path) as response:
+            return response.status
 
     token = mine["url"].partition("?")[2]
     assert await status_of(mine["links"]["self"]) == 200
@@ -103,9 +103,9 @@ async def test_its_token_shows_that_photo_only(client: Client) -> None:
 async def test_a_websocket_lasts_as_long_as_the_token(
     client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    store = client.server.app[SERVICES].stores.upload_urls  # type: ignore[attr-defined]
-    address = await new_address(client)
-    assert (await post(client, address["url"]))[0] == 202
+    store = client.server.app[SERVICES].stores.upload_urls
+    created = await create_url(client)
+    assert (await post(client, created["url"]))[0] == 202
     checks = asyncio.Semaphore(0)
 
     async def find(photo_id: str) -> UploadUrl | None:
@@ -113,8 +113,8 @@ async def test_a_websocket_lasts_as_long_as_the_token(
         return await FakeUploadUrls.find(store, photo_id)
 
     monkeypatch.setattr(store, "find", find)
-    monkeypatch.setattr(control, "RECHECK_S", 0.01)
-    async with client.ws_connect(address["links"]["stream"]) as socket:
+    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.01)
+    async with client.ws_connect(created["links"]["stream"]) as socket:
         assert (await socket.receive_json())["type"] == "snapshot"
         for _ in range(4):  # the first at the start
             await checks.acquire()
@@ -126,8 +126,8 @@ async def test_a_websocket_lasts_as_long_as_the_token(
 async def test_a_refused_upload_leaves_nothing_and_can_be_corrected(
     client: Client, world: World
 ) -> None:
-    address = await new_address(client, max_bytes=len(PHOTO))
-    url = address["url"]
+    created = await create_url(client, max_bytes=len(PHOTO))
+    url = created["url"]
     assert await post(client, url, PHOTO + b"\0") == (413, "body_too_large")
     assert await post(client, url, b"no photo") == (415, "unsupported_format")
     assert await post(client, url, PHOTO[:500]) == (422, "unreadable_image")
@@ -137,54 +137,54 @@ async def test_a_refused_upload_leaves_nothing_and_can_be_corrected(
     assert (await post(client, url, preset="", metadata="{}"))[0] == 202
 
 
-async def test_an_address_expires(client: Client, world: World) -> None:
-    app = client.server.app  # type: ignore[attr-defined]  # of a TestServer
+async def test_upload_url_expires(client: Client, world: World) -> None:
+    app = client.server.app
     store = app[SERVICES].stores.upload_urls
-    used, unused = [await new_address(client, lifetime_s="15 min") for _ in range(2)]
+    used, unused = [await create_url(client, lifetime_s="15 min") for _ in range(2)]
     assert (await post(client, used["url"]))[0] == 202
-    for photo_id, address in store.addresses.items():
-        earlier = address.expires_at - timedelta(hours=1)
-        store.addresses[photo_id] = address.model_copy(update={"expires_at": earlier})
+    for photo_id, created in store.addresses.items():
+        earlier = created.expires_at - timedelta(hours=1)
+        store.addresses[photo_id] = created.model_copy(update={"expires_at": earlier})
     assert await post(client, unused["url"]) == (410, "upload_address_expired")
     assert photos(world) == [used["id"]]
-    async with client.get(used["links"]["self"]) as answer:  # its photo may still be in progress
-        assert answer.status == 200
-    for photo_id, address in store.addresses.items():
-        earlier = address.expires_at - FOLLOWED
-        store.addresses[photo_id] = address.model_copy(update={"expires_at": earlier})
-    async with client.get(used["links"]["self"]) as answer:
-        assert answer.status == 401
+    async with client.get(used["links"]["self"]) as response:  # its photo may still be in progress
+        assert response.status == 200
+    for photo_id, created in store.addresses.items():
+        earlier = created.expires_at - FOLLOWED
+        store.addresses[photo_id] = created.model_copy(update={"expires_at": earlier})
+    async with client.get(used["links"]["self"]) as response:
+        assert response.status == 401
     assert await post(client, unused["url"]) == (404, "unknown_upload_address")
 
 
 async def test_an_interrupted_upload_is_repeated_with_its_key(client: Client, world: World) -> None:
-    address = await new_address(client)
-    url = address["url"]
+    created = await create_url(client)
+    url = created["url"]
     first = await post(client, url, key="a")
     assert await post(client, url, key="a") == first
     assert await post(client, url, OTHER_PHOTO, key="a") == (422, "idempotency_key_reused")
     assert await post(client, url, OTHER_PHOTO, key="b") == (409, "upload_address_used")
     assert await post(client, url, OTHER_PHOTO, key="b") == (409, "upload_address_used")
-    assert photos(world) == [address["id"]]
+    assert photos(world) == [created["id"]]
     assert [*world.blobs.data.values()] == [PHOTO]
-    other = await new_address(client)  # with keys of its own
+    other = await create_url(client)  # with keys of its own
     assert (await post(client, other["url"], OTHER_PHOTO, key="a"))[1]["id"] == other["id"]
 
 
-async def test_a_failed_upload_does_not_use_up_the_address(
+async def test_failed_upload_does_not_use_up_the_url(
     client: Client, world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    address = await new_address(client)
+    created = await create_url(client)
 
     async def unavailable(_: object) -> bool:
         raise StoreUnavailableError("no server", in_doubt=False)
 
     monkeypatch.setattr(world.photos, "insert", unavailable)
     for key in (None, "k"):
-        assert await post(client, address["url"], key=key) == (503, "store_unavailable")
+        assert await post(client, created["url"], key=key) == (503, "store_unavailable")
     monkeypatch.undo()
-    assert (await post(client, address["url"], OTHER_PHOTO))[0] == 202
-    photo = await world.photos.get(address["id"])
+    assert (await post(client, created["url"], OTHER_PHOTO))[0] == 202
+    photo = await world.photos.get(created["id"])
     assert world.blobs.data[photo.original] == OTHER_PHOTO
 
 
@@ -193,12 +193,12 @@ async def test_concurrent_uploads_make_one_whole_photo(
     client: Client, world: World, key: str | None
 ) -> None:
     for _ in range(10):
-        address = await new_address(client)
-        answers = await asyncio.gather(
-            *(post(client, address["url"], photo, key) for photo in (PHOTO, OTHER_PHOTO))
+        created = await create_url(client)
+        results = await asyncio.gather(
+            *(post(client, created["url"], photo, key) for photo in (PHOTO, OTHER_PHOTO))
         )
-        assert sorted(status for status, _ in answers) in ([202, 409], [202, 422])
-        photo = await world.photos.get(address["id"])
+        assert sorted(status for status, _ in results) in ([202, 409], [202, 422])
+        photo = await world.photos.get(created["id"])
         kept = {name: data for name, data in world.blobs.data.items() if photo.id in name}
         assert list(kept) == [photo.original]
         assert len(kept[photo.original]) == photo.bytes
@@ -216,17 +216,17 @@ async def test_concurrent_uploads_make_one_whole_photo(
         ({"lifetime": 5}, "invalid_request", "lifetime: is unknown; known: preset"),
     ],
 )
-async def test_what_no_address_can_allow_is_refused_at_once(
+async def test_invalid_options_are_refused_at_creation(
     client: Client, body: dict[str, Any], code: str, expected: str
 ) -> None:
     headers = {"Authorization": f"Bearer {KEY}"}
-    async with client.post("/uploads", json=body, headers=headers) as answer:
-        problem = await answer.json()
+    async with client.post("/uploads", json=body, headers=headers) as response:
+        problem = await response.json()
         assert problem["code"] == code
         assert expected in problem["detail"]
 
 
-async def test_an_address_needs_the_scope_upload(client: Client) -> None:
-    answer: ClientResponse
-    async with client.post("/uploads") as answer:
-        assert answer.status == 401
+async def test_creating_a_url_needs_the_scope_upload(client: Client) -> None:
+    response: ClientResponse
+    async with client.post("/uploads") as response:
+        assert response.status == 401

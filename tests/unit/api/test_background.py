@@ -1,4 +1,4 @@
-"""What the log says about the background tasks of the API."""
+"""Logging of the API's background tasks."""
 
 from structlog.testing import capture_logs
 
@@ -7,7 +7,7 @@ from photo_pipeline.errors import BrokerUnavailableError
 
 
 async def _fail() -> None:
-    raise BrokerUnavailableError("no answer")
+    raise BrokerUnavailableError("no response")
 
 
 async def test_an_outage_that_interrupts_many_tasks_is_one_line() -> None:
@@ -17,5 +17,5 @@ async def test_an_outage_that_interrupts_many_tasks_is_one_line() -> None:
             background.spawn(f"erase {number}", _fail())
         await background.drain(grace_s=10)
     assert [(line["event"], line["error"]) for line in lines] == [
-        ("background.interrupted", "no answer")
+        ("background.interrupted", "no response")
     ]

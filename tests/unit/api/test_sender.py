@@ -46,8 +46,8 @@ async def _post(
         form.add_field("preset", preset)
     form.add_field("file", photo, filename="photo.jpg")
     headers = {"X-API-Key": key} | {name.replace("_", "-"): value for name, value in more.items()}
-    async with client.post(url, data=form, headers=headers) as answer:
-        return answer.status, await answer.json(), answer.headers
+    async with client.post(url, data=form, headers=headers) as response:
+        return response.status, await response.json(), response.headers
 
 
 async def test_a_key_may_have_one_preset(client: Client, world: World) -> None:
@@ -55,8 +55,8 @@ async def test_a_key_may_have_one_preset(client: Client, world: World) -> None:
     assert (status, problem["code"]) == (403, "preset_not_allowed")
     assert "only upload with the preset community" in problem["detail"]
     body, headers = {"preset": "default"}, {"X-API-Key": GUESTS}
-    async with client.post("/uploads", json=body, headers=headers) as answer:
-        assert answer.status == 403
+    async with client.post("/uploads", json=body, headers=headers) as response:
+        assert response.status == 403
     for preset in ("", "Community"):
         status, accepted, _ = await _post(client, GUESTS, preset=preset)
         assert status == 202
@@ -70,24 +70,24 @@ async def test_a_key_sees_only_its_preset(client: Client) -> None:
         (SHOP, {"community": False, "default": True}),
         (OLD, {}),
     ):
-        async with client.get("/presets", headers={"X-API-Key": key}) as answer:
-            presets = (await answer.json())["presets"]
+        async with client.get("/presets", headers={"X-API-Key": key}) as response:
+            presets = (await response.json())["presets"]
         assert {preset["name"]: preset["default"] for preset in presets} == expected
 
 
 async def test_a_key_may_have_a_daily_limit(client: Client, world: World) -> None:
-    async with client.post("/uploads", headers={"X-API-Key": GUESTS}) as answer:
-        address = (await answer.json())["url"]
+    async with client.post("/uploads", headers={"X-API-Key": GUESTS}) as response:
+        created = (await response.json())["url"]
     assert (await _post(client, GUESTS, b"no photo"))[0] == 415  # does not count
     assert (await _post(client, GUESTS, Idempotency_Key="k"))[0] == 202
-    assert (await _post(client, "", url=address))[0] == 202  # counts for the key
+    assert (await _post(client, "", url=created))[0] == 202  # counts for the key
     for more in ({}, {"Idempotency_Key": "other"}):
         status, problem, headers = await _post(client, GUESTS, **more)
         assert (status, problem["code"]) == (429, "daily_limit")
         assert "2 photos a day" in problem["detail"]
         assert 0 < int(headers["Retry-After"]) <= 86_400
-    async with client.post("/uploads", headers={"X-API-Key": GUESTS}) as answer:
-        assert answer.status == 429
+    async with client.post("/uploads", headers={"X-API-Key": GUESTS}) as response:
+        assert response.status == 429
     status, _, headers = await _post(client, GUESTS, Idempotency_Key="k")
     assert (status, headers["Idempotency-Replayed"]) == (202, "true")
     assert (await _post(client, SHOP))[0] == 202
@@ -119,16 +119,16 @@ async def test_an_idempotency_key_belongs_to_its_sender(client: Client) -> None:
     assert (status, problem["code"]) == (422, "idempotency_key_reused")
 
 
-async def test_a_photo_says_who_has_uploaded_it(client: Client) -> None:
-    async with client.post("/uploads", headers={"X-API-Key": SHOP}) as answer:
-        address = await answer.json()
+async def test_status_document_names_the_uploader(client: Client) -> None:
+    async with client.post("/uploads", headers={"X-API-Key": SHOP}) as response:
+        created = await response.json()
     sent = {name: await _post(client, key) for name, key in (("shop", SHOP), ("guests", GUESTS))}
-    await _post(client, "", url=address["url"])
+    await _post(client, "", url=created["url"])
     for name, (_, accepted, _) in sent.items():
-        async with client.get(f"/status/{accepted['id']}", headers={"X-API-Key": SHOP}) as answer:
-            assert (await answer.json())["uploaded_by"] == name
-    photo = f"/status/{address['id']}"
-    async with client.get(photo, headers={"X-API-Key": SHOP}) as answer:
-        assert (await answer.json())["uploaded_by"] == "shop"
-    async with client.get(address["links"]["self"]) as answer:  # for visitors of the shop
-        assert (await answer.json())["uploaded_by"] is None
+        async with client.get(f"/status/{accepted['id']}", headers={"X-API-Key": SHOP}) as response:
+            assert (await response.json())["uploaded_by"] == name
+    photo = f"/status/{created['id']}"
+    async with client.get(photo, headers={"X-API-Key": SHOP}) as response:
+        assert (await response.json())["uploaded_by"] == "shop"
+    async with client.get(created["links"]["self"]) as response:  # for visitors of the shop
+        assert (await response.json())["uploaded_by"] is None
