@@ -155,9 +155,8 @@ async def review_photo(request: web.Request) -> web.Response:
     # After the verdict, so that a refused request leaves the blocklist alone. Also if the photo had
     # the verdict already: an earlier request may have failed in between.
     if body.known:
-        await services.stores.blocklist.put(
-            [blocklist_entry(photo, label=body.known, by=by, at=utc_now())]
-        )
+        entry = blocklist_entry(photo, label=body.known, by=by, at=utc_now())
+        await services.stores.blocklist.put([entry])
     elif body.verdict != "reject":
         await services.stores.blocklist.remove(photo.id)
     document = status_document(photo, request.app[PUBLIC_URL])

@@ -85,9 +85,8 @@ async def begin_session(request: web.Request) -> web.Response:
     sent = (body.key or "").strip() or sent_key(request.headers)
     key = access.keyring.find(digest_of(sent))
     if key is None:
-        raise errors.NotAuthenticatedError(
-            "the key is not valid" if sent else "the request has no key"
-        )
+        reason = "the key is not valid" if sent else "the request has no key"
+        raise errors.NotAuthenticatedError(reason)
     response = _response(request, key.caller)
     await browser_sessions.begin_session(request, response, access.sessions, key)
     return response

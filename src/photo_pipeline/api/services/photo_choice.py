@@ -27,9 +27,8 @@ def choose_photos(
 ) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
     """Return the selection to display, and the ids of those that exist."""
     if _IDS not in photos:
-        return photos, _found(
-            _selection(photos, services), services.stores.photos, deleting=deleting
-        )
+        selection = _selection(photos, services)
+        return photos, _found(selection, services.stores.photos, deleting=deleting)
     unique = _chosen_ids(photos)
     return {_IDS: unique[:SHOWN_IDS]}, _existing(unique, services.stores.photos)
 

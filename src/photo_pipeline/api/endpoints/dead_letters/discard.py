@@ -79,11 +79,10 @@ async def discard_dead_letters(request: web.Request) -> web.Response:
     body = await read_body(request, DiscardBody)
     services = request.app[SERVICES]
     selection = CaseSelection(state=CaseState.OPEN, fingerprint=body.fingerprint)
-    found = await services.stores.dead_letters.page(selection, MAX_DISCARDED + 1)
+    store = services.stores.dead_letters
+    found = await store.page(selection, MAX_DISCARDED + 1)
     entry = CaseEntry(at=utc_now(), action=CaseState.DISCARDED)
-    closed = await services.stores.dead_letters.close_all(
-        [case.id for case in found[:MAX_DISCARDED]], entry
-    )
+    closed = await store.close_all([case.id for case in found[:MAX_DISCARDED]], entry)
     log.info("dead_letters.discarded", fingerprint=body.fingerprint, count=len(closed))
     await remove_messages(services, closed)
     result = Discarded(discarded=[case.id for case in closed], more=len(found) > MAX_DISCARDED)

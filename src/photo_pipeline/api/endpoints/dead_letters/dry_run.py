@@ -54,9 +54,8 @@ async def _first_replayable(services: Services, selection: CaseSelection) -> tup
     checked = 0
     async for case in services.stores.dead_letters.oldest(selection):
         try:
-            match decide(
-                case, await find_photo(services.stores.photos, case.photo_id), at=utc_now()
-            ):
+            stored = await find_photo(services.stores.photos, case.photo_id)
+            match decide(case, stored, at=utc_now()):
                 case RunAgain(photo) | SendAgain(photo):
                     return case, photo
                 case NotifyAgain():

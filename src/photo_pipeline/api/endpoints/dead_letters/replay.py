@@ -41,6 +41,11 @@ log = structlog.get_logger()
 
 MAX_REPLAYS: Final = 500  # per request, to respond within seconds and not to delay new photos
 MAX_REFUSALS: Final = 100  # listed in a response
+_ERRORS: Final = (
+    errors.UnknownDeadLetterError,
+    errors.DeadLetterObsoleteError,
+    errors.NotReplayableError,
+)
 
 
 class ReplayBody(BaseModel):
@@ -86,13 +91,7 @@ class Replayed(BaseModel):
     "the event has the current status document.",
     parameters=(ID,),
     responses={202: Response("Replayed.", DeadLetterFile)},
-    errors=(
-        errors.UnknownDeadLetterError,
-        errors.DeadLetterClosedError,
-        errors.DeadLetterObsoleteError,
-        errors.NotReplayableError,
-        errors.BrokerUnavailableError,
-    ),
+    errors=(*_ERRORS, errors.DeadLetterClosedError, errors.BrokerUnavailableError),
 )
 async def replay_dead_letter(request: web.Request) -> web.Response:
     """Replay one dead letter."""
@@ -126,13 +125,7 @@ async def replay_dead_letter(request: web.Request) -> web.Response:
         200: Response("The result of the dry run.", Replayed),
         202: Response("Replayed.", Replayed),
     },
-    errors=(
-        errors.UnknownDeadLetterError,
-        errors.DeadLetterObsoleteError,
-        errors.NotReplayableError,
-        errors.TrialUnansweredError,
-        errors.BrokerUnavailableError,
-    ),
+    errors=(*_ERRORS, errors.TrialUnansweredError, errors.BrokerUnavailableError),
 )
 async def replay_dead_letters(request: web.Request) -> web.Response:
     """Replay a group of dead letters."""

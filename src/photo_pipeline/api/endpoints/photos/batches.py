@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from datetime import datetime
+from functools import partial
 from typing import Annotated
 
 from aiohttp import web
@@ -65,11 +66,8 @@ async def list_batches(request: web.Request) -> web.Response:
 
 
 async def _page(services: Services, query: BatchQuery) -> BatchPage:
-    shown, cursor = await read_page(
-        lambda n: services.stores.batches.page(query.cursor, n, query.id),
-        query.limit,
-        lambda b: b.sort_key,
-    )
+    read = partial(services.stores.batches.page, query.cursor, only=query.id)
+    shown, cursor = await read_page(read, query.limit, lambda batch: batch.sort_key)
     counts = await services.stores.photos.counts.of_batches([batch.id for batch in shown])
     items = [
         BatchDocument(

@@ -37,16 +37,11 @@ class Deleted(BaseModel):
 async def delete_photo(request: web.Request) -> web.Response:
     """Delete a photo."""
     services = request.app[SERVICES]
-    result = await mark_deleted(services.stores.photos, request.match_info["id"])
+    photos, dead_letters = services.stores.photos, services.stores.dead_letters
+    result = await mark_deleted(photos, request.match_info["id"])
     photo = result.photo
     if result.applied:
         log.info("photo.deleted", photo_id=photo.id)
-        erasing = erase_deleted(
-            photo,
-            services.stores.photos,
-            services.blobs,
-            services.publisher,
-            services.stores.dead_letters,
-        )
+        erasing = erase_deleted(photo, photos, services.blobs, services.publisher, dead_letters)
         services.background.spawn(f"erase {photo.id}", erasing)
     return json_response(Deleted(id=photo.id, status=photo.status), status=202)

@@ -63,14 +63,13 @@ async def list_photos(request: web.Request) -> web.Response:
     """List photos."""
     query = read_query(request, ListQuery)
     services = request.app[SERVICES]
+    photos = services.stores.photos
     selection = replace(
         selection_of(query, services), before=query.cursor, oldest_first=query.order == OLDEST
     )
-    read = partial(services.stores.photos.page, selection)
+    read = partial(photos.page, selection)
     shown, cursor = await read_page(read, query.limit, lambda photo: photo.sort_key)
     items = [summary(photo, request.app[PUBLIC_URL]) for photo in shown]
-    total = (
-        {"total": await services.stores.photos.counts.selected(selection)} if query.count else {}
-    )
+    total = {"total": await photos.counts.selected(selection)} if query.count else {}
     page = PhotoPage(items=items, next_cursor=cursor, **total)
     return page_response(request, "/photos", page, cursor)

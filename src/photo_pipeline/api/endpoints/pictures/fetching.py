@@ -54,6 +54,7 @@ from photo_pipeline.urls.signed_urls import EXPIRY, SIGNATURE
 log = structlog.get_logger()
 
 _HELD: Final = (errors.WithheldError, errors.HeldError, errors.AwaitingDetectionError)
+_UNSIGNED: Final = (errors.InvalidSignatureError, errors.SignatureExpiredError)
 _DATES: Final = "Conditions on dates are ignored; use `ETag`."
 _SIGNED: Final = (
     in_query(EXPIRY, "When a signed URL expires, in Unix seconds.", TEXT),
@@ -74,7 +75,7 @@ _SIGNED: Final = (
             PRIVATE_CACHE,
         )
     ),
-    errors=(*FILE_ERRORS, *_HELD, errors.InvalidSignatureError, errors.SignatureExpiredError),
+    errors=(*FILE_ERRORS, *_HELD, *_UNSIGNED),
 )
 async def get_original(request: web.Request) -> web.StreamResponse:
     """Fetch the original."""
@@ -125,14 +126,7 @@ async def get_original(request: web.Request) -> web.StreamResponse:
             headers={"Location": header("Its URL.", f"/photos/{PHOTO_ID}/w960")},
         )
     },
-    errors=(
-        *FILE_ERRORS,
-        *_HELD,
-        errors.UnknownRenditionError,
-        errors.NotReadyError,
-        errors.InvalidSignatureError,
-        errors.SignatureExpiredError,
-    ),
+    errors=(*FILE_ERRORS, *_HELD, errors.UnknownRenditionError, errors.NotReadyError, *_UNSIGNED),
 )
 async def get_rendition(request: web.Request) -> web.StreamResponse:
     """Fetch a rendition."""
@@ -207,7 +201,7 @@ async def _signed_for_s(request: web.Request) -> int:
     """
     try:
         return seconds_left(request)
-    except (errors.InvalidSignatureError, errors.SignatureExpiredError):
+    except _UNSIGNED:
         if await has_key_to_read(request):
             return 0
         raise
