@@ -139,3 +139,21 @@ async def test_a_page_from_before_an_update_offers_a_reload(
     await service.cut()
     await page.get_by_role("button", name="Reload").wait_for()
     await expect(page.get_by_text("This page is from before an update.")).to_be_visible()
+
+
+async def test_a_key_that_is_typed_during_the_start_is_kept(
+    service: PageService, page: Page
+) -> None:
+    typed = asyncio.Event()
+
+    async def respond_late(route: Route) -> None:
+        await typed.wait()
+        await route.fulfill(json={"name": None, "scopes": []})
+
+    await page.route("**/session", respond_late)
+    await page.route("**/presets", lambda route: route.fulfill(status=401, json={}))
+    await page.goto(service.url)
+    await page.get_by_label("API key").fill("photo_key")
+    async with page.expect_request("**/counts"):  # the last step of the start
+        typed.set()
+    assert await page.get_by_label("API key").input_value() == "photo_key"

@@ -150,7 +150,7 @@ async function start() {
   await readFirst();
   document.getElementById("advice").append(notice());
   if (may("read")) connect();
-  route();
+  if (view.name !== "sign-in") route(); // people may be typing their key already
   followCounts();
   if (may("upload")) resumeUploads();
 }
