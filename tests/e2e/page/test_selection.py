@@ -1,5 +1,6 @@
 """Select photos, then act on all of them at once."""
 
+import asyncio
 import json
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
@@ -76,6 +77,10 @@ async def test_20_deletions_take_two_actions_and_are_taken_back_in_one(open_page
         await page.keyboard.press("Delete")
         await expect(page.get_by_text("20 photos deleted.")).to_be_visible()
         await expect(page.locator(".tile")).to_have_count(0)
+        job = await service.only_job()
+        await until(
+            lambda: page.evaluate("id => JSON.stringify(localStorage).includes(id)", job.id)
+        )
         await page.reload()
         await expect(page.get_by_text("20 photos deleted.")).to_be_visible()
         await expect(page.get_by_text("Drop photos anywhere")).to_be_visible()
@@ -153,6 +158,24 @@ async def test_everything_that_a_search_finds_is_selected_but_nothing_later(
         job = await service.only_job()
         assert job.total == 230
         assert job.photos["q"] == "img"
+
+
+async def test_a_late_count_of_a_search_is_shown(page: Page) -> None:
+    listed, shown = asyncio.Event(), asyncio.Event()
+
+    async def respond_after(event: asyncio.Event, route: Route) -> None:
+        await event.wait()
+        await route.continue_()
+
+    async with gallery(230) as service:
+        await page.route("**/session", lambda route: respond_after(listed, route))
+        await page.route("**/photos?*count=true*", lambda route: respond_after(shown, route))
+        async with page.expect_request("**/photos?*count=true*"):  # follows the first page
+            await page.goto(f"{service.url}/#/photos?q=img")
+        listed.set()
+        await expect(page.locator(".tile img").first).to_be_visible()
+        shown.set()
+        await expect(page.get_by_role("heading", name="230 photos")).to_be_visible()
 
 
 async def test_what_could_not_be_processed_again_stays_selected(open_page: Open) -> None:

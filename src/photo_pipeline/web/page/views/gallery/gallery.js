@@ -109,6 +109,10 @@ export function galleryView(query) {
     if (!node.isConnected) return;
     lay();
     if (list.error && laid.length) setTimeout(() => node.isConnected && load(), AGAIN_MS);
+    layWhenCounted();
+  }
+
+  function layWhenCounted() {
     if (list.counted && !list.total) list.counted.then(() => node.isConnected && lay());
   }
 
@@ -198,6 +202,7 @@ export function galleryView(query) {
     shown() {
       width = gallery.clientWidth;
       lay();
+      layWhenCounted(); // the first page may have been read before this view existed
       resized.observe(gallery);
       if (!filters.length) fillRail(rail, reach).then(showDay);
       if (start) reach(timeBefore(start.value), start.value);
