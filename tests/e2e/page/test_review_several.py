@@ -47,7 +47,12 @@ async def test_what_was_seen_is_approved_at_once_and_taken_back_at_once(
     await _approve(page).dblclick()
     await expect(_approve(page)).to_have_text("Approve 10 photosA")
     await expect(page.locator(".grid li")).to_have_count(14)
-    await page.keyboard.press("Space")  # scrolls
+
+    async def space_scrolls() -> bool:  # not before the browser has drawn the third row
+        await page.keyboard.press("Space")
+        return await page.evaluate("scrollY > 0")
+
+    await until(space_scrolls)
     await expect(_approve(page)).to_have_text("Approve 14 photosA")
     await until(lambda: _sent(held, 9))
     await expect(page.locator(".grid img").first).to_have_attribute("alt", "photo-10.jpg")
