@@ -69,15 +69,15 @@ async def stream_photo(
         for change in changes:
             yield change_frame(change, for_uploader=for_uploader)
             seen = change.revision
-            if change.type not in WITHOUT_STATUS:
-                ended = change.ends_photo
         if ended or gone():
             return
         hint = await next_hint(inbox, READ_AGAIN_S)
         if hint is not None and hint.revision <= seen + 1:
             changes = [hint] if hint.revision > seen else []
+            ended = bool(changes) and hint.ends_photo and hint.type not in WITHOUT_STATUS
         else:
-            changes = status_events(await photos.get(photo_id), seen)
+            photo = await photos.get(photo_id)
+            changes, ended = status_events(photo, seen), photo.status in TERMINAL
 
 
 async def next_hint(inbox: Hints, timeout_s: float) -> StatusEvent | None:
