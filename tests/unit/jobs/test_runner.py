@@ -1,4 +1,4 @@
-"""Jobs: every photo once, and numbers that add up, whatever happens meanwhile."""
+"""Jobs process every photo once and keep correct counts, despite crashes and races."""
 
 import asyncio
 from collections.abc import AsyncIterator, Sequence
@@ -24,7 +24,7 @@ from support.fakes.faults import Death, FaultInjector, ProcessKilled
 from support.fakes.jobs import FakeJobs
 from support.pipeline import STAGES, World, make_photo
 
-ROOM = 2
+SLOTS = 2
 NEW = Preset(name="new", stages={name: {} for name in STAGES})
 
 
@@ -81,7 +81,7 @@ async def _work(
             return job
         _use(world, runner, faults or FaultInjector())  # only for this process
         try:
-            await runner.advance(job, ROOM)
+            await runner.advance(job, SLOTS)
         finally:
             _use(world, runner, FaultInjector())
         _numbers(await runner.jobs.get(job_id))
@@ -133,7 +133,7 @@ async def test_a_crash_at_any_step_loses_no_photo_and_counts_none_twice(
 
 
 async def _flush(world: World) -> None:
-    """Run the chore for outboxes that stayed pending, much later."""
+    """Run the periodic task that flushes pending outboxes, as if an hour had passed."""
     for document in world.photos._documents.values():
         if "owed_since" in document:
             document["owed_since"] -= timedelta(hours=1)
@@ -147,7 +147,7 @@ async def test_two_processes_at_once_count_each_photo_once(world: World) -> None
     job = await _job(jobs, ids)
     one, two = _runner(world, jobs), _runner(world, jobs, "two")
     while job.needs_work:
-        await asyncio.gather(one.advance(job, ROOM), two.advance(job, ROOM))
+        await asyncio.gather(one.advance(job, SLOTS), two.advance(job, SLOTS))
         await world.run()
         job = await jobs.get(job.id)
     assert _numbers(job) == (9, 0, 0, 0)
@@ -174,13 +174,13 @@ async def test_a_photo_in_progress_ends_its_run_first(world: World) -> None:
     jobs, photo = FakeJobs(), make_photo()
     await world.accept(photo)
     job, runner = await _job(jobs, [photo.id]), _runner(world, jobs)
-    await runner.advance(job, ROOM)
+    await runner.advance(job, SLOTS)
     assert (await world.photos.get(photo.id)).run == 1
     assert _numbers(await _work(world, runner, job.id)) == (1, 0, 0, 0)
     assert (await world.photos.get(photo.id)).run == 2
 
 
-async def test_photos_wait_in_the_database_while_the_queues_have_no_room(world: World) -> None:
+async def test_photos_wait_in_the_database_while_throttled(world: World) -> None:
     ids, jobs = await _photos(world, 5), FakeJobs()
     runner = _runner(world, jobs)
     job = await _job(jobs, ids)
@@ -204,21 +204,21 @@ async def test_skipped_photos_wait_for_no_worker(world: World) -> None:
     for photo_id in ids:
         world.entomb(photo_id)
     job, runner = await _job(jobs, ids), _runner(world, jobs)
-    looks = 0
+    polls = 0
 
     async def count(queues: Any) -> dict[str, QueueCount]:
-        nonlocal looks
-        looks += 1
+        nonlocal polls
+        polls += 1
         return dict.fromkeys(queues, QueueCount(0, 1))
 
-    room = Throttle(tuple(STAGES), count)
-    await replace(runner, throttle=room).run(asyncio.Event())
+    throttle = Throttle(tuple(STAGES), count)
+    await replace(runner, throttle=throttle).run(asyncio.Event())
     assert _numbers(await jobs.get(job.id)) == (0, 0, 30, 0)
-    assert looks < 15  # at each look there was room for one
-    assert room.speed == 0  # nothing is known of the workers yet
+    assert polls < 15  # each poll allowed one photo
+    assert throttle.speed == 0  # nothing is known of the workers yet
 
 
-async def test_a_preset_with_which_photos_fail_stops_the_job(world: World) -> None:
+async def test_failing_preset_stops_the_job(world: World) -> None:
     ids, jobs = await _photos(world, 30), FakeJobs()
     job = await _job(jobs, ids, from_stage="second")
     jobs._plans[job.id] = RerunPlan(
@@ -229,16 +229,16 @@ async def test_a_preset_with_which_photos_fail_stops_the_job(world: World) -> No
     )
     job = await _work(world, _runner(world, jobs), job.id)
     assert job.state is JobState.STOPPED
-    assert 20 <= job.failed <= 20 + ROOM
+    assert 20 <= job.failed <= 20 + SLOTS
     assert _numbers(job) == (0, job.failed, 0, 30 - job.failed)
     reason = "photos failed in a row, the last with: preset 'new' changes stage first"
     assert job.reason is not None
     assert reason in job.reason
-    going_on = job.change_state(JobState.RUNNING, utc_now())
-    assert (going_on.reason, going_on.finished_at) == (None, None)
+    resumed = job.change_state(JobState.RUNNING, utc_now())
+    assert (resumed.reason, resumed.finished_at) == (None, None)
 
 
-async def test_a_deletion_waits_for_its_time_and_then_needs_no_other_chore(world: World) -> None:
+async def test_delayed_deletion_starts_at_its_time(world: World) -> None:
     ids, jobs = await _photos(world, 3), FakeJobs()
     begins_at = utc_now() + timedelta(seconds=0.3)
     job = await _job(jobs, ids, JobAction.DELETE, begins_at=begins_at, waiting=True)
@@ -249,26 +249,26 @@ async def test_a_deletion_waits_for_its_time_and_then_needs_no_other_chore(world
     assert _numbers(job) == (3, 0, 0, 0)
 
 
-async def test_a_pause_begins_no_photo_and_still_counts_those_that_end(world: World) -> None:
+async def test_paused_job_starts_no_photo_but_counts_results(world: World) -> None:
     ids, jobs = await _photos(world, 5), FakeJobs()
     job, runner = await _job(jobs, ids), _runner(world, jobs)
-    await runner.advance(job, ROOM)
+    await runner.advance(job, SLOTS)
     paused = (await jobs.get(job.id)).change_state(JobState.PAUSED, utc_now())
     assert await jobs.save(paused)
     job = await _work(world, runner, job.id)
     assert (job.state, _numbers(job)) == (JobState.PAUSED, (2, 0, 0, 3))
 
 
-async def test_deletions_go_on_without_rabbitmq(
+async def test_deletions_continue_without_rabbitmq(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     ids, jobs = await _photos(world, 3), FakeJobs()
     job, runner = await _job(jobs, ids, JobAction.DELETE), _runner(world, jobs)
 
-    async def away(*_: object, **__: object) -> None:
+    async def unavailable(*_: object, **__: object) -> None:
         raise BrokerUnavailableError
 
-    monkeypatch.setattr(world.publisher, "outcome", away)
+    monkeypatch.setattr(world.publisher, "outcome", unavailable)
     with pytest.raises(BrokerUnavailableError):
         await runner.advance(job, 3)
     job = await _work(world, runner, job.id)
