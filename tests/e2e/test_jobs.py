@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+import pymongo
+
 from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.storage.mongo.client import open_database
 from support.paths import SAMPLES
@@ -23,7 +25,8 @@ async def test_an_upload_overtakes_a_job_and_its_photos_stay_found(
         photo = await database["photos"].find_one({"_id": copied["id"]})
         assert photo is not None
         copies = [{**photo, "_id": new_photo_id()} for _ in range(MANY)]
-        await database["photos"].insert_many(copies)
+        with pymongo.timeout(120):  # bulk set-up may exceed the limit of the service
+            await database["photos"].insert_many(copies)
 
     async with fleet.http.post(
         f"{api.url}/jobs", json={"action": "reprocess", "photos": {}, "to": "large"}

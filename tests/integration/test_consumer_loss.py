@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
 from typing import Any
 
@@ -237,11 +237,9 @@ async def test_a_long_alarm_does_not_use_up_the_deliveries_of_what_is_held(
     monkeypatch.setattr("photo_pipeline.broker.publisher.CONFIRM_TIMEOUT_S", 0.3)
     monkeypatch.setattr("photo_pipeline.broker.consumer.PAUSE_AFTER_S", 0.3)
     queue = f"{broker.names.prefix}first"
-    alarmed = asyncio.Event()
 
     async def forward(delivery: Delivery) -> Settlement:
         broker.seen.append(delivery)
-        await alarmed.wait()
         message = first_message(make_photo(STAGES)).model_copy(update={"stage": "second"})
         try:
             await broker.publisher.work(message, trace=Trace(TRACE))
@@ -255,12 +253,13 @@ async def test_a_long_alarm_does_not_use_up_the_deliveries_of_what_is_held(
             declared = (await channel.declare_queue(queue, passive=True)).declaration_result
         return (declared.message_count, declared.consumer_count) == (1, 0)
 
-    async with consuming_first(broker, forward, handling_s=3) as consumer:
-        await until(is_up(consumer))
-        await _send(broker)
-        await until(partial(_seen, broker, 1))
-        async with _alarm(servers):
-            alarmed.set()
+    await _send(broker)
+    async with AsyncExitStack() as stack:
+        async with _alarm(servers):  # first: raising it may take longer than a delivery may
+            consumer = await stack.enter_async_context(
+                consuming_first(broker, forward, handling_s=3)
+            )
+            await until(partial(_seen, broker, 1))
             await until(given_back_and_left)
             assert not await is_up(consumer)(), "ready although it takes nothing"
             tries = len(broker.seen)

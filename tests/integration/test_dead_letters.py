@@ -3,6 +3,7 @@
 import asyncio
 from datetime import UTC, datetime, timedelta
 
+import pymongo
 import pytest
 
 from photo_pipeline.domain.dead_letters.case_file import ERASED, CaseEntry, CaseFile, CaseState
@@ -125,7 +126,8 @@ async def test_those_of_a_photo_are_found_among_many_by_an_index(database: Datab
     (case,) = await _filed(store, _case(1))
     document = await letters.find_one() or {}
     many = ({**document, "_id": f"{n:032}", "photo_id": f"other-{n}"} for n in range(2000))
-    await letters.insert_many(many)
+    with pymongo.timeout(120):  # bulk set-up may exceed the limit of the service
+        await letters.insert_many(many)
     await database.command("profile", 2)
     selection = CaseSelection(state=(CaseState.OPEN,), photo_id=(str(case.photo_id), "none"))
     assert await store.page(selection, 9) == [case]

@@ -3,6 +3,7 @@
 import random
 from typing import Any
 
+import pymongo
 import pytest
 
 from photo_pipeline.domain import changes
@@ -191,15 +192,17 @@ async def test_near_ones_are_found_among_many_by_an_index(database: Database) ->
     others = [
         SearchTerms.of(facts(f"{chance.getrandbits(64):016x}")).model_dump() for _ in range(MANY)
     ]
-    await database["photos"].insert_many(
-        {**document, "_id": f"other-{n}", "sha256": f"{n:064x}", "found": found}
-        for n, found in enumerate(others)
-    )
+    with pymongo.timeout(120):  # bulk set-up may exceed the limit of the service
+        await database["photos"].insert_many(
+            {**document, "_id": f"other-{n}", "sha256": f"{n:064x}", "found": found}
+            for n, found in enumerate(others)
+        )
     planted = {
         bits: (await detected(store, facts(flipped(bits, seed=bits)), f"{bits}" * 64)).id
         for bits in (0, 1, NEAR, NEAR + 1)
     }
-    await database["photos"].update_many({}, {"$set": {"alt_text": "a description"}})
+    with pymongo.timeout(120):  # bulk set-up may exceed the limit of the service
+        await database["photos"].update_many({}, {"$set": {"alt_text": "a description"}})
     generated = await resized(store, made_with("trainedAlgorithmicMedia"))
     await database.command("profile", 2)
     found = await store.near_duplicates(example, 10)
