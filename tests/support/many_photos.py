@@ -72,8 +72,7 @@ async def fill(database: Database, many: int, *, rare: int) -> Photo:
     documents = _documents(example, kinds, many, first, chance)
     with pymongo.timeout(FILLED_WITHIN_S):
         while some := list(islice(documents, AT_ONCE)):
-            with pymongo.timeout(120):  # bulk set-up may exceed the limit of the service
-                await collection.insert_many(some, ordered=False)
+            await collection.insert_many(some, ordered=False)
     return Photo.model_validate(await collection.find_one({"sha256": SAME}))
 
 
