@@ -151,7 +151,7 @@ async def test_events_of_an_unused_receiver_return_to_their_subscriber(
     broker: Broker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """This happens after a downgrade to a release without per-receiver queues."""
-    monkeypatch.setattr("photo_pipeline.broker.topology.RECEIVER_TURN_S", 0.2)
+    monkeypatch.setattr("photo_pipeline.broker.topology.RECEIVER_TTL_S", 0.2)
     names, subscriber = broker.names, "monitor"
     await declare(broker.channel, with_receivers(Topology((), ()), names, subscriber, ("unused",)))
     home = names.subscriber_key(subscriber)

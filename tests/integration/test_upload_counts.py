@@ -22,7 +22,7 @@ async def test_concurrent_uploads_never_pass_the_limit(counts: UploadCounts) -> 
     assert added.count(True) == 5
     assert await counts.today("guests") == 5
     assert await counts.today("others") == 0
-    await counts.take_back("guests")
+    await counts.undo_add("guests")
     assert [await counts.add("guests", 5), await counts.add("guests", 5)] == [True, False]
 
 

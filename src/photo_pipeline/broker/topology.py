@@ -29,7 +29,7 @@ NO_DELIVERY_LIMIT: Final = 1_000_000
 receive and requeue them any number of times. It must be explicit, because RabbitMQ 4 defaults to
 20, and -1 for "unlimited" loses messages on 3.10."""
 
-RECEIVER_TURN_S: Final = 3600.0
+RECEIVER_TTL_S: Final = 3600.0
 """How long an event waits in the queue of a receiver before it returns to the subscriber's queue.
 
 So no event is left behind when a receiver is removed, or when a process of an earlier release takes
@@ -37,7 +37,7 @@ over, which knows no such queues."""
 
 RECEIVER_EXPIRES_S: Final = 7 * 86_400.0  # long after the last event has left an unused queue
 
-SIZE_WAITS_S: Final = 2.0
+SIZE_TIMEOUT_S: Final = 2.0
 """How long a client waits for an on-demand size; then the request expires."""
 _MAX_SIZES: Final = 1000  # requests that wait; the oldest are dropped
 
@@ -54,7 +54,7 @@ _SAFE: Final[Mapping[str, Any]] = {
 _SIZES_ARGUMENTS: Final[Mapping[str, Any]] = {
     **_QUORUM,
     "x-delivery-limit": 1,
-    "x-message-ttl": round(SIZE_WAITS_S * 1000),
+    "x-message-ttl": round(SIZE_TIMEOUT_S * 1000),
     "x-max-length": _MAX_SIZES,
     "x-overflow": "drop-head",
 }
@@ -220,7 +220,7 @@ def _receiver_queue(names: Names, subscriber: str, receiver: str) -> Queue:
     arguments = {
         **_SAFE,
         "x-delivery-limit": NO_DELIVERY_LIMIT,
-        "x-message-ttl": round(RECEIVER_TURN_S * 1000),
+        "x-message-ttl": round(RECEIVER_TTL_S * 1000),
         "x-expires": round(RECEIVER_EXPIRES_S * 1000),
         "x-dead-letter-exchange": names.work,
         "x-dead-letter-routing-key": names.subscriber_key(subscriber),

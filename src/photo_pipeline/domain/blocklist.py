@@ -13,7 +13,7 @@ from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
 
 MAX_LABEL: Final = 100  # a word, or the name of a list
 
-MAX_KNOWN: Final = 1_000_000
+MAX_BLOCKED: Final = 1_000_000
 """At this size, each photo is compared with about 1300 entries, which takes 11 ms."""
 
 

@@ -13,7 +13,7 @@ from photo_pipeline.errors import SettingsError
 from photo_pipeline.http.addresses import check_port
 from photo_pipeline.roles.legacy_defaults import report_legacy_defaults
 from photo_pipeline.roles.resources import Resources, open_resources
-from photo_pipeline.running.garbage import leave_alone_what_exists
+from photo_pipeline.running.garbage import freeze_existing_objects
 from photo_pipeline.running.lifecycle import run_in_background, stop_on_signals
 from photo_pipeline.settings import HttpSettings, Settings
 from photo_pipeline.text.typed_text import find_word, split_list
@@ -109,7 +109,7 @@ async def run_roles(
                 urls.append(url)
                 if len(urls) == len(parts):
                     resources.health.started()
-                    leave_alone_what_exists()
+                    freeze_existing_objects()
                     on_ready(next(filter(None, urls), None))
                 await stop.wait()
         finally:

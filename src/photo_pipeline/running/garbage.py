@@ -15,7 +15,7 @@ def collect_seldom() -> None:
     gc.set_threshold(IMPORT_THRESHOLD)
 
 
-def leave_alone_what_exists() -> None:
+def freeze_existing_objects() -> None:
     """Collect as usual, but only what is created from now on.
 
     Otherwise the collector walks through all modules and connections every few photos, which took a

@@ -10,7 +10,7 @@ from typing import BinaryIO, Final, Protocol, TypeVar
 
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
-from photo_pipeline.domain.uploads.file_names import with_ending
+from photo_pipeline.domain.uploads.file_names import with_extension
 
 ORIGINALS: Final = "originals"
 RENDITIONS: Final = "renditions"
@@ -170,7 +170,7 @@ def archived_original_key(photo: Photo) -> str:
 
 
 def _stored_name(filename: str, format_: str) -> str:
-    return _MISREAD.sub("_", safe_name(with_ending(filename, format_)))
+    return _MISREAD.sub("_", safe_name(with_extension(filename, format_)))
 
 
 def _shard(photo_id: str) -> str:

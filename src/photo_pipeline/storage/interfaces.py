@@ -122,7 +122,7 @@ class UploadCounts(Protocol):
     async def add(self, sender: str, limit: int) -> bool:
         """Count one more photo, unless *limit* is reached; return whether it was counted."""
 
-    async def take_back(self, sender: str) -> None:
+    async def undo_add(self, sender: str) -> None:
         """Undo ``add`` for a photo that was not accepted after all."""
 
 

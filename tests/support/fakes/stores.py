@@ -109,7 +109,7 @@ class FakeUploadCounts:
         self.counts[sender] += 1
         return True
 
-    async def take_back(self, sender: str) -> None:
+    async def undo_add(self, sender: str) -> None:
         self.counts[sender] -= 1
 
 

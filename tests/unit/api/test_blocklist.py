@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.api.endpoints.blocklist import MAX_PICTURES
-from photo_pipeline.domain.blocklist import MAX_KNOWN, Likeness
+from photo_pipeline.domain.blocklist import MAX_BLOCKED, Likeness
 from support.api import Client
 from support.pipeline import World
 
@@ -86,7 +86,7 @@ async def test_full_blocklist_refuses_entries(
     client: Client, world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def count() -> int:
-        return MAX_KNOWN
+        return MAX_BLOCKED
 
     monkeypatch.setattr(world.blocklist, "count", count)
     status, problem = await _add(client, {"hash": PHASH})

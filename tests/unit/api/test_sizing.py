@@ -98,7 +98,7 @@ async def test_extension_or_accept_selects_the_format(
 async def test_larger_picture_is_served_without_a_worker(
     photo: Photo, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(sizing, "SIZE_WAITS_S", 0.05)
+    monkeypatch.setattr(sizing, "SIZE_TIMEOUT_S", 0.05)
     async with client.get(f"/photos/{photo.id}/one") as response:
         larger = await response.read()
     async with client.get(f"/photos/{photo.id}/w320") as response:

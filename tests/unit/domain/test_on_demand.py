@@ -109,7 +109,7 @@ def test_no_source_if_all_renditions_are_withheld_or_cropped() -> None:
 
 
 @pytest.mark.parametrize(
-    ("size", "format_", "is_there"),
+    ("size", "format_", "source_suffices"),
     [
         ("w1280", None, True),
         ("w2560", None, True),
@@ -122,19 +122,19 @@ def test_no_source_if_all_renditions_are_withheld_or_cropped() -> None:
     ],
 )
 def test_existing_rendition_of_that_size_is_reused(
-    size: str, format_: str | None, is_there: bool
+    size: str, format_: str | None, source_suffices: bool
 ) -> None:
     requested = Size.parse(size + {None: "", "jpeg": ".jpg", "webp": ".webp"}[format_])
     assert requested
     picture = sized_picture(photo_of(LARGE), requested, format_)
     assert picture
-    assert picture.is_there is is_there
+    assert picture.source_suffices is source_suffices
 
 
 def test_avif_is_served_only_on_request() -> None:
     avif = rendition("1280-avif", "resize", 1280, 960, format="avif")
     size = Size(1280)
-    for renditions, format_, source, is_there in (
+    for renditions, format_, source, source_suffices in (
         ((avif,), None, avif, False),
         ((avif,), "avif", avif, True),
         ((LARGE, avif), None, LARGE, True),
@@ -143,7 +143,7 @@ def test_avif_is_served_only_on_request() -> None:
     ):
         picture = sized_picture(photo_of(*renditions), size, format_)
         assert picture
-        assert (picture.source, picture.is_there) == (source, is_there)
+        assert (picture.source, picture.source_suffices) == (source, source_suffices)
 
 
 @pytest.mark.parametrize("has_fact", [True, False], ids=["current", "stored by 0.2.0"])

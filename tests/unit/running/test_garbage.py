@@ -9,7 +9,7 @@ def test_thresholds_are_restored_after_startup() -> None:
     try:
         garbage.collect_seldom()
         assert gc.get_threshold()[0] == garbage.IMPORT_THRESHOLD
-        garbage.leave_alone_what_exists()
+        garbage.freeze_existing_objects()
         assert gc.get_threshold() == garbage._DEFAULT_THRESHOLD
         assert gc.get_threshold()[0] < garbage.IMPORT_THRESHOLD
         assert gc.get_freeze_count()

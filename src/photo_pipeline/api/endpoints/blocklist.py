@@ -22,7 +22,7 @@ from photo_pipeline.api.contract.parts import (
 )
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.blocklist import (
-    MAX_KNOWN,
+    MAX_BLOCKED,
     MAX_LABEL,
     BlocklistEntry,
     Kind,
@@ -170,7 +170,7 @@ async def list_known(request: web.Request) -> web.Response:
     PHOTOS,
     "Add pictures to the blocklist by their hashes. Matching photos are held from now on, with the "
     "verdict `blocked` and the reason `known picture: LABEL`. Adding a picture again changes its "
-    f"label. The blocklist has at most {MAX_KNOWN:,} entries, and a request at most "
+    f"label. The blocklist has at most {MAX_BLOCKED:,} entries, and a request at most "
     f"{MAX_PICTURES}.",
     body=json_body(
         KnownBody,
@@ -186,8 +186,8 @@ async def add_known(request: web.Request) -> web.Response:
     """Add pictures to the blocklist."""
     body = await read_body(request, KnownBody, limit=ADD_BODY_BYTES)
     blocklist, by, at = request.app[SERVICES].stores.blocklist, caller_of(request).name, utc_now()
-    if await blocklist.count() + len(body.pictures) > MAX_KNOWN:
-        raise errors.KnownPicturesFullError(f"the blocklist is limited to {MAX_KNOWN:,} entries")
+    if await blocklist.count() + len(body.pictures) > MAX_BLOCKED:
+        raise errors.KnownPicturesFullError(f"the blocklist is limited to {MAX_BLOCKED:,} entries")
     pictures = {
         picture.id: picture
         for each in body.pictures

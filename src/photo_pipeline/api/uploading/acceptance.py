@@ -198,7 +198,7 @@ async def _store(
         return inserted
     finally:
         if sender.limits.max_per_day is not None and not inserted:
-            undo = services.stores.upload_counts.take_back(sender.name)
+            undo = services.stores.upload_counts.undo_add(sender.name)
             services.background.spawn("uncount upload", undo)
 
 

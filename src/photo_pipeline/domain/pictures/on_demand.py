@@ -73,7 +73,7 @@ class SizedPicture:
     format: str
 
     @property
-    def is_there(self) -> bool:
+    def source_suffices(self) -> bool:
         """Whether the source is that picture already, because nothing is enlarged."""
         width, height = self.size.width, self.size.height
         crops = bool(width and height) and (self.source.width, self.source.height) != (

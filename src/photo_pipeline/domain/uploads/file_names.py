@@ -38,12 +38,12 @@ def folder_of(path: str) -> str | None:
     return folder if folder and len(folder) <= MAX_FOLDER_LENGTH else None
 
 
-def without_ending(filename: str) -> str:
+def without_extension(filename: str) -> str:
     """Return ``harbour`` for ``harbour.png``; ``Dr. Smith`` has no extension."""
     return _EXTENSION.sub("", filename)
 
 
-def with_ending(filename: str, format_: str) -> str:
+def with_extension(filename: str, format_: str) -> str:
     """Return *filename* with an extension of its format, a key of FORMATS.
 
     Operating systems open a file by its extension: a GIF with the name ``x.html`` could run the
@@ -52,4 +52,4 @@ def with_ending(filename: str, format_: str) -> str:
     image_format = FORMATS[format_]
     if PurePath(filename).suffix[1:].lower() in image_format.suffixes:
         return filename
-    return f"{without_ending(filename).rstrip('. ') or 'photo'}.{image_format.extension}"
+    return f"{without_extension(filename).rstrip('. ') or 'photo'}.{image_format.extension}"

@@ -42,7 +42,7 @@ class MongoUploadCounts:
             return False
         return True
 
-    async def take_back(self, sender: str) -> None:
+    async def undo_add(self, sender: str) -> None:
         with mongo_errors():
             await self._collection.update_one(
                 {"_id": _id(sender), "photos": {"$gt": 0}}, {"$inc": {"photos": -1}}

@@ -16,7 +16,7 @@ from photo_pipeline.api.endpoints.pictures.stored_file import (
 )
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
-from photo_pipeline.broker.topology import SIZE_WAITS_S
+from photo_pipeline.broker.topology import SIZE_TIMEOUT_S
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.formats import FORMATS
@@ -56,7 +56,7 @@ def negotiated_format(size: Size, accepted: str) -> str | None:
 
 async def find_sized(request: web.Request, picture: SizedPicture, cache_control: str) -> StoredFile:
     """Return the file of *picture*, or its larger source if no worker makes it in time."""
-    if picture.is_there:
+    if picture.source_suffices:
         file = rendition_file(picture.photo, picture.source, cache_control)
     else:
         file = await _made(picture, request.app, cache_control)
@@ -86,7 +86,7 @@ async def _wait_for(picture: SizedPicture, app: web.Application) -> int | None:
         return None
     request = SizeMessage(photo_id=picture.photo.id, size=picture.size.name, format=picture.format)
     try:
-        async with asyncio.timeout(SIZE_WAITS_S):
+        async with asyncio.timeout(SIZE_TIMEOUT_S):
             await services.publisher.size(request, trace=picture.photo.trace)
             pause_s = _FIRST_POLL_S
             while found is None:

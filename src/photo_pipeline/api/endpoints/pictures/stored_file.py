@@ -11,7 +11,7 @@ from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE, EXTENSION, Credentials
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
-from photo_pipeline.domain.uploads.file_names import with_ending, without_ending
+from photo_pipeline.domain.uploads.file_names import with_extension, without_extension
 from photo_pipeline.storage.blobs import safe_name, size_key
 
 _MAX_STEM_LENGTH: Final = 70  # characters, so that safe_name keeps the name of the rendition
@@ -74,7 +74,7 @@ def original_file(photo: Photo, cache_control: str) -> StoredFile:
         key=photo.original,
         sha256=photo.sha256,
         size=photo.bytes,
-        name=with_ending(photo.filename, photo.format),
+        name=with_extension(photo.filename, photo.format),
         content_type=photo.content_type,
         cache_control=cache_control,
         data_mining=photo.data_mining,
@@ -127,4 +127,4 @@ def _download_name(filename: str, rendition: Rendition) -> str:
 
 
 def _stem(filename: str) -> str:
-    return without_ending(filename).strip(". ")[:_MAX_STEM_LENGTH] or "photo"
+    return without_extension(filename).strip(". ")[:_MAX_STEM_LENGTH] or "photo"

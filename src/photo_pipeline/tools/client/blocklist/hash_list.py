@@ -7,7 +7,7 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.domain.blocklist import MAX_KNOWN, Likeness
+from photo_pipeline.domain.blocklist import MAX_BLOCKED, Likeness
 from photo_pipeline.errors import SettingsError
 
 MAX_LINE_LENGTH: Final = (
@@ -50,8 +50,8 @@ def read_hash_list(path: Path) -> list[Hashes]:
         elif problem := _problem(words, line, first=first):
             problems.append(f"{path.name}, line {number}: {problem}")
         first = False
-        if len(found) > MAX_KNOWN:
-            raise SettingsError(f"{path.name}: more than {MAX_KNOWN:,} pictures")
+        if len(found) > MAX_BLOCKED:
+            raise SettingsError(f"{path.name}: more than {MAX_BLOCKED:,} pictures")
     if problems:
         more = len(problems) - MAX_NAMED
         also = [f"{path.name}: {more} more wrong lines"] if more > 0 else []

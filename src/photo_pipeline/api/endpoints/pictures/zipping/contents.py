@@ -21,7 +21,7 @@ from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
 from photo_pipeline.api.endpoints.pictures.zipping.format import ZipWriter
 from photo_pipeline.api.endpoints.pictures.zipping.names import FileNames
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.uploads.file_names import without_ending
+from photo_pipeline.domain.uploads.file_names import without_extension
 from photo_pipeline.errors import (
     BlobUnavailableError,
     MissingBlobError,
@@ -239,7 +239,7 @@ def _name(read: _Read) -> str:
     name = read.photo.filename
     if name.lower().endswith(extension.lower()):
         return name
-    return f"{without_ending(name).rstrip('. ') or 'photo'}{extension}"
+    return f"{without_extension(name).rstrip('. ') or 'photo'}{extension}"
 
 
 def _remarks(missing: Sequence[_Missing], too_large: Sequence[str], of: int) -> bytes:
