@@ -5,6 +5,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from bench.report import compared
 from bench.table import PAGE, table, tables_in
 from bench.turns import Turn
@@ -31,6 +33,7 @@ def test_busy_machine_is_compared_by_cpu_time_and_idle_by_wall_time() -> None:
     assert busy["ways"]["ours, fused"]["photos_per_s"] == 16
 
 
+@pytest.mark.slow
 def test_idle_stages_make_nothing_and_leave_the_presets_valid() -> None:
     program = """
 from photo_pipeline.domain.pipeline import PIPELINE

@@ -159,6 +159,7 @@ def test_the_package_has_small_samples_of_its_own() -> None:
         assert path.name in (SAMPLES / "SOURCES.md").read_text()
 
 
+@pytest.mark.slow
 def test_one_dash_reads_the_list_of_paths(tmp_path: Path) -> None:
     listed = subprocess.run(
         [sys.executable, "-m", "photo_pipeline", "submit", "-"],

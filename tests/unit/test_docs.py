@@ -86,6 +86,7 @@ def links() -> Iterator[tuple[str, str]]:
                 yield name, target
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "target"), [*links()])
 def test_link_target_exists(name: str, target: str) -> None:
     path, _, anchor = target.partition("#")
@@ -338,6 +339,7 @@ async def test_the_subscriber_of_the_page_handles_an_outcome() -> None:
     assert found == [{"filename": "a.jpg", "colours": ["red"]}]
 
 
+@pytest.mark.slow
 def test_overview_picture_matches_its_script(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

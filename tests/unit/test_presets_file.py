@@ -110,6 +110,7 @@ def test_a_preset_may_only_name_sizes(tmp_path: Path) -> None:
     assert stages["detect"]["rendition"] == "1600"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("proof", ["proof", "contact"])
 @pytest.mark.parametrize("photo", ["astronaut.jpg", "photographer-gray.jpg"])
 def test_proof_watermark_covers_the_face(photo: str, proof: str) -> None:
@@ -132,6 +133,7 @@ def test_proof_watermark_covers_the_face(photo: str, proof: str) -> None:
     assert ImageStat.Stat(change.point(lambda value: 255 * (value > 12))).mean[0] > 0.1 * 255
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["default", "web", "print-proof"])
 @pytest.mark.parametrize("photo", ["coffee-gps.jpg", "fig-cutout-alpha.png"])
 def test_the_packages_presets_work_for_any_photo(name: str, photo: str) -> None:

@@ -81,6 +81,7 @@ def test_a_call_without_a_role_shows_the_help(capsys: pytest.CaptureFixture[str]
     assert "--role" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_a_worker_does_not_load_the_api() -> None:
     program = "import sys, photo_pipeline.roles.consumers; print(*sys.modules)"
     result = subprocess.run(
@@ -90,6 +91,7 @@ def test_a_worker_does_not_load_the_api() -> None:
     assert "photo_pipeline.api" not in result.stdout
 
 
+@pytest.mark.slow
 def test_help_loads_only_the_command_line() -> None:
     program = "import sys, photo_pipeline.cli.commands; print(*sys.modules)"
     result = subprocess.run(

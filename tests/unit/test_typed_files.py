@@ -99,6 +99,7 @@ def _shop(folder: Path, data: bytes) -> tuple[Any, ...]:
     return preset.description, preset.gate, preset.stages
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", PRESET_FORMS)
 def test_presets(form: str, tmp_path: Path, shop: tuple[Any, ...]) -> None:
     assert _shop(tmp_path, PRESET_FORMS[form]) == shop

@@ -51,6 +51,7 @@ def test_is_valid_asyncapi(prefix: str) -> None:
     assert _document(prefix)["info"]["version"] == __version__
 
 
+@pytest.mark.slow
 def test_schema_detects_errors(document: dict[str, Any]) -> None:
     broken = json.loads(json.dumps(document))
     del broken["operations"]["api.send.exchange.photos"]["action"]

@@ -19,6 +19,7 @@ async def _upload(client: Client, fields: Fields, url: str = "/upload/", **more:
         return await response.json()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("field", "value", "reason"),
     [

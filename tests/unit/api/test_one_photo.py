@@ -36,6 +36,7 @@ def _hint(router: HintRouter, event: StatusEvent) -> None:
     router.on_body(event.encode())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 @pytest.mark.parametrize("since", [None, 0, 3, REVISIONS - 1])
 async def test_a_stream_is_complete_whatever_hints_arrive(

@@ -59,6 +59,7 @@ def error_classes() -> Iterator[type[errors.PhotoPipelineError]]:
             yield cls
 
 
+@pytest.mark.slow
 def test_is_valid_openapi(document: dict[str, Any]) -> None:
     faults = [str(fault) for fault in OpenAPIV31SpecValidator(document).iter_errors()]
     assert faults == []

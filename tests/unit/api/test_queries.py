@@ -20,6 +20,7 @@ from support.pipeline import World, make_photo
 ID = "01a2a302-6464-7421-b22a-d1e45a821ebe"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "path",
     [

@@ -124,6 +124,7 @@ async def test_served_photo_can_be_rejected_in_any_status(
     assert await _get(client, photo) == 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fused", [False, True, "slow"], ids=WAYS)
 @pytest.mark.parametrize("gate", [Gate.HOLD, Gate.OFF])
 async def test_rejection_before_any_effect_of_a_run_stands(fused: bool | str, gate: Gate) -> None:

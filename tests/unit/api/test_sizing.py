@@ -62,6 +62,7 @@ async def worker(world: World):
     task.cancel()
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("worker")
 async def test_concurrent_requests_make_a_size_once(photo: Photo, client: Client) -> None:
     async def fetch() -> str:

@@ -281,6 +281,7 @@ async def test_websocket_drops_a_client_without_pong(
         await until(is_dropped, within_s=one_photo.SEND_TIMEOUT_S / 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["/ws", "/ws/{}?since=0", "/events/{}?since=0"])
 async def test_streams_drop_a_client_that_reads_nothing(
     client: Client, photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch, path: str

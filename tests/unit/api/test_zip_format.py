@@ -16,6 +16,7 @@ AT = datetime(2026, 12, 24, 17, 30, 12, tzinfo=UTC)
 LARGE = 5 * 2**30
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", [3, LARGE], ids=["small", "large"])
 def test_every_program_reads_the_files_before_and_after_a_large_one(
     tmp_path: Path, first: int
@@ -37,6 +38,7 @@ def test_every_program_reads_the_files_before_and_after_a_large_one(
         assert b"\x01\x00\x10\x00" not in path.read_bytes()  # no ZIP64 where nothing needs it
 
 
+@pytest.mark.slow
 def test_more_files_than_the_old_format_can_count(tmp_path: Path) -> None:
     path, zipped = tmp_path / "photos.zip", ZipWriter()
     files = b"".join(zipped.begin(f"{n}", AT, size=0, crc=0) for n in range(70_000))
@@ -103,6 +105,7 @@ def test_whole_path_is_short_enough_for_windows(letter: str) -> None:
     assert max(len(path.encode("utf-16-le")) // 2 for path in paths) <= MAX_PATH
 
 
+@pytest.mark.slow
 def test_unpacked_time_is_right_in_every_time_zone(tmp_path: Path) -> None:
     path, zipped = tmp_path / "photos.zip", ZipWriter()
     path.write_bytes(zipped.begin("a.jpg", AT, size=0, crc=0) + zipped.end())

@@ -143,6 +143,7 @@ def _calls(method: str) -> Iterator[str]:
                 yield path.name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", ["publish", "basic_publish"])
 def test_only_the_publisher_publishes(method: str) -> None:
     # No photo depends on the request for a dry run.

@@ -32,6 +32,8 @@ from support.paths import ROOT, SAMPLES
 from support.pipeline import make_photo
 from support.validators import PRIVATE, created, judge, sign_upload
 
+pytestmark = pytest.mark.slow
+
 MAX_BYTES = 3500
 SOURCE_TYPES = "http://cv.iptc.org/newscodes/digitalsourcetype/"
 GOLDEN = [path for path in sorted((ROOT / "tests/golden").iterdir()) if path.stem.count("-") < 2]

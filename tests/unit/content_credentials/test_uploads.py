@@ -62,6 +62,7 @@ def test_photo_without_manifest_does_not_load_the_library(monkeypatch: pytest.Mo
     assert found(picture()) == {"state": "none"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("format_", ["jpeg", "png", "webp", "avif", "gif", "tiff"])
 def test_a_manifest_is_found_in_every_format(camera: Files, format_: str) -> None:
     type_ = f"image/{format_}"
@@ -223,6 +224,7 @@ def test_remote_manifest_is_not_fetched(camera: Files) -> None:
     assert connections == []
 
 
+@pytest.mark.slow
 def test_oversized_manifest_is_read_only_up_to_the_limits() -> None:
     many = cbor.encode([0] * 1_000_000)
     assertion = superbox(b"cbor", "c2pa.actions", box(b"cbor", many))

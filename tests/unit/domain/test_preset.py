@@ -239,6 +239,7 @@ def test_typos_get_a_suggestion(tables: dict[str, Any], expected: str) -> None:
     assert ";" not in str(caught.value).replace("; did", "")
 
 
+@pytest.mark.slow
 def test_the_stored_size_of_a_preset_is_limited() -> None:
     class Tables(Parameters):
         tables: tuple[str, ...] = ()

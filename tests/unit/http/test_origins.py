@@ -48,6 +48,7 @@ async def client(world: World) -> AsyncIterator[Client]:
         yield client
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("method", "path", "operation"), [*_calls()])
 async def test_preflights_succeed_for_allowed_origins_only(
     client: Client, method: str, path: str, operation: Mapping[str, Any]
@@ -67,6 +68,7 @@ async def test_preflights_succeed_for_allowed_origins_only(
         assert "PHOTO_ALLOWED_ORIGINS" in (await response.json())["detail"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("method", "path", "operation"), [*_calls()])
 async def test_a_foreign_page_changes_nothing_and_opens_no_websocket(
     client: Client, method: str, path: str, operation: Mapping[str, Any]

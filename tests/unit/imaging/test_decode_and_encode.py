@@ -311,6 +311,7 @@ def test_probe_refuses_empty_files_and_garbage() -> None:
         probed(huge_png(0, 10))
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::UserWarning")  # Pillow warns about damaged tags
 @pytest.mark.parametrize("name", FORMATS)
 def test_damaged_files_raise_only_our_errors(name: str) -> None:
@@ -328,6 +329,7 @@ def test_damaged_files_raise_only_our_errors(name: str) -> None:
 # --- open ------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::UserWarning")
 @pytest.mark.parametrize("name", FORMATS)
 def test_decoder_errors_get_readable_messages(name: str) -> None:
@@ -390,6 +392,7 @@ except MemoryError:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 @pytest.mark.parametrize(
     ("format_", "options"), [("JPEG", {"progressive": True}), ("PNG", {}), ("AVIF", {"speed": 10})]

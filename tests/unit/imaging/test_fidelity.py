@@ -58,6 +58,7 @@ def pattern(kind: str, size: tuple[int, int]) -> Image.Image:
     return Image.fromarray(grain)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("quality", [30, 95])
 @pytest.mark.parametrize("format_", ["JPEG", "WEBP", "AVIF"])
 @pytest.mark.parametrize(
@@ -129,6 +130,7 @@ def test_grey_instead_of_the_last_rows_is_refused(side: int) -> None:
     assert violations(compare(save(wrong, "JPEG", **JPEG), image))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("edge", [*range(1, 24, 2), 40])
 def test_an_edge_along_a_band_passes(edge: int) -> None:
     framed = Image.new("RGB", (1500, 1000), "black")

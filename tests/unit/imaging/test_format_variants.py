@@ -101,6 +101,7 @@ def size_or_error(read: Callable[[bytes], Any], data: bytes) -> tuple[int, int] 
     return found.width, found.height
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FORMATS)
 def test_header_reader_agrees_with_decoder(name: str) -> None:
     """Both find the size of the picture, or both refuse the file for the same reason."""

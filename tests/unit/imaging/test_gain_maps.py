@@ -185,6 +185,7 @@ def avif(image: Image.Image) -> bytes:
     return save(image, "AVIF", quality=95, speed=10)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("write", [heic, avif])
 @pytest.mark.parametrize("turn", [(), (box(b"irot", b"\1"),)], ids=["upright", "turned"])
 def test_the_map_in_a_heic_or_avif_is_kept(
@@ -261,6 +262,7 @@ def test_a_watermark_does_not_glare(name: str) -> None:
     assert not check(inputs, pictures(output), parameters)[f"{name}-watermarked"].violations()
 
 
+@pytest.mark.slow
 def test_face_is_blurred_in_the_gain_map_too() -> None:
     person = Image.open(ROOT / "samples/astronaut.jpg").convert("RGB").resize((800, 800))
     second = save(person.convert("L").resize((200, 200)), "JPEG", xmp=xmp(**NUMBERS), quality=95)

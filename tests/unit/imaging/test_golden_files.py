@@ -62,6 +62,7 @@ def cells(image: Image.Image, grid: tuple[int, int]) -> np.ndarray[Any, np.dtype
     return np.asarray(flat.resize(grid, Image.Resampling.BOX))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(REFERENCES))
 def test_size_orientation_and_colours_equal_the_reference(name: str) -> None:
     reference = REFERENCES[name]

@@ -239,6 +239,7 @@ LONG: dict[str, Callable[[bytes], bytes]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LONG)
 def test_header_memory_does_not_grow_with_file_size(name: str, tmp_path: Path) -> None:
     path = tmp_path / name
@@ -264,6 +265,7 @@ print(*{"PIL._webp", "PIL._avif", "_pillow_heif", "numpy"} & sys.modules.keys())
 """
 
 
+@pytest.mark.slow
 def test_api_loads_neither_native_decoders_nor_numpy() -> None:
     run = subprocess.run(
         [sys.executable, "-c", NO_DECODERS], capture_output=True, check=True, text=True, timeout=60
@@ -283,6 +285,7 @@ def forged(kind: bytes, content: bytes) -> bytes:
     return before[: meta - 12] + grown + before[meta - 8 : meta] + listed + before[meta:]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "data",
     [

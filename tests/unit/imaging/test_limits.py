@@ -51,6 +51,7 @@ def with_parts(format_: str, count: int) -> bytes:
             return picture[:12] + b"\0\0\0\x08free" * count + picture[12:]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("format_", ["TIFF", "JPEG", "PNG", "GIF", "JPEG2000"])
 def test_a_header_of_too_many_parts_is_refused(format_: str) -> None:
     assert f"too many parts (limit {MAX_READS})" in refused_early(with_parts(format_, PARTS))
@@ -61,6 +62,7 @@ def test_a_header_may_have_thousands_of_parts(format_: str) -> None:
     assert accepted(with_parts(format_, 10_000)).width == GREY.width
 
 
+@pytest.mark.slow
 def test_a_png_of_too_many_chunks_is_refused() -> None:
     """Also if they follow the header."""
     picture, chunk = save(GREY, "PNG"), b"\0\0\0\0IDAT" + struct.pack(">I", zlib.crc32(b"IDAT"))
@@ -94,6 +96,7 @@ def test_frames_beyond_the_limit_are_not_read() -> None:
         assert frame_count(picture[:-1] + frame * PARTS + b";") == MAX_FRAMES + 1
 
 
+@pytest.mark.slow
 def test_a_gif_of_too_many_sub_blocks_is_refused() -> None:
     picture = save(Image.new("P", (1, 1)), "GIF")
     with pytest.raises(UnreadableImageError, match="too many parts"):
@@ -114,6 +117,7 @@ def test_a_jpeg_of_too_many_scans_is_refused() -> None:
     assert "scans" in refused_early(with_scans(20_000))
 
 
+@pytest.mark.slow
 def test_scan_limit_shrinks_with_picture_size() -> None:
     """Because each scan passes over all pixels."""
     assert accepted(with_scans(60, (10_000, 10_000))).width == 10_000

@@ -56,6 +56,7 @@ def test_typed_texts_read_back_equal(format_: str) -> None:
         assert_reads_back(upload.fields_to_write(KEEP_ALL.model_copy(update=typed)), format_)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("format_", WRITTEN)
 def test_texts_of_a_file_read_back_equal(format_: str) -> None:
     for text in TEXTS:

@@ -39,6 +39,7 @@ def photo(name: str) -> tuple[bytes, tuple[int, int]]:
     return data, (width // 2, height // 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "min_ssim"),
     [

@@ -53,6 +53,7 @@ def channel(image: Image.Image, at: tuple[int, int]) -> int:
     return pixel.index(max(pixel))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("table", "size"),
     [
@@ -226,6 +227,7 @@ def test_subject_is_added_only_for_cropped_renditions(
 SHARE = {"name": "share", "width": 600, "height": 315, "fit": "fill"}
 
 
+@pytest.mark.slow
 def test_a_crop_shows_the_head_of_a_person() -> None:
     data = (SAMPLES / "astronaut.jpg").read_bytes()
     (picture,) = run(data, SHARE).pictures
@@ -612,6 +614,7 @@ def test_a_jpeg_of_the_same_size_is_not_larger_than_the_upload(quality: int) -> 
     assert opened(given.data).quantization == opened(save(photo, "JPEG", quality=90)).quantization
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("upload", "quality", "format_"),
     [

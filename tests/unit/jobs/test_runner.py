@@ -104,6 +104,7 @@ async def test_every_photo_gets_one_run_with_the_new_preset(world: World) -> Non
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("action", [JobAction.REPROCESS, JobAction.DELETE])
 @pytest.mark.parametrize("after", [False, True])
 async def test_a_crash_at_any_step_loses_no_photo_and_counts_none_twice(

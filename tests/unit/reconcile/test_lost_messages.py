@@ -86,6 +86,7 @@ def test_queue_is_drained_until_now_or_the_newest_started_photo() -> None:
     assert drained_until(now, 1, []) is None
 
 
+@pytest.mark.slow
 async def test_messages_in_a_long_queue_are_never_duplicated() -> None:
     world = World()
     for minutes in range(100):
@@ -234,6 +235,7 @@ CASES: dict[str, list[Exception]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failing", CASES)
 async def test_photo_finishes_after_any_crash_and_a_wiped_broker(
     failing: str,

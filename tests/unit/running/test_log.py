@@ -140,6 +140,7 @@ def test_an_object_may_log_when_it_is_collected(
     assert len((tmp_path / "log").read_text().splitlines()) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_read", [True, False])
 def test_a_crash_ends_the_process_and_is_logged(is_read: bool) -> None:
     with subprocess.Popen([sys.executable, "-c", CRASHING], stderr=subprocess.PIPE) as process:

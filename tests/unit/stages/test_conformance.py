@@ -82,11 +82,13 @@ def test_it_loads_and_its_transform_can_be_pickled(name: str) -> None:
     stage.warm()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PIPELINE)
 def test_it_is_deterministic(name: str, photos: dict[str, bytes]) -> None:
     assert run(load(name), photos) == run(load(name), photos)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PIPELINE)
 def test_outputs_match_declared_writes(name: str, photos: dict[str, bytes]) -> None:
     stage = load(name)
@@ -99,6 +101,7 @@ def test_outputs_match_declared_writes(name: str, photos: dict[str, bytes]) -> N
         image.load()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PIPELINE)
 def test_its_facts_are_json(name: str, photos: dict[str, bytes]) -> None:
     def is_json(value: object) -> bool:
@@ -111,6 +114,7 @@ def test_its_facts_are_json(name: str, photos: dict[str, bytes]) -> None:
     assert is_json(dict(run(load(name), photos).facts))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PIPELINE)
 def test_it_does_not_change_its_input(name: str, photos: dict[str, bytes]) -> None:
     before = dict(photos)

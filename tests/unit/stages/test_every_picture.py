@@ -81,6 +81,7 @@ def test_auto_format_can_hold_the_picture() -> None:
     assert made.size == (40, 66_000)
 
 
+@pytest.mark.slow
 def test_a_watermark_in_another_format_respects_its_limits() -> None:
     parameters = WatermarkParameters.model_validate(
         {"renditions": ["x"], "encoding": {"format": "webp"}}
@@ -107,6 +108,7 @@ def test_encoder_error_affects_only_its_rendition(monkeypatch: pytest.MonkeyPatc
 # --- extreme proportions -----------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [(900, 9000), (9000, 900)])
 def test_a_long_picture_stays_legible(size: tuple[int, int]) -> None:
     output = renditions(text(size, "black"), sizes=[2048, 640])
@@ -235,6 +237,7 @@ FINE: dict[str, Image.Image] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("preset", PRESETS)
 @pytest.mark.parametrize("image", FINE.values(), ids=FINE)
 def test_fine_patterns_pass_with_every_preset(image: Image.Image, preset: str) -> None:

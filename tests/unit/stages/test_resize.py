@@ -105,6 +105,7 @@ def test_a_single_pixel() -> None:
     assert (output.facts["width"], output.facts["height"]) == (1, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("orientation", range(1, 9))
 def test_renditions_are_upright(orientation: int) -> None:
     upright = noise(900, 600)

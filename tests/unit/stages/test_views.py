@@ -136,6 +136,7 @@ HIDDEN: dict[str, tuple[Callable[[Image.Image], bytes], dict[str, Any], dict[str
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("where", HIDDEN)
 async def test_blocklist_finds_a_hidden_picture(where: str) -> None:
     hide, shown, options = HIDDEN[where]
@@ -174,6 +175,7 @@ async def test_gate_holds_photo_if_detector_fails_on_a_view(
     assert (await Run(phone_photo(), detectors=["unsafe"]).verdict()).verdict is Verdict.REVIEW
 
 
+@pytest.mark.slow
 async def test_ordinary_hdr_photo_passes_with_its_gain_map() -> None:
     run = Run(phone_photo(), detectors=["unsafe"])
     assert (await run.verdict()).verdict is Verdict.PASSED
@@ -187,6 +189,7 @@ async def test_detection_does_not_load_the_original_of_a_plain_jpeg() -> None:
     assert "views" not in (await run.through(DETECT)).facts(DETECT)
 
 
+@pytest.mark.slow
 async def test_sandbox_passes_the_original_to_detection() -> None:
     inputs = {ORIGINAL: phone_photo(), "1280": save(decoy(), "JPEG")}
     async with sandbox([DETECT], WorkSettings(concurrency=1)) as children:
@@ -259,6 +262,7 @@ def has_face(picture: Image.Image | None) -> bool:
 BLUR: dict[str, Any] = {"detectors": ["faces"], "blur_faces": ["shown"]}
 
 
+@pytest.mark.slow
 async def test_face_in_gain_map_is_blurred_in_copy_and_its_sizes() -> None:
     run = Run(hidden_in_gain_map(portrait()), **BLUR)
     photo = await run.through()
@@ -272,6 +276,7 @@ async def test_face_in_gain_map_is_blurred_in_copy_and_its_sizes() -> None:
         assert not has_face(stored_gain_map(data))
 
 
+@pytest.mark.slow
 async def test_face_drawn_in_grey_alpha_is_blurred() -> None:
     run = Run(drawn_in_alpha(portrait()), PNG, **BLUR)
     await run.through()

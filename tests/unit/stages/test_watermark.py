@@ -113,6 +113,7 @@ SCENES: dict[str, Callable[[], Image.Image]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("background", BACKGROUNDS)
 @pytest.mark.parametrize("position", POSITIONS)
 @pytest.mark.parametrize("image", [None, logo(), logo((0, 0, 0, 255))])
@@ -177,6 +178,7 @@ def test_watermark_grows_with_the_picture() -> None:
     assert widths[2] == pytest.approx(4 * widths[0], abs=14)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "size", [(1, 1), (2, 2), (320, 3), (3, 320), (10_000, 2), (2, 3000), (16, 12), (640, 1)]
 )
@@ -355,6 +357,7 @@ def test_a_tall_logo_has_the_width_of_its_scale() -> None:
     assert 0.07 * SIZE[0] <= right - left <= 0.1 * SIZE[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("background", SCENES)
 @pytest.mark.parametrize("options", [{}, {"opacity": 0.3}, {"image": logo()}, {"scale": 0.6}])
 def test_watermark_is_legible_on_every_background(background: str, options: dict[str, Any]) -> None:
@@ -363,6 +366,7 @@ def test_watermark_is_legible_on_every_background(background: str, options: dict
     assert 0.3 <= found["opacity"] <= 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("background", SCENES)
 def test_the_opacity_is_raised_only_as_far_as_needed(background: str) -> None:
     wanted = watermark_facts(SCENES[background](), opacity=0.2, contrast=2)
@@ -401,6 +405,7 @@ def test_the_reported_box_is_where_the_picture_changes() -> None:
     assert watermark_facts(before, tile=True)["box"] == [0, 0, 1, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [(1, 1), (3, 2000), (2000, 3), (40, 30), (641, 479)])
 @pytest.mark.parametrize("mode", ["RGB", "RGBA"])
 def test_tiles_fit_into_any_picture(size: tuple[int, int], mode: str) -> None:

@@ -55,6 +55,7 @@ def test_an_invalid_address_may_not_be_reached(address: str) -> None:
     assert not may_be_reached(address, (ip_network("0.0.0.0/0"),))
 
 
+@pytest.mark.slow
 def test_all_addresses_that_python_considers_private_are_refused() -> None:
     # The first address of every /16 (IPv4) and of every /16 (IPv6).
     numbers = [f"{a}.{b}.0.1" for a in range(256) for b in range(256)]

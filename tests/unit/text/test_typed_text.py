@@ -128,6 +128,7 @@ def test_unknown_word_error_lists_the_choices() -> None:
         parse_word("lisence", ("licence", "creator"))
 
 
+@pytest.mark.slow
 @seed(1)
 @settings(max_examples=200, database=None, deadline=None)
 @given(st.lists(st.from_regex(r"[a-z0-9:/.@?=&%][a-z-]*", fullmatch=True), max_size=8), st.data())

@@ -185,11 +185,13 @@ def attempt(
     return json.loads(ran.stdout.splitlines()[-1])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("user", USERS)
 def test_a_child_process_reaches_nothing(targets: dict[str, object], user: str) -> None:
     assert attempt(targets, user) == {"worked": [], "secrets": [], "missing": []}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("user", USERS)
 def test_without_landlock_it_can_read_files_only(targets: dict[str, object], user: str) -> None:
     found = attempt(targets, user, missing="landlock")
@@ -197,6 +199,7 @@ def test_without_landlock_it_can_read_files_only(targets: dict[str, object], use
     assert found["missing"] == ["landlock"]
 
 
+@pytest.mark.slow
 def test_without_seccomp_files_and_memory_are_safe(targets: dict[str, object]) -> None:
     found = attempt(targets, missing="seccomp")
     assert not {*found["worked"]} - {
@@ -207,6 +210,7 @@ def test_without_seccomp_files_and_memory_are_safe(targets: dict[str, object]) -
     assert found["missing"] == ["seccomp"]
 
 
+@pytest.mark.slow
 def test_stage_of_an_earlier_release_is_not_confined(targets: dict[str, object]) -> None:
     """It does not declare ``confined``."""
     found = attempt(targets, confined="unknown")
@@ -293,6 +297,7 @@ def test_filter_is_installed_where_only_tsync_is_supported() -> None:
 # --- what decoders need ---------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_confined_stages_make_the_same_bytes(tmp_path: Path) -> None:
     """Also where they load a library only for the first file that needs it."""
     names = ("heic.heic", "avif.avif", "webp-animated.webp", "tiff-cmyk.tif", "jpeg2000.jp2")

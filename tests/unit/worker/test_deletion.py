@@ -64,6 +64,7 @@ def _delete(world: World, photo: Photo) -> tuple[Callable[[], None], Callable[[]
     return partial(world.entomb, photo.id), partial(world.erase, photo.id)
 
 
+@pytest.mark.slow
 @FUSED
 @CASES
 async def test_a_photo_deleted_before_any_effect_leaves_nothing(
@@ -77,6 +78,7 @@ async def test_a_photo_deleted_before_any_effect_leaves_nothing(
         await _check(world, photo, (n, world.injector.names[n - 1]))
 
 
+@pytest.mark.slow
 @FUSED
 async def test_bytes_that_are_erased_later_than_the_tombstone_leave_nothing(
     fused: bool | str,
@@ -95,6 +97,7 @@ async def test_bytes_that_are_erased_later_than_the_tombstone_leave_nothing(
             await _check(world, photo, (n, later, world.injector.names))
 
 
+@pytest.mark.slow
 @FUSED
 async def test_a_worker_that_dies_after_the_deletion_leaves_nothing(fused: bool | str) -> None:
     effects = await _effects(SUCCESS, fused=fused)
@@ -106,6 +109,7 @@ async def test_a_worker_that_dies_after_the_deletion_leaves_nothing(fused: bool 
             await _check(world, photo, (n, cut_at, world.injector.names))
 
 
+@pytest.mark.slow
 @FUSED
 async def test_a_photo_deleted_in_another_run_leaves_nothing(fused: bool | str) -> None:
     async def begun() -> tuple[World, Photo]:

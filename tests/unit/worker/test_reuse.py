@@ -179,6 +179,7 @@ async def test_a_message_of_the_previous_run_changes_nothing(world: World) -> No
     assert set(world.blobs.data) == {r.key for r in waiting.renditions} | {waiting.original}
 
 
+@pytest.mark.slow
 @FUSED
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 @pytest.mark.parametrize("changed", ["first", "third", None])

@@ -34,6 +34,8 @@ from photo_pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
 from support.fakes.executor import run_one
 from support.waiting import until
 
+pytestmark = pytest.mark.slow
+
 ODD_STAGE = '''
 """Does what its input says."""
 import os, socket, time

@@ -123,6 +123,7 @@ async def results(world: World, photo: Photo, picture: str) -> dict[str, str]:
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("preset", "picture"), RULES)
 async def test_who_gets_a_picture(preset: str, picture: str) -> None:
     world = World()

@@ -206,6 +206,7 @@ def as_stored_by_0_2_0(preset):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 async def test_no_caller_gets_pixels_of_a_restricted_source(seed, monkeypatch):
     random = Random(seed)  # noqa: S311  # not for secrets

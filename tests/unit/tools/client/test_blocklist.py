@@ -60,6 +60,7 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     assert capsys.readouterr().out == "the blocklist is empty\n"
 
 
+@pytest.mark.slow
 async def test_picture_gets_the_same_hash_as_in_detection(
     url: str, world: World, tmp_path: Path
 ) -> None:
@@ -74,6 +75,7 @@ async def test_picture_gets_the_same_hash_as_in_detection(
     assert await world.blocklist.label_of(Likeness(entry.sha256)) == "spam"
 
 
+@pytest.mark.slow
 async def test_wrong_files_add_nothing(url: str, world: World, tmp_path: Path) -> None:
     good, page, broken = (tmp_path / name for name in ("good.txt", "page.html", "broken.jpg"))
     good.write_text(DCT_HASHES[0])

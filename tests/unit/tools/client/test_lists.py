@@ -129,6 +129,7 @@ async def test_entry_fields_override_command_fields(tmp_path: Path) -> None:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("column", "values", "photos"),
     [

@@ -3,12 +3,15 @@
 import asyncio
 from pathlib import Path
 
+import pytest
+
 from photo_pipeline.tools.client.batch import submit_all
 from photo_pipeline.tools.client.progress import Phase, Progress
 from photo_pipeline.tools.client.result import Ending
 from support.fake_service import BAD, Fake, files_in, serving
 
 
+@pytest.mark.slow
 async def test_an_interrupted_command_continues_without_a_second_photo(tmp_path: Path) -> None:
     files = files_in(tmp_path, *(f"{n % 7}/{n}.jpg" for n in range(60)))
     stop = asyncio.Event()

@@ -128,6 +128,7 @@ def test_dead_letters_are_legible_in_narrow_terminals(width: int) -> None:
         assert "Stage       processed_images.notify" in map(str.rstrip, lines)
 
 
+@pytest.mark.slow
 def test_a_closed_pipe_is_not_reported() -> None:
     read_end, output = os.pipe()
     os.close(read_end)
