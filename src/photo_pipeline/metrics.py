@@ -51,18 +51,13 @@ class Metrics:
             buckets=_STAGE_BUCKETS,
         )
         self.stage_running = gauge(
-            "photo_stage_running",
-            "Photos in progress in this process.",
-            ["stage"],
+            "photo_stage_running", "Photos in progress in this process.", ["stage"]
         )
         self.stage_paused = gauge(
-            "photo_stage_paused",
-            "1 while the stage is paused by an operator, else 0.",
-            ["stage"],
+            "photo_stage_paused", "1 while the stage is paused by an operator, else 0.", ["stage"]
         )
         self.broker_connected = gauge(
-            "photo_broker_connected",
-            "1 if this process is connected to RabbitMQ, else 0.",
+            "photo_broker_connected", "1 if this process is connected to RabbitMQ, else 0."
         )
         self.certificate_expiry = gauge(
             "photo_certificate_expiration_timestamp_seconds",

@@ -91,12 +91,7 @@ class Signed(NamedTuple):
 
 
 def sign(
-    data: bytes,
-    signer: Certificate,
-    actions: Sequence[str],
-    *,
-    source_type: str = "",
-    embed: bool,
+    data: bytes, signer: Certificate, actions: Sequence[str], *, source_type: str = "", embed: bool
 ) -> Signed:
     """Sign the rendition *data*, and put the manifest into it if *embed* is true.
 

@@ -115,10 +115,7 @@ def json_response(
         case _:
             text = json.dumps(body)
     return web.Response(
-        status=status,
-        text=_with_line_end(text),
-        content_type="application/json",
-        headers=headers,
+        status=status, text=_with_line_end(text), content_type="application/json", headers=headers
     )
 
 

@@ -145,11 +145,7 @@ def checked(output: Output, announced: Sequence[str]) -> Output:
 
 
 def make_rendition(
-    photo: Photo,
-    recipe: str,
-    stage: str,
-    picture: Picture,
-    credentials: Credentials | None = None,
+    photo: Photo, recipe: str, stage: str, picture: Picture, credentials: Credentials | None = None
 ) -> Rendition:
     """Return the record of *picture*, which *stage* has made of *photo*."""
     stored_as = FORMATS[picture.format]

@@ -13,13 +13,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import REVIEW
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
-from photo_pipeline.api.contract.parts import (
-    EXAMPLES,
-    PHOTOS,
-    documented_page,
-    in_path,
-    json_body,
-)
+from photo_pipeline.api.contract.parts import EXAMPLES, PHOTOS, documented_page, in_path, json_body
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.blocklist import (
     MAX_BLOCKED,

@@ -67,16 +67,13 @@ async def list_decisions(request: web.Request) -> web.Response:
     """List decisions of moderators."""
     query, services = read_query(request, DecisionQuery), request.app[SERVICES]
     selection = DecisionSelection(
-        verdicts=tuple(map(Verdict, query.verdict)) or BY_A_PERSON,
-        by=query.by,
-        before=query.cursor,
+        verdicts=tuple(map(Verdict, query.verdict)) or BY_A_PERSON, by=query.by, before=query.cursor
     )
     read = partial(services.stores.photos.decided, selection)
     shown, cursor = await read_page(read, query.limit, _cursor)
     items = await review_items(request, shown)
     page = DecisionPage(
-        items=[Decision(**dict(item.moderation), photo=item) for item in items],
-        next_cursor=cursor,
+        items=[Decision(**dict(item.moderation), photo=item) for item in items], next_cursor=cursor
     )
     return page_response(request, "/review/decisions", page, cursor)
 

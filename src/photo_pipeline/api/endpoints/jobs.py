@@ -36,13 +36,7 @@ from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, Job, JobAction, JobS
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan, stage_named
 from photo_pipeline.http.paging import CURSOR, EXPECTED_CURSOR, PageQuery, page_response, read_page
 from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import (
-    BODY_BYTES,
-    OneOf,
-    matching,
-    read_body,
-    read_query,
-)
+from photo_pipeline.http.validation import BODY_BYTES, OneOf, matching, read_body, read_query
 
 log = structlog.get_logger()
 

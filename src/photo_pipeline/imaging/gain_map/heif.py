@@ -14,11 +14,7 @@ from photo_pipeline.imaging.containers.heif_items import (
     read_properties,
     read_references,
 )
-from photo_pipeline.imaging.containers.heif_picture import (
-    boxes_by_kind,
-    main_picture,
-    read_metas,
-)
+from photo_pipeline.imaging.containers.heif_picture import boxes_by_kind, main_picture, read_metas
 from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.imaging.decode.orientation import orientation, upright
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff

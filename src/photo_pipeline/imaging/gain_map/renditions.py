@@ -11,12 +11,7 @@ from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.decode.luminance import PART
 from photo_pipeline.imaging.gain_map.container import split
 from photo_pipeline.imaging.gain_map.luminance import from_luminance
-from photo_pipeline.imaging.gain_map.picture import (
-    SMALLEST,
-    GainMap,
-    can_carry,
-    read_gain_map,
-)
+from photo_pipeline.imaging.gain_map.picture import SMALLEST, GainMap, can_carry, read_gain_map
 from photo_pipeline.imaging.scale import Region
 
 OMITTED: Final = "hdr_omitted"

@@ -3,12 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from photo_pipeline.domain.presets.metadata import (
-    FIELDS,
-    Group,
-    MetadataParameters,
-    with_implied,
-)
+from photo_pipeline.domain.presets.metadata import FIELDS, Group, MetadataParameters, with_implied
 from photo_pipeline.domain.provenance import AI_SOURCE_TYPES, Origin, ToldBy, make_origin
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, read_metadata
 from photo_pipeline.imaging.metadata.items import names, one_line

@@ -12,12 +12,7 @@ from photo_pipeline.domain.presets.metadata import FIELDS as FIELD_GROUPS
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.domain.provenance import read_data_mining, read_source_type
 from photo_pipeline.imaging.metadata.items import Item, decoded, one_line
-from photo_pipeline.imaging.metadata.panorama import (
-    GPANO,
-    PROPERTIES,
-    read_number,
-    read_projection,
-)
+from photo_pipeline.imaging.metadata.panorama import GPANO, PROPERTIES, read_number, read_projection
 
 MAX_XMP_BYTES: Final = 4 << 20
 """Extended XMP may contain depth maps of megabytes; the fields are in the first kilobytes."""

@@ -12,11 +12,7 @@ from typing import Any, Final, Never
 
 import pymongo
 import structlog
-from motor.motor_asyncio import (
-    AsyncIOMotorClient,
-    AsyncIOMotorCollection,
-    AsyncIOMotorDatabase,
-)
+from motor.motor_asyncio import AsyncIOMotorClient, AsyncIOMotorCollection, AsyncIOMotorDatabase
 from pymongo import IndexModel, ReadPreference
 from pymongo.errors import (
     ConfigurationError,

@@ -28,10 +28,7 @@ async def began_strict(database: Database) -> bool:
     if record is None:
         first = {"strict": await _is_new(database)}
         record = await database["installation"].find_one_and_update(
-            {"_id": _ID},
-            {"$setOnInsert": first},
-            upsert=True,
-            return_document=ReturnDocument.AFTER,
+            {"_id": _ID}, {"$setOnInsert": first}, upsert=True, return_document=ReturnDocument.AFTER
         )
     return bool(record["strict"])
 

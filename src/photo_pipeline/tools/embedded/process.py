@@ -112,10 +112,7 @@ S = TypeVar("S", bound=Server)
 
 
 async def start_on_free_ports(
-    kind: type[S],
-    count: int,
-    plan: Callable[[Sequence[int]], Launch],
-    first_port: int = 0,
+    kind: type[S], count: int, plan: Callable[[Sequence[int]], Launch], first_port: int = 0
 ) -> S:
     """Start a server of class *kind* with *plan* on *count* free ports.
 

@@ -49,17 +49,11 @@ WORK: Final = Message(
     "work", "A photo that waits for a stage, with the remaining stages.", WorkMessage, (Headers,)
 )
 DRY_RUN: Final = Message(
-    "trial",
-    "A request for a dry run; `reply_to` names the reply queue.",
-    DryRunMessage,
-    (Headers,),
+    "trial", "A request for a dry run; `reply_to` names the reply queue.", DryRunMessage, (Headers,)
 )
 DRY_RUN_REPLY: Final = Message("trialAnswer", "The result of a dry run.", DryRunResponse)
 SIZE: Final = Message(
-    "size",
-    "A request for an on-demand size. It expires after 2 s.",
-    SizeMessage,
-    (Headers,),
+    "size", "A request for an on-demand size. It expires after 2 s.", SizeMessage, (Headers,)
 )
 OUTCOME: Final = Message(
     "outcome",

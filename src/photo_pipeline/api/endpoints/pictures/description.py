@@ -62,10 +62,7 @@ def file_responses(
                 "Cache-Control": header(
                     "Valid no longer than the URL.", redirect_cache(VERSIONED_CACHE)
                 ),
-                "Vary": header(
-                    "CORS requests get another URL.",
-                    "Sec-Fetch-Mode, Origin",
-                ),
+                "Vary": header("CORS requests get another URL.", "Sec-Fetch-Mode, Origin"),
                 **headers,
                 **_NOTICES,
             },

@@ -20,14 +20,7 @@ from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.keys import make_token
 from photo_pipeline.api.access.rules import READ
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
-from photo_pipeline.api.contract.parts import (
-    NO_STORE,
-    PHOTO_ID,
-    PHOTOS,
-    header,
-    in_path,
-    json_body,
-)
+from photo_pipeline.api.contract.parts import NO_STORE, PHOTO_ID, PHOTOS, header, in_path, json_body
 from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, find_picture
 from photo_pipeline.api.endpoints.pictures.sizing import next_step
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile

@@ -12,15 +12,7 @@ from photo_pipeline.api.access.control import has_key_to_read
 from photo_pipeline.api.access.rules import PUBLIC, READ_OR_SIGNED, REVIEW
 from photo_pipeline.api.access.signatures import seconds_left
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
-from photo_pipeline.api.contract.parts import (
-    ID,
-    PHOTO_ID,
-    PHOTOS,
-    TEXT,
-    header,
-    in_path,
-    in_query,
-)
+from photo_pipeline.api.contract.parts import ID, PHOTO_ID, PHOTOS, TEXT, header, in_path, in_query
 from photo_pipeline.api.endpoints.pictures.caching import (
     OUTDATED_CACHE,
     PLAIN_CACHE,

@@ -9,11 +9,7 @@ import structlog
 from aiohttp import web
 
 from photo_pipeline import errors
-from photo_pipeline.api.endpoints.pictures.stored_file import (
-    StoredFile,
-    rendition_file,
-    sized_file,
-)
+from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile, rendition_file, sized_file
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.broker.topology import SIZE_TIMEOUT_S

@@ -8,12 +8,7 @@ from PIL import ExifTags, TiffImagePlugin
 from PIL.TiffImagePlugin import SUBIFD, TiffImageFile
 
 from photo_pipeline.imaging.containers.file_bytes import FileBytes
-from photo_pipeline.imaging.containers.tiff import (
-    BIG_TIFF,
-    MAX_PREVIEWS,
-    SUBFILE_TYPE,
-    is_reduced,
-)
+from photo_pipeline.imaging.containers.tiff import BIG_TIFF, MAX_PREVIEWS, SUBFILE_TYPE, is_reduced
 from photo_pipeline.imaging.decode.readers.tiff import DNG_VERSION, open_tiff
 
 KEPT: Final = frozenset(

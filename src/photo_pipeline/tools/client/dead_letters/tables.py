@@ -9,12 +9,7 @@ from rich.console import Console
 from rich.table import Column, Table
 from rich.text import Text
 
-from photo_pipeline.tools.client.console import (
-    print_message,
-    print_parts,
-    printable,
-    stacked_table,
-)
+from photo_pipeline.tools.client.console import print_message, print_parts, printable, stacked_table
 
 _LABEL: Final = 13  # width of the labels in a case file
 _NARROW: Final = 80  # columns; with fewer, ids and times would be folded
