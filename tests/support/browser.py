@@ -1,4 +1,4 @@
-"""A real browser that notes whatever it complains about."""
+"""A real browser that records its errors and warnings."""
 
 import asyncio
 import os
@@ -47,7 +47,7 @@ async def chromium() -> AsyncIterator[Browser]:
 async def website(page: str) -> AsyncIterator[str]:
     """Serve the HTML *page* while the block runs, and yield its origin.
 
-    That has another name than an API at 127.0.0.1, so that it is another site too.
+    Its host is localhost, so that requests to an API at 127.0.0.1 are cross-site.
     """
 
     async def show(_: web.Request) -> web.Response:
@@ -64,27 +64,27 @@ async def website(page: str) -> AsyncIterator[str]:
 
 @dataclass
 class Seen:
-    """What the browser complained about and whom it asked."""
+    """The errors and warnings of a browser, and the hosts that it contacted."""
 
     complaints: list[str] = field(default_factory=list)
     hosts: set[str] = field(default_factory=set)
 
 
 def watch(page: Page) -> Seen:
-    """Note complaints and hosts of *page* from here on."""
+    """Record the errors and hosts of *page* from here on."""
     seen = Seen()
 
     def note(message: Any) -> None:
         if message.type in ("error", "warning"):
             seen.complaints.append(f"{message.text} {message.location}")
 
-    def ask(request: Any) -> None:
+    def note_host(request: Any) -> None:
         if host := urlsplit(request.url).netloc:  # blob: and data: have none
             seen.hosts.add(host)
 
     page.on("console", note)
     page.on("pageerror", lambda error: seen.complaints.append(str(error)))
-    page.on("request", ask)
+    page.on("request", note_host)
     return seen
 
 
@@ -92,10 +92,10 @@ async def show_only(page: Page, path: str) -> None:
     """Let the documentation page show only *path*: it draws everything again at every step."""
 
     async def shorten(route: Route) -> None:
-        answer = await route.fetch()
-        document = await answer.json()
+        response = await route.fetch()
+        document = await response.json()
         document["paths"] = {path: document["paths"][path]}
-        await route.fulfill(response=answer, json=document)
+        await route.fulfill(response=response, json=document)
 
     await page.route("**/openapi.json", shorten)
 
@@ -129,7 +129,7 @@ async def swipe(
 
 
 class Cable:
-    """A TCP connection between a browser and a server, which can be cut."""
+    """A TCP proxy between a browser and a server, whose connections can be cut."""
 
     def __init__(self, port: int) -> None:
         self._port = port

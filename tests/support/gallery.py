@@ -1,4 +1,4 @@
-"""The page over the whole API with stores in memory, and with as many photos as a test needs."""
+"""The web UI over the real API with in-memory stores, and any number of photos."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
@@ -45,7 +45,7 @@ class _Photos(FakePhotos):
 
 @dataclass(frozen=True)
 class Gallery:
-    """The address of the page, the ``ids`` of its photos, newest first, and what it stores.
+    """The URL of the web UI, the ``ids`` of its photos, newest first, and what it stores.
 
     All photos are copies of the ``example``.
     """

@@ -1,4 +1,4 @@
-"""A fake of the service for tests of the page: it holds photos for review, and takes uploads."""
+"""A fake of the service for tests of the web UI: it holds photos for review, and takes uploads."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -11,7 +11,7 @@ from aiohttp import BodyPartReader, WSMsgType, web
 from aiohttp.test_utils import TestServer
 from PIL import Image
 
-from photo_pipeline.api.endpoints import web_ui as page
+from photo_pipeline.api.endpoints import web_ui
 from photo_pipeline.api.serving.routes import routes
 from support.api import partial_app
 
@@ -34,9 +34,9 @@ def picture(size: tuple[int, int]) -> bytes:
 class PageService:
     """Photos ``photo-0.jpg`` … that wait for a moderator, and the ``uploads`` by their key.
 
-    Clear ``pictures``, ``lists`` or ``answers`` to let the page wait for these; of uploads, only
-    the first ``accepting`` are answered. ``missing`` are the
-    photos without a picture, ``refused`` those about which no decision is accepted.
+    Clear ``pictures``, ``lists`` or ``responses`` to delay these; of uploads, only
+    the first ``accepting`` get a response. ``missing`` are the photos without a picture,
+    ``refused`` those about which no decision is accepted.
     """
 
     def __init__(self, photos: int) -> None:
@@ -44,17 +44,17 @@ class PageService:
         self.verdicts: list[tuple[str, str]] = []
         self.decided: dict[str, dict[str, Any]] = {}
         """What was sent about each photo whose decision is in force, the latest last."""
-        self.blocklist: dict[str, Any] = {}
+        self.extra_fields: dict[str, Any] = {}
         """More fields of all photos that wait."""
         self.reject_reasons: list[str] = []
         self.uploads: dict[str, str] = {}
         self.accepting = 1000
         self.missing: set[str] = set()
         self.refused: set[str] = set()
-        self.pictures, self.lists, self.answers = (asyncio.Event() for _ in range(3))
+        self.pictures, self.lists, self.responses = (asyncio.Event() for _ in range(3))
         self.asked = asyncio.Event()
-        """Set when a list has been asked for."""
-        for event in (self.pictures, self.lists, self.answers):
+        """Set when a list has been requested."""
+        for event in (self.pictures, self.lists, self.responses):
             event.set()
         self._never = asyncio.Event()
         self.url = ""
@@ -71,19 +71,21 @@ class PageService:
             await socket.send_json(frame | {"at": "2026-01-01T00:00:01Z", "photo": photo})
 
     async def cut(self) -> None:
-        """Close all connections of the page, which then connects again."""
+        """Close all WebSockets; the web UI then reconnects."""
         for socket in tuple(self._sockets):
             await socket.close()
 
     def app(self) -> web.Application:
         app = partial_app(picture_links=None)
-        app.add_routes(routes([page.get_page, page.get_page_file]))
-        app.router.add_get("/session", self._say({"name": None, "scopes": SCOPES}))
-        app.router.add_get("/presets", self._say({"presets": []}))
-        app.router.add_get("/counts", self._say({"photos": None, "review": 1, "dead_letters": 0}))
+        app.add_routes(routes([web_ui.get_page, web_ui.get_page_file]))
+        app.router.add_get("/session", self._respond_with({"name": None, "scopes": SCOPES}))
+        app.router.add_get("/presets", self._respond_with({"presets": []}))
+        app.router.add_get(
+            "/counts", self._respond_with({"photos": None, "review": 1, "dead_letters": 0})
+        )
         app.router.add_get("/photos", self._list_photos)
         app.router.add_get("/batches", self._list_batches)
-        app.router.add_get("/days", self._say({"items": []}))
+        app.router.add_get("/days", self._respond_with({"items": []}))
         app.router.add_get("/ws", self._stream)
         app.router.add_post("/upload/", self._upload)
         app.router.add_get("/review", self._list)
@@ -93,9 +95,9 @@ class PageService:
         return app
 
     @staticmethod
-    def _say(answer: dict[str, Any]) -> Any:
+    def _respond_with(response: dict[str, Any]) -> Any:
         async def handler(_: web.Request) -> web.Response:
-            return web.json_response(answer)
+            return web.json_response(response)
 
         return handler
 
@@ -173,7 +175,7 @@ class PageService:
             "moderation": {"verdict": "review", "score": 0.6, "reason": None, "by": None},
             "thresholds": {"review": 0.5, "block": 0.9},
             "pictures": {"1280": f"/review/{photo_id}/1280"},
-            **self.blocklist,
+            **self.extra_fields,
         }
 
     async def _show(self, request: web.Request) -> web.Response:
@@ -188,7 +190,7 @@ class PageService:
     async def _judge(self, request: web.Request) -> web.Response:
         photo_id, body = request.match_info["id"], await request.json()
         verdict = body["verdict"]
-        await self.answers.wait()
+        await self.responses.wait()
         if photo_id in self.refused:
             return web.json_response({"detail": "the photo is processing"}, status=409)
         self.verdicts.append((photo_id, verdict))
@@ -205,7 +207,7 @@ class PageService:
 
 @asynccontextmanager
 async def page_service(photos: int) -> AsyncIterator[PageService]:
-    """Serve the page with held photos while the block runs."""
+    """Serve the web UI with held photos while the block runs."""
     service = PageService(photos)
     server = TestServer(service.app())
     await server.start_server()

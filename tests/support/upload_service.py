@@ -1,4 +1,4 @@
-"""A fake of the service for tests of uploads: it keeps the photos, and ends them when told."""
+"""A fake of the service for tests of uploads: it keeps the photos, and finishes them on demand."""
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -98,21 +98,21 @@ class UploadService(PageService):
 def _renditions(photo_id: str) -> list[dict[str, Any]]:
     return [
         {
-            "name": f"{width}{mark}",
-            "stage": "watermark" if mark else "resize",
+            "name": f"{width}{suffix}",
+            "stage": "watermark" if suffix else "resize",
             "format": "webp",
             "width": width,
             "height": width * 2 // 3,
-            "url": f"/photos/{photo_id}/{width}{mark}?v=1",
+            "url": f"/photos/{photo_id}/{width}{suffix}?v=1",
         }
-        for mark in ("", "-watermarked")
+        for suffix in ("", "-watermarked")
         for width in SIZES
     ]
 
 
 @asynccontextmanager
 async def upload_service() -> AsyncIterator[UploadService]:
-    """Serve the page while the block runs."""
+    """Serve the web UI while the block runs."""
     service = UploadService()
     async with TestServer(service.app()) as server:
         service.url = str(server.make_url("/")).rstrip("/")

@@ -1,4 +1,4 @@
-"""The page in a real browser, on real role processes."""
+"""The web UI in a real browser, on real role processes."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The page of an API that needs keys."""
+"""The web UI of an API that needs keys."""
 
 from pathlib import Path
 
@@ -12,7 +12,7 @@ from support.paths import SAMPLES
 from support.servers.processes import Fleet
 
 
-async def test_asks_for_a_key_and_offers_what_it_allows(
+async def test_sign_in_shows_only_what_the_scopes_allow(
     fleet: Fleet, page: Page, seen: Seen
 ) -> None:
     key = make_key()

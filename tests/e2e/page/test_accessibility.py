@@ -1,4 +1,4 @@
-"""Every place for everybody: screen readers, small windows, zoom, both colours, each language."""
+"""Accessibility of every view: screen readers, small windows, zoom, both themes, each language."""
 
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -16,35 +16,35 @@ PRESETS = """\
 gate = "hold"
 detect = { review = 0.1, block = 0.9 }
 """
-PLACED = ("color-contrast", "scrollable-region-focusable", "target-size")
-"""The rules whose result depends on where things are, and not only on what is shown."""
+LAYOUT_RULES = ("color-contrast", "scrollable-region-focusable", "target-size")
+"""The rules whose result depends on the layout."""
 WIDTHS = (320, 390, 640, 1280, 1920)
 """The third is a window of 1280 pixels at a zoom of 200 %."""
 DARK = "dark"
-GO_TO = """address => new Promise(shown => {
+GO_TO = """route => new Promise(shown => {
   addEventListener("hashchange", () => shown(), {once: true});
-  location.hash = `#/${address}`;
+  location.hash = `#/${route}`;
 })"""
 
 Checks = dict[str, dict[int | str, tuple[str, ...] | None]]
 """By language and width (or in the dark) the rules to check; None for all."""
-MAX_TELLING: Checks = {
-    "en-GB": {320: None, 1280: PLACED, DARK: ("color-contrast",)},
-    "es-MX": {320: PLACED, 640: PLACED},
+ESSENTIAL: Checks = {
+    "en-GB": {320: None, 1280: LAYOUT_RULES, DARK: ("color-contrast",)},
+    "es-MX": {320: LAYOUT_RULES, 640: LAYOUT_RULES},
 }
-ALL: Checks = {language: dict.fromkeys((*WIDTHS, DARK)) for language in MAX_TELLING}
+ALL: Checks = {language: dict.fromkeys((*WIDTHS, DARK)) for language in ESSENTIAL}
 
 
-class Place(NamedTuple):
-    """An address, keys to press there, and a heading that shows in English when all is there."""
+class View(NamedTuple):
+    """A route, keys to press there, and an English heading that appears once it has loaded."""
 
-    address: str
+    route: str
     heading: str
     keys: str = ""
 
 
-async def _fill(fleet: Fleet, api: RoleProcess, folder: Path) -> list[Place]:
-    """Upload a photo for each state; return every place."""
+async def _fill(fleet: Fleet, api: RoleProcess, folder: Path) -> list[View]:
+    """Upload a photo for each state; return every view."""
     damaged = folder / "damaged.jpg"
     damaged.write_bytes((SAMPLES / "coffee-gps.jpg").read_bytes()[:30_000])
     ready = await fleet.upload(api, SAMPLES / "astronaut.jpg", batch="order-7")
@@ -54,53 +54,53 @@ async def _fill(fleet: Fleet, api: RoleProcess, folder: Path) -> list[Place]:
     rejected = await fleet.upload(api, SAMPLES / "galaxies.webp", preset="careful")
     await fleet.outcomes(api, [ready, also_ready, failed, held, rejected])
     job = {"action": "reprocess", "photos": {"preset": "default"}, "state": "paused"}
-    async with fleet.http.post(f"{api.url}/jobs", json=job) as answer:
-        assert answer.ok
+    async with fleet.http.post(f"{api.url}/jobs", json=job) as response:
+        assert response.ok
     verdict = {"verdict": "reject", "by": "ada", "reason": "advertising"}
-    async with fleet.http.post(f"{api.url}/review/{rejected}", json=verdict) as answer:
-        assert answer.ok
+    async with fleet.http.post(f"{api.url}/review/{rejected}", json=verdict) as response:
+        assert response.ok
     select = "x Shift+ArrowRight"
     return [
-        Place("photos", "Today"),
-        Place("photos", "Today", "/ c"),
-        Place("photos", "Keys", "?"),
-        Place("photos", "Today", select),
-        Place("photos", "Links to 2 photos", f"{select} l"),
-        Place("photos", "Alt texts of 2 photos", f"{select} t"),
-        Place("photos", "2 photos", f"{select} c"),
-        Place("photos?color=pink&status=failed", "No photo matches"),
-        Place(f"photos/{ready}", "Renditions"),
-        Place(f"photos/{failed}", "The file is damaged"),
-        Place(f"photos/{held}", "Waits for review"),
-        Place("photos/unknown", "No such photo"),
-        Place("uploads", "Latest uploads"),
-        Place("uploads/order-7", "1 cannot be used"),
-        Place("operations", "Jobs"),
-        Place("review", "Why it is here"),
-        Place("review/several", "looks harmless"),
-        Place("review/decisions", "Decisions"),
-        Place("sign-in", "Photo Pipeline"),
+        View("photos", "Today"),
+        View("photos", "Today", "/ c"),
+        View("photos", "Keys", "?"),
+        View("photos", "Today", select),
+        View("photos", "Links to 2 photos", f"{select} l"),
+        View("photos", "Alt texts of 2 photos", f"{select} t"),
+        View("photos", "2 photos", f"{select} c"),
+        View("photos?color=pink&status=failed", "No photo matches"),
+        View(f"photos/{ready}", "Renditions"),
+        View(f"photos/{failed}", "The file is damaged"),
+        View(f"photos/{held}", "Waits for review"),
+        View("photos/unknown", "No such photo"),
+        View("uploads", "Latest uploads"),
+        View("uploads/order-7", "1 cannot be used"),
+        View("operations", "Jobs"),
+        View("review", "Why it is here"),
+        View("review/several", "looks harmless"),
+        View("review/decisions", "Decisions"),
+        View("sign-in", "Photo Pipeline"),
     ]
 
 
-async def _open(page: Page, url: str, place: Place, language: str) -> None:
-    """Go to *place*; load the page and axe-core again only after keys have changed its state."""
-    if await page.evaluate("window.reusable && location.hash") not in (None, f"#/{place.address}"):
-        await page.evaluate(GO_TO, place.address)
+async def _open(page: Page, url: str, view: View, language: str) -> None:
+    """Go to *view*; load the page and axe-core again only after keys have changed its state."""
+    if await page.evaluate("window.reusable && location.hash") not in (None, f"#/{view.route}"):
+        await page.evaluate(GO_TO, view.route)
     else:
         await page.goto("about:blank")
-        await page.goto(f"{url}/#/{place.address}")
+        await page.goto(f"{url}/#/{view.route}")
         await page.add_script_tag(path=AXE)
-    await page.evaluate("keys => { window.reusable = keys ? undefined : true }", place.keys)
+    await page.evaluate("keys => { window.reusable = keys ? undefined : true }", view.keys)
     await expect(page.locator("main :is(h1, h2)").first).to_be_attached()
     await expect(page.locator(".skeleton")).to_have_count(0)
-    if place.keys:
-        if "x" in place.keys.split():
+    if view.keys:
+        if "x" in view.keys.split():
             await page.locator(".tile.ready").first.focus()
-        for key in place.keys.split():
+        for key in view.keys.split():
             await page.keyboard.press(key)
     if language.startswith("en"):
-        await expect(page.get_by_role("heading", name=place.heading).first).to_be_visible()
+        await expect(page.get_by_role("heading", name=view.heading).first).to_be_visible()
 
 
 async def _violations(page: Page, rules: tuple[str, ...] | None) -> list[str]:
@@ -119,8 +119,8 @@ def _describe(violation: dict[str, Any]) -> str:
     return f"{violation['id']}: {[node['target'] for node in violation['nodes']]}"
 
 
-async def _beyond(page: Page) -> list[str]:
-    """Return what does not fit: a page that scrolls sideways, and words of the page cut off."""
+async def _overflows(page: Page) -> list[str]:
+    """Return what overflows: a page that scrolls sideways, and truncated texts."""
     found: list[str] = await page.evaluate(
         """() => {
           const wide = document.documentElement.scrollWidth - innerWidth;
@@ -140,11 +140,11 @@ async def _beyond(page: Page) -> list[str]:
 @pytest.mark.parametrize(
     "checks",
     [
-        pytest.param(MAX_TELLING, id="most telling"),
+        pytest.param(ESSENTIAL, id="essential"),
         pytest.param(ALL, id="all", marks=[pytest.mark.long, pytest.mark.timeout(1800)]),
     ],
 )
-async def test_no_place_has_a_barrier(
+async def test_all_views_are_accessible(
     fleet: Fleet, browser: Browser, tmp_path: Path, checks: Checks
 ) -> None:
     presets = tmp_path / "presets.toml"
@@ -153,7 +153,7 @@ async def test_no_place_has_a_barrier(
         "api,resize,watermark,detect,reconcile",
         environment={"PHOTO_PRESETS_FILE": str(presets)},
     )
-    places = await _fill(fleet, api, tmp_path)
+    views = await _fill(fleet, api, tmp_path)
     found, complaints = [], []
     for language, rules_by_width in checks.items():
         # axe-core is added to the page as an inline script.
@@ -162,16 +162,16 @@ async def test_no_place_has_a_barrier(
         ) as context:
             page = await context.new_page()
             seen = watch(page)
-            for place in places:
-                await _open(page, api.url, place, language)
+            for view in views:
+                await _open(page, api.url, view, language)
                 for width, rules in rules_by_width.items():
                     if width == DARK:
                         await page.emulate_media(color_scheme="dark")
                     else:
                         await page.set_viewport_size({"width": int(width), "height": 800})
-                    problems = [*await _violations(page, rules), *await _beyond(page)]
+                    problems = [*await _violations(page, rules), *await _overflows(page)]
                     found += [
-                        f"{place.address} {place.keys} in {language} at {width}: {each}"
+                        f"{view.route} {view.keys} in {language} at {width}: {each}"
                         for each in problems
                     ]
                 await page.emulate_media(color_scheme="light")

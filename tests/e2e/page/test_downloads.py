@@ -9,7 +9,7 @@ from support.browser import watch
 from support.gallery import gallery
 
 
-async def test_a_browser_saves_chosen_photos_or_says_why_not(browser: Browser) -> None:
+async def test_selection_downloads_as_zip_or_shows_the_error(browser: Browser) -> None:
     held = {"moderation": Moderation(gate=Gate.HOLD, verdict=Verdict.REJECTED)}
     async with gallery(3, changes={2: held}) as service, await browser.new_context() as context:
         page = await context.new_page()
@@ -26,7 +26,7 @@ async def test_a_browser_saves_chosen_photos_or_says_why_not(browser: Browser) -
             assert files.testzip() is None
             assert files.namelist() == ["IMG_0000.jpg", "IMG_0001.jpg", "missing photos.txt"]
             assert b"IMG_0002.jpg: photo" in files.read("missing photos.txt")
-        assert seen.complaints == []  # the policy of the page allows it
+        assert seen.complaints == []  # the Content-Security-Policy allows it
 
         await page.keyboard.press("Escape")
         await page.get_by_role("checkbox", name="Select IMG_0002.jpg").check(force=True)

@@ -1,4 +1,4 @@
-"""What stands around every view: the first opening, languages, keys, title, connection."""
+"""The frame around every view: the first load, languages, keys, title, connection."""
 
 import asyncio
 import io
@@ -6,6 +6,7 @@ import json
 from collections.abc import AsyncIterator
 from importlib.resources import files
 from typing import Any
+from urllib.parse import urlsplit
 
 import pytest
 from PIL import Image
@@ -14,11 +15,8 @@ from playwright.async_api import Browser, Page, Route, expect
 from support.page_service import PageService, page_service
 
 EXAMPLES = json.loads(files("photo_pipeline.api.contract").joinpath("examples.json").read_text())
-ROUND_TRIPS = 4
-"""The page, its files, the photos, their pictures."""
-LATENCY_S = (
-    0.3  # of each request, so that those of one round trip begin before the first one is answered
-)
+ROUND_TRIPS = (("",), ("app.css", "app.js"), ("presets", "session", "photos"))
+"""The last path segments of the requests that precede the pictures."""
 
 
 @pytest.fixture
@@ -51,27 +49,25 @@ async def _show_photos(page: Page) -> None:
 
 async def test_the_first_picture_needs_four_round_trips(service: PageService, page: Page) -> None:
     await _show_photos(page)
-    answered = 0  # round trips that are over
-    trips: dict[str, int] = {}
+    barriers = {}
+    for names in ROUND_TRIPS:
+        barriers |= dict.fromkeys(names, asyncio.Barrier(len(names)))
 
-    async def count(
-        route: Route,
-    ) -> None:
-        nonlocal answered
-        trip = trips[route.request.url] = answered + 1
-        await asyncio.sleep(LATENCY_S)
-        await route.fallback()
-        answered = max(answered, trip)
+    async def respond_in_rounds(route: Route) -> None:
+        """Respond once all requests of a round trip have arrived, and never to other requests."""
+        path = urlsplit(route.request.url).path
+        if path.startswith("/photos/"):
+            await route.fallback()
+        elif barrier := barriers.get(path.rpartition("/")[2]):
+            await barrier.wait()
+            await route.fallback()
 
-    await page.route("**/*", count)  # before the routes above, which answer then
+    await page.route("**/*", respond_in_rounds)  # before the routes above, which respond afterwards
     await page.goto(service.url)
-    await expect(page.locator(".tile img").first).to_have_js_property("complete", value=True)
-    pictures = [trip for url, trip in trips.items() if "/photos/" in url]
-    assert pictures
-    assert min(pictures) <= ROUND_TRIPS, trips
+    await expect(page.locator(".tile img").first).to_have_js_property("naturalWidth", 64)
 
 
-async def test_the_browser_chooses_the_language_and_people_can_change_it(
+async def test_language_follows_the_browser_and_can_be_changed(
     service: PageService, browser: Browser
 ) -> None:
     async with await browser.new_context(locale="es-MX") as context:
@@ -107,14 +103,14 @@ async def test_single_keys_can_be_switched_off(service: PageService, page: Page)
     await expect(page.get_by_role("combobox", name="Filter photos")).to_be_focused()
 
 
-async def test_the_title_says_how_much_has_failed(service: PageService, page: Page) -> None:
+async def test_title_shows_the_number_of_failures(service: PageService, page: Page) -> None:
     counts = {"photos": None, "review": 0, "dead_letters": 7}
     await page.route("**/counts", lambda route: route.fulfill(json=counts))
     await page.goto(service.url)
     await expect(page).to_have_title("(7) Photos · Photo Pipeline")
 
 
-async def test_an_address_is_copied_without_https(service: PageService, page: Page) -> None:
+async def test_url_is_copied_without_https(service: PageService, page: Page) -> None:
     await _show_photos(page)
     photo = _example("getStatus 200")
     await page.add_init_script(
@@ -123,15 +119,13 @@ async def test_an_address_is_copied_without_https(service: PageService, page: Pa
     )
     await page.goto(f"{service.url}/#/photos/{photo['id']}")
     name = photo["renditions"][0]["name"]
-    await page.get_by_role("button", name=f"Copy the address of {name}", exact=True).click()
+    await page.get_by_role("button", name=f"Copy the URL of {name}", exact=True).click()
     await expect(page.get_by_role("status").filter(has_text="Copied")).to_be_visible()
     copied = await page.evaluate("window.copied")
     assert copied == service.url + photo["renditions"][0]["url"]
 
 
-async def test_a_page_from_before_an_update_offers_a_reload(
-    service: PageService, page: Page
-) -> None:
+async def test_outdated_web_ui_offers_a_reload(service: PageService, page: Page) -> None:
     await page.goto(service.url)
     await expect(page.get_by_role("button", name="Choose photos")).to_be_visible()
     newer = '<script type="module" src="page/0123456789abcdef/app.js"></script>'

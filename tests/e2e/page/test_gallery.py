@@ -1,4 +1,4 @@
-"""The gallery: its days, its tiles, and the way between them."""
+"""The gallery: its days, its tiles, and navigation between them."""
 
 import asyncio
 import json
@@ -24,25 +24,25 @@ WITHIN_MS = 60_000
 MAX_TILES = 150
 
 
-async def test_every_day_is_reached_in_the_same_way_and_newer_photos_stay_above(
+async def test_date_rail_jumps_to_any_day_and_keeps_newer_photos_above(
     page: Page, seen: Seen
 ) -> None:
     async with gallery(900, apart=timedelta(hours=1)) as service:
         opened = asyncio.Event()
 
-        async def answer_late(route: Route) -> None:
+        async def respond_late(route: Route) -> None:
             await opened.wait()
             await route.continue_()
 
-        await page.route("**/days?*", answer_late)
+        await page.route("**/days?*", respond_late)
         await page.goto(service.url)
         await expect(page.get_by_text("900 photos")).to_be_visible()
         tile = page.locator(".tile").first
-        place = await tile.bounding_box()
+        box = await tile.bounding_box()
         opened.set()
         days = page.get_by_role("navigation", name="Days").get_by_role("link")
         await expect(days.last).to_be_visible()
-        assert await tile.bounding_box() == place
+        assert await tile.bounding_box() == box
         for day in (days.nth(2), days.last, days.nth(8)):  # read already, far away, between them
             name = await day.inner_text()
             await day.click()
@@ -62,14 +62,14 @@ async def test_every_day_is_reached_in_the_same_way_and_newer_photos_stay_above(
         assert seen.complaints == []
 
 
-async def test_many_photos_that_wait_leave_room_for_the_others(page: Page, seen: Seen) -> None:
+async def test_many_waiting_photos_are_folded(page: Page, seen: Seen) -> None:
     new = make_photo(PIPELINE)
     waits = {name: getattr(new, name) for name in ("status", "stages", "position")}
     async with gallery(310, changes=dict.fromkeys(range(300), waits)) as service:
         await page.set_viewport_size({"width": 390, "height": 844})
         counted = asyncio.Event()
 
-        async def answer_late(route: Route) -> None:
+        async def respond_late(route: Route) -> None:
             await counted.wait()
             await route.continue_()
 
@@ -79,15 +79,15 @@ async def test_many_photos_that_wait_leave_room_for_the_others(page: Page, seen:
 
         streams: list[WebSocketRoute] = []
         await page.route_web_socket("**/ws?*", stream)
-        await page.route("**/counts", answer_late)
+        await page.route("**/counts", respond_late)
         await page.goto(service.url)
         await expect(page.locator(".tile img").first).to_be_in_viewport()
-        place = await page.locator(".tile").first.bounding_box()
+        box = await page.locator(".tile").first.bounding_box()
         counted.set()
         await expect(page.get_by_role("button", name="In work 300")).to_be_visible()
-        assert await page.locator(".tile").first.bounding_box() == place
+        assert await page.locator(".tile").first.bounding_box() == box
 
-        # One says that it waits, the others have marks only, and narrow ones never have words.
+        # Only one tile shows "Waiting"; the others, and all narrow ones, show only steps.
         words = await page.locator(".progress .word").evaluate_all(
             "words => words.filter(word => word.clientWidth > 1).length"
         )
@@ -104,9 +104,7 @@ async def test_many_photos_that_wait_leave_room_for_the_others(page: Page, seen:
         assert seen.complaints == []
 
 
-async def test_photos_without_an_alt_text_are_named_by_what_they_show(
-    page: Page, seen: Seen
-) -> None:
+async def test_missing_alt_text_falls_back_to_a_label(page: Page, seen: Seen) -> None:
     detected = StageSlot(status=StageStatus.DONE, facts={"labels": [{"name": "Egyptian cat"}]})
     async with gallery(3, changes={1: {"detected": detected}}) as service:
         await page.goto(service.url)
@@ -217,14 +215,14 @@ async def test_after_a_deletion_the_next_photo_has_the_focus(page: Page, seen: S
         assert seen.complaints == []
 
 
-async def test_long_names_of_renditions_do_not_cover_what_was_done_to_them(
+async def test_rendition_size_and_label_do_not_overlap(
     fleet: Fleet, api: RoleProcess, page: Page
 ) -> None:
     photo_id = await fleet.upload(api, SAMPLES / "astronaut.jpg", preset="print-proof")
     await fleet.outcome(api, photo_id)
     await page.goto(f"{api.url}/#/photos/{photo_id}")
     row = page.locator(".renditions li", has_text="contact")
-    await expect(row).to_contain_text("with mark")
+    await expect(row).to_contain_text("with watermark")
 
     async def apart() -> bool:  # not in a row that the page has just replaced by a new one
         return await row.evaluate(

@@ -1,4 +1,4 @@
-"""Failures are understood and replayed from the page alone."""
+"""Failures are understood and replayed in the web UI."""
 
 from datetime import timedelta
 from pathlib import Path
@@ -14,15 +14,17 @@ from support.operations import operations
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess
 
-HASTY = {"PHOTO_RETRY_DELAYS_S": "0.1"}
+FAST_RETRIES = {"PHOTO_RETRY_DELAYS_S": "0.1"}
 WITHIN_MS = 60_000
 
 
-async def test_a_group_of_failures_is_tried_and_replayed(
+async def test_failure_group_gets_a_dry_run_and_a_replay(
     fleet: Fleet, page: Page, seen: Seen, tmp_path: Path
 ) -> None:
-    api = await fleet.start_api("api,reconcile,watermark,detect", environment=HASTY)
-    broken = await fleet.start("resize", environment=HASTY | break_resize(tmp_path / "broken"))
+    api = await fleet.start_api("api,reconcile,watermark,detect", environment=FAST_RETRIES)
+    broken = await fleet.start(
+        "resize", environment=FAST_RETRIES | break_resize(tmp_path / "broken")
+    )
     ids = []
     for number in range(3):
         path = tmp_path / f"{number}.png"
@@ -41,7 +43,7 @@ async def test_a_group_of_failures_is_tried_and_replayed(
     await expect(failures).to_contain_text("It fails in the same way.", timeout=WITHIN_MS)
 
     assert await broken.terminate() == 0
-    await fleet.start("resize", environment=HASTY)
+    await fleet.start("resize", environment=FAST_RETRIES)
     await failures.get_by_role("button", name="Try one").click()
     await expect(failures).to_contain_text("It works now", timeout=WITHIN_MS)
     await failures.get_by_role("button", name="Replay all 3").click()
@@ -52,7 +54,7 @@ async def test_a_group_of_failures_is_tried_and_replayed(
     assert seen.complaints == []
 
 
-async def test_a_group_of_failures_is_discarded_after_a_question(
+async def test_failure_group_is_discarded_after_confirmation(
     fleet: Fleet, api: RoleProcess, page: Page, tmp_path: Path
 ) -> None:
     damaged = tmp_path / "damaged.jpg"
@@ -68,14 +70,14 @@ async def test_a_group_of_failures_is_discarded_after_a_question(
     await expect(page.locator(".tile.failed")).to_contain_text("damaged.jpg")
 
 
-async def test_a_job_is_resumed_and_shows_how_far_it_is(
+async def test_job_resumes_and_shows_its_progress(
     fleet: Fleet, api: RoleProcess, page: Page, seen: Seen
 ) -> None:
     await fleet.outcome(api, await fleet.upload(api, SAMPLES / "cat-small.jpg"))
     for photos in ({"q": "cat"}, {"q": "small"}):
         job = {"action": "reprocess", "photos": photos, "state": "paused"}
-        async with fleet.http.post(f"{api.url}/jobs", json=job) as answer:
-            assert answer.ok
+        async with fleet.http.post(f"{api.url}/jobs", json=job) as response:
+            assert response.ok
     await page.goto(f"{api.url}/#/operations")
     jobs = page.get_by_role("region", name="Jobs").get_by_role("listitem")
     first, second = jobs.filter(has_text="small"), jobs.filter(has_text="cat")
@@ -95,7 +97,7 @@ async def test_a_job_is_resumed_and_shows_how_far_it_is(
     assert seen.complaints == []
 
 
-async def test_every_file_of_a_cause_is_named_with_its_sender(browser: Browser) -> None:
+async def test_files_of_a_cause_are_listed_by_uploader(browser: Browser) -> None:
     """All seven are one click away, and a list for whoever sent them can be copied."""
     context = await browser.new_context(permissions=["clipboard-read", "clipboard-write"])
     page = await context.new_page()
@@ -129,7 +131,7 @@ async def test_every_file_of_a_cause_is_named_with_its_sender(browser: Browser) 
     await context.close()
 
 
-async def test_discarding_comes_first_where_another_try_cannot_help(page: Page) -> None:
+async def test_discard_is_the_first_button_for_permanent_failures(page: Page) -> None:
     async with operations() as service:
         for number in range(2):
             await service.fail(f"damaged-{number}.jpg")
@@ -149,7 +151,7 @@ async def test_discarding_comes_first_where_another_try_cannot_help(page: Page) 
         await expect(buttons).to_have_text(["Try one", "Replay it", "Discard"])
 
 
-async def test_the_last_hours_are_the_same_for_everybody_and_after_a_reload(
+async def test_hourly_chart_is_the_same_in_every_browser(
     browser: Browser,
 ) -> None:
     zone = noon_zone()
@@ -176,7 +178,7 @@ async def test_the_last_hours_are_the_same_for_everybody_and_after_a_reload(
                     await page.reload()
 
 
-async def test_a_job_that_begins_later_is_taken_back(page: Page, seen: Seen) -> None:
+async def test_delayed_job_can_be_undone(page: Page, seen: Seen) -> None:
     async with operations() as service:
         ids = [await service.add(filename=f"{number}.jpg") for number in range(3)]
         body = {"action": "delete", "photos": {"ids": ids[:2]}, "begins_in_s": 600}
@@ -193,7 +195,7 @@ async def test_a_job_that_begins_later_is_taken_back(page: Page, seen: Seen) -> 
         assert seen.complaints == []
 
 
-async def test_a_large_screen_is_used_and_only_what_needs_a_person_is_an_alarm(
+async def test_large_screen_is_filled_and_idle_stages_are_no_alarm(
     browser: Browser,
 ) -> None:
     async with (

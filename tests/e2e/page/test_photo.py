@@ -21,7 +21,7 @@ Open = Callable[..., Awaitable[Page]]
 
 @pytest.fixture
 async def open_photo(browser: Browser) -> AsyncIterator[Open]:
-    """Open a photo by its address; at the end, the page must not have complained."""
+    """Open a photo by its URL; at the end, the browser must have logged no errors."""
     contexts, watched = [], []
 
     async def open_(service: Gallery, number: int, **options: object) -> Page:
@@ -44,7 +44,7 @@ async def _shows(page: Page, number: int) -> None:
     await expect(page.get_by_role("heading", name=f"IMG_{number:04}.jpg")).to_be_visible()
 
 
-async def test_a_finger_turns_photos_and_leaves_the_rest_to_the_browser(open_photo: Open) -> None:
+async def test_swipe_changes_the_photo_and_other_gestures_do_not(open_photo: Open) -> None:
     async with gallery(30) as service:
         page = await open_photo(service, 10, **PHONE)
         await expect(page.get_by_role("link", name="Older photo")).to_be_visible()
@@ -76,7 +76,7 @@ async def test_a_phone_shows_links_first_and_large_enough(open_photo: Open) -> N
         await expect(page.get_by_role("heading", name="Here already")).to_be_visible()  # drawn last
         table = page.get_by_role("table")
         top = "one => one.getBoundingClientRect().top"
-        copy = page.get_by_role("button", name="Copy the address of").first
+        copy = page.get_by_role("button", name="Copy the URL of").first
         assert await copy.evaluate(top) < await table.evaluate(top)
         targets = "article :is(button, summary, textarea, a)"
         small = f"""[...document.querySelectorAll({targets!r})]
@@ -148,7 +148,7 @@ async def test_texts_are_saved_and_survive_changes_of_the_photo(open_photo: Open
         await has("caption", "Noon")
 
 
-async def test_an_old_photo_has_neighbours_and_a_deletion_leads_to_the_next(
+async def test_old_photo_has_neighbours_and_deletion_shows_the_next(
     open_photo: Open,
 ) -> None:
     async with gallery(500, apart=timedelta(minutes=1)) as service:
@@ -173,18 +173,18 @@ async def test_an_old_photo_has_neighbours_and_a_deletion_leads_to_the_next(
         await service.only_job(JobState.STOPPED)
 
 
-async def test_a_photo_is_processed_again_with_another_preset(open_photo: Open) -> None:
+async def test_photo_is_reprocessed_with_another_preset(open_photo: Open) -> None:
     async with gallery(1) as service:
         page = await open_photo(service, 0)
         body = {"presets": [{"name": "default", "stages": {}}, {"name": "web", "stages": {}}]}
         await page.route("**/presets", lambda route: route.fulfill(json=body))
         sent = []
 
-        async def answer(route: object) -> None:
+        async def respond(route: object) -> None:
             sent.append(route.request.post_data_json)
             await route.fulfill(status=202, json={})
 
-        await page.route("**/reprocess", answer)
+        await page.route("**/reprocess", respond)
         await page.reload()
         await _shows(page, 0)
         for preset in (None, "web"):

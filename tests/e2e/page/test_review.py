@@ -1,4 +1,4 @@
-"""Held photos are decided by keyboard, and taken back."""
+"""Held photos are decided by keyboard, and decisions are undone."""
 
 from pathlib import Path
 
@@ -14,7 +14,7 @@ PRESETS = """\
 gate = "hold"
 detect = { review = 0.1, block = 0.9 }
 """
-DOUBTED = SAMPLES / "drum-orientation-5.jpg"
+FLAGGED = SAMPLES / "drum-orientation-5.jpg"
 """Harmless: a false alarm of the detector."""
 NAMES = ["first.jpg", "second.jpg"]
 
@@ -43,7 +43,7 @@ async def test_held_photos_are_approved_and_rejected_by_keyboard(
     )
     ids = []
     for name in NAMES:
-        (tmp_path / name).write_bytes(DOUBTED.read_bytes())
+        (tmp_path / name).write_bytes(FLAGGED.read_bytes())
         ids.append(await fleet.upload(api, tmp_path / name, preset="careful"))
     await fleet.outcomes(api, ids)
 
@@ -69,8 +69,8 @@ async def test_held_photos_are_approved_and_rejected_by_keyboard(
     await _verdict(fleet, api, ids[0], "approved")
     await _verdict(fleet, api, ids[1], "rejected")
     assert (await fleet.status(api, ids[1]))["moderation"]["reason"] == "A private person"
-    async with fleet.http.get(f"{api.url}/known") as answer:
-        assert [each["label"] for each in (await answer.json())["items"]] == ["A private person"]
+    async with fleet.http.get(f"{api.url}/known") as response:
+        assert [each["label"] for each in (await response.json())["items"]] == ["A private person"]
 
     await page.keyboard.press("g")
     await page.keyboard.press("p")

@@ -1,4 +1,4 @@
-"""What moderators know before they decide, say when they reject, and find again afterwards."""
+"""The facts of a held photo, reasons for rejecting it, and the log of decisions."""
 
 from collections.abc import AsyncIterator
 
@@ -11,7 +11,7 @@ from support.paths import ROOT
 from support.waiting import until
 
 AXE = ROOT / "tests" / "support" / "axe" / "axe.min.js"
-KNOWN = {
+UPLOAD_FACTS = {
     "uploaded_by": "shop",
     "same_uploader": {"waiting": 4, "rejected": 12},
     "folder": "Summer/day 1",
@@ -23,7 +23,7 @@ KNOWN = {
 @pytest.fixture
 async def held() -> AsyncIterator[PageService]:
     async with page_service(4) as service:
-        service.known = KNOWN
+        service.extra_fields = UPLOAD_FACTS
         yield service
 
 
@@ -47,7 +47,7 @@ async def _decided(held: PageService, number: int) -> None:
     await until(sent)
 
 
-async def test_a_held_photo_says_who_has_sent_it_and_can_be_enlarged(
+async def test_held_photo_shows_its_uploader_and_can_be_zoomed(
     held: PageService, page: Page, seen: Seen
 ) -> None:
     await page.goto(f"{held.url}/#/review")
@@ -61,13 +61,13 @@ async def test_a_held_photo_says_who_has_sent_it_and_can_be_enlarged(
     await _shown(page, "photo-0")
 
     picture, image = page.locator(".picture"), page.get_by_alt_text("photo-0.jpg")
-    place = await picture.bounding_box()
-    assert place is not None
+    box = await picture.bounding_box()
+    assert box is not None
     for enlarge, back in (("+", "-"), ("click", "Escape")):
         await (image.click() if enlarge == "click" else page.keyboard.press(enlarge))
         await expect(page.get_by_role("button", name="Show all of it")).to_be_visible()
-        assert await picture.bounding_box() == place
-        assert (await image.bounding_box() or {})["width"] > 2 * place["width"]
+        assert await picture.bounding_box() == box
+        assert (await image.bounding_box() or {})["width"] > 2 * box["width"]
         await page.keyboard.press(back)
         await expect(image).to_be_in_viewport(ratio=1)
     await page.keyboard.press("+")
@@ -79,15 +79,15 @@ async def test_a_held_photo_says_who_has_sent_it_and_can_be_enlarged(
     assert seen.complaints == []
 
 
-async def test_it_says_why_a_photo_waits(held: PageService, page: Page) -> None:
+async def test_review_reason_is_shown(held: PageService, page: Page) -> None:
     because = {
-        "known picture: spam": "It looks like a picture that is kept out: spam.",
+        "known picture: spam": "It looks like a picture on the blocklist: spam.",
         "detection did not run: no model": "Nothing has checked it: no model.",
         None: "Nothing has checked it.",
     }
     for reason, text in because.items():
         moderation = {"verdict": "review", "score": None, "reason": reason, "by": None}
-        held.known = {"moderation": moderation, "thresholds": None}
+        held.extra_fields = {"moderation": moderation, "thresholds": None}
         await page.goto(f"{held.url}/#/review")
         await page.reload()
         await expect(page.get_by_text(text, exact=True)).to_be_visible()
@@ -96,12 +96,12 @@ async def test_it_says_why_a_photo_waits(held: PageService, page: Page) -> None:
         ("review", "flagged for review by detection (view: hdr)", "one such view (hdr) 0.50"),
     ):
         rated = {"verdict": "review", "score": 0.5, "band": band, "reason": reason, "by": None}
-        held.known = {"moderation": rated}
+        held.extra_fields = {"moderation": rated}
         await page.reload()
         await expect(page.get_by_text(text)).to_be_visible()
 
 
-async def test_a_picture_is_kept_out_for_a_reason_of_the_operator(
+async def test_rejection_with_a_configured_reason_adds_to_the_blocklist(
     held: PageService, page: Page
 ) -> None:
     held.reject_reasons = ["Not our product", "Spam"]
@@ -113,13 +113,13 @@ async def test_a_picture_is_kept_out_for_a_reason_of_the_operator(
             await page.keyboard.press(key)
     await page.keyboard.press("9")  # there is none
     await page.get_by_label("In your own words").fill("A rival")
-    await page.get_by_role("button", name="Reject, and keep it out").click()
+    await page.get_by_role("button", name="Reject and block").click()
     await _decided(held, 3)
     sent = [(body["reason"], body.get("known")) for body in held.decided.values()]
     assert sent == [("Spam", None), ("Spam", "Spam"), ("A rival", "A rival")]
 
 
-async def test_decisions_are_found_and_taken_back_after_a_reload(
+async def test_decisions_can_be_undone_after_a_reload(
     held: PageService, page: Page, browser: Browser, seen: Seen
 ) -> None:
     await _open(page, held)
@@ -153,9 +153,7 @@ async def test_decisions_are_found_and_taken_back_after_a_reload(
     assert seen.complaints == []
 
 
-async def test_a_photo_far_back_in_the_list_is_the_one_that_is_shown(
-    held: PageService, page: Page
-) -> None:
+async def test_link_opens_a_photo_beyond_the_first_page(held: PageService, page: Page) -> None:
     held.waiting = [f"01a2a833-0000-7000-8000-{number:012}" for number in range(70)]
     first, far = held.waiting[0], held.waiting[60]
     await page.goto(f"{held.url}/#/review/{far}")
@@ -169,7 +167,7 @@ async def test_a_photo_far_back_in_the_list_is_the_one_that_is_shown(
     await _shown(page, far)
 
 
-async def test_who_may_only_review_learns_of_other_decisions(held: PageService, page: Page) -> None:
+async def test_review_scope_alone_sees_other_decisions(held: PageService, page: Page) -> None:
     async def allow_reviews(route: Route) -> None:
         await route.fulfill(json={"name": "ada", "scopes": ["review"]})
 
@@ -182,26 +180,26 @@ async def test_who_may_only_review_learns_of_other_decisions(held: PageService, 
     await expect(page.get_by_role("heading", name="3 photos wait")).to_be_visible()
 
 
-async def test_all_ways_to_review_are_for_everybody(held: PageService, browser: Browser) -> None:
+async def test_review_views_are_accessible(held: PageService, browser: Browser) -> None:
     held.decided["photo-9"] = {"verdict": "reject", "by": "ada", "reason": "Spam"}
     async with await browser.new_context(bypass_csp=True, reduced_motion="reduce") as context:
         page = await context.new_page()
-        for address, keys in (("", " r"), ("/several", " "), ("/decisions", "")):
+        for path, keys in (("", " r"), ("/several", " "), ("/decisions", "")):
             await page.set_viewport_size({"width": 1280, "height": 720})
-            await page.goto(f"{held.url}/#/review{address}")
+            await page.goto(f"{held.url}/#/review{path}")
             await page.reload()
             await expect(page.get_by_role("heading", level=1)).to_be_visible()
             for key in keys:
                 await page.keyboard.press(key)
                 await expect(page.locator(".veiled, .closed")).to_have_count(0)
-            if address == "/several":
+            if path == "/several":
                 await expect(page.locator(".seen")).to_have_count(4)
             await page.add_script_tag(path=AXE)
             found = await page.evaluate(
                 "async () => (await axe.run()).violations.map(({id}) => id)"
             )
-            assert found == [], address
+            assert found == [], path
             for width in (1280, 320):
                 await page.set_viewport_size({"width": width, "height": 640})
                 wide = await page.evaluate("document.documentElement.scrollWidth")
-                assert wide <= width, address
+                assert wide <= width, path

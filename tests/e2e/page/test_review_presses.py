@@ -66,7 +66,7 @@ async def test_the_first_decision_shows_the_picture(
     assert seen.complaints == []
 
 
-async def test_a_held_tab_goes_on(held: PageService, page: Page) -> None:
+async def test_held_tab_key_repeats(held: PageService, page: Page) -> None:
     await _open(page, held)
     await page.get_by_role("button", name="Reject").focus()
     for _ in range(2):
@@ -90,7 +90,7 @@ async def test_a_held_key_decides_one_photo_at_most(
     await _verdicts(held, ("photo-0", "approve"))
 
 
-async def test_nothing_is_decided_before_the_picture_has_come(
+async def test_nothing_is_decided_before_the_picture_has_loaded(
     held: PageService, page: Page
 ) -> None:
     held.pictures.clear()
@@ -143,7 +143,7 @@ async def test_a_double_click_decides_one_photo(held: PageService, page: Page) -
     await _verdicts(held, ("photo-0", "approve"), ("photo-1", "reject"), ("photo-1", "undecided"))
 
 
-async def test_a_finger_decides_only_what_it_was_put_down_for(
+async def test_tap_decides_only_the_photo_shown_at_touch_start(
     held: PageService, browser: Browser
 ) -> None:
     phone = {"width": 390, "height": 700}
@@ -186,9 +186,7 @@ async def test_picture_and_buttons_fit_into_small_windows(held: PageService, pag
     await _verdicts(held, ("photo-0", "approve"))
 
 
-async def test_an_old_list_does_not_bring_back_what_was_decided_since(
-    held: PageService, page: Page
-) -> None:
+async def test_stale_list_does_not_restore_decided_photos(held: PageService, page: Page) -> None:
     await _open(page, held)
     held.lists.clear()
     held.asked.clear()
@@ -206,7 +204,7 @@ async def test_an_old_list_does_not_bring_back_what_was_decided_since(
 
 async def test_an_undo_never_overtakes_its_decision(held: PageService, page: Page) -> None:
     await _open(page, held)
-    held.answers.clear()
+    held.responses.clear()
     await page.keyboard.press("a")
     await _shown(page, "photo-1")
     await page.get_by_role("link", name="Photos", exact=True).click()
@@ -215,12 +213,12 @@ async def test_an_undo_never_overtakes_its_decision(held: PageService, page: Pag
     await _waiting(page, 5)
     await page.keyboard.press("z")
     await _shown(page, "photo-0")
-    held.answers.set()
+    held.responses.set()
     await _verdicts(held, ("photo-0", "approve"), ("photo-0", "undecided"))
     await _waiting(page, 6)
 
 
-async def test_a_refused_decision_is_told_and_cannot_be_undone(
+async def test_refused_decision_is_reported_and_cannot_be_undone(
     held: PageService, page: Page
 ) -> None:
     held.refused.add("photo-0")

@@ -32,7 +32,7 @@ async def _seen(page: Page) -> set[str]:
     }
 
 
-async def test_what_was_seen_is_approved_at_once_and_taken_back_at_once(
+async def test_seen_photos_are_approved_and_undone_together(
     held: PageService, page: Page, seen: Seen
 ) -> None:
     await page.set_viewport_size({"width": 900, "height": 620})
@@ -72,15 +72,15 @@ async def test_what_was_seen_is_approved_at_once_and_taken_back_at_once(
     await page.get_by_role("button", name="Undo 9 photos").click()
     await expect(page.locator(".grid img").first).to_have_attribute("alt", "photo-0.jpg")
 
-    async def taken_back() -> bool:
+    async def undone() -> bool:
         return len(held.waiting) == 24
 
-    await until(taken_back)
+    await until(undone)
     assert held.decided == {}
     assert seen.complaints == []
 
 
-async def test_pictures_that_are_missing_or_unsafe_are_left_for_a_look_of_their_own(
+async def test_missing_and_unsafe_pictures_are_not_approved_in_bulk(
     held: PageService, page: Page
 ) -> None:
     held.waiting = held.waiting[:3]
@@ -88,7 +88,9 @@ async def test_pictures_that_are_missing_or_unsafe_are_left_for_a_look_of_their_
     await page.goto(f"{held.url}/#/review/several")
     await page.get_by_role("button", name="Show the pictures").click()
     await expect(_approve(page)).to_have_text("Approve 2 photosA")
-    held.known = {"moderation": {"verdict": "blocked", "score": 0.9, "reason": None, "by": None}}
+    held.extra_fields = {
+        "moderation": {"verdict": "blocked", "score": 0.9, "reason": None, "by": None}
+    }
     await page.reload()
     await expect(page.get_by_role("heading", name="No harmless photo waits")).to_be_visible()
     await page.keyboard.press("a")

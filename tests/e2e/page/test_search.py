@@ -1,4 +1,4 @@
-"""Searching on the page, as people type."""
+"""Search as you type."""
 
 import asyncio
 import json
@@ -95,36 +95,34 @@ def _field(page: Page) -> Locator:
     return page.locator("#search")
 
 
-def _offers(page: Page) -> Locator:
-    return page.locator("#offers")
+def _suggestions(page: Page) -> Locator:
+    return page.locator("#suggestions")
 
 
 def _chips(page: Page) -> Locator:
     return page.locator(".search .chip")
 
 
-async def _open(page: Page, gallery: Gallery, address: str = "") -> None:
-    await page.goto(f"{gallery.url}/{address}")
+async def _open(page: Page, gallery: Gallery, path: str = "") -> None:
+    await page.goto(f"{gallery.url}/{path}")
     await expect(_field(page)).to_be_visible()
 
 
-async def test_offers_photos_labels_and_days_with_their_numbers(
-    page: Page, gallery: Gallery
-) -> None:
+async def test_suggests_photos_labels_and_days_with_counts(page: Page, gallery: Gallery) -> None:
     seen = watch(page)
     await _open(page, gallery)
     await page.keyboard.press("/")
     await page.keyboard.type("harbour 21")
-    offers = _offers(page)
+    suggestions = _suggestions(page)
     await expect(
-        offers.get_by_role("option", name="Show all 2 photos with “harbour 21”")
+        suggestions.get_by_role("option", name="Show all 2 photos with “harbour 21”")
     ).to_be_visible()
-    photo = offers.get_by_role("option", name="harbour-2108.jpg")
+    photo = suggestions.get_by_role("option", name="harbour-2108.jpg")
     await expect(photo.locator("img")).to_be_visible()
     assert await photo.locator("mark").all_inner_texts() == ["harbour", "21"]
     await expect(photo).to_contain_text("20 Dec")
     await _field(page).fill("ca")
-    await expect(offers.get_by_role("option", name="cat 2")).to_be_visible()
+    await expect(suggestions.get_by_role("option", name="cat 2")).to_be_visible()
     for text, days in {
         "21": ["21 December 1", "21 November 1"],
         "21 dec": ["21 December 1"],
@@ -133,7 +131,7 @@ async def test_offers_photos_labels_and_days_with_their_numbers(
         "16.11.2025": ["16 November 2025 1"],
     }.items():
         await _field(page).fill(text)
-        group = offers.get_by_role("group", name="Day")
+        group = suggestions.get_by_role("group", name="Day")
         await expect(group.get_by_role("option")).to_have_text(
             [day.rpartition(" ")[0] + day.rpartition(" ")[2] for day in days]
         )
@@ -147,7 +145,7 @@ async def test_searches_in_spanish(browser: Browser, gallery: Gallery) -> None:
     async with _tab(browser, locale="es-MX") as (page, _):
         await _open(page, gallery)
         await _field(page).fill("ga")
-        await _offers(page).get_by_role("option", name="gato atigrado 1").click()
+        await _suggestions(page).get_by_role("option", name="gato atigrado 1").click()
         await expect(_chips(page)).to_have_text(["gato atigrado"])
         await expect(page.locator(".tile")).to_have_count(1)
         for typed, chip, tiles in (
@@ -164,52 +162,54 @@ async def test_searches_in_spanish(browser: Browser, gallery: Gallery) -> None:
             await expect(page.locator(".tile")).to_have_count(tiles)
 
 
-async def test_answers_never_arrive_out_of_order(page: Page, gallery: Gallery) -> None:
+async def test_late_response_to_earlier_input_is_ignored(page: Page, gallery: Gallery) -> None:
     held, waiting = asyncio.Event(), asyncio.Event()
 
-    async def answer_late(route: Route) -> None:
+    async def respond_late(route: Route) -> None:
         waiting.set()
         await held.wait()
         await route.continue_()
 
-    await page.route("**/photos?q=harb&*", answer_late)
+    await page.route("**/photos?q=harb&*", respond_late)
     await _open(page, gallery)
     await _field(page).fill("harb")
     await waiting.wait()
     await _field(page).fill("img")
-    photo = _offers(page).get_by_role("option", name="IMG_2041.jpg")
+    photo = _suggestions(page).get_by_role("option", name="IMG_2041.jpg")
     await expect(photo).to_be_visible()
     async with page.expect_response("**/photos?q=harb&*"):
         held.set()
     await expect(
-        _offers(page).get_by_role("option", name="Show 1 photo with “img”")
+        _suggestions(page).get_by_role("option", name="Show 1 photo with “img”")
     ).to_be_visible()
     await expect(photo).to_be_visible()
 
 
-async def test_enter_does_what_is_marked(page: Page, gallery: Gallery) -> None:
+async def test_enter_uses_the_highlighted_suggestion(page: Page, gallery: Gallery) -> None:
     await _open(page, gallery)
     field = _field(page)
     await field.fill("harbour")
     await page.keyboard.press("Enter")
     await expect(_chips(page)).to_have_text(["harbour"])
     await expect(page.locator(".tile")).to_have_count(3)
-    # Marked by hand: the first photo.
+    # Highlighted by hand: the first photo.
     await expect(field).to_be_focused()
     await page.keyboard.type("21")
-    await expect(_offers(page).get_by_role("option", name="harbour-2108.jpg")).to_be_visible()
+    await expect(_suggestions(page).get_by_role("option", name="harbour-2108.jpg")).to_be_visible()
     await page.keyboard.press("ArrowDown")
     await page.keyboard.press("Enter")
     await expect(page.get_by_role("heading", name="harbour-2108.jpg")).to_be_visible()
-    # A file name that is typed in full, before and after the answer of the service.
-    for answered in (False, True):
+    # A file name that is typed in full, before and after the response of the service.
+    for responded in (False, True):
         await page.goto(f"{gallery.url}/#/photos")
-        if not answered:  # Enter waits for the response only half a second
+        if not responded:  # Enter waits for the response only half a second
             await page.clock.pause_at(CLOCK)
         await field.fill("img_2041")
-        if answered:
-            marked = _offers(page).get_by_role("option", name="IMG_2041.jpg", selected=True)
-            await expect(marked).to_be_visible()
+        if responded:
+            highlighted = _suggestions(page).get_by_role(
+                "option", name="IMG_2041.jpg", selected=True
+            )
+            await expect(highlighted).to_be_visible()
         await page.keyboard.press("Enter")
         await expect(page.get_by_role("heading", name="IMG_2041.jpg")).to_be_visible()
         await page.clock.resume()
@@ -219,7 +219,7 @@ async def test_enter_does_what_is_marked(page: Page, gallery: Gallery) -> None:
     await expect(_chips(page)).to_have_text(["img_2041"])
 
 
-async def test_each_word_and_filter_narrows_and_is_taken_back(page: Page, gallery: Gallery) -> None:
+async def test_each_term_narrows_and_backspace_removes_it(page: Page, gallery: Gallery) -> None:
     await _open(page, gallery)
     await page.keyboard.press("/")
     for typed, tiles in (("cat", 2), ("jpg 21", 1)):
@@ -238,7 +238,7 @@ async def test_each_word_and_filter_narrows_and_is_taken_back(page: Page, galler
     await expect(_field(page)).not_to_be_focused()
 
 
-async def test_a_pasted_id_or_address_opens_the_photo(page: Page, gallery: Gallery) -> None:
+async def test_pasted_id_or_url_opens_the_photo(page: Page, gallery: Gallery) -> None:
     photo_id = first_id(NOON)
     for pasted in (
         photo_id,
@@ -255,7 +255,7 @@ async def test_a_pasted_id_or_address_opens_the_photo(page: Page, gallery: Galle
     await expect(page.get_by_text("No photo matches")).to_be_visible()
 
 
-async def test_says_what_no_photo_has_and_what_to_leave_out(page: Page, gallery: Gallery) -> None:
+async def test_empty_result_suggests_terms_to_drop(page: Page, gallery: Gallery) -> None:
     await _open(page, gallery, "#/photos?q=harbor+dock&color=blue")
     await expect(page.get_by_text("No name, label or day has “harbor”.")).to_be_visible()
     await page.get_by_role("button", name="Without “harbor”: 1 photo").click()
@@ -263,13 +263,13 @@ async def test_says_what_no_photo_has_and_what_to_leave_out(page: Page, gallery:
     await expect(page.locator(".tile")).to_have_count(1)
     await _open(page, gallery, "#/photos?q=dog&color=blue")
     await expect(page.get_by_text("No photo has all of this together.")).to_be_visible()
-    ways = page.locator(".empty button")
-    await expect(ways).to_have_text(
+    remedies = page.locator(".empty button")
+    await expect(remedies).to_have_text(
         ["Without “dog”: 2 photos", "Without “blue”: 1 photo", "Show all photos"]
     )
 
 
-async def test_the_last_searches_are_offered(page: Page, gallery: Gallery) -> None:
+async def test_recent_searches_are_suggested(page: Page, gallery: Gallery) -> None:
     await _open(page, gallery)
     for typed in ("harbour", "21"):
         await _field(page).fill(typed)
@@ -278,7 +278,7 @@ async def test_the_last_searches_are_offered(page: Page, gallery: Gallery) -> No
     await page.goto(f"{gallery.url}/#/photos")
     await page.reload()
     await _field(page).click()
-    last = _offers(page).get_by_role("group", name="Last searches").get_by_role("option")
+    last = _suggestions(page).get_by_role("group", name="Last searches").get_by_role("option")
     await expect(last).to_have_text(["harbour · 21", "Forget these"])
     await last.first.click()
     await expect(_chips(page)).to_have_text(["harbour", "21"])
@@ -305,8 +305,8 @@ async def _follow(page: Page, streams: list[WebSocketRoute], gallery: Gallery) -
 
     async def arrive(name: str, tags: Sequence[str], at: datetime) -> None:
         photo_id = await gallery.add(name, tags, (), at)
-        answer = await page.context.request.get(f"{gallery.url}/photos?limit=1")  # the newest
-        (photo,) = (await answer.json())["items"]
+        response = await page.context.request.get(f"{gallery.url}/photos?limit=1")  # the newest
+        (photo,) = (await response.json())["items"]
         frame = {"type": "photo.done", "photo_id": photo_id, "revision": photo["revision"]}
         streams[-1].send(json.dumps(frame | {"at": CLOCK.isoformat(), "photo": photo}))
 
@@ -321,34 +321,34 @@ async def _follow(page: Page, streams: list[WebSocketRoute], gallery: Gallery) -
     await expect(captions).to_have_text(["DSC_1.jpg", "new.jpg", "dog.jpg"])
 
 
-async def test_a_touch_that_scrolls_the_offers_chooses_none(
+async def test_scrolling_the_suggestions_by_touch_chooses_none(
     browser: Browser, gallery: Gallery
 ) -> None:
     window = {"width": 390, "height": 700}
     async with _tab(browser, viewport=window, has_touch=True, locale="es") as (page, _):
         await _open(page, gallery)
         await _field(page).tap()
-        offers = _offers(page)
-        option = offers.get_by_role("option", name="Con fallos")
+        suggestions = _suggestions(page)
+        option = suggestions.get_by_role("option", name="Con fallos")
         box = await option.bounding_box()
         assert box is not None
         assert box["height"] >= 44
         x, y = box["x"] + 20, box["y"] + 20
         await swipe(page, (x, y), (x, y - 90))
-        await until(lambda: offers.evaluate("node => node.scrollTop > 0"))
+        await until(lambda: suggestions.evaluate("node => node.scrollTop > 0"))
         assert page.url == f"{gallery.url}/"
         await option.tap()
         await expect(_chips(page)).to_have_text(["Con fallos"])
         assert not await page.evaluate("document.documentElement.scrollWidth > innerWidth")
 
 
-async def test_what_is_offered_has_no_barrier(browser: Browser, gallery: Gallery) -> None:
+async def test_suggestions_are_accessible(browser: Browser, gallery: Gallery) -> None:
     async with _tab(browser, bypass_csp=True, locale="en-GB") as (page, _):
         await _open(page, gallery)
         await page.add_script_tag(path=AXE)
         for typed in ("", "harbour 21", "cat"):
             await _field(page).fill(typed)
             if typed:
-                await expect(_offers(page).locator("img").first).to_be_visible()
+                await expect(_suggestions(page).locator("img").first).to_be_visible()
             found = await page.evaluate("axe.run().then(found => found.violations.map(x => x.id))")
             assert found == [], typed

@@ -22,7 +22,7 @@ Open = Callable[..., Awaitable[Page]]
 
 @pytest.fixture
 async def open_page(browser: Browser) -> AsyncIterator[Open]:
-    """Open the gallery as a desktop or a phone; at the end, the page must not have complained."""
+    """Open the gallery as a desktop or a phone; the browser must log no errors."""
     contexts, watched = [], []
 
     async def open_(url: str, **options: object) -> Page:
@@ -69,7 +69,7 @@ async def test_links_to_60_photos_take_three_actions(open_page: Open) -> None:
         assert await _copied(phone) == links
 
 
-async def test_20_deletions_take_two_actions_and_are_taken_back_in_one(open_page: Open) -> None:
+async def test_deleting_20_photos_takes_two_actions_and_undo_one(open_page: Open) -> None:
     async with gallery(20) as service:
         page = await open_page(service.url)
         phone = await open_page(service.url, **PHONE)
@@ -131,7 +131,7 @@ async def test_photos_are_selected_one_by_one_in_ranges_and_by_day(open_page: Op
         await expect(number).to_be_hidden()
 
 
-async def test_everything_that_a_search_finds_is_selected_but_nothing_later(
+async def test_select_all_covers_the_search_but_no_later_upload(
     open_page: Open,
 ) -> None:
     async with gallery(230) as service:
@@ -179,7 +179,7 @@ async def test_a_late_count_of_a_search_is_shown(page: Page) -> None:
         await expect(page.get_by_role("heading", name="230 photos")).to_be_visible()
 
 
-async def test_what_could_not_be_processed_again_stays_selected(open_page: Open) -> None:
+async def test_photos_that_fail_reprocessing_stay_selected(open_page: Open) -> None:
     async with gallery(3) as service:
         page = await open_page(service.url)
         await page.keyboard.press("Control+a")
@@ -228,7 +228,7 @@ async def test_alt_texts_are_written_one_after_the_other(open_page: Open) -> Non
         assert 'alt="Two &#60;b&#62;dogs&#60;/b&#62;"' in last
 
 
-async def test_photos_are_compared_at_the_same_place_and_zoom(open_page: Open) -> None:
+async def test_compared_photos_share_zoom_and_pan(open_page: Open) -> None:
     async with gallery(5) as service:
         page = await open_page(service.url)
         await page.keyboard.press("Control+a")
@@ -249,22 +249,22 @@ async def test_photos_are_compared_at_the_same_place_and_zoom(open_page: Open) -
         await expect(page.get_by_text("3 selected")).to_be_visible()
 
 
-async def test_a_long_press_selects_and_goes_on_as_a_drag(open_page: Open) -> None:
+async def test_long_press_selects_and_continues_as_a_drag(open_page: Open) -> None:
     async with gallery(9) as service:
         page = await open_page(service.url, **PHONE)
         finger = await page.context.new_cdp_session(page)
         boxes = [await tile.bounding_box() for tile in await page.locator(".tile").all()]
-        places = [(box["x"] + 20, box["y"] + box["height"] - 20) for box in boxes if box]
+        positions = [(box["x"] + 20, box["y"] + box["height"] - 20) for box in boxes if box]
 
         async def touch(kind: str, *points: tuple[float, float]) -> None:
             data = {"type": kind, "touchPoints": [{"x": x, "y": y} for x, y in points]}
             await finger.send("Input.dispatchTouchEvent", data)
 
-        await touch("touchStart", places[1])
+        await touch("touchStart", positions[1])
         await expect(page.get_by_text("1 selected")).to_be_visible()
-        await touch("touchMove", places[4])
+        await touch("touchMove", positions[4])
         await expect(page.get_by_text("4 selected")).to_be_visible()
-        await touch("touchMove", places[2])
+        await touch("touchMove", positions[2])
         await expect(page.get_by_text("2 selected")).to_be_visible()
         await touch("touchEnd")
         await page.locator(".tile").nth(6).tap()
@@ -305,7 +305,7 @@ async def test_photos_that_are_not_deleted_come_back(open_page: Open) -> None:
         await expect(page.get_by_label("Select IMG_0000.jpg")).to_be_checked()
 
 
-async def test_links_come_as_addresses_markdown_html_and_csv(open_page: Open) -> None:
+async def test_links_come_as_urls_markdown_html_and_csv(open_page: Open) -> None:
     texts = {"filename": '=1+1, "new";=2; @3.jpg', "alt_text": "A [red] door & a <b>wall</b>"}
     async with gallery(1, changes={0: texts}) as service:
         page = await open_page(service.url)
@@ -313,9 +313,9 @@ async def test_links_come_as_addresses_markdown_html_and_csv(open_page: Open) ->
         await page.keyboard.press("l")  # the photo with the focus
         dialog = page.get_by_role("dialog", name="Link to 1 photo")
         await dialog.get_by_label("Picture").select_option("160")
-        address = await dialog.locator("pre").inner_text()
-        assert address.startswith(f"{service.url}/photos/{service.ids[0]}/160?v=")
-        small = address.replace("/160?", "/80?").rpartition("=")[0]
+        url = await dialog.locator("pre").inner_text()
+        assert url.startswith(f"{service.url}/photos/{service.ids[0]}/160?v=")
+        small = url.replace("/160?", "/80?").rpartition("=")[0]
         lines = {}
         for form in ("Markdown", "HTML", "CSV"):
             await dialog.get_by_role("radio", name=form).check()
@@ -326,10 +326,10 @@ async def test_links_come_as_addresses_markdown_html_and_csv(open_page: Open) ->
         await expect(dialog.get_by_role("radio", name="CSV")).to_be_checked()
         await expect(dialog.get_by_label("Picture")).to_have_value("160")
     alt = r"A \[red\] door & a \<b\>wall\</b\>"
-    assert lines["Markdown"] == f"![{alt}]({address})"
+    assert lines["Markdown"] == f"![{alt}]({url})"
     assert f'srcset="{small}=' in lines["HTML"]
-    assert f"{address} 160w" in lines["HTML"]
+    assert f"{url} 160w" in lines["HTML"]
     assert 'alt="A [red] door &#38; a &#60;b&#62;wall&#60;/b&#62;"' in lines["HTML"]
     head, row = lines["CSV"].split("\n")
     assert head == "file,address,alt_text,width,height"
-    assert row.startswith(f'"\'=1+1, ""new"";\'=2;\' @3.jpg",{address},A [red] door')
+    assert row.startswith(f'"\'=1+1, ""new"";\'=2;\' @3.jpg",{url},A [red] door')

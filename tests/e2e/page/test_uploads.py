@@ -1,4 +1,4 @@
-"""Photos on their way from a browser through the pipeline."""
+"""Uploads from a browser through the pipeline."""
 
 import asyncio
 import re
@@ -32,8 +32,8 @@ async def _choose(page: Page, files: list[Path]) -> None:
 
 
 async def _names(fleet: Fleet, api: RoleProcess) -> list[str]:
-    async with fleet.http.get(f"{api.url}/photos?limit=200") as answer:
-        return sorted(item["filename"] for item in (await answer.json())["items"])
+    async with fleet.http.get(f"{api.url}/photos?limit=200") as response:
+        return sorted(item["filename"] for item in (await response.json())["items"])
 
 
 async def _expect_ready(page: Page, number: int) -> None:
@@ -41,7 +41,7 @@ async def _expect_ready(page: Page, number: int) -> None:
     await expect(page.locator(".tile")).to_have_count(number)
 
 
-async def test_five_chosen_photos_are_watched_to_their_end_and_one_is_opened(
+async def test_five_uploads_finish_live_and_one_is_opened(
     fleet: Fleet, api: RoleProcess, page: Page, seen: Seen
 ) -> None:
     await page.goto(api.url)
@@ -97,7 +97,7 @@ async def test_a_dropped_folder_is_searched_for_photos(
     assert await _names(fleet, api) == ["CAT.JPG", "coffee-gps.jpg"]
 
 
-async def test_a_damaged_photo_says_why_it_failed_and_what_is_no_photo_is_refused(
+async def test_damaged_photo_shows_its_error_and_other_files_are_refused(
     api: RoleProcess, page: Page, tmp_path: Path
 ) -> None:
     damaged, text = tmp_path / "damaged.jpg", tmp_path / "notes.jpg"
@@ -112,11 +112,11 @@ async def test_a_damaged_photo_says_why_it_failed_and_what_is_no_photo_is_refuse
     await expect(page.get_by_role("button", name="again")).to_have_count(0)
     opened = asyncio.Event()
 
-    async def answer_late(route: Route) -> None:
+    async def respond_late(route: Route) -> None:
         await opened.wait()
         await route.continue_()
 
-    await page.route("**/dead/*", answer_late)  # the traceback arrives while the details are read
+    await page.route("**/dead/*", respond_late)  # the traceback arrives while the details are read
     await tile.click()
     notice = page.locator(".notice.alarm")
     await expect(notice).to_contain_text("Part of the picture is missing")
@@ -154,16 +154,14 @@ async def test_a_file_beyond_the_limit_is_named_and_not_sent(
     await expect(page.get_by_text("galaxies.webp: too large for a proxy")).to_be_visible()
 
 
-async def test_photos_can_be_uploaded_while_an_api_of_the_release_answers(
-    api: RoleProcess, page: Page
-) -> None:
+async def test_upload_works_with_an_api_that_reports_no_limit(api: RoleProcess, page: Page) -> None:
     await page.route("**/presets", lambda route: route.fulfill(json={"presets": []}))
     await page.goto(api.url)
     await _choose(page, FIVE[:1])
     await _expect_ready(page, 1)
 
 
-async def test_a_reload_goes_on_with_the_uploads_and_repeats_none(
+async def test_reload_resumes_uploads_without_duplicates(
     fleet: Fleet, api: RoleProcess, page: Page
 ) -> None:
     await page.goto(api.url)
@@ -184,7 +182,7 @@ async def test_a_reload_goes_on_with_the_uploads_and_repeats_none(
     assert await _names(fleet, api) == sorted(file.name for file in FIVE)
 
 
-async def test_after_a_cut_nothing_is_stale_and_nothing_doubled(
+async def test_reconnect_leaves_nothing_stale_or_duplicated(
     fleet: Fleet, api: RoleProcess, page: Page
 ) -> None:
     cable = Cable(int(api.url.rpartition(":")[2]))

@@ -15,7 +15,7 @@ LABELS: Final = "labels"
 @cache
 def languages() -> Mapping[str, Mapping[str, Any]]:
     """Return the texts by language, then by the area of the web UI that uses them."""
-    folder = files("photo_pipeline").joinpath("web", "page", "words")
+    folder = files("photo_pipeline").joinpath("web", "page", "locales")
     return {
         PurePosixPath(file.name).stem: json.loads(file.read_text("utf-8"))
         for file in sorted(folder.iterdir(), key=lambda file: file.name)

@@ -1,10 +1,10 @@
-// The frame: addresses, and what stands around every view.
+// The entry point: routing, and the frame around every view.
 
 import { showFrame } from "./parts/frame.js";
 import { handleKeys } from "./parts/keys.js";
 import { t } from "./parts/text.js";
 import { setAlarms, setTitle } from "./parts/title.js";
-import { button, count, el, emptyView, exactClock, icon, linkButton } from "./parts/ui.js";
+import { button, count, el, emptyView, exactClock, focusedIn, icon, linkButton } from "./parts/ui.js";
 import { showDeletions } from "./parts/undo.js";
 import { onKeyNeeded } from "./service/api.js";
 import { counts, followCounts, onCounts } from "./service/counts.js";
@@ -13,7 +13,7 @@ import { readPresets } from "./service/presets.js";
 import { isOutdated, may, notice, readSession } from "./service/session.js";
 import { connect, onStream } from "./service/stream.js";
 import { reportBatch } from "./uploads/batches.js";
-import { choose, openMenu, takeDrops } from "./uploads/choose.js";
+import { acceptDrops, choose, openMenu } from "./uploads/choose.js";
 import { showDock } from "./uploads/dock.js";
 import { resumeUploads } from "./uploads/missing.js";
 import { sending } from "./uploads/queue.js";
@@ -23,14 +23,15 @@ import { operationsView } from "./views/operations/operations.js";
 import { photoView } from "./views/photo/photo.js";
 import { reviewView } from "./views/review/review.js";
 import { sendingVerdicts } from "./views/review/verdicts.js";
-import { uploadsView } from "./views/upload/uploads.js";
 import { signInView } from "./views/sign-in.js";
+import { uploadsView } from "./views/upload/uploads.js";
 
 const content = document.getElementById("content");
+/** @type {Partial<View> & {name?: string, id?: string}} */
 let view = {};
 let scrolled = 0; // in the gallery
 
-/* Addresses: #/photos, #/photos/ID, #/uploads, #/uploads/ID, #/operations, #/review, #/review/ID, #/sign-in; filters follow a question mark. */
+/* Routes: #/photos, #/uploads and #/review, each also with /ID; #/operations, #/sign-in. Filters follow a "?". */
 
 const VIEWS = {
   photos: galleryView,
@@ -40,16 +41,16 @@ const VIEWS = {
   "sign-in": signInView,
 };
 
-function parseAddress() {
+function parseRoute() {
   const [path, search = ""] = location.hash.replace(/^#\/?/, "").split("?");
-  const [place, id] = (path || "photos").split("/");
-  return { place, id, query: new URLSearchParams(search) };
+  const [section, id] = (path || "photos").split("/");
+  return { section, id, query: new URLSearchParams(search) };
 }
 
 function route() {
-  const { place, id, query } = parseAddress();
-  const name = place === "photos" && id ? "photo" : place;
-  const open = name === "photo" ? photoView : (VIEWS[place] ?? missingView);
+  const { section, id, query } = parseRoute();
+  const name = section === "photos" && id ? "photo" : section;
+  const open = name === "photo" ? photoView : (VIEWS[section] ?? missingView);
   if (view.name === "photos" && name !== "photos") scrolled = window.scrollY;
   const before = view;
   view.left?.();
@@ -57,17 +58,18 @@ function route() {
   setTitle(view.title);
   document.body.dataset.view = name;
   for (const link of document.querySelectorAll(".places a")) {
-    if (link.dataset.place === place) link.setAttribute("aria-current", "page");
+    if (link.getAttribute("data-place") === section) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
   }
   content.replaceChildren(view.node);
   view.shown?.();
-  // Back in the gallery, people are where they left it.
+  // Restore the scroll position of the gallery.
   if (before.name !== name) window.scrollTo(0, name === "photos" ? scrolled : 0);
-  dispatchEvent(new Event("scroll")); // the tiles that are there, before one gets the focus
-  const { activeElement: focused } = document;
-  // What has led here may be hidden now.
+  dispatchEvent(new Event("scroll")); // render the tiles before one gets the focus
+  const focused = focusedIn(document);
+  // The link that led here may be hidden now.
   if (before.name && ([document.body, content].includes(focused) || !focused.checkVisibility())) {
+    /** @type {HTMLElement} */
     const tile = content.querySelector(`a.tile[href="#/photos/${before.near?.() ?? before.id}"]`);
     (tile ?? content).focus({ preventScroll: true });
   }
@@ -84,6 +86,7 @@ function showCounts() {
     ["dead", dead, "failed"],
     ["review", review, "waiting"],
   ]) {
+    /** @type {HTMLElement} */
     const badge = document.querySelector(`[data-count=${name}]`);
     badge.hidden = !n;
     badge.replaceChildren(count(n ?? 0), el("span", { class: "unseen" }, ` ${t(`frame.${unit}`)}`));
@@ -91,17 +94,17 @@ function showCounts() {
   setAlarms(dead ?? 0);
 }
 
-/* The connection: a quiet line when it is cut; nothing moves, nothing is covered. */
+/* A lost connection is shown as one line that moves and covers nothing. */
 
 const line = document.getElementById("connection");
-const showCut = (at) =>
+const showDisconnected = (at) =>
   line.replaceChildren(icon("wait"), el("span", {}, t("frame.reconnecting", { time: exactClock(at) })));
 
 let connections = 0;
 async function showConnected() {
   line.replaceChildren();
   connections += 1;
-  // The service may have been updated during a cut.
+  // The service may have been upgraded while the connection was down.
   if (connections > 1 && (await isOutdated()))
     line.replaceChildren(
       icon("again"),
@@ -110,11 +113,11 @@ async function showConnected() {
     );
 }
 
-/** Read at once what the first view needs: on a slow network, requests that wait for one another take seconds. */
+/** Fetch the data of the first view in parallel: on a slow network, sequential requests take seconds. */
 function readFirst() {
-  const { place, id, query } = parseAddress();
-  const presets = readPresets().catch(() => {}); // they name the stages; without them the usual ones are shown
-  if (place === "photos" && !id) listOf(readFilters(query)).more(presets);
+  const { section, id, query } = parseRoute();
+  const presets = readPresets().catch(() => {}); // they name the stages; the fallback is the built-in ones
+  if (section === "photos" && !id) listOf(readFilters(query)).more(presets);
   return Promise.all([readSession().catch(() => {}), presets]);
 }
 
@@ -141,16 +144,16 @@ async function start() {
   });
   history.scrollRestoration = "manual";
   addEventListener("hashchange", route);
-  takeDrops();
+  acceptDrops();
   showDock();
   showDeletions();
   onCounts(showCounts);
-  onStream("cut", showCut);
+  onStream("cut", showDisconnected);
   onStream("connected", showConnected);
   await readFirst();
   document.getElementById("advice").append(notice());
   if (may("read")) connect();
-  if (view.name !== "sign-in") route(); // people may be typing their key already
+  if (view.name !== "sign-in") route(); // the user may be typing the key already
   followCounts();
   if (may("upload")) resumeUploads();
 }

@@ -1,4 +1,4 @@
-// The bar around every view: its texts, the language and the colours.
+// The top bar: its texts, the language and the theme.
 
 import { chooseLanguage, language, languages, t } from "./text.js";
 import { showTheme } from "./theme.js";
@@ -6,21 +6,23 @@ import { el } from "./ui.js";
 
 const ATTRIBUTES = { label: "aria-label", title: "title" };
 
-/** Write the texts of index.html in the present language. */
+const textOf = (node, attribute) => t(`frame.${node.dataset[attribute]}`);
+
+/** Fill in the texts of index.html in the current language. */
 function showTexts() {
   document.documentElement.lang = language();
   document.documentElement.dir = t("language.direction");
-  for (const node of document.querySelectorAll("[data-text]")) node.textContent = t(`frame.${node.dataset.text}`);
+  for (const node of document.querySelectorAll("[data-text]")) node.textContent = textOf(node, "text");
   for (const [name, attribute] of Object.entries(ATTRIBUTES))
-    for (const node of document.querySelectorAll(`[data-${name}]`))
-      node.setAttribute(attribute, t(`frame.${node.dataset[name]}`));
+    for (const node of document.querySelectorAll(`[data-${name}]`)) node.setAttribute(attribute, textOf(node, name));
   document.querySelector(".language span").textContent = language();
   showTheme(document.getElementById("theme"));
 }
 
-/** Draw the bar. *changed* is called after people have chosen another language. */
+/** Render the bar. *changed* is called after the user has chosen another language. */
 export function showFrame(changed) {
-  const select = document.getElementById("language");
+  /** @type {HTMLSelectElement} */
+  const select = document.querySelector("#language");
   select.append(...Object.entries(languages).map(([code, name]) => el("option", { value: code, lang: code }, name)));
   select.value = language();
   select.addEventListener("change", () => {

@@ -1,18 +1,18 @@
-// Keyboard shortcuts and their help. A view may have its own; none works while somebody types.
+// Keyboard shortcuts and their help. A view may have its own; none works in a text field.
 
-import { choose } from "../uploads/choose.js";
 import { signOut, userName } from "../service/session.js";
-import { remember, rememberedWord } from "./stored.js";
+import { choose } from "../uploads/choose.js";
+import { remember, rememberedString } from "./storage.js";
 import { keyName, parts, t, textAt } from "./text.js";
 import { button, el, go, isTyping, openDialog } from "./ui.js";
 
-/** The areas with keys of their own: their texts have a `name`, and `keys` with what each does. */
+/** The locale sections with shortcuts: each has a `name`, and `keys` with descriptions. */
 const AREAS = ["frame", "gallery", "search", "photo", "uploads", "review"];
-const PLACES = { p: "#/photos", u: "#/uploads/latest", o: "#/operations", r: "#/review" };
+const ROUTES = { p: "#/photos", u: "#/uploads/latest", o: "#/operations", r: "#/review" };
 const OFF = "single-keys-off";
 
-/** Whether single letters and signs are shortcuts: speech input types them by accident. */
-const singleKeys = () => !rememberedWord(OFF);
+/** Whether single characters are shortcuts: speech input types them by accident. */
+const singleKeys = () => !rememberedString(OFF);
 
 function setSingleKeys(on) {
   remember(OFF, on ? "" : "yes");
@@ -22,20 +22,21 @@ function setSingleKeys(on) {
 /** The style sheet hides the keys on buttons while they do nothing. */
 const showHints = () => document.body.classList.toggle("no-single-keys", !singleKeys());
 
-/** Arrows by what they mean: in languages that are written from right to left, the next photo is to the left. */
+/** In right-to-left languages the next photo is to the left, so the arrows are swapped. */
 const turned = () =>
   getComputedStyle(document.body).direction === "rtl" ? { ArrowLeft: "ArrowRight", ArrowRight: "ArrowLeft" } : {};
 
-/** Let keys work; *current* returns the view, whose `keys` come last. Those with Ctrl or ⌘ are named like "ctrl a". */
+/** Handle shortcuts; the `keys` of the *current* view come last. Those with Ctrl or ⌘ are named like "ctrl a". */
 export function handleKeys(current) {
   let before = "";
   showHints();
   document.getElementById("help").addEventListener("click", help);
   addEventListener("keydown", (event) => {
-    const { key, target } = event;
+    const { key } = event;
+    const target = /** @type {Element} */ (event.target);
     const typing = isTyping(target);
     const presses = (key === " " || key === "Enter") && target.matches("button, a, summary, input");
-    // A held key acts once; only arrows and typing repeat. What has the focus may be another button by now.
+    // A held key acts once; only arrows and typing repeat. Another button may have the focus by now.
     if (event.repeat && !key.startsWith("Arrow") && !typing) {
       if (presses) event.preventDefault();
       return;
@@ -44,13 +45,13 @@ export function handleKeys(current) {
     const control = event.ctrlKey || event.metaKey;
     if (!control && key.length === 1 && key !== " " && !singleKeys()) return;
     const name = control ? `ctrl ${key.toLowerCase()}` : (turned()[key] ?? key);
-    const place = before === "g" ? PLACES[name] : undefined;
+    const route = before === "g" ? ROUTES[name] : undefined;
     before = name;
     const everywhere = { "/": search, u: () => choose(), "?": help }[name];
-    if (place) go(place);
+    if (route) go(route);
     else if (everywhere) everywhere();
     else {
-      if (presses) return; // they belong to what has the focus
+      if (presses) return; // they belong to the focused element
       if (!current().keys?.[name]?.(event)) return;
     }
     event.preventDefault();

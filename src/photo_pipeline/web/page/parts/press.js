@@ -1,4 +1,4 @@
-// When a press began. What it decides must have been on the screen by then.
+// The start time of a click or key press: a verdict counts only for what was on the screen by then.
 
 let began = 0;
 let keyDown = false;

@@ -1,9 +1,9 @@
-// What stands in place of a view that cannot be shown.
+// The error state of a view.
 
 import { t, textAt } from "./text.js";
 import { button, el, icon, linkButton } from "./ui.js";
 
-/** Say that *subject* (photos, photo, queues or review) cannot be read because of *error*; *retry* tries again. */
+/** Show that *subject* (photos, photo, queues or review) cannot be read because of *error*. */
 export const problemNode = (subject, error, retry) =>
   el(
     "div",

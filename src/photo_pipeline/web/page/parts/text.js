@@ -1,7 +1,7 @@
-// Texts in the language of the reader. Each language is a file in words/; English has every text.
+// Translations. Each language is a file in locales/; English is the fallback.
 
 import { LANGUAGES } from "./languages.js";
-import { remember, rememberedWord } from "./stored.js";
+import { remember, rememberedString } from "./storage.js";
 
 const DEFAULT = "en";
 const STORED = "language";
@@ -11,25 +11,25 @@ export const languages = Object.fromEntries(
   Object.entries(LANGUAGES).map(([code, { language }]) => [code, language.name]),
 );
 
-/** The language that was chosen in this browser, else the first of the browser's that there is. */
+/** The language that was chosen in this browser, else the first supported one of the browser's. */
 const preferred = () =>
-  [rememberedWord(STORED), ...navigator.languages.map((name) => name.split("-")[0]), DEFAULT].find(
+  [rememberedString(STORED), ...navigator.languages.map((name) => name.split("-")[0]), DEFAULT].find(
     (name) => name in LANGUAGES,
   );
 
 let current = preferred();
-const formats = new Map(); // name: a formatter of the present language
+const formats = new Map(); // name: a formatter of the current language
 
 export const language = () => current;
 
-/** Show texts in this language from here on, also after a reload. */
+/** Switch to a language, and store the choice. */
 export function chooseLanguage(code) {
   current = code;
   formats.clear();
   remember(STORED, code);
 }
 
-/** A formatter of `Intl` for the present language, such as `format("NumberFormat")`. */
+/** A formatter of `Intl` for the current language, such as `format("NumberFormat")`. */
 export function format(kind, options) {
   const name = kind + JSON.stringify(options ?? "");
   if (!formats.has(name)) formats.set(name, new Intl[kind](LANGUAGES[current].language.locale, options));
@@ -43,7 +43,7 @@ export const textAt = (path) => find(current, path) ?? find(DEFAULT, path);
 
 const written = (value) => (typeof value === "number" ? format("NumberFormat").format(value) : value);
 
-/** The pieces of a text, with the *values* (strings, numbers or elements) that belong into it. `n` chooses its plural. */
+/** The parts of a text, with *values* (strings, numbers or elements) interpolated. `n` selects the plural. */
 export function parts(path, values = {}) {
   const found = textAt(path) ?? path;
   const text = typeof found === "string" ? found : (found[format("PluralRules").select(values.n)] ?? found.other);
@@ -56,13 +56,13 @@ export function parts(path, values = {}) {
 /** A text as a string. */
 export const t = (path, values) => parts(path, values).join("");
 
-/** Why the API refused or could not do something: its code in words, else its own English *detail*. */
+/** The translation of an API error code, else the English *detail*. */
 export const reason = (code, detail) => textAt(`words.reasons.${code}`) ?? detail ?? t("words.reasons.other");
 
-/** What is written on a key. */
+/** The label of a keyboard key. */
 export const keyName = (key) => textAt(`frame.keyNames.${key}`) ?? key;
 
-/** A label of detection in this language. */
+/** The translation of a detection label. */
 export function labelName(name) {
   const known = textAt("labels");
   return known[name.toLowerCase()] ?? known[name.split(",")[0].toLowerCase()] ?? name;

@@ -1,6 +1,6 @@
-// Light or dark: as the system has it, or as chosen in this browser.
+// The light or dark theme: that of the system, or the one chosen in this browser.
 
-import { remember, rememberedWord } from "./stored.js";
+import { remember, rememberedString } from "./storage.js";
 import { t } from "./text.js";
 import { icon } from "./ui.js";
 
@@ -8,7 +8,7 @@ const THEMES = ["system", "light", "dark"];
 const STORED = "theme";
 
 /** Apply the theme, and let *button* change it. */
-export function showTheme(button, name = rememberedWord(STORED)) {
+export function showTheme(button, name = rememberedString(STORED)) {
   const chosen = THEMES.includes(name) ? name : THEMES[0];
   const next = THEMES[(THEMES.indexOf(chosen) + 1) % THEMES.length];
   const now = t(`frame.themes.${chosen}`);

@@ -1,4 +1,4 @@
-// The title of the window: what is shown, and how many photos need somebody.
+// The window title: the current view, and the number of failures.
 
 let shown = "";
 let alarms = 0;
@@ -12,7 +12,7 @@ export function setTitle(text) {
   write();
 }
 
-/** Say in the title that so many have failed, which is also seen while the page is in the background. */
+/** Show the number of failures in the title, which is visible in a background tab too. */
 export function setAlarms(n) {
   alarms = n;
   write();

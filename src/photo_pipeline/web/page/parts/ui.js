@@ -1,8 +1,13 @@
-// Elements, icons, and how numbers, times and sizes are written.
+// DOM helpers, and formatting of numbers, times and sizes.
 
 import { format, t } from "./text.js";
 
-/** Make an element. `on…` are listeners, `size` sets styles, the rest are attributes; null and false are left out. */
+/**
+ * Make an element. `on…` are listeners, `size` sets styles, the rest are attributes; null and false are left out.
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
+ * @param {Record<string, any>} [props]
+ */
 export function el(tag, props, ...children) {
   const node = document.createElement(tag);
   for (const [name, value] of Object.entries(props ?? {})) {
@@ -15,11 +20,15 @@ export function el(tag, props, ...children) {
   return node;
 }
 
-/** The children that exist, in one list. */
+/** The focused element if it is within *node*, else null. */
+export const focusedIn = (node) =>
+  node.contains(document.activeElement) ? /** @type {HTMLElement} */ (document.activeElement) : null;
+
+/** Flatten children, and drop null, undefined and false. */
 export const present = (children) =>
   [children].flat(9).filter((child) => child !== null && child !== undefined && child !== false);
 
-/** Give *parent* these children, but leave what is the same, or has the focus, as it is. */
+/** Replace the children of *parent*, except those that are unchanged or have the focus. */
 export function update(parent, ...children) {
   const fresh = present(children);
   fresh.forEach((child, n) => {
@@ -31,9 +40,9 @@ export function update(parent, ...children) {
   while (parent.childNodes.length > fresh.length) parent.lastChild.remove();
 }
 
-/** Give *parent* these children; a pressed button keeps the focus, although it is another one now. */
+/** Replace the children of *parent*, and move the focus to the new button with the same `data-press`. */
 export function renew(parent, ...children) {
-  const pressed = parent.contains(document.activeElement) && document.activeElement.dataset.press;
+  const pressed = focusedIn(parent)?.dataset.press;
   if (!pressed) return update(parent, ...children);
   parent.replaceChildren(...present(children));
   parent.querySelector(`[data-press="${CSS.escape(pressed)}"]`)?.focus();
@@ -48,7 +57,7 @@ export function svg(tag, attributes, ...children) {
   return node;
 }
 
-/** An icon of the sprite in index.html; decoration, so a word stands beside it. */
+/** An icon of the sprite in index.html. It is decorative, so it needs a text beside it. */
 export const icon = (name) => svg("svg", { class: "icon", "aria-hidden": "true" }, svg("use", { href: `#i-${name}` }));
 
 export function button(text, props = {}, iconName = null) {
@@ -64,7 +73,7 @@ export function button(text, props = {}, iconName = null) {
 export const linkButton = (text, href, props = {}, iconName = null) =>
   el("a", { class: "button", href, ...props }, iconName && icon(iconName), el("span", {}, text));
 
-/** What stands in place of a view that has nothing to show; *action* is what people can do then. */
+/** The empty state of a view, with an *action* to take. */
 export const emptyView = (iconName, title, text, action) =>
   el(
     "div",
@@ -100,7 +109,7 @@ const dayWithYear = date({ day: "numeric", month: "long", year: "numeric" });
 
 const DAY_MS = 86_400_000;
 
-/** The day of a moment as a heading: a short name, the date beside it, and how many `days` ago it was. */
+/** A day as a heading: a short name, the date, and how many `days` ago it was. */
 export function day(at, now) {
   const midnight = (moment) => new Date(moment).setHours(0, 0, 0, 0);
   const days = Math.round((midnight(now) - midnight(at)) / DAY_MS);
@@ -116,34 +125,34 @@ const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 export const listed = (words) => format("ListFormat").format(words);
 
 let hiding;
-/** Show a sentence for a few seconds, with at most one thing to do about it. */
+/** Show a message for a few seconds, with an optional action. */
 export function toast(text, action) {
-  const place = document.getElementById("toast");
+  const container = document.getElementById("toast");
   clearTimeout(hiding);
   const run = () => {
-    place.replaceChildren();
+    container.replaceChildren();
     action.run();
   };
-  place.replaceChildren(
+  container.replaceChildren(
     el("span", {}, text),
     ...(action ? [button(action.text, { kind: "plain", onclick: run })] : []),
   );
-  hiding = setTimeout(() => place.replaceChildren(), 8000);
+  hiding = setTimeout(() => container.replaceChildren(), 8000);
 }
 
-/** Copy a text; *what* it is stands in the message, such as "3 links". */
+/** Copy a text to the clipboard; *what* names it in the message, such as "3 links". */
 export async function copy(text, what) {
   try {
     await navigator.clipboard.writeText(text);
   } catch {
-    // Browsers allow it only over HTTPS and on this machine; the older way works everywhere else.
+    // The Clipboard API needs HTTPS or localhost; execCommand works everywhere else.
     if (!copySelected(text)) return askToCopy(text);
   }
   toast(t("common.copied", { what }));
 }
 
 function copySelected(text) {
-  const before = document.activeElement;
+  const before = focusedIn(document);
   const field = el("textarea", { class: "unseen", readonly: true, "aria-hidden": "true" }, text);
   // A modal dialog lets nothing outside of it have the focus.
   (document.querySelector("dialog[open]") ?? document.body).append(field);
@@ -165,16 +174,16 @@ function askToCopy(text) {
   field.select();
 }
 
-/** Whether keys pressed in *node* belong to it, and are no shortcuts. */
+/** Whether *node* takes keyboard input, so that keys are not shortcuts. */
 export const isTyping = (node) => node.matches("input:not([type=checkbox], [type=radio]), textarea, select");
 
-/** Go to an address of this page, also if it is the present one. */
+/** Navigate to a route, even if it is the current one. */
 export function go(hash) {
   if (location.hash === hash) dispatchEvent(new Event("hashchange"));
   else location.hash = hash;
 }
 
-/** Open a modal dialog that closes by Escape and by a click beside it. */
+/** Open a modal dialog that Escape or a click on the backdrop closes. */
 export function openDialog(props, ...children) {
   const { onclose, ...rest } = props;
   const dialog = el("dialog", rest, ...children);
@@ -185,7 +194,7 @@ export function openDialog(props, ...children) {
   dialog.addEventListener("click", (event) => {
     if (event.target === dialog) dialog.close();
   });
-  // The second half of a double click was not meant for what has just opened.
+  // The second click of a double click was not meant for the dialog.
   dialog.addEventListener("click", (event) => event.detail > 1 && event.stopImmediatePropagation(), true);
   document.getElementById("layer").append(dialog);
   dialog.showModal();

@@ -1,19 +1,18 @@
-// Requests to the API. Every address is relative to the page, which a proxy may serve below a prefix.
+// Requests to the API. Every URL is relative to the page, which a proxy may serve below a prefix.
 
 import { reason } from "../parts/text.js";
 
-const root = new URL(".", location.href);
-
-/** Where this page reaches a path of the API, such as `/photos/…`, or what is at a public address. */
-export const address = (path) => {
+/** The URL at which this browser reaches an API path, such as `/photos/…`, or a public URL. */
+export const apiUrl = (path) => {
+  const root = new URL(".", location.href);
   const { pathname, search } = new URL(path.replace(/^\/+/, ""), root);
   return new URL(pathname + search, root).href;
 };
 
-/** The address for other pages: the public one, if the API knows it. */
-export const sharedAddress = (path) => (path.startsWith("/") ? address(path) : path);
+/** The URL to share: the public one, if the API knows it. */
+export const publicUrl = (path) => (path.startsWith("/") ? apiUrl(path) : path);
 
-/** What the API refused, or could not do; `code` and `detail` are those of its answer, `message` says it to people. */
+/** A failed request. `code` and `detail` come from the response; `message` is translated. */
 export class ApiError extends Error {
   constructor(status, problem = {}, retryAfter = null) {
     super();
@@ -30,24 +29,30 @@ export class ApiError extends Error {
 
 const keyNeeded = new EventTarget();
 
-/** Call *listener* whenever the API answers that it does not know who asks. */
+/** Call *listener* whenever the API responds with 401. */
 export const onKeyNeeded = (listener) => keyNeeded.addEventListener("needed", listener);
 export const reportKeyNeeded = () => keyNeeded.dispatchEvent(new Event("needed"));
 
-/** Return the JSON answer to a request; throw ApiError for any other. The photo must still have *revision*. */
-export async function ask(path, { method = "GET", body, quiet = false, revision } = {}) {
+/**
+ * Return the JSON of a successful response, else throw ApiError.
+ * @param {string} path
+ * @param {{method?: string, body?: object, quiet?: boolean, revision?: number}} options
+ *   With `quiet`, a 401 does not open the sign-in view. `revision` is sent as If-Match.
+ */
+export async function fetchJson(path, { method = "GET", body, quiet = false, revision } = {}) {
+  /** @type {Record<string, string>} */
   const headers = body ? { "Content-Type": "application/json" } : {};
   if (revision) headers["If-Match"] = `"${revision}"`;
-  let answer;
+  let response;
   try {
-    answer = await fetch(address(path), { method, headers, body: body && JSON.stringify(body) });
+    response = await fetch(apiUrl(path), { method, headers, body: body && JSON.stringify(body) });
   } catch {
     throw new ApiError(0);
   }
-  const content = await answer.json().catch(() => ({}));
-  if (answer.ok) return content;
-  if (answer.status === 401 && !quiet) reportKeyNeeded();
-  throw new ApiError(answer.status, content, answer.headers.get("Retry-After"));
+  const content = await response.json().catch(() => ({}));
+  if (response.ok) return content;
+  if (response.status === 401 && !quiet) reportKeyNeeded();
+  throw new ApiError(response.status, content, response.headers.get("Retry-After"));
 }
 
-export const post = (path, body = {}) => ask(path, { method: "POST", body });
+export const post = (path, body = {}) => fetchJson(path, { method: "POST", body });

@@ -1,41 +1,37 @@
-// Chosen photos: `{ids: […]}`, photos of the page, or the terms of a search as jobs take them.
+// Chosen photos are `{ids: […]}`, an array of loaded photos, or search terms as jobs take them.
 
-import { ask } from "./api.js";
+import { fetchJson } from "./api.js";
 import { idAfter } from "./ids.js";
 import { merge, photos, refresh } from "./photos.js";
 
 const PAGE = 200;
 const FEW = 10;
 
-/** Chosen photos as the body of a request has them. */
+/** Convert chosen photos to the form of a request body. */
 export const asTerms = (chosen) => (Array.isArray(chosen) ? { ids: chosen.map(({ id }) => id) } : chosen);
 
-/** Return the chosen photos, at most so many. *progress* is called with their number while they are read. */
-export async function readChosen(chosen, { most = Infinity, progress = () => {} } = {}) {
-  if (Array.isArray(chosen)) return chosen.slice(0, most);
-  if (!chosen.ids) return readFound(chosen, most, progress);
-  const ids = chosen.ids.slice(0, most);
+/** Return up to *limit* chosen photos. *progress* is called with their number while they load. */
+export async function readChosen(chosen, { limit = Infinity, progress = (_count) => {} } = {}) {
+  if (Array.isArray(chosen)) return chosen.slice(0, limit);
+  if (!chosen.ids) return readFound(chosen, limit, progress);
+  const ids = chosen.ids.slice(0, limit);
   await readMissing(ids, progress);
   return ids.map((id) => photos.get(id)).filter(Boolean);
 }
 
-/** The terms of a search in JSON as parameters of a query: `{metadata: {order: 7}}` becomes `metadata.order=7`. */
+/** Convert search terms to query parameters: `{metadata: {order: 7}}` becomes `metadata.order=7`. */
 export const parameters = (terms, before = "") =>
   Object.entries(terms).flatMap(([name, value]) => {
     if (value && typeof value === "object" && !Array.isArray(value)) return parameters(value, `${before}${name}.`);
     return [value].flat().map((one) => [before + name, String(one)]);
   });
 
-async function readFound(terms, most, progress) {
+async function readFound(terms, limit, progress) {
   const found = [];
-  for (let cursor = ""; cursor !== null && found.length < most;) {
-    const limit = Math.min(PAGE, most - found.length);
-    const query = new URLSearchParams([
-      ...parameters(terms),
-      ["limit", limit],
-      ...(cursor ? [["cursor", cursor]] : []),
-    ]);
-    const page = await ask(`/photos?${query}`);
+  for (let cursor = ""; cursor !== null && found.length < limit; ) {
+    const size = Math.min(PAGE, limit - found.length);
+    const query = new URLSearchParams([...parameters(terms), ["limit", size], ...(cursor ? [["cursor", cursor]] : [])]);
+    const page = await fetchJson(`/photos?${query}`);
     found.push(...page.items.map(merge).filter(({ status }) => status !== "deleted"));
     cursor = page.next_cursor;
     progress(found.length);
@@ -43,14 +39,14 @@ async function readFound(terms, most, progress) {
   return found;
 }
 
-/** Read photos that the page does not know: page by page where they were uploaded together, else one by one. */
+/** Fetch photos that are not loaded: page by page where they were uploaded together, else one by one. */
 async function readMissing(ids, progress) {
   const missing = new Set(ids.filter((id) => !photos.has(id)));
   let together = missing.size > FEW;
   for (const id of [...missing].sort().reverse()) {
     if (!missing.has(id) || !together) continue;
     const left = missing.size;
-    const page = await ask(`/photos?${new URLSearchParams({ limit: PAGE, cursor: idAfter(id, 1n) })}`);
+    const page = await fetchJson(`/photos?${new URLSearchParams({ limit: `${PAGE}`, cursor: idAfter(id, 1n) })}`);
     page.items.map(merge).forEach((photo) => missing.delete(photo.id));
     together = left - missing.size > FEW;
     progress(ids.length - missing.size);

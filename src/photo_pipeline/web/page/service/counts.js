@@ -1,11 +1,12 @@
-// How many photos are in work, failed or wait for review: the numbers in the bar.
+// The counts in the top bar: photos in progress, failed, and waiting for review.
 
-import { ask } from "./api.js";
+import { fetchJson } from "./api.js";
 import { listen } from "./photos.js";
 
-const EVERY_MS = 30_000;
+const POLL_INTERVAL_MS = 30_000;
 const SOON_MS = 1000; // after a change
 
+/** @type {Api.Counts} */
 let known = { photos: null, review: null, dead_letters: null };
 
 /** The latest numbers; null for what the caller may not see. */
@@ -20,13 +21,14 @@ export function onCounts(listener) {
 let due = 0;
 let timer = 0;
 
-/** Count again soon; many changes cause one request. */
+/** Refresh the counts soon; many changes cause one request. */
 export function recount(inMs = SOON_MS) {
-  due ||= setTimeout(async () => {
+  if (due) return;
+  due = setTimeout(async () => {
     clearTimeout(timer);
-    if (!document.hidden) known = await ask("/counts", { quiet: true }).catch(() => known);
+    if (!document.hidden) known = await fetchJson("/counts", { quiet: true }).catch(() => known);
     due = 0;
-    timer = setTimeout(recount, EVERY_MS);
+    timer = setTimeout(recount, POLL_INTERVAL_MS);
     for (const listener of [...listeners]) listener();
   }, inMs);
 }

@@ -1,18 +1,19 @@
-// Deletions that people can take back: the photos vanish at once, but the job that deletes them begins later.
+// Deletions with undo: the photos vanish at once, but the job that deletes them starts later.
 
-import { remember, remembered } from "../parts/stored.js";
+import { remember, remembered } from "../parts/storage.js";
 import { readChosen } from "./chosen.js";
+import { now } from "./clock.js";
 import { beginJob, followJob, stopJob } from "./jobs.js";
-import { bringBack, forget, hide, photos, refresh, stillHidden } from "./photos.js";
-import { now, onStream } from "./stream.js";
+import { forget, hide, photos, refresh, restore, stillHidden } from "./photos.js";
+import { onStream } from "./stream.js";
 
-const WAY_BACK_S = 30;
-const MARGIN_MS = 500; // for the way of a request to the service
+const UNDO_WINDOW_S = 30;
+const MARGIN_MS = 500; // for the latency of a request
 const STORED = "deletions"; // for other tabs, and after a reload
-const MOST_READ = 200; // photos, to learn which were not deleted
-const MOST = 10_000; // photos of a search that are hidden before the job deletes them
+const MAX_REFRESHED = 200; // photos, to learn which were not deleted
+const MAX_HIDDEN = 10_000; // photos of a search that are hidden before the job deletes them
 
-/** Oldest first: `job` (its id), the `ids` that are hidden, their number `n`, and `until` when there is a way back. */
+/** Oldest first: `job` (its id), the hidden `ids`, their number `n`, and `until` when undo is possible. */
 let deletions = [];
 
 const listeners = new Set();
@@ -23,11 +24,11 @@ export function onDeletion(listener) {
 }
 const emit = (...detail) => [...listeners].forEach((listener) => listener(...detail));
 
-const hasWayBack = ({ undone, until }) => !undone && until - MARGIN_MS > now();
-/** The latest deletion that can be taken back. */
-export const latestDeletion = () => deletions.findLast(hasWayBack);
-/** How many photos the service still has that look deleted here. */
-export const hiddenPhotos = () => deletions.filter(hasWayBack).reduce((sum, { n }) => sum + n, 0);
+const canUndo = ({ undone, until }) => !undone && until - MARGIN_MS > now();
+/** The latest deletion that can be undone. */
+export const latestDeletion = () => deletions.findLast(canUndo);
+/** The number of photos that are hidden here, but not deleted yet. */
+export const hiddenPhotos = () => deletions.filter(canUndo).reduce((sum, { n }) => sum + n, 0);
 
 const store = () =>
   remember(
@@ -36,15 +37,15 @@ const store = () =>
   );
 
 /**
- * Delete chosen photos: ids, photos of the page, or the terms of a search.
- * *known* are photos of the page that these terms find.
+ * Delete chosen photos: ids, loaded photos, or the terms of a search.
+ * *known* are loaded photos that these terms find.
  */
 export async function deletePhotos(chosen, known = []) {
   const some = Array.isArray(chosen) ? chosen : known;
   const ids = chosen.ids ?? some.map(({ id }) => id);
-  const deletion = { ids, n: ids.length, until: now() + WAY_BACK_S * 1000 };
+  const deletion = { ids, n: ids.length, until: now() + UNDO_WINDOW_S * 1000 };
   hide(ids);
-  deletion.made = beginJob("delete", chosen, { begins_in_s: WAY_BACK_S });
+  deletion.made = beginJob("delete", chosen, { begins_in_s: UNDO_WINDOW_S });
   deletions.push(deletion);
   emit("changed");
   try {
@@ -52,7 +53,7 @@ export async function deletePhotos(chosen, known = []) {
     Object.assign(deletion, { job: job.id, n: job.total, until: Date.parse(job.begins_at) });
   } catch (error) {
     deletions = deletions.filter((other) => other !== deletion);
-    bringBack(ids);
+    restore(ids);
     emit("changed");
     return emit("refused", error);
   }
@@ -62,26 +63,26 @@ export async function deletePhotos(chosen, known = []) {
   if (!chosen.ids && !Array.isArray(chosen)) hideFound(deletion, chosen);
 }
 
-/** What a search finds may also stand in other lists. */
+/** The results of a search may also appear in other lists. */
 async function hideFound(deletion, terms) {
-  const found = await readChosen(terms, { most: MOST }).catch(() => []);
+  const found = await readChosen(terms, { limit: MAX_HIDDEN }).catch(() => []);
   if (deletion.undone) return;
   deletion.ids = [...new Set([...deletion.ids, ...found.map(({ id }) => id)])];
   hide(deletion.ids);
   store();
 }
 
-/** Take the latest deletion back, as long as that is possible. */
-export const takeBack = () => undo(latestDeletion());
+/** Undo the latest deletion, if that is still possible. */
+export const undoDeletion = () => undo(latestDeletion());
 
-/** Take back a job that has not begun; if this page has begun a deletion with it, the photos are there again. */
-export const takeJobBack = async (id) =>
+/** Cancel a job that has not started; if it is a deletion from this browser, show the photos again. */
+export const undoJob = async (id) =>
   (await undo(deletions.find(({ job, undone }) => job === id && !undone))) || stopJob(id);
 
 async function undo(deletion) {
   if (!deletion) return false;
   deletion.undone = true;
-  bringBack(deletion.ids);
+  restore(deletion.ids);
   emit("changed");
   try {
     await stopJob(deletion.job ?? (await deletion.made).id);
@@ -103,14 +104,14 @@ async function follow(deletion) {
   deletions = deletions.filter((other) => other !== deletion);
   store();
   if (!job) return;
-  if (job.state === "done" && !job.failed) return bringBack(deletion.ids).forEach(forget); // the stream was slower
-  await Promise.allSettled(stillHidden(deletion.ids).slice(0, MOST_READ).map(refresh));
-  const back = bringBack(stillHidden(deletion.ids));
+  if (job.state === "done" && !job.failed) return restore(deletion.ids).forEach(forget); // the stream was slower
+  await Promise.allSettled(stillHidden(deletion.ids).slice(0, MAX_REFRESHED).map(refresh));
+  const back = restore(stillHidden(deletion.ids));
   if (back.length) emit("failed", back, job.reason ?? job.last_error);
 }
 
-/** Take over what other tabs, or this one before a reload, have deleted or taken back. */
-function takeOver() {
+/** Apply the deletions and undos of other tabs, and of this one before a reload. */
+function loadStored() {
   for (const stored of remembered(STORED, [])) {
     const known = deletions.find(({ job }) => job === stored.job);
     if (!known && !stored.undone) {
@@ -119,7 +120,7 @@ function takeOver() {
       follow(stored);
     } else if (known && stored.undone && !known.undone) {
       known.undone = true;
-      bringBack(known.ids);
+      restore(known.ids);
     } else if (known && !known.undone && stored.ids.length > known.ids.length) {
       known.ids = stored.ids;
       hide(known.ids);
@@ -128,10 +129,10 @@ function takeOver() {
   emit("changed");
 }
 
-addEventListener("storage", ({ key }) => key === STORED && takeOver());
-takeOver();
+addEventListener("storage", ({ key }) => key === STORED && loadStored());
+loadStored();
 
 /** A photo that is hidden is unknown to the stream. */
 onStream("unknown", ({ type, photo_id: id }) => {
-  if (type === "photo.deleted" && stillHidden([id]).length) forget(photos.get(id) ?? { id });
+  if (type === "photo.deleted" && stillHidden([id]).length) forget(photos.get(id) ?? { id, order: id });
 });

@@ -1,17 +1,17 @@
 // Download many photos as one ZIP file.
 
-import { address, post } from "./api.js";
+import { apiUrl, post } from "./api.js";
 import { asTerms } from "./chosen.js";
 
 /**
- * Save a picture of chosen photos: `{ids: […]}`, photos of the page, or the terms of a search.
+ * Save a picture of chosen photos: `{ids: […]}`, loaded photos, or the terms of a search.
  * *picture* is "original", the name of a rendition, or a width such as "w1280". Throws ApiError if there is none.
  */
 export async function downloadPhotos(photos, picture = "original") {
   const { url } = await post("/downloads", { photos: asTerms(photos), picture });
-  // The browser saves what is at an address while it comes; a script would have to keep all of it in memory.
+  // The browser streams a link to disk; a script would have to keep the whole file in memory.
   const link = document.createElement("a");
-  link.href = address(url);
+  link.href = apiUrl(url);
   link.download = "";
   document.body.append(link);
   link.click();

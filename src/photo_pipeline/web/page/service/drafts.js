@@ -1,6 +1,6 @@
-// Texts that people have typed and the service does not have yet. They outlive the view, and a lost connection.
+// Typed texts that are not saved yet. They outlive the view, and a lost connection.
 
-import { ask } from "./api.js";
+import { fetchJson } from "./api.js";
 import { merge } from "./photos.js";
 import { onStream } from "./stream.js";
 
@@ -8,7 +8,7 @@ const drafts = new Map(); // "ID name": { id, name, text, value, saving, failed 
 
 export const draftOf = (id, name) => drafts.get(`${id} ${name}`)?.text;
 
-/** Keep what is typed into a field of a photo; *value* is what the service gets. */
+/** Keep the text of a photo's field; *value* is what will be sent. */
 export function keepDraft(id, name, text, value) {
   const key = `${id} ${name}`;
   drafts.set(key, { ...drafts.get(key), id, name, text, value });
@@ -16,22 +16,22 @@ export function keepDraft(id, name, text, value) {
 
 export const dropDraft = (id, name) => drafts.delete(`${id} ${name}`);
 
-/** Send a draft; return the answer, or undefined if there is nothing to save. Throws ApiError. */
+/** Send a draft; return the response, or undefined if there is nothing to save. Throws ApiError. */
 export async function saveDraft(id, name) {
   const key = `${id} ${name}`;
   await drafts.get(key)?.saving?.catch(() => {}); // else the older text could arrive last
   const draft = drafts.get(key);
   if (!draft) return undefined;
   const { text, value } = draft;
-  draft.saving = ask(`/photos/${id}`, { method: "PATCH", body: { [name]: value } });
+  draft.saving = fetchJson(`/photos/${id}`, { method: "PATCH", body: { [name]: value } });
   draft.failed = false;
-  const answer = await draft.saving.catch((error) => {
+  const response = await draft.saving.catch((error) => {
     draft.failed = true;
     throw error;
   });
   if (drafts.get(key)?.text === text) drafts.delete(key);
-  merge(answer);
-  return answer;
+  merge(response);
+  return response;
 }
 
 const save = (some) => some.forEach(({ id, name }) => saveDraft(id, name).catch(() => {}));
@@ -39,6 +39,6 @@ const save = (some) => some.forEach(({ id, name }) => saveDraft(id, name).catch(
 onStream("connected", () => save([...drafts.values()].filter(({ failed }) => failed)));
 addEventListener("beforeunload", (event) => {
   if (!drafts.size) return;
-  event.preventDefault(); // the browser asks whether people want to wait
+  event.preventDefault(); // the browser asks for confirmation
   save([...drafts.values()]);
 });

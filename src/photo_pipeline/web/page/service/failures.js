@@ -1,11 +1,11 @@
-// Dead letters: what failed for good, tried again or discarded.
+// Dead letters: replay, dry run and discard.
 
-import { ask, post } from "./api.js";
+import { fetchJson, post } from "./api.js";
 
 /** The newest open dead letter of a photo, if there is one. */
-export const letterOf = async (photo) => (await ask(`/dead?limit=1&photo_id=${photo.id}`)).items[0];
+export const letterOf = async (photo) => (await fetchJson(`/dead?limit=1&photo_id=${photo.id}`)).items[0];
 
-/** Try a failed photo again as its dead letter, so that the failure disappears from Operations as well. */
+/** Retry a failed photo by replaying its dead letter, so that the failure also disappears from Operations. */
 export async function retryPhoto(photo) {
   const letter = await letterOf(photo).catch(() => null);
   return letter ? post(`/dead/${letter.id}/replay`) : post(`/photos/${photo.id}/reprocess`);
@@ -22,13 +22,13 @@ export async function discardGroup(fingerprint) {
 /** Replay a group, as many requests as it takes; return what was refused. */
 export async function replayGroup(fingerprint) {
   const refused = new Map();
-  for (let more = true; more;) {
-    const answer = await post("/dead/replay", { fingerprint });
-    answer.refused.forEach((one) => refused.set(one.id, one));
-    more = answer.more && answer.replayed.length > 0;
+  for (let more = true; more; ) {
+    const response = await post("/dead/replay", { fingerprint });
+    response.refused.forEach((one) => refused.set(one.id, one));
+    more = response.more && response.replayed.length > 0;
   }
   return [...refused.values()];
 }
 
-/** Let a worker run the stage on one photo of a group, and keep nothing. */
-export const tryGroup = async (fingerprint) => (await post("/dead/replay", { fingerprint, dry_run: true })).trial;
+/** Dry run: a worker runs the stage on one photo of a group, and stores nothing. */
+export const dryRunGroup = async (fingerprint) => (await post("/dead/replay", { fingerprint, dry_run: true })).trial;

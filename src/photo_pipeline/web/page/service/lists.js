@@ -1,24 +1,24 @@
 // Lists of photos, newest or oldest first, read page by page and kept up to date. A list outlives its view.
 
-import { ask } from "./api.js";
-import { inWork, listen, merge, report, unsent } from "./photos.js";
+import { fetchJson } from "./api.js";
+import { inProgress, listen, merge, report, unsent } from "./photos.js";
 
 const PAGE = 200;
 const KEPT_LISTS = 4;
-const READ_AGAIN_MS = 2000;
+const REFRESH_DELAY_MS = 2000;
 
 const lists = new Map(); // query: list
 
-/** The address of the gallery with *filters* ({kind, value}); an upload has a place of its own. */
-export const galleryAddress = (filters) =>
+/** The route of the gallery with *filters* ({kind, value}); an upload has its own view. */
+export const galleryUrl = (filters) =>
   filters.length === 1 && filters[0].kind === "batch"
     ? `#/uploads/${encodeURIComponent(filters[0].value)}`
-    : searchAddress(filters);
+    : searchUrl(filters);
 
-const searchAddress = (filters) =>
+const searchUrl = (filters) =>
   `#/photos${filters.length ? `?${new URLSearchParams(filters.map(({ kind, value }) => [kind, value]))}` : ""}`;
 
-/** A filter as the API takes it: its days are in UTC, those of the page in the time zone of the browser. */
+/** Convert a filter to a query parameter. The API's days are in UTC, those of the web UI are local. */
 function parameter({ kind, value }) {
   if (kind === "status" && value === "work") return ["status", "queued,processing"];
   const begin = /^\d{4}-\d\d-\d\d$/.test(value) && new Date(`${value}T00:00`);
@@ -27,16 +27,16 @@ function parameter({ kind, value }) {
   return [kind, begin.toISOString()];
 }
 
-const SEVERAL = ["label", "color"]; // a photo has some of these, and one of everything else
+const SEVERAL = ["label", "color"]; // a photo has several of these, and one of everything else
 
-/** The search of *filters* as the API takes it. Every label and every colour narrows it. */
+/** Convert *filters* to a query. Every label and every colour narrows it. */
 export function queryOf(filters) {
   const query = new URLSearchParams(filters.map(parameter));
   if (SEVERAL.some((kind) => query.getAll(kind).length > 1)) query.set("match", "all");
   return query;
 }
 
-/** The list for *filters*, as it was left, or a new one. */
+/** The cached list for *filters*, or a new one. */
 export function listOf(filters) {
   const query = queryOf(filters);
   const key = query.toString();
@@ -47,15 +47,16 @@ export function listOf(filters) {
   return list;
 }
 
-/** The list that people look at or came from: its photos are neighbours. */
+/** The list that was shown last, which defines the neighbours of a photo. */
 export const currentList = () => [...lists.values()].at(-1);
 
-/** Forget what was read, as after signing in. */
+/** Drop the cached lists, for example after signing in. */
 export const forgetLists = () => lists.clear();
 
-class List {
+export class List {
+  /** @type {Photo[]} */
   photos = [];
-  gaps = [{ above: null, below: null }]; // what is not read: after `above` (or the beginning), before `below` (or the end)
+  gaps = [{ above: null, below: null }]; // unread ranges: after `above` (or the start), before `below` (or the end)
   counted = null; // a promise, if there are more than a page
   total = null; // with filters: how many there were when the list was read, unless too many to count
   error = null;
@@ -63,7 +64,7 @@ class List {
   #filters;
   #reading = null;
   #listed = new Set();
-  #deleted = new Set(); // photos that would be listed: a deletion can be taken back
+  #deleted = new Set(); // photos that would be listed: a deletion can be undone
   #due = 0;
   #oldestFirst;
   #everything; // whether all photos are listed
@@ -76,12 +77,12 @@ class List {
     if (this.#everything && !this.#oldestFirst) this.add([...unsent]);
   }
 
-  /** The address of the gallery that shows this list. */
-  get address() {
-    return galleryAddress(this.#filters);
+  /** The URL of the gallery that shows this list. */
+  get url() {
+    return galleryUrl(this.#filters);
   }
 
-  /** What is searched, as jobs take it. */
+  /** The search terms, as jobs take them. */
   get terms() {
     const names = [...new Set(this.#query.keys())].filter((name) => name !== "order");
     const value = (name) => (this.#query.getAll(name).length > 1 ? this.#query.getAll(name) : this.#query.get(name));
@@ -96,23 +97,23 @@ class List {
     return this.#listed.has(photo);
   }
 
-  /** Whether people have come as far as a photo with this place stands. */
+  /** Whether the list is loaded as far as this sort key. */
   covers(order) {
     const last = this.photos.at(-1)?.order;
     return this.complete || (this.#oldestFirst ? order < last : order > (last ?? ""));
   }
 
-  /** Read the next page; resolve when it is there, and *ready*. Errors are kept in `error`. */
+  /** Read the next page; resolve when it has arrived and *ready* has resolved. Errors are kept in `error`. */
   more(ready) {
     return this.#once(() => this.#down(this.gaps.at(-1), ready));
   }
 
-  /** Read a page of what is missing in a gap, from above or from below. */
+  /** Read one page of a gap, from above or from below. */
   fill(gap, upwards) {
     return this.#once(() => (upwards ? this.#up(gap) : this.#down(gap)));
   }
 
-  /** Read the photos from a cursor on. Newer ones that are missing stay a gap. */
+  /** Read the photos after a cursor. Unread newer ones stay a gap. */
   async reach(cursor) {
     if (this.#oldestFirst) return;
     await this.#reading;
@@ -134,7 +135,7 @@ class List {
 
   async #up(gap) {
     const query = new URLSearchParams([...this.#query, ["limit", PAGE], ["order", "oldest"], ["cursor", gap.below]]);
-    const page = await ask(`/photos?${query}`);
+    const page = await fetchJson(`/photos?${query}`);
     this.add(page.items.map(merge));
     gap.below = page.next_cursor;
     if (!gap.below || gap.below >= gap.above) this.#close(gap);
@@ -164,19 +165,19 @@ class List {
   async #read(cursor, ready) {
     const query = new URLSearchParams([...this.#query, ["limit", PAGE]]);
     if (cursor) query.set("cursor", cursor);
-    const [page] = await Promise.all([ask(`/photos?${query}`), ready]);
+    const [page] = await Promise.all([fetchJson(`/photos?${query}`), ready]);
     if (!cursor && page.next_cursor && this.#filters.length) this.counted = this.#count();
     this.add(page.items.map(merge));
     return page.next_cursor;
   }
 
-  /** To count many photos takes longer than to list the first. */
+  /** Counting many photos takes longer than listing the first page. */
   async #count() {
     const query = new URLSearchParams([...this.#query, ["limit", 1], ["count", "true"]]);
-    ({ total: this.total } = await ask(`/photos?${query}`).catch(() => this));
+    ({ total: this.total } = await fetchJson(`/photos?${query}`).catch(() => this));
   }
 
-  /** Put photos in their places. */
+  /** Insert photos in sort order. */
   add(some) {
     for (const photo of some) if (photo.status === "deleted") this.#deleted.add(photo);
     const fresh = some.filter((photo) => !this.#listed.has(photo) && photo.status !== "deleted");
@@ -185,7 +186,7 @@ class List {
     this.photos = [...this.photos, ...fresh].sort((a, b) => (a.order < b.order !== this.#oldestFirst ? 1 : -1));
   }
 
-  /** Take out changed photos that do not belong here any more, and take up those that do now. */
+  /** Remove changed photos that no longer match, and add those that now do. */
   follow(changed) {
     const gone = [...changed].filter(
       (photo) => this.#listed.has(photo) && (photo.status === "deleted" || !this.#matches(photo)),
@@ -201,32 +202,32 @@ class List {
     else if (this === currentList() && [...changed].some((photo) => !this.#listed.has(photo))) this.#readAgain();
   }
 
-  /** Only the service knows what detection found, so ask for the newest photos again. */
+  /** Only the service can match detection results, so fetch the newest photos again. */
   #readAgain() {
-    if (this.#oldestFirst && !this.complete) return; // they are read when people get there
+    if (this.#oldestFirst && !this.complete) return; // they are read when the user scrolls there
     this.#due ||= setTimeout(async () => {
       this.#due = 0;
       const before = this.photos;
       await (this.#oldestFirst ? this.#readEnd() : this.#read(null)).catch(() => {});
-      // The stream may have had these photos already, so that nothing about them has changed.
+      // The stream may have delivered these photos already; then nothing else reports a change.
       if (this.photos !== before && this.photos.length) report(this.photos[0]);
-    }, READ_AGAIN_MS);
+    }, REFRESH_DELAY_MS);
   }
 
   /** Read the newest photos of a list that ends with them. */
   async #readEnd() {
     const query = new URLSearchParams([...this.#query, ["limit", PAGE]]);
     query.delete("order");
-    const { items, next_cursor: next } = await ask(`/photos?${query}`);
+    const { items, next_cursor: next } = await fetchJson(`/photos?${query}`);
     const last = this.photos.at(-1)?.order ?? null;
     this.add(items.map(merge));
     if (next && !(next <= last)) this.gaps = [{ above: last, below: null }]; // more than a page at once
   }
 
-  /** Whether a photo may stay: its status can change, what detection found is compared by the service. */
+  /** Whether a photo still matches by status and stage; the service matches all other filters. */
   #matches(photo) {
     return this.#filters.every(({ kind, value }) => {
-      if (kind === "status") return value === "work" ? inWork(photo) : photo.status === value;
+      if (kind === "status") return value === "work" ? inProgress(photo) : photo.status === value;
       return kind !== "stage" || (photo.stage === value && photo.status !== "done");
     });
   }

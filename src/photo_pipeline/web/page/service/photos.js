@@ -1,32 +1,38 @@
-// All photos that the page knows, kept up to date by the stream of changes.
+// The store of all loaded photos, kept up to date by the event stream.
 
-import { ask } from "./api.js";
-import { beginningOf, timeOf } from "./ids.js";
-import { stagesOf, USUAL } from "./presets.js";
+import { fetchJson } from "./api.js";
+import { idPrefix, timeOf } from "./ids.js";
+import { BUILT_IN_STAGES, stagesOf } from "./presets.js";
 
-/** id: a photo as in a list of the API, and `stages`: the status of each stage by its name. */
+/** @type {Map<string, Photo>} The photos by id. */
 export const photos = new Map();
 
-/** Photos on their way from this page, which the service does not know yet. */
+/** @type {Set<Photo>} The photos that this tab is still uploading. */
 export const unsent = new Set();
 
 const READS_AT_ONCE = 4;
 
-/* Listeners get all changes since the last frame of the screen at once. */
+/* Listeners get all changes of one animation frame at once. */
 
 const listeners = new Set();
 const changed = new Set();
 let due = 0;
 
-/** Call *listener* with the set of changed photos; return what ends it. */
+/**
+ * Call *listener* with the changed photos; return a function that unsubscribes.
+ * @param {(changed: Set<Photo>) => void} listener
+ * @returns {() => void}
+ */
 export function listen(listener) {
   listeners.add(listener);
   return () => listeners.delete(listener);
 }
 
+/** @param {Photo} photo */
 export function report(photo) {
   changed.add(photo);
-  due ||= requestAnimationFrame(() => {
+  if (due) return;
+  due = requestAnimationFrame(() => {
     due = 0;
     const all = new Set(changed);
     changed.clear();
@@ -34,24 +40,25 @@ export function report(photo) {
   });
 }
 
-/* What a photo is. */
+/* Properties of a photo. */
 
-export const inWork = (photo) => photo.status === "queued" || photo.status === "processing";
-/** Whether people may not see it: it waits for detection or for a moderator, or was rejected. */
+export const inProgress = (photo) => photo.status === "queued" || photo.status === "processing";
+/** Whether a photo is withheld: it waits for detection or for a moderator, or was rejected. */
 export const held = (photo) => Boolean(photo.moderation) && !["passed", "approved"].includes(photo.moderation.verdict);
 
 /** The rendition to show at a width of so many pixels: the smallest that is large enough. */
 export function rendition(photo, pixels) {
   const whole = photo.renditions.filter((one) => Math.abs(one.width / one.height - photo.width / photo.height) < 0.02);
   const clean = whole.filter((one) => one.stage === "resize");
-  const same = whole.filter((one) => one.stage in USUAL); // a stage of a package may show something else
+  const same = whole.filter((one) => one.stage in BUILT_IN_STAGES); // a third-party stage may show something else
   const fitting = [clean, same, whole, photo.renditions].find((some) => some.length) ?? [];
   const sorted = [...fitting].sort((a, b) => a.width - b.width);
   return sorted.find((one) => one.width >= Math.min(pixels, sorted.at(-1).width));
 }
 
-/* What the API said about a photo: in a list, or in its status document. */
+/* Merging responses: list items and status documents. */
 
+/** @type {KeptField[]} */
 const KEPT = [
   "id",
   "status",
@@ -72,25 +79,30 @@ const KEPT = [
   "error",
 ];
 
-/** The place of a photo in lists: its id, which begins with its time, or an id of its upload if that came later. */
-function placeOf({ id, created_at }) {
+/** The sort key of a photo: its id, with the upload time as its prefix if the upload came later. */
+function sortKey({ id, created_at }) {
   const uploaded = Date.parse(created_at);
-  return uploaded - timeOf(id) < 1000 ? id : beginningOf(uploaded) + id.slice(13);
+  return uploaded - timeOf(id) < 1000 ? id : idPrefix(uploaded) + id.slice(13);
 }
 
-/** Take over a photo from an answer of the API; return it. `read` is the revision of the latest answer. */
-export function merge(said) {
-  const photo = photos.get(said.id) ?? leaving.get(said.id) ?? { order: placeOf(said) };
-  if (photo.read >= said.revision) return photo;
-  if (photo.revision > said.revision) {
+/**
+ * Merge a photo from an API response.
+ * @param {Api.PhotoSummary | Api.StatusDocument} data
+ * @returns {Photo}
+ */
+export function merge(data) {
+  /** @type {Photo} */
+  const photo = photos.get(data.id) ?? leaving.get(data.id) ?? { order: sortKey(data) };
+  if (photo.read >= data.revision) return photo;
+  if (photo.revision > data.revision) {
     // the stream was faster: read once more
     photo.stale = true;
     report(photo);
     return photo;
   }
-  photo.read = said.revision;
-  for (const name of KEPT) photo[name] = said[name];
-  photo.renditions = said.renditions.map(({ name, stage, width, height, format, url, reserved }) => ({
+  photo.read = data.revision;
+  Object.assign(photo, Object.fromEntries(KEPT.map((name) => [name, data[name]])));
+  photo.renditions = data.renditions.map(({ name, stage, width, height, format, url, reserved = false }) => ({
     name,
     stage,
     width,
@@ -99,19 +111,21 @@ export function merge(said) {
     url,
     reserved,
   }));
-  photo.stages = said.stages
-    ? Object.fromEntries(said.stages.map(({ name, status }) => [name, status]))
-    : stagesOf(photo);
+  photo.stages =
+    "stages" in data ? Object.fromEntries(data.stages.map(({ name, status }) => [name, status])) : stagesOf(photo);
   photo.stale = false;
-  if (said.status === "deleted") return forget(photo);
-  if (!inWork(photo) && photo.status !== "failed") dropPreview(photo);
+  if (data.status === "deleted") return forget(photo);
+  if (!inProgress(photo) && photo.status !== "failed") dropPreview(photo);
   if (leaving.has(photo.id)) return conceal(photo);
   photos.set(photo.id, photo);
   report(photo);
   return photo;
 }
 
-/** Take a photo out that is deleted, or was refused. */
+/**
+ * Remove a photo that was deleted or refused.
+ * @param {Photo} photo
+ */
 export function forget(photo) {
   photos.delete(photo.id);
   leaving.delete(photo.id);
@@ -121,10 +135,12 @@ export function forget(photo) {
   return photo;
 }
 
-/* Photos that are about to be deleted look deleted, until that has happened or is taken back. */
+/* Photos that are about to be deleted look deleted, until the deletion is done or undone. */
 
-const leaving = new Map(); // id: photo; null if the page has not read it
+/** @type {Map<string, Photo>} The hidden photos by id; null for those that are not loaded. */
+const leaving = new Map();
 
+/** @param {Photo} photo */
 function conceal(photo) {
   photos.delete(photo.id);
   leaving.set(photo.id, photo);
@@ -141,11 +157,11 @@ export function hide(ids) {
   }
 }
 
-/** Those of the hidden photos that are not known to be deleted. */
+/** The hidden photos that are not known to be deleted. */
 export const stillHidden = (ids) => ids.filter((id) => leaving.has(id));
 
-/** Show hidden photos again in their places; return those that the page knows. */
-export function bringBack(ids) {
+/** Show hidden photos again; return those that are loaded. */
+export function restore(ids) {
   const back = ids.map((id) => leaving.get(id)).filter(Boolean);
   ids.forEach((id) => leaving.delete(id));
   for (const photo of back) {
@@ -156,7 +172,10 @@ export function bringBack(ids) {
   return back;
 }
 
-/** Free the picture of an upload soon, when no tile shows it any more. */
+/**
+ * Free the preview of an upload soon, when no tile shows it any more.
+ * @param {Photo} photo
+ */
 function dropPreview(photo) {
   if (photo.preview) setTimeout(URL.revokeObjectURL, 10_000, photo.preview);
   photo.file = photo.preview = null;
@@ -164,7 +183,7 @@ function dropPreview(photo) {
 
 /* Reading status documents: several at a time, each photo once, the latest request first. */
 
-const waiting = new Map(); // id: those who wait for the answer
+const waiting = new Map(); // id: the promises that wait for the response
 let reading = 0;
 
 /** Read a photo's status document and merge it. */
@@ -184,7 +203,7 @@ async function readNext() {
   waiting.delete(id);
   reading += 1;
   try {
-    const document = await ask(`/status/${encodeURIComponent(id)}`);
+    const document = await fetchJson(`/status/${encodeURIComponent(id)}`);
     merge(document);
     asked.forEach(({ resolve }) => resolve(document));
   } catch (error) {
@@ -195,7 +214,7 @@ async function readNext() {
   }
 }
 
-/** Read a photo again when nobody waits for the answer. */
+/** Refresh a photo in the background. */
 export const refreshQuietly = (photo) => {
   photo.stale = false;
   refresh(photo.id).catch(() => {
@@ -203,8 +222,9 @@ export const refreshQuietly = (photo) => {
   });
 };
 
-/* One change, as a frame of the stream has it. It may contain the photo; else it says only what happened. */
+/* Events of the stream. An event contains the photo, or only what has happened. */
 
+/** @param {Photo} photo */
 export function applyChange(photo, change) {
   if (change.photo) return merge(change.photo);
   if (change.revision <= photo.revision) return;
@@ -242,7 +262,7 @@ export function applyChange(photo, change) {
     case "photo.edited":
       photo.stale = true;
       break;
-    default: // done, approved, rejected: only the document says whether people may see it
+    default: // done, approved, rejected: only the document says whether it is withheld
       photo.status = "done";
       photo.stale = true;
   }

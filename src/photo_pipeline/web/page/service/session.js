@@ -1,34 +1,36 @@
-// Who uses the page, and what they may do. Without keys everybody may do everything.
+// The current user and their scopes. Without API keys, everybody has all scopes.
 
-import { address, ask, reportKeyNeeded } from "./api.js";
+import { apiUrl, fetchJson, reportKeyNeeded } from "./api.js";
 
+/** @type {Api.CallerDocument} */
 let session = { name: null, scopes: [] };
 export const userName = () => session.name;
 export const notice = () => session.notice ?? "";
+/** @param {Api.Scope} scope */
 export const may = (scope) => session.scopes.includes(scope);
 
-function take(answer) {
-  session = answer;
+function take(response) {
+  session = response;
   // The style sheet hides what the key does not allow.
-  document.body.dataset.scopes = answer.scopes.join(" ");
+  document.body.dataset.scopes = response.scopes.join(" ");
 }
 
 export async function readSession() {
-  take(await ask("/session"));
+  take(await fetchJson("/session"));
   if (!session.scopes.length) reportKeyNeeded();
 }
 
-/** Whether the service has another version of this page by now: its address would be in a fresh one. */
+/** Whether the service has another version of the web UI: then index.html has another script URL. */
 export async function isOutdated() {
   const script = document.querySelector("script[type=module]").getAttribute("src");
-  const page = await fetch(address("/"), { headers: { Accept: "text/html" } }).catch(() => null);
+  const page = await fetch(apiUrl("/"), { headers: { Accept: "text/html" } }).catch(() => null);
   return Boolean(page?.ok) && !(await page.text()).includes(script);
 }
 
-/** Trade a key for a cookie that no script can read. */
-export const signIn = async (key) => take(await ask("/session", { method: "POST", body: { key }, quiet: true }));
+/** Exchange an API key for an HttpOnly cookie. */
+export const signIn = async (key) => take(await fetchJson("/session", { method: "POST", body: { key }, quiet: true }));
 
 export async function signOut() {
-  await ask("/session", { method: "DELETE" });
+  await fetchJson("/session", { method: "DELETE" });
   location.reload();
 }

@@ -1,58 +1,56 @@
-// The one connection that brings the changes of all photos. After a cut it goes on where it was.
+// The WebSocket with the events of all photos. After a disconnect it resumes where it was.
 
-import { address, ask, reportKeyNeeded } from "./api.js";
+import { apiUrl, fetchJson, reportKeyNeeded } from "./api.js";
+import { now, setClock } from "./clock.js";
 import { applyChange, merge, photos } from "./photos.js";
 
-const LONGEST_PAUSE_MS = 30_000;
-const QUIET_MS = 2000; // a shorter cut is not worth a word
+const MAX_RETRY_DELAY_MS = 30_000;
+const QUIET_MS = 2000; // a shorter disconnect is not shown
 
 const events = new EventTarget();
-export const onStream = (name, listener) => events.addEventListener(name, (event) => listener(event.detail));
+export const onStream = (name, listener) =>
+  events.addEventListener(name, (/** @type {CustomEvent} */ event) => listener(event.detail));
 const emit = (name, detail) => events.dispatchEvent(new CustomEvent(name, { detail }));
 
 let socket = null;
-let latest = null; // the time of the newest change that the page has seen
+let latest = null; // the time of the newest event received
 let failures = 0;
 let timer = 0;
-let cutAt = 0;
-let ahead = 0; // of this computer's clock
-
-/** The time as the service has it, by which photos are dated. */
-export const now = () => Date.now() + ahead;
+let disconnectedAt = 0;
 
 export function connect() {
   clearTimeout(timer);
   if (socket && socket.readyState <= WebSocket.OPEN) return;
-  const query = new URLSearchParams({ photos: true, ...(latest && { since: latest }) });
-  const opened = new WebSocket(address(`/ws?${query}`).replace(/^http/, "ws"));
+  const query = new URLSearchParams({ photos: "true", ...(latest && { since: latest }) });
+  const opened = new WebSocket(apiUrl(`/ws?${query}`).replace(/^http/, "ws"));
   socket = opened;
   opened.addEventListener("open", () => {
     failures = 0;
-    cutAt = 0;
+    disconnectedAt = 0;
     emit("connected");
   });
   opened.addEventListener("message", (event) => receive(JSON.parse(event.data)));
   opened.addEventListener("close", () => {
     if (socket !== opened) return;
-    if (!cutAt) {
-      cutAt = now();
-      setTimeout(() => cutAt && emit("cut", cutAt), QUIET_MS);
+    if (!disconnectedAt) {
+      disconnectedAt = now();
+      setTimeout(() => disconnectedAt && emit("cut", disconnectedAt), QUIET_MS);
     }
-    timer = setTimeout(retry, Math.min(LONGEST_PAUSE_MS, 1000 * 2 ** failures));
+    timer = setTimeout(retry, Math.min(MAX_RETRY_DELAY_MS, 1000 * 2 ** failures));
     failures += 1;
   });
 }
 
-/** A browser does not say why a connection was refused, so another request asks whether it is for want of a key. */
+/** Browsers hide why a WebSocket was refused, so an HTTP request checks whether a key is needed. */
 async function retry() {
-  if (failures > 1) await ask("/photos?limit=1").catch((error) => error.status === 401 && reportKeyNeeded());
+  if (failures > 1) await fetchJson("/photos?limit=1").catch((error) => error.status === 401 && reportKeyNeeded());
   connect();
 }
 
 function receive(frame) {
   if (frame.type === "snapshot") {
     const first = !latest;
-    ahead = Date.parse(frame.at) - Date.now();
+    setClock(frame.at);
     latest = frame.at;
     frame.photos.forEach(merge);
     emit(first ? "begun" : "restarted");
@@ -64,7 +62,7 @@ function receive(frame) {
   else emit("unknown", frame);
 }
 
-/** Begin anew, as after signing in. A connection may also be dead without having closed. */
+/** Reconnect, for example after signing in. A connection may also be dead without having closed. */
 export function reconnect() {
   const old = socket;
   socket = null;

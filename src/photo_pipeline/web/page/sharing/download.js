@@ -1,15 +1,15 @@
 // Download many photos: the originals, or a picture of each.
 
+import { remember, remembered } from "../parts/storage.js";
 import { t } from "../parts/text.js";
 import { el, openDialog, toast } from "../parts/ui.js";
 import { downloadPhotos } from "../service/downloads.js";
 import { pictureName, pictureNames } from "./pictures.js";
-import { remember, remembered } from "../parts/stored.js";
 
 const STORED = "download"; // the latest choice
 const ORIGINAL = "original";
 
-/** Ask which picture of the chosen photos, and save them as a ZIP. *known* are those of the page, *n* is their number. */
+/** Ask for a rendition, and download the chosen photos as a ZIP. *known* are the loaded ones, *n* counts all. */
 export function openDownload(chosen, known, n) {
   const names = pictureNames(known);
   const picture = el(

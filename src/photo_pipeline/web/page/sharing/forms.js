@@ -1,8 +1,8 @@
-// What people paste elsewhere: addresses of pictures as lines, Markdown, HTML or CSV.
+// Link formats: URLs of pictures as lines, Markdown, HTML or CSV.
 
-import { sharedAddress } from "../service/api.js";
+import { publicUrl } from "../service/api.js";
 
-/** What a rendition is beside its size: "1280-watermarked" and "640-watermarked" are of one kind. */
+/** The variant of a rendition, without its size: "1280-watermarked" and "640-watermarked" are of one kind. */
 const kind = ({ name }) => name.match(/(-watermarked)?(-blurred)?$/)[0];
 
 const plain = (text) => (text ?? "").replace(/\s+/g, " ").trim();
@@ -18,7 +18,7 @@ function csv(value) {
   return /[",\n\r]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-/** All sizes of a picture, so that browsers load the one that fits. Signed addresses expire, so they stay out. */
+/** All sizes of a picture, so that browsers load the one that fits. Signed URLs expire, so they stay out. */
 function srcset(photo, picture) {
   const same = photo.renditions.filter(
     (one) =>
@@ -27,22 +27,21 @@ function srcset(photo, picture) {
       Math.abs(one.width / one.height - picture.width / picture.height) < 0.02 &&
       !one.url.includes("sig="),
   );
-  const widths = new Map(same.map((one) => [one.width, `${sharedAddress(one.url)} ${one.width}w`]));
+  const widths = new Map(same.map((one) => [one.width, `${publicUrl(one.url)} ${one.width}w`]));
   if (widths.size < 2) return "";
   const sorted = [...widths].sort(([a], [b]) => a - b).map(([, text]) => text);
   return ` srcset="${html(sorted.join(", "))}" sizes="(max-width: ${picture.width}px) 100vw, ${picture.width}px"`;
 }
 
-/** Each form makes a text of pairs of a photo and its picture. */
+/** Each format turns pairs of a photo and its picture into text. The keys are stored in browsers. */
 export const FORMS = {
-  addresses: (pairs) => pairs.map(([, { url }]) => sharedAddress(url)).join("\n"),
-  markdown: (pairs) =>
-    pairs.map(([photo, { url }]) => `![${markdown(photo.alt_text)}](${sharedAddress(url)})`).join("\n"),
+  addresses: (pairs) => pairs.map(([, { url }]) => publicUrl(url)).join("\n"),
+  markdown: (pairs) => pairs.map(([photo, { url }]) => `![${markdown(photo.alt_text)}](${publicUrl(url)})`).join("\n"),
   html: (pairs) =>
     pairs
       .map(
         ([photo, picture]) =>
-          `<img src="${html(sharedAddress(picture.url))}"${srcset(photo, picture)} alt="${html(photo.alt_text)}"` +
+          `<img src="${html(publicUrl(picture.url))}"${srcset(photo, picture)} alt="${html(photo.alt_text)}"` +
           ` width="${picture.width}" height="${picture.height}" loading="lazy">`,
       )
       .join("\n"),
@@ -51,7 +50,7 @@ export const FORMS = {
       ["file", "address", "alt_text", "width", "height"],
       ...pairs.map(([photo, { url, width, height }]) => [
         photo.filename,
-        sharedAddress(url),
+        publicUrl(url),
         photo.alt_text,
         width,
         height,

@@ -1,17 +1,17 @@
-// Links to many photos at once: which picture, in which form, and copied by Enter.
+// The dialog that copies links to many photos: which picture, in which format.
 
-import { copy, el, openDialog, toast } from "../parts/ui.js";
+import { remember, remembered } from "../parts/storage.js";
 import { t } from "../parts/text.js";
+import { copy, el, openDialog, toast } from "../parts/ui.js";
 import { readChosen } from "../service/chosen.js";
 import { FORMS } from "./forms.js";
 import { linkWarnings, pictureOf, pictureOptions, usualPicture } from "./pictures.js";
-import { remember, remembered } from "../parts/stored.js";
 
-const MOST = 10_000;
+const MAX_LINKS = 10_000;
 const SHOWN = 3; // lines
 const STORED = "links"; // the latest choice
 
-/** Let people copy links to photos: `{ids: […]}`, photos of the page, or the terms of a search. */
+/** Open the dialog for chosen photos: `{ids: […]}`, loaded photos, or search terms. */
 export async function openLinks(chosen) {
   const choice = { form: "addresses", ...remembered(STORED, {}) };
   if (!(choice.form in FORMS)) choice.form = "addresses";
@@ -67,7 +67,7 @@ export async function openLinks(chosen) {
         left > 0 && t("sharing.withoutPicture", { n: left }),
         silent > 0 && t("sharing.withoutAltText", { n: silent }),
         ...linkWarnings(pairs),
-        photos.length === MOST && t("sharing.most", { n: MOST }),
+        photos.length === MAX_LINKS && t("sharing.most", { n: MAX_LINKS }),
       ]
         .filter(Boolean)
         .map((text) => el("p", {}, text)),
@@ -78,7 +78,7 @@ export async function openLinks(chosen) {
 
   try {
     const progress = (n) => title.replaceChildren(t("sharing.readingSome", { n }));
-    photos = (await readChosen(chosen, { most: MOST, progress })).filter(({ id }) => id);
+    photos = (await readChosen(chosen, { limit: MAX_LINKS, progress })).filter(({ id }) => id);
   } catch (error) {
     dialog.close();
     return toast(t("sharing.unread", { reason: error.message }));

@@ -1,17 +1,20 @@
-// Which picture of each photo is meant: people choose one for all, although presets name them differently.
+// Choosing a rendition: the user picks one for all photos, although presets name them differently.
 
 import { t } from "../parts/text.js";
 import { clock, day, el } from "../parts/ui.js";
+import { now } from "../service/clock.js";
 import { held } from "../service/photos.js";
-import { now } from "../service/stream.js";
 
-/** The name of a rendition in words: "1280, with mark". */
+/** The label of a rendition: "1280, with watermark". */
 export function pictureName(name) {
-  const [, size, marked, blurred] = name.match(/^(.+?)(-watermarked)?(-blurred)?$/);
-  return [size, marked && t("sharing.marked"), blurred && t("sharing.blurred")].filter(Boolean).join(", ");
+  const [, size, watermarked, blurred] = name.match(/^(.+?)(-watermarked)?(-blurred)?$/);
+  return [size, watermarked && t("sharing.marked"), blurred && t("sharing.blurred")].filter(Boolean).join(", ");
 }
 
-/** The names of all renditions of these photos, those that most photos have first, then large ones. */
+/**
+ * The names of all renditions of these photos, those that most photos have first, then large ones.
+ * @param {Photo[]} photos
+ */
 export function pictureNames(photos) {
   const found = new Map(); // name: how many photos have it, and its largest width
   for (const photo of photos)
@@ -22,7 +25,7 @@ export function pictureNames(photos) {
   return [...found].sort(([, a], [, b]) => b.n - a.n || b.width - a.width).map(([name]) => name);
 }
 
-/** Whether some photo keeps its rendition of that name from the public: it has no watermark, or shows faces. */
+/** Whether a rendition of that name is not public in some photo: it has no watermark, or shows faces. */
 const isReserved = (photos, name) =>
   photos.some(({ renditions }) => renditions.some((one) => one.name === name && one.reserved));
 
@@ -52,7 +55,10 @@ export function usualPicture(photos, previous) {
   return prefer(names, (name) => name.includes("-watermarked")).sort((a, b) => apart(a) - apart(b))[0];
 }
 
-/** The picture of a photo with that name, else the nearest in size that hides no less; undefined if there is none. */
+/**
+ * The picture of a photo with that name, else the nearest in size that hides no less; undefined if there is none.
+ * @param {Photo} photo
+ */
 export function pictureOf(photo, name) {
   if (held(photo) || !name) return undefined;
   const hides = ["-watermarked", "-blurred"].filter((part) => name.includes(part));

@@ -1,40 +1,40 @@
-// Uploads as people know them: the files of one choice. The service knows the photos, this browser all other files.
+// Batches: the files that were chosen together. The service knows the photos, only this browser the other files.
 
 import { readChosen } from "../service/chosen.js";
+import { now } from "../service/clock.js";
 import { held, listen } from "../service/photos.js";
-import { now } from "../service/stream.js";
 import { keepRecord, recordOf } from "./records.js";
 
-const MOST = 10_000;
-const FRESH_MS = 60_000; // after a long sleep the page has missed changes
-const SURE = 3; // photos after which the time left can be estimated
+const MAX_PHOTOS = 10_000;
+const FRESH_MS = 60_000; // after a long sleep, events were missed
+const MIN_SAMPLES = 3; // photos after which the time left can be estimated
 
 const open = new Map(); // id: upload
 
-/** The uploads that people have begun or interrupted here, until they close them. */
+/** The batches that were started or interrupted here, until the user closes them. */
 export const active = new Set();
 
 const observers = new Set();
 
-/** Call *observer* soon after something about uploads has changed, besides their photos; return what ends it. */
+/** Call *observer* when a batch changes, apart from its photos; return a function that unsubscribes. */
 export function onBatch(observer) {
   observers.add(observer);
   return () => observers.delete(observer);
 }
 export const reportBatch = () => [...observers].forEach((observer) => observer());
 
-/** crypto.randomUUID exists only over HTTPS and on this machine. */
+/** crypto.randomUUID needs HTTPS or localhost. */
 export const newKey = () =>
   [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 
 class Batch {
-  photos = new Set(); // on their way, or with the service
-  missing = []; // files that people have to choose again
-  leaving = 0; // files that have not left this page yet
+  photos = new Set(); // uploading, or uploaded
+  missing = []; // files that the user has to choose again
+  leaving = 0; // files that are not sent yet
   complete = false; // whether all of its photos are known
   error = null;
   #readAt = 0;
-  #began = null; // when the first file left here, and how many photos had ended by then
+  #began = null; // when sending began, and how many photos had finished by then
 
   constructor(id, record) {
     this.id = id;
@@ -50,7 +50,7 @@ class Batch {
     if (this.complete && (this.leaving || Date.now() - this.#readAt < FRESH_MS)) return;
     this.#readAt = Date.now();
     try {
-      (await readChosen({ batch: this.id }, { most: MOST })).forEach((photo) => this.photos.add(photo));
+      (await readChosen({ batch: this.id }, { limit: MAX_PHOTOS })).forEach((photo) => this.photos.add(photo));
       this.complete = true;
       this.error = null;
     } catch (error) {
@@ -59,7 +59,7 @@ class Batch {
     reportBatch();
   }
 
-  /** Begin to send so many files. */
+  /** Start to send this many files. */
   begin(files) {
     active.add(this);
     this.leaving += files;
@@ -68,13 +68,13 @@ class Batch {
     this.keep();
   }
 
-  /** Note that a file has left this page, or was refused. */
+  /** Record that a file was sent or refused. */
   left() {
     this.leaving -= 1;
     if (this.sent) this.keep();
   }
 
-  /** Whether no file of it is left in this browser. */
+  /** Whether all its files are sent. */
   get sent() {
     return !this.leaving && !this.missing.length;
   }
@@ -84,7 +84,7 @@ class Batch {
     this.keep();
   }
 
-  /** Note that every photo has ended. */
+  /** Record that every photo has finished. */
   end() {
     this.over = true;
     this.keep();
@@ -95,7 +95,7 @@ class Batch {
     keepRecord(this);
   }
 
-  /** Its photos by what they need, and how many files it has. */
+  /** Its photos by state, and how many files it has. */
   get state() {
     const all = [...this.photos].filter(({ status }) => status !== "deleted");
     const sending = all.filter((photo) => photo.sending !== undefined);
@@ -120,20 +120,20 @@ class Batch {
     };
   }
 
-  /** About how many milliseconds it takes until no photo is left; 0 if nobody can know. */
+  /** The estimated milliseconds until all photos are finished; 0 if unknown. */
   #left(over, total) {
     const ended = over - (this.#began?.over ?? over);
-    return ended < SURE ? 0 : ((Date.now() - this.#began.at) / ended) * (total - over);
+    return ended < MIN_SAMPLES ? 0 : ((Date.now() - this.#began.at) / ended) * (total - over);
   }
 }
 
-/** The upload with this id, also one of another browser. */
+/** The batch with this id, even one of another browser. */
 export function batchOf(id) {
   if (!open.has(id)) open.set(id, new Batch(id, recordOf(id)));
   return open.get(id);
 }
 
-/** Begin an upload of so many files. */
+/** Create a batch of this many files. */
 export function newBatch(chosen) {
   const batch = batchOf(newKey());
   return Object.assign(batch, { at: now(), chosen, complete: true });

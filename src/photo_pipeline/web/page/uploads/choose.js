@@ -1,4 +1,4 @@
-// Ways into the page for files: the chooser, drops, folders and the clipboard.
+// Sources of files: the file chooser, drag and drop, folders and the clipboard.
 
 import { t } from "../parts/text.js";
 import { button, el, go, linkButton, openDialog, toast } from "../parts/ui.js";
@@ -7,8 +7,8 @@ import { newBatch } from "./batches.js";
 import { recall } from "./missing.js";
 import { enqueue, setPath } from "./queue.js";
 
-/** Those of the formats that the service reads; in a folder, other files are left out. */
-const SUFFIXES = [
+/** The extensions of the supported formats; other files in a folder are skipped. */
+const EXTENSIONS = [
   "jpg jpeg jpe jfif jif mpo",
   "png apng",
   "webp",
@@ -26,7 +26,7 @@ let picked = null;
 const preset = () =>
   (presets().find(({ name }) => name === picked) ?? presets().find((one) => one.default))?.name ?? "default";
 
-/** Let people choose files, or a folder. */
+/** Open the chooser for files, or for a folder. */
 export function choose(folder = false) {
   const input = el("input", {
     type: "file",
@@ -35,7 +35,7 @@ export function choose(folder = false) {
     webkitdirectory: folder,
     hidden: true,
   });
-  // In the page, because Safari forgets an input that nothing refers to.
+  // Attach it, because Safari garbage-collects an input that nothing refers to.
   document.getElementById("layer").append(input);
   input.addEventListener("change", () => {
     accept(folder ? photosOf([...input.files]) : [...input.files]);
@@ -46,9 +46,9 @@ export function choose(folder = false) {
 }
 
 const isHidden = ({ name }) => name.startsWith("."); // .DS_Store and the like
-const isPhoto = ({ name }) => SUFFIXES.includes(name.split(".").at(-1).toLowerCase());
+const isPhoto = ({ name }) => EXTENSIONS.includes(name.split(".").at(-1).toLowerCase());
 
-/** Leave out films, notes and the like, which a folder may have too. */
+/** Skip videos, notes and other files that a folder may contain. */
 function photosOf(files) {
   const others = files.filter((file) => !isPhoto(file) && !isHidden(file));
   if (others.length) toast(t("uploads.leftOut", { n: others.length, name: others[0].name }));
@@ -68,7 +68,7 @@ async function accept(files) {
   window.scrollTo(0, 0);
 }
 
-/* The menu beside the button: a folder, and what is made of the photos. */
+/* The menu beside the upload button: folder upload and preset. */
 
 export function openMenu(near) {
   const option = ({ name, description }) =>
@@ -107,9 +107,9 @@ export function openMenu(near) {
   near.setAttribute("aria-expanded", "true");
 }
 
-/* The whole page takes what is dropped on it or pasted. */
+/* Files can be dropped or pasted anywhere. */
 
-export function takeDrops() {
+export function acceptDrops() {
   const text = el("b");
   const hint = el("span");
   const layer = el("section", { class: "drop", hidden: true }, el("p", {}, text, hint));

@@ -1,10 +1,10 @@
-// The dock: how far the present uploads are. It leads to the place of the upload, where everything else is.
+// The dock: the progress of the active batches, with a link to the upload view.
 
 import { t } from "../parts/text.js";
 import { button, el, icon } from "../parts/ui.js";
 import { listen } from "../service/photos.js";
 import { active, onBatch } from "./batches.js";
-import { timeLeft } from "./words.js";
+import { timeLeft } from "./messages.js";
 
 let drawn = "";
 
@@ -15,9 +15,9 @@ export function showDock() {
   });
 }
 
-/** The numbers of all present uploads together. */
+/** The totals of all active batches. */
 function state() {
-  // What the service has of an interrupted upload is about to be known: the number would jump.
+  // Skip an interrupted batch until its photos are read: the number would jump.
   const shown = [...active].filter(({ complete, error }) => complete || error);
   const sum = { total: 0, over: 0, bad: 0, missing: 0, unkept: 0, left: 0, cut: false, latest: shown.at(-1) };
   for (const batch of shown) {
@@ -40,7 +40,7 @@ function draw() {
   if (!total) return dock.replaceChildren();
   const time = over < total && !cut ? timeLeft(left) : "";
   const key = JSON.stringify([total, over, bad, missing, unkept, time, cut, latest.id, t("uploads.name")]);
-  if (key === drawn && dock.firstChild) return; // bytes on their way change nothing here
+  if (key === drawn && dock.firstChild) return; // upload progress changes nothing here
   drawn = key;
   const ended = over === total;
   const ready = over - bad;
@@ -80,5 +80,5 @@ function draw() {
       el("p", { class: "unseen", role: "status" }, ended && t("uploads.photosReady", { n: ready })),
     ),
   );
-  if (focused) dock.querySelector(`[class="${focused}"]`)?.focus();
+  if (focused) /** @type {HTMLElement} */ (dock.querySelector(`[class="${focused}"]`))?.focus();
 }

@@ -1,24 +1,24 @@
-// After a reload: uploads go on with the files that the browser has kept, and people choose the others again.
+// After a reload, uploads resume with the stored files, and the user chooses the others again.
 
 import { t } from "../parts/text.js";
 import { go, toast } from "../parts/ui.js";
 import { may } from "../service/session.js";
 import { active, batchOf, newKey, reportBatch } from "./batches.js";
-import { finish, forgetUploads, interrupted } from "./memory.js";
+import { finish, forgetUploads, interrupted } from "./persistence.js";
 import { enqueue } from "./queue.js";
 import { records } from "./records.js";
 
-let earlier = []; // all files of the uploads of which some are missing
+let earlier = []; // all files of the batches that have missing files
 let resumed = false;
 const isMissing = ({ over, file }) => !over && !file;
 const ownOf = (batch) => earlier.filter((entry) => entry.batch === batch.id);
 
 const known = interrupted().then((found) => {
-  const unnamed = newKey(); // earlier releases gave no name to files that belong together
+  const unnamed = newKey(); // earlier releases stored no batch id
   earlier = found.map((entry) => ({ ...entry, batch: entry.batch ?? unnamed }));
 });
 
-/** Go on with what the reload has interrupted, and show which files are missing. */
+/** Resume the uploads that a reload has interrupted, and show which files are missing. */
 export async function resumeUploads() {
   await known;
   if (resumed) return;
@@ -36,8 +36,8 @@ export async function resumeUploads() {
         kept.map((one) => ({ ...one, kept: true })),
       );
   }
-  const inWork = may("read") ? records().filter(({ sent, over }) => sent && !over) : [];
-  for (const batch of [...batches, ...inWork.map(({ id }) => batchOf(id))]) {
+  const inProgress = may("read") ? records().filter(({ sent, over }) => sent && !over) : [];
+  for (const batch of [...batches, ...inProgress.map(({ id }) => batchOf(id))]) {
     active.add(batch);
     batch.read().then(() => leaveOutArrived(batch));
   }
@@ -47,7 +47,7 @@ export async function resumeUploads() {
   if (last && ["", "#/", "#/photos"].includes(location.hash)) go(`#/uploads/${last.id}`);
 }
 
-/** The answer to an upload may have been lost with the reload: what the service has is not missing. */
+/** The reload may have lost the response to an upload: a file that the service has is not missing. */
 function leaveOutArrived(batch) {
   const nameOf = ({ bytes, size = bytes, filename, name = filename }) => `${size} ${name}`;
   const there = Map.groupBy(batch.photos, nameOf);
@@ -66,7 +66,7 @@ function dropComplete() {
   earlier = earlier.filter(({ batch }) => batchOf(batch).missing.length);
 }
 
-/** Do without the missing files of an upload. */
+/** Give up the missing files of a batch. */
 export function leaveOut(batch) {
   forgetUploads(ownOf(batch).filter(({ over, file }) => over || !file));
   batch.chosen -= batch.missing.length;
@@ -77,7 +77,7 @@ export function leaveOut(batch) {
 }
 
 /**
- * Find missing files among those that people have chosen, and leave out others from before the reload. Return a map of
+ * Find missing files among those that the user has chosen, and leave out others from before the reload. Return a map of
  * uploads to what belongs to them; what is new belongs to null.
  */
 export async function recall(files, preset) {
@@ -93,7 +93,7 @@ export async function recall(files, preset) {
     const one = alike.find((each) => isMissing(each) && same(each)) ?? alike.find(same) ?? alike.find(isMissing);
     if (!one) add(null, { file, preset });
     else if (isMissing(one)) {
-      // The service knows the key with all fields of the first time.
+      // A repeated Idempotency-Key must come with the same fields.
       add(batchOf(one.batch), { file, preset: one.preset, folder: one.folder ?? "", key: one.key });
       one.file = file;
     } else others += 1;

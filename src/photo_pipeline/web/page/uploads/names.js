@@ -1,11 +1,11 @@
-// Names of many files in few words: "IMG_2077 to IMG_2079".
+// Compact lists of file names: "IMG_2077 to IMG_2079".
 
-const RANGE = 3; // names in a row, as cameras give them
+const RANGE = 3; // consecutive names, as cameras give them
 
-const withoutEnding = (name) => name.replace(/\.[a-z][a-z0-9]{1,4}$/i, "");
+const withoutExtension = (name) => name.replace(/\.[a-z][a-z0-9]{1,4}$/i, "");
 
 function numbered(name) {
-  const plain = withoutEnding(name);
+  const plain = withoutExtension(name);
   const [, before, digits] = plain.match(/^(.*?)(\d{1,15})$/s) ?? [];
   return {
     name,
@@ -17,8 +17,8 @@ function numbered(name) {
 }
 
 /**
- * Return the names in order, those in a row as pairs of the first name and the last number. Endings are left out, except
- * of single names if *whole*: with other files they say what it is.
+ * Return the names in order, consecutive ones as pairs of the first name and the last number. Extensions are
+ * dropped, except from single names if *whole*: there they show the type of the file.
  */
 export function ranges(names, whole = false) {
   const sorted = names.map(numbered).sort((a, b) => a.plain.localeCompare(b.plain, "en", { numeric: true }));

@@ -1,4 +1,4 @@
-// Small pictures of files on their way. The files themselves would be decoded in full, again and again.
+// Thumbnails of files that are uploading. The files themselves would be decoded in full, again and again.
 
 import { report } from "../service/photos.js";
 
@@ -8,7 +8,10 @@ const AT_ONCE = 2;
 const wanted = new Set();
 let making = 0;
 
-/** Make a picture of an upload that has come near the window. */
+/**
+ * Make the thumbnail of an upload that has come near the viewport.
+ * @param {Photo} photo
+ */
 export function showPreview(photo) {
   if (!photo.file || photo.preview) return;
   wanted.add(photo);
@@ -35,7 +38,10 @@ async function makeNext() {
   makeNext();
 }
 
-/** Read width and height from the head of the file. */
+/**
+ * Read width and height from the file's header.
+ * @param {Photo} photo
+ */
 export async function measure(photo) {
   const image = new Image();
   const url = URL.createObjectURL(photo.file);

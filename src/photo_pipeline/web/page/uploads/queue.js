@@ -1,25 +1,25 @@
-// Uploads: four at a time, each repeated under its key until the API has accepted or refused it.
+// The upload queue: four at a time, each retried with its Idempotency-Key until the API accepts or refuses it.
 
-import { ApiError, address, onKeyNeeded, reportKeyNeeded } from "../service/api.js";
-import { beginningOf } from "../service/ids.js";
-import { earlyChanges, whileUploading } from "../service/newcomers.js";
+import { tooLarge } from "../parts/messages.js";
+import { t } from "../parts/text.js";
+import { ApiError, apiUrl, onKeyNeeded, reportKeyNeeded } from "../service/api.js";
+import { now } from "../service/clock.js";
+import { idPrefix } from "../service/ids.js";
 import { applyChange, forget, photos, refreshQuietly, report, unsent } from "../service/photos.js";
 import { maxUploadBytes, stagesOf } from "../service/presets.js";
-import { now } from "../service/stream.js";
-import { t } from "../parts/text.js";
-import { tooLarge } from "../parts/words.js";
+import { earlyChanges, whileUploading } from "../service/unknown-photos.js";
 import { newKey, reportBatch } from "./batches.js";
-import { finish, remember, tidy } from "./memory.js";
+import { finish, remember, tidy } from "./persistence.js";
 import { measure } from "./previews.js";
 
 const AT_ONCE = 4;
-const CHUNK = 25; // files are taken up in chunks, so that the page stays quick
-const LONGEST_PAUSE_MS = 30_000;
+const CHUNK = 25; // files are enqueued in chunks, so that the page stays responsive
+const MAX_RETRY_DELAY_MS = 30_000;
 const PERMANENT = [400, 403, 413, 415, 422];
 
 const waiting = [];
 const running = new Map(); // upload: its request
-let pausing = 0; // uploads that are repeated soon, and batches that are taken up
+let pausing = 0; // uploads that wait for a retry, and batches that are being enqueued
 let paused = false;
 
 export const sending = () => running.size + waiting.length + pausing > 0;
@@ -46,15 +46,16 @@ export async function enqueue(batch, chosen) {
     key: key ?? newKey(),
     kept,
     tries: 0,
+    photo: null,
   }));
-  pausing += 1; // a reload from here on asks first
+  pausing += 1; // from here on, a reload needs confirmation
   const remembered = remember(uploads.filter(({ kept }) => !kept));
   batch.begin(uploads.length);
   const order = orderOf(now());
   for (let n = 0; n < uploads.length; n += CHUNK) {
     const some = uploads.slice(n, n + CHUNK);
-    some.forEach((upload, i) => (upload.photo = photoOf(upload, order(n + i))));
-    // What people see at first gets its true shape, the others one that is likely.
+    for (const [i, upload] of some.entries()) upload.photo = photoOf(upload, order(n + i));
+    // Measure the first chunk, which is visible; the others get a likely aspect ratio.
     if (!n) await Promise.all(some.map(({ photo }) => measure(photo)));
     for (const { photo } of some) {
       unsent.add(photo);
@@ -71,7 +72,7 @@ export async function enqueue(batch, chosen) {
   reportBatch();
 }
 
-/** Refuse here what the API would refuse: only after all of the file does a browser read the answer. */
+/** Refuse oversized files here: a browser reads the response only after it has sent the whole file. */
 function withoutTooLarge(batch, files) {
   const fitting = [];
   for (const one of files) {
@@ -82,13 +83,13 @@ function withoutTooLarge(batch, files) {
   return fitting;
 }
 
-/** Where the photos of a batch stand among the ids of others, which begin with their time: the first one on top. */
+/** Sort keys for the photos of a batch, comparable with ids: the first photo is on top. */
 function orderOf(moment) {
-  const beginning = beginningOf(moment);
+  const beginning = idPrefix(moment);
   return (n) => `${beginning}-${String(999_999 - n).padStart(6, "0")}`;
 }
 
-/** The photo as the page can show it before the service knows it. */
+/** @returns {Photo} A placeholder to show before the service knows the photo. */
 const photoOf = ({ batch, file, preset }, order) => ({
   id: null,
   batch: batch.id,
@@ -129,7 +130,7 @@ async function run(upload) {
     } else if (PERMANENT.includes(error.status) || error.code === "file_gone") {
       refused(upload, error);
     } else {
-      const ms = error.waitMs || Math.min(LONGEST_PAUSE_MS, 1000 * 2 ** upload.tries);
+      const ms = error.waitMs || Math.min(MAX_RETRY_DELAY_MS, 1000 * 2 ** upload.tries);
       upload.tries += 1;
       photo.pause = error.status ? t("gallery.againSoon") : t("uploads.waitsForConnection");
       photo.cut = !error.status;
@@ -148,7 +149,7 @@ async function run(upload) {
   }
 }
 
-/** Send the file; only this old interface reports how many bytes have left. */
+/** Send the file with XMLHttpRequest, because fetch does not report upload progress. */
 function send({ batch, file, preset, folder, key, photo }) {
   return new Promise((resolve, reject) => {
     const form = new FormData();
@@ -157,7 +158,7 @@ function send({ batch, file, preset, folder, key, photo }) {
     form.append("batch", batch.id);
     form.append("file", file);
     const request = new XMLHttpRequest();
-    request.open("POST", address("/upload/"));
+    request.open("POST", apiUrl("/upload/"));
     request.setRequestHeader("Idempotency-Key", key);
     request.responseType = "json";
     photo.pause = undefined;
@@ -176,7 +177,7 @@ function send({ batch, file, preset, folder, key, photo }) {
       }
     };
     request.onerror = async () => {
-      // The browser says the same of a lost connection and of a file that cannot be read any more.
+      // The browser reports a lost connection and an unreadable file as the same error.
       const problem = {};
       await file
         .slice(0, 1)
@@ -202,7 +203,7 @@ function accepted(upload, { id, replayed }) {
   photo.id = id;
   photos.set(id, photo);
   earlyChanges(id).forEach((change) => applyChange(photo, change));
-  if (other || replayed) refreshQuietly(photo); // its changes came before
+  if (other || replayed) refreshQuietly(photo); // its events came earlier
   report(photo);
 }
 
@@ -216,7 +217,7 @@ function refused(upload, error) {
   forget(photo);
 }
 
-/** Go on after signing in. */
+/** Resume after signing in. */
 export function resume() {
   paused = false;
   fill();

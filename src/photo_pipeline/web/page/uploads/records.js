@@ -1,9 +1,9 @@
-// What this browser remembers of its latest uploads: nobody else knows the files that never became photos.
+// The latest batches of this browser: only it knows the files that never became photos.
 
-import { remember, remembered } from "../parts/stored.js";
+import { remember, remembered } from "../parts/storage.js";
 
 const STORED = "uploads";
-const MOST = 50;
+const MAX_RECORDS = 50;
 const MAX_NAMES = 1000;
 
 /** The latest uploads from here, newest first: {id, at, chosen, refused, sent, over}. */
@@ -11,9 +11,9 @@ export const records = () => remembered(STORED, []);
 
 export const recordOf = (id) => records().find((record) => record.id === id);
 
-/** Keep the present state of an upload. */
+/** Store the current state of a batch. */
 export function keepRecord({ id, at, chosen, refused, sent, over }) {
   const record = { id, at, chosen, refused: refused.slice(0, MAX_NAMES), sent, over };
   const others = records().filter((other) => other.id !== id);
-  remember(STORED, [record, ...others].sort((a, b) => b.at - a.at).slice(0, MOST));
+  remember(STORED, [record, ...others].sort((a, b) => b.at - a.at).slice(0, MAX_RECORDS));
 }

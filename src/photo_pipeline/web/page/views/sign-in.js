@@ -1,15 +1,16 @@
-// Signing in: the key goes to the service, which answers with a cookie that no script can read.
+// Signing in: the service exchanges the API key for an HttpOnly cookie.
 
 import { t } from "../parts/text.js";
 import { el, go, icon } from "../parts/ui.js";
 import { recount } from "../service/counts.js";
 import { forgetLists } from "../service/lists.js";
-import { may, signIn } from "../service/session.js";
 import { readPresets } from "../service/presets.js";
+import { may, signIn } from "../service/session.js";
 import { reconnect } from "../service/stream.js";
 import { resumeUploads } from "../uploads/missing.js";
 import { resume } from "../uploads/queue.js";
 
+/** @returns {View} */
 export function signInView(query) {
   const field = el("input", {
     id: "key",

@@ -1,4 +1,4 @@
-// What the gallery shows when it has no photos.
+// The empty states of the gallery.
 
 import { t } from "../../parts/text.js";
 import { button, el } from "../../parts/ui.js";
@@ -42,7 +42,7 @@ export const skeleton = () =>
     { class: "skeleton", role: "status", "aria-label": t("sharing.reading") },
     SHAPES.map((ratio) => {
       const node = el("i");
-      node.style.setProperty("--ratio", ratio);
+      node.style.setProperty("--ratio", String(ratio));
       return node;
     }),
   );

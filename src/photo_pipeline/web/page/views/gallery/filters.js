@@ -1,14 +1,14 @@
-// The filters of the gallery: one field for everything that the API can search. They stand in the address.
+// The filters of the gallery: one field for everything that the API can search. They are part of the URL.
 
 import { t } from "../../parts/text.js";
 import { button, count, el, go, icon } from "../../parts/ui.js";
-import { galleryAddress } from "../../service/lists.js";
+import { galleryUrl } from "../../service/lists.js";
 import { forgetSearches, rememberSearch } from "./last-searches.js";
-import { offersFor } from "./offers.js";
 import { pastedPhoto, Search } from "./searching.js";
-import { askForDays, chipsOf, swatch } from "./terms.js";
+import { suggestionsFor } from "./suggestions.js";
+import { chipsOf, openDateRange, swatch } from "./terms.js";
 
-const open = (filters) => go(galleryAddress(filters));
+const open = (filters) => go(galleryUrl(filters));
 
 /** Show the photos that match *filters*, and remember this search. */
 export function show(filters) {
@@ -36,7 +36,7 @@ export function toggle(text, n, value, filters) {
   );
 }
 
-const SEVERAL = ["q", "label", "color", "folder"]; // each further one narrows; of others a photo has one
+const SEVERAL = ["q", "label", "color", "folder"]; // each further one narrows the search; other kinds replace
 const DAYS = ["from", "to"];
 
 /** *filters* with another one. */
@@ -59,9 +59,9 @@ function withoutLast(filters) {
   });
 }
 
-let closed = false; // whether the field gets the focus without its offers
+let closed = false; // whether the field gets the focus without opening its suggestions
 
-/** Let people go on typing, although the field is drawn anew with other filters. */
+/** Keep the focus in the field, although it is rendered again with other filters. */
 function keepTyping() {
   if (matchMedia("(hover: none)").matches) return; // the keyboard of a phone covers the photos
   const focus = () => {
@@ -72,7 +72,7 @@ function keepTyping() {
   addEventListener("hashchange", focus, { once: true });
 }
 
-/** The field with its offers, and beside it the order and the days. */
+/** The field with its suggestions, and beside it the sort order and the date range. */
 export const filterField = (filters) => [
   searchField(filters),
   el("div", { class: "sorting" }, order(filters), days(filters)),
@@ -96,7 +96,7 @@ function order(filters) {
 function days(filters) {
   const others = filters.filter(({ kind }) => !DAYS.includes(kind));
   const some = others.length < filters.length;
-  const choose = () => askForDays(filters, (chosen) => show([...others, ...chosen]));
+  const choose = () => openDateRange(filters, (chosen) => show([...others, ...chosen]));
   return button(
     t(some ? "search.chosenDays" : "search.anyDay"),
     { "aria-haspopup": "dialog", onclick: choose },
@@ -115,12 +115,12 @@ function searchField(filters) {
     autocapitalize: "none",
     enterkeyhint: "search",
     "aria-expanded": "false",
-    "aria-controls": "offers",
+    "aria-controls": "suggestions",
     "aria-autocomplete": "list",
     "aria-label": t("search.field"),
     placeholder: shown.length ? null : t("search.hint"),
   });
-  const list = el("ul", { id: "offers", role: "listbox", "aria-label": t("search.offers"), hidden: true });
+  const list = el("ul", { id: "suggestions", role: "listbox", "aria-label": t("search.offers"), hidden: true });
   const chips = shown.map((chip) =>
     el(
       "button",
@@ -136,43 +136,43 @@ function searchField(filters) {
     ),
   );
   const typed = () => input.value.trim();
-  const search = new Search(filters, () => list.hidden || offer());
+  const search = new Search(filters, () => list.hidden || suggest());
   let options = []; // {node, choose, first}, as they are shown
-  let marked = null; // an option
-  let byHand = false; // whether people have marked it
+  let highlighted = null; // an option
+  let byHand = false; // whether the user has highlighted it
 
   const choose = (one) => {
     if (one.photo) go(`#/photos/${one.photo.id}`);
     else if (one.kind === "days")
-      askForDays(filters, (chosen) => show([...filters.filter(({ kind }) => !DAYS.includes(kind)), ...chosen]));
+      openDateRange(filters, (chosen) => show([...filters.filter(({ kind }) => !DAYS.includes(kind)), ...chosen]));
     else if (one.kind === "search") show(one.filters);
     else if (one.kind === "forget") {
       forgetSearches();
-      offer();
+      suggest();
     } else show(withFilter(filters, one));
   };
 
-  function offer() {
-    const before = marked?.one.key;
+  function suggest() {
+    const before = highlighted?.one.key;
     options = [];
     const option = (one, props, ...inside) => {
       const node = el(
         "li",
-        { id: `offer-${options.length}`, role: "option", ...props, onclick: () => choose(one) },
+        { id: `suggestion-${options.length}`, role: "option", ...props, onclick: () => choose(one) },
         ...inside,
       );
       options.push({ node, one });
       return node;
     };
-    list.replaceChildren(...offersFor(filters, typed(), search, option));
+    list.replaceChildren(...suggestionsFor(filters, typed(), search, option));
     list.hidden = false;
     input.setAttribute("aria-expanded", "true");
     const same = byHand && options.find(({ one }) => one.key === before);
     byHand = Boolean(same);
-    mark(same || options.find(({ one }) => one.first));
+    highlight(same || options.find(({ one }) => one.first));
   }
-  function mark(option) {
-    marked = option ?? null;
+  function highlight(option) {
+    highlighted = option ?? null;
     for (const each of options) each.node.setAttribute("aria-selected", String(each === option));
     if (!option) return input.removeAttribute("aria-activedescendant");
     input.setAttribute("aria-activedescendant", option.node.id);
@@ -184,10 +184,10 @@ function searchField(filters) {
     input.removeAttribute("aria-activedescendant");
   }
   const step = (by) => {
-    if (list.hidden) return offer();
-    const from = options.indexOf(marked);
+    if (list.hidden) return suggest();
+    const from = options.indexOf(highlighted);
     byHand = true;
-    mark(options.at((from < 0 && by < 0 ? by : from + by) % options.length));
+    highlight(options.at((from < 0 && by < 0 ? by : from + by) % options.length));
   };
   const words = () => ({ kind: "q", value: typed() });
   const enter = async ({ ctrlKey, metaKey }) => {
@@ -195,7 +195,7 @@ function searchField(filters) {
     if (!typed() && (all || !byHand)) return;
     keepTyping();
     if (all) return choose(words());
-    if (byHand || marked?.one.kind !== "q") return choose(marked?.one ?? words());
+    if (byHand || highlighted?.one.kind !== "q") return choose(highlighted?.one ?? words());
     const found = words();
     const id = await search.named(found.value);
     if (id) go(`#/photos/${id}`);
@@ -208,22 +208,22 @@ function searchField(filters) {
     Escape: () => {
       if (!input.value) return input.blur();
       input.value = "";
-      offer();
+      suggest();
     },
   };
-  input.addEventListener("focus", () => closed || offer());
-  input.addEventListener("click", () => list.hidden && offer());
+  input.addEventListener("focus", () => closed || suggest());
+  input.addEventListener("click", () => list.hidden && suggest());
   input.addEventListener("input", async () => {
     byHand = false;
-    offer();
-    search.ask(typed());
+    suggest();
+    search.update(typed());
     const id = await pastedPhoto(typed());
     if (id && input.isConnected) go(`#/photos/${id}`);
   });
   input.addEventListener("blur", close);
   input.addEventListener("keydown", (event) => {
-    if (event.isComposing) return; // Enter ends a word of Japanese, say
-    // Who holds the key to empty the field does not mean the filters.
+    if (event.isComposing) return; // Enter confirms IME input
+    // Holding Backspace to empty the field must not remove filters.
     if (event.key === "Backspace" && !event.repeat && !input.value && shown.length) {
       keepTyping();
       open(withoutLast(filters));
@@ -232,7 +232,7 @@ function searchField(filters) {
     event.preventDefault();
     keys[event.key](event);
   });
-  // The field keeps the focus, and a touch that scrolls the offers chooses none.
+  // The field keeps the focus, and a touch that scrolls the suggestions chooses none.
   list.addEventListener("pointerdown", (event) => event.preventDefault());
   list.addEventListener("mousedown", (event) => event.preventDefault());
   return el("div", { class: "search" }, icon("search"), chips, input, el("kbd", { "aria-hidden": "true" }, "/"), list);

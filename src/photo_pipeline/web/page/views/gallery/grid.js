@@ -1,4 +1,4 @@
-// The tiles near the window, each in its place. Of all others there are only numbers.
+// The virtualised grid: only the tiles near the viewport are in the DOM.
 
 import { t } from "../../parts/text.js";
 import { button, el } from "../../parts/ui.js";
@@ -7,9 +7,13 @@ import { showPreview } from "../../uploads/previews.js";
 import { HEADING } from "./layout.js";
 import { isMoving, onlyWaits, redrawTile, tile } from "./tile.js";
 
-const BELOW_BAR = 100; // pixels from the top of the window: what is there is looked at
+const BELOW_BAR = 100; // pixels from the top of the viewport to the scroll anchor
 
-/** Draws sections into a node; *selection* says what is selected, *unfold* shows all photos that wait. */
+/** @returns {Photo} The photo of the tile that contains *node*, or undefined. */
+export const photoAt = (node) => node?.closest?.("li")?.photo;
+export const focusedPhoto = () => photoAt(document.activeElement);
+
+/** Renders sections into a node; *selection* returns the selection, *unfold* shows all waiting photos. */
 export class Grid {
   sections = [];
   height = 0;
@@ -28,13 +32,13 @@ export class Grid {
     this.#unfold = unfold;
   }
 
-  /** Where a photo begins, in pixels from the top of the page; undefined if it has no place. */
+  /** The top of a photo, in pixels from the top of the page; undefined if it has no cell. */
   topOf(photo) {
     const place = this.#places.get(photo);
     return place && this.offset + place.section.top + HEADING + place.cell.top;
   }
 
-  /** The photo that is looked at, and its distance from the top of the window. */
+  /** The scroll anchor: a visible photo, and its distance from the top of the viewport. */
   anchor() {
     const line = window.scrollY - this.offset + BELOW_BAR;
     const section = this.sections.findLast(({ top }) => top <= line) ?? this.sections[0];
@@ -42,7 +46,7 @@ export class Grid {
     return cell && { photo: cell.photo, top: this.topOf(cell.photo) - window.scrollY };
   }
 
-  /** Give every photo its place. The photo of an *anchor* stays where it was in the window. */
+  /** Position every photo. The photo of an *anchor* stays where it was in the viewport. */
   lay(sections, anchor) {
     this.sections = sections;
     this.height = sections.length ? sections.at(-1).top + sections.at(-1).height : 0;
@@ -71,7 +75,7 @@ export class Grid {
     item?.firstChild.focus({ preventScroll: true });
   }
 
-  /** Put the tiles near the window into the page, in their order, and take the others out. */
+  /** Insert the tiles near the viewport, in their order, and remove the others. */
   draw() {
     const from = window.scrollY - this.offset - window.innerHeight;
     const to = from + 3 * window.innerHeight;
@@ -123,8 +127,8 @@ export class Grid {
   mark() {
     for (const [photo, { item }] of this.#shown) this.#mark(photo, item);
     for (const section of this.sections) {
-      const ring = this.#days.get(section.name)?.querySelector("header input");
-      if (ring) this.#markDay(ring, section);
+      const checkbox = this.#days.get(section.name)?.querySelector("header input");
+      if (checkbox) this.#markDay(checkbox, section);
     }
   }
 
@@ -133,27 +137,27 @@ export class Grid {
     const reason = on && this.#selection().reasons.get(photo);
     item.classList.toggle("selected", on);
     item.classList.toggle("waits", onlyWaits(photo));
-    const ring = item.querySelector("input");
-    ring.checked = on;
-    ring.disabled = !photo.id;
-    ring.title = reason || "";
+    const checkbox = item.querySelector("input");
+    checkbox.checked = on;
+    checkbox.disabled = !photo.id;
+    checkbox.title = reason || "";
     item.querySelectorAll(".reason, .chosen").forEach((text) => text.remove());
     if (on) item.firstChild.prepend(el("span", { class: "unseen chosen" }, t("gallery.isSelected")));
     if (reason) item.append(el("span", { class: "reason" }, reason));
   }
 
-  #markDay(ring, { photos }) {
-    ring.checked = photos.every((photo) => this.#selection().has(photo));
-    ring.indeterminate = !ring.checked && photos.some((photo) => this.#selection().has(photo));
+  #markDay(checkbox, { photos }) {
+    checkbox.checked = photos.every((photo) => this.#selection().has(photo));
+    checkbox.indeterminate = !checkbox.checked && photos.some((photo) => this.#selection().has(photo));
   }
 
   #day(section) {
     const id = `day-${section.photos[0].order}`;
-    const ring = el("label", { class: "ring" }, el("input", { type: "checkbox" }));
+    const checkbox = el("label", { class: "ring" }, el("input", { type: "checkbox" }));
     const day = el(
       "section",
       { class: "day", "aria-labelledby": id },
-      el("header", {}, ring, el("h2", { id })),
+      el("header", {}, checkbox, el("h2", { id })),
       el("ul"),
     );
     this.#days.set(section.name, day);
@@ -161,10 +165,10 @@ export class Grid {
     return day;
   }
 
-  /** Write the heading of a section, and the lines in place of photos that wait. */
+  /** Render the heading of a section, and the rows that replace folded photos. */
   #head(day, section) {
     const list = day.lastChild;
-    const [ring, name] = day.firstChild.children;
+    const [checkbox, name] = day.firstChild.children;
     day.section = section;
     Object.assign(day.style, { top: `${section.top}px`, height: `${section.height}px` });
     list.style.height = `${section.inner}px`;
@@ -172,8 +176,8 @@ export class Grid {
       name.dataset.text = section.name + section.date;
       name.replaceChildren(section.name, " ", ...(section.date ? [el("small", {}, section.date)] : []));
     }
-    ring.firstChild.setAttribute("aria-label", t("gallery.selectDay", { day: section.name }));
-    this.#markDay(ring.firstChild, section);
+    checkbox.firstChild.setAttribute("aria-label", t("gallery.selectDay", { day: section.name }));
+    this.#markDay(checkbox.firstChild, section);
     day.querySelectorAll(".fold").forEach((fold) => fold.remove());
     const fold = ({ n, top }) =>
       button(t("gallery.moreWait", { n }), {
@@ -198,9 +202,9 @@ export class Grid {
   #put(cell, section) {
     const { photo } = cell;
     const label = t("gallery.select", { name: photo.filename });
-    const ring = el("input", { type: "checkbox", tabindex: "-1", "aria-label": label });
-    const item = el("li", {}, tile(photo, cell.width), el("label", { class: "ring" }, ring));
-    item.photo = photo;
+    const checkbox = el("input", { type: "checkbox", tabindex: "-1", "aria-label": label });
+    const item = el("li", {}, tile(photo, cell.width), el("label", { class: "ring" }, checkbox));
+    Object.assign(item, { photo });
     const tileOf = { item, cell, section, moving: isMoving(photo) };
     this.#place(tileOf);
     this.#mark(photo, item);

@@ -1,22 +1,22 @@
-// The last searches, kept in this browser alone.
+// Recent searches, stored in this browser only.
 
-import { remember, remembered } from "../../parts/stored.js";
+import { remember, remembered } from "../../parts/storage.js";
 
 const STORED = "searches";
-const MOST = 5;
+const MAX_SEARCHES = 5;
 
 const stored = () => remembered(STORED, []);
 
-/** The last searches as queries of addresses, the latest first. */
+/** The recent searches as URL queries, the latest first. */
 export const lastSearches = () => stored().map((text) => new URLSearchParams(text));
 
-/** Remember a search; it takes the place of one that it narrows. */
+/** Store a search; it replaces one that it narrows. */
 export function rememberSearch(filters) {
   const parts = filters.filter(({ kind }) => kind !== "order").map(({ kind, value }) => [kind, value]);
   const own = new URLSearchParams(parts).toString();
   if (!own) return;
   const others = stored().filter((text) => !`${own}&`.startsWith(`${text}&`));
-  remember(STORED, [own, ...others].slice(0, MOST));
+  remember(STORED, [own, ...others].slice(0, MAX_SEARCHES));
 }
 
 export const forgetSearches = () => remember(STORED, []);

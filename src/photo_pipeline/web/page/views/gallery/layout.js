@@ -1,26 +1,30 @@
-// The grid of the gallery: full rows of about equal height, cut at days. Width and height of the photos are enough for it.
+// The justified layout: full rows of about equal height, split at days. It needs only the sizes of the photos.
 
 import { t } from "../../parts/text.js";
 import { day } from "../../parts/ui.js";
-import { held, inWork } from "../../service/photos.js";
+import { held, inProgress } from "../../service/photos.js";
 
 const GAP = 4;
 export const HEADING = 56;
-const FOLD = 44; // pixels: the line in place of photos that wait
+const FOLD = 44; // pixels: the row that replaces folded photos
 const SHOWN_ROWS = 2; // of photos that wait
-const NARROW = 112; // pixels: what has no picture needs no more for a few words
+const NARROW = 112; // pixels: a tile without a picture shows only a few words
 const rowHeight = (width) => (width < 560 ? 132 : width < 1100 ? 186 : width < 1500 ? 208 : 236);
 
-/** Whether there is nothing to see yet: others have uploaded the photo, and its turn has not come. */
-export const waits = (photo) => inWork(photo) && !photo.renditions.length && !photo.preview && !photo.file;
+/**
+ * Whether there is nothing to show yet: another client has uploaded the photo, and it has no rendition.
+ * @param {Photo} photo
+ */
+export const waits = (photo) => inProgress(photo) && !photo.renditions.length && !photo.preview && !photo.file;
 
 /**
- * Sections with a name, their place, and a cell for each photo; *found* photos stand together instead of by day.
+ * Sections with a name, a position, and a cell for each photo; *found* photos stand together instead of by day.
  * Of many photos that wait, only some rows have cells, unless they are *unfolded*: `folds` say how many have none.
+ * @param {Photo[]} photos
  */
 export function layOut(photos, { found, width, now, unfolded }) {
   const sections = found && photos.length ? [{ name: found, date: span(photos, now), photos, found }] : [];
-  const days = new Map(); // by midnight: to write a date takes longer than all the rest
+  const days = new Map(); // by midnight: formatting a date takes longer than all the rest
   for (const photo of found ? [] : photos) {
     const midnight = new Date(photo.created_at).setHours(0, 0, 0, 0);
     if (!days.has(midnight)) {
@@ -55,7 +59,7 @@ function rows(photos, width, wanted, unfolded) {
   const folds = [];
   let top = 0;
   let row = [];
-  let sum = 0; // of the shapes in the row
+  let sum = 0; // of the aspect ratios in the row
   let waiting = 0; // rows
   let fold = null;
   const heightOf = (shapes, n) => (width - GAP * (n - 1)) / shapes;
@@ -83,16 +87,16 @@ function rows(photos, width, wanted, unfolded) {
     }
     if (fold) waiting = 0;
     fold = null;
+    const own = shape(photo, wanted);
+    const [before, after] = [heightOf(sum, row.length), heightOf(sum + own, row.length + 1)];
+    // A row is full when one more photo would make it lower than wanted by more than it is higher now.
+    if (row.length && after < wanted && before - wanted < wanted - after) close(before);
     if (!unfolded && waiting >= SHOWN_ROWS && !row.length && waits(photo) && photos[n + 1] && waits(photos[n + 1])) {
       fold = { top, n: 1 };
       folds.push(fold);
       top += FOLD + GAP;
       return;
     }
-    const own = shape(photo, wanted);
-    const [before, after] = [heightOf(sum, row.length), heightOf(sum + own, row.length + 1)];
-    // A row is full when one more photo would make it lower than wanted by more than it is higher now.
-    if (row.length && after < wanted && before - wanted < wanted - after) close(before);
     row.push(photo);
     sum += own;
     if (heightOf(sum, row.length) <= wanted) close(heightOf(sum, row.length));
@@ -101,7 +105,7 @@ function rows(photos, width, wanted, unfolded) {
   return { cells, folds, inner: top - GAP };
 }
 
-/** Width by height, within reason; what has no picture is as narrow as its words allow. */
+/** The clamped aspect ratio; a tile without a picture is as narrow as its text allows. */
 const shape = (photo, height) =>
   photo.status === "failed" || held(photo)
     ? NARROW / height

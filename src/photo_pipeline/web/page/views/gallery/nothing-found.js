@@ -1,4 +1,4 @@
-// Why a search finds nothing: what no photo has, and what to leave out, with the number of photos that this would give.
+// Explains an empty result: the terms that match nothing, and how many photos there are without each.
 
 import { t } from "../../parts/text.js";
 import { button, el, listed } from "../../parts/ui.js";
@@ -6,7 +6,7 @@ import { show } from "./filters.js";
 import { countFound } from "./searching.js";
 import { chipsOf } from "./terms.js";
 
-const MOST = 6; // words and filters; each takes two requests
+const MAX_TERMS = 6; // words and filters; each takes two requests
 
 /** The single words and filters of a search, each with its `text` and its `filters`. */
 const termsOf = (filters) =>
@@ -22,7 +22,7 @@ const termsOf = (filters) =>
 const joined = (terms) => terms.flatMap(({ filters }) => filters);
 const quoted = (terms) => listed(terms.map(({ text }) => t("search.quoted", { text })));
 
-/** The terms that no photo has, and ways out: terms to leave out, and how many photos there are without them. */
+/** The terms that match nothing, and remedies: terms to drop, with the number of photos without them. */
 async function explain(terms) {
   const alone = await Promise.all(terms.map((term) => countFound(joined([term]))));
   const missing = terms.filter((_, n) => alone[n] === 0);
@@ -37,12 +37,12 @@ async function explain(terms) {
   return { missing, ways: ways.filter(({ n }) => n).sort((a, b) => b.n - a.n) };
 }
 
-/** What stands in place of the photos of a search without any. */
+/** The empty state of a search. */
 export function noResult(filters) {
   const terms = termsOf(filters);
   const reason = el("p", { role: "status" }, "\u00a0");
   const ways = el("p", { class: "row" }, button(t("search.all"), { onclick: () => show([]) }));
-  if (terms.length <= MOST)
+  if (terms.length <= MAX_TERMS)
     explain(terms).then((found) => {
       reason.replaceChildren(
         found.missing.length

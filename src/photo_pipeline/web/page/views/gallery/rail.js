@@ -1,13 +1,13 @@
-// Days beside a long gallery, each where it is on the way down, as far as there is room for their names.
+// The date rail beside a long gallery: each day at its scroll position, as far as there is room.
 
 import { format } from "../../parts/text.js";
 import { day as dayOf, el, shortDay } from "../../parts/ui.js";
-import { ask } from "../../service/api.js";
+import { fetchJson } from "../../service/api.js";
+import { now } from "../../service/clock.js";
 import { timeOf } from "../../service/ids.js";
-import { now } from "../../service/stream.js";
 import { dayValue } from "./terms.js";
 
-export const LONG = 200; // photos: fewer are quickly seen
+export const LONG = 200; // photos: a shorter gallery needs no rail
 const APART = 26; // pixels
 const OLD = 300; // days: from there on, the year matters more than the day
 
@@ -19,7 +19,7 @@ function label(noon) {
 /** The last moment before a cursor, which is an id and begins with its time. */
 export const timeBefore = (cursor) => (timeOf(cursor) || 1) - 1;
 
-/** Mark the day that people are at: the last one in *rail* that is not older than what they see. */
+/** Highlight the current day: the last one in *rail* that is not older than the visible photo. */
 export function markDay(rail, seen) {
   const here = [...rail.children].findLast(({ dataset }) => dataset.day >= dayValue(seen)) ?? rail.firstChild;
   for (const link of rail.children) {
@@ -28,10 +28,12 @@ export function markDay(rail, seen) {
   }
 }
 
-/** Put the days into *rail*. *reach* (time, cursor) scrolls to one; its address leads there as well. */
+/** Fill *rail*. *reach* (time, cursor) scrolls to a day; so does the URL of its link. */
 export async function fillRail(rail, reach) {
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const { items } = await ask(`/days?${new URLSearchParams({ zone, limit: 200 })}`).catch(() => ({ items: [] }));
+  const { items } = await fetchJson(`/days?${new URLSearchParams({ zone, limit: "200" })}`).catch(() => ({
+    items: [],
+  }));
   const all = items.reduce((sum, day) => sum + day.photos, 0);
   const room = window.innerHeight - 130;
   let [before, last] = [0, -Infinity];

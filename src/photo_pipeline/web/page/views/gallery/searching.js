@@ -1,13 +1,13 @@
-// What the service finds for words while somebody types them: photos, labels and days, each with its number.
+// Search as you type: matching photos, labels and days, each with its count.
 
 import { language } from "../../parts/text.js";
-import { ask } from "../../service/api.js";
+import { fetchJson } from "../../service/api.js";
 import { queryOf } from "../../service/lists.js";
 import { daysAsFilters } from "./terms.js";
 import { fold, typedDays, typedMonths } from "./typed-days.js";
 
-const PAUSE_MS = 80; // in typing, after which it is asked
-const PATIENCE_MS = 500; // after Enter, for the answer whether a file has this name
+const PAUSE_MS = 80; // debounces typing
+const TIMEOUT_MS = 500; // after Enter, for the response whether a file has this name
 const PHOTOS = 3;
 const LABELS = 6;
 const DAYS = 4;
@@ -15,15 +15,15 @@ const DAYS = 4;
 const LIKE_A_NAME = /\d|\.\w{3,4}$/;
 const PHOTO_ID = /[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}/i;
 
-/** The id in a pasted id or address, if there is such a photo. */
+/** The id in a pasted id or URL, if there is such a photo. */
 export async function pastedPhoto(text) {
   const [id] = PHOTO_ID.exec(text) ?? [];
   if (!id) return null;
-  const found = await ask(`/status/${id.toLowerCase()}`).catch(() => null);
+  const found = await fetchJson(`/status/${id.toLowerCase()}`).catch(() => null);
   return found && id.toLowerCase();
 }
 
-const read = (path, query) => ask(`${path}?${query}`).catch(() => null);
+const read = (path, query) => fetchJson(`${path}?${query}`).catch(() => null);
 
 /** The search for *filters* and *words*, as the API takes it. */
 function narrowed(filters, words, more) {
@@ -32,7 +32,7 @@ function narrowed(filters, words, more) {
   return new URLSearchParams([...queryOf(all), ...more]);
 }
 
-/** How many photos match; null if there are too many to count, or the service does not answer. */
+/** How many photos match; null if there are too many to count, or the service does not respond. */
 export async function countFound(filters) {
   const page = await read(
     "/photos",
@@ -55,7 +55,7 @@ async function findPhotos(filters, typed) {
   return { photos: page?.items ?? [], total: page?.total ?? null };
 }
 
-/** The ends of *typed*, longest first, each with the words before it: "harbour 21" may end with a day. */
+/** The suffixes of *typed*, longest first, each with the words before it: "harbour 21" may end with a day. */
 function ends(typed) {
   const words = typed.split(/\s+/);
   return words.map((_, n) => [words.slice(n).join(" "), words.slice(0, n).join(" ")]);
@@ -72,20 +72,26 @@ async function findLabels(filters, typed) {
     const labels = (await read("/labels", query))?.labels ?? [];
     const chosen = (name) => filters.some(({ kind, value }) => kind === "label" && value === name);
     const found = labels.filter(({ name }) => !chosen(name));
-    const offer = ({ name, text, photos }) => ({ kind: "label", value: name, text: text ?? name, n: photos, before });
-    if (found.length) return { labels: found.map(offer) };
+    const suggestion = ({ name, text, photos }) => ({
+      kind: "label",
+      value: name,
+      text: text ?? name,
+      n: photos,
+      before,
+    });
+    if (found.length) return { labels: found.map(suggestion) };
   }
   return {};
 }
 
 async function findMonths(filters, months, before) {
   const words = before ? [{ kind: "q", value: before }] : [];
-  const offers = months.map(async ([from, to]) => {
+  const suggestions = months.map(async ([from, to]) => {
     const days = daysAsFilters(from, to);
     const n = await countFound([...filters, ...words, ...days]);
     return { kind: "month", filters: days, value: from, n, before };
   });
-  return { days: (await Promise.all(offers)).filter(({ n }) => n !== 0) };
+  return { days: (await Promise.all(suggestions)).filter(({ n }) => n !== 0) };
 }
 
 async function findDays(filters, typed) {
@@ -98,8 +104,14 @@ async function findDays(filters, typed) {
     const { timeZone: zone } = Intl.DateTimeFormat().resolvedOptions();
     const query = narrowed(filters, before, [["zone", zone], ...days.map((day) => ["day", day])]);
     const { items } = (await read("/days", query)) ?? { items: [] };
-    const offer = ({ day, photos }) => ({ kind: "day", filters: daysAsFilters(day), value: day, n: photos, before });
-    return { days: items.slice(0, DAYS).map(offer) };
+    const suggestion = ({ day, photos }) => ({
+      kind: "day",
+      filters: daysAsFilters(day),
+      value: day,
+      n: photos,
+      before,
+    });
+    return { days: items.slice(0, DAYS).map(suggestion) };
   }
   return {};
 }
@@ -110,7 +122,7 @@ export function isNamed({ filename }, typed) {
   return LIKE_A_NAME.test(typed) && (name === wanted || name.replace(/\.\w+$/, "") === wanted);
 }
 
-/** Asks about the words typed last. Answers about earlier ones are left out, in whatever order they come. */
+/** Searches for the latest input. Responses for earlier input are ignored, in whatever order they arrive. */
 export class Search {
   typed = ""; // what `found` is about
   found = null;
@@ -124,7 +136,7 @@ export class Search {
   }
 
   /** Find photos, labels and days for *typed*, and report when they are there. */
-  async ask(typed) {
+  async update(typed) {
     this.#turn += 1;
     const turn = this.#turn;
     if (!typed || typed === this.typed) return;
@@ -133,7 +145,7 @@ export class Search {
     const parts = [findPhotos, findLabels, findDays].map((find) => find(this.#filters, typed));
     let found = { labels: [], days: [] };
     for (const part of parts) {
-      // In the order in which they are shown: what comes later stands below, and moves nothing.
+      // In display order: later results appear below, and move nothing.
       found = { ...found, ...(await part) };
       if (turn !== this.#turn) return;
       this.typed = typed;
@@ -145,7 +157,7 @@ export class Search {
   /** The id of the only photo that is found, if its file has the *typed* name. */
   async named(typed) {
     if (!LIKE_A_NAME.test(typed)) return null;
-    const late = new Promise((go) => setTimeout(go, PATIENCE_MS, { photos: [] }));
+    const late = new Promise((go) => setTimeout(go, TIMEOUT_MS, { photos: [] }));
     const { photos, total } =
       this.typed === typed ? this.found : await Promise.race([findPhotos(this.#filters, typed), late]);
     return total === 1 && isNamed(photos[0], typed) ? photos[0].id : null;

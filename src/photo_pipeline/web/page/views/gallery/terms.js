@@ -1,10 +1,10 @@
-// What photos can be searched by. Kinds and values are those of the API, except that days are those of this place.
+// Search filters. Kinds and values are those of the API, except that days are local.
 
+import { failure, stageName } from "../../parts/messages.js";
 import { format, labelName, t } from "../../parts/text.js";
 import { button, el, openDialog } from "../../parts/ui.js";
-import { failure, stageName } from "../../parts/words.js";
+import { now } from "../../service/clock.js";
 import { presets } from "../../service/presets.js";
-import { now } from "../../service/stream.js";
 
 const COLOURS = {
   black: "#1d1d1d",
@@ -28,12 +28,12 @@ const KINDS = [
   ...["q", "folder", "from", "to", "preset", "outdated", "status", "stage", "faces", "color", "label", "source"],
   ...["alt_text", "batch", "error", "fingerprint", "id", "order", "cursor"],
 ];
-const OWN_DATA = "metadata.";
+const METADATA = "metadata.";
 const FACES = 3; // more are rare
 
 const stages = () => [...new Set(presets().flatMap((preset) => Object.keys(preset.stages)))];
 
-/** A date as 2026-12-24, so many days after it. */
+/** Format a date as 2026-12-24, after adding *later* days. */
 export function dayValue(date, later = 0) {
   const at = new Date(date.getFullYear(), date.getMonth(), date.getDate() + later);
   return [at.getFullYear(), at.getMonth() + 1, at.getDate()].map((part) => String(part).padStart(2, "0")).join("-");
@@ -43,7 +43,7 @@ const today = () => dayValue(new Date(now()));
 const daysAgo = (days) => dayValue(new Date(now()), -days);
 
 /** Every filter that needs no typing, by the name of its group. */
-export const offers = () => ({
+export const commonFilters = () => ({
   state: [
     { kind: "status", value: "work", text: t("search.work") },
     { kind: "status", value: "failed", text: t("search.failed") },
@@ -70,7 +70,7 @@ export const offers = () => ({
 
 const midnight = (day) => new Date(day.length > 10 ? day : `${day}T00:00`);
 
-/** A day, with its year unless that is the present one. */
+/** A day, with its year unless that is the current one. */
 export function dayText(value) {
   const at = midnight(value);
   if (Number.isNaN(at.getTime())) return value;
@@ -99,13 +99,13 @@ const TEXTS = {
   id: (ids) => t("common.photos", { n: ids.split(",").length }),
 };
 const textOf = (kind, value) =>
-  TEXTS[kind]?.(value) ?? (kind.startsWith(OWN_DATA) ? `${kind.slice(OWN_DATA.length)}: ${value}` : value);
+  TEXTS[kind]?.(value) ?? (kind.startsWith(METADATA) ? `${kind.slice(METADATA.length)}: ${value}` : value);
 
-/** The filters in an address, in their order; words, folders, days and values of own data may be any. */
+/** Parse the filters of a URL query, in their order; words, folders, days and metadata may have any value. */
 export function readFilters(query) {
-  const known = Object.values(offers()).flat();
+  const known = Object.values(commonFilters()).flat();
   return [...query]
-    .filter(([kind, value]) => value && (KINDS.includes(kind) || kind.startsWith(OWN_DATA)))
+    .filter(([kind, value]) => value && (KINDS.includes(kind) || kind.startsWith(METADATA)))
     .map(
       ([kind, value]) =>
         known.find((one) => one.kind === kind && one.value === value) ?? { kind, value, text: textOf(kind, value) },
@@ -123,7 +123,7 @@ function spanText(from, to) {
   return isMonth(from, to) ? monthText(from) : `${dayText(from)} – ${dayText(to)}`;
 }
 
-/** What is shown of *filters*: a text for each, but one for two days that belong together. */
+/** The chips for *filters*: one for each, but one for both ends of a date range. */
 export function chipsOf(filters) {
   const [from, to] = ["from", "to"].map((kind) => filters.find((filter) => filter.kind === kind));
   const together = from && to && [from, to].every(({ value }) => value.length === 10);
@@ -138,8 +138,8 @@ export function chipsOf(filters) {
   return chips;
 }
 
-/** Let people choose the first and the last day; *choose* gets them as filters. */
-export function askForDays(filters, choose) {
+/** Open the dialog for a date range; *choose* gets it as filters. */
+export function openDateRange(filters, choose) {
   const field = (kind, text) => {
     const value = filters.find((filter) => filter.kind === kind)?.value.slice(0, 10);
     return el("label", {}, text, el("input", { type: "date", name: kind, value, max: today() }));
@@ -147,12 +147,12 @@ export function askForDays(filters, choose) {
   const done = (event) => {
     event.preventDefault();
     const days = [...new FormData(event.target)].filter(([, value]) => value);
-    // Who enters them the wrong way round means the same days.
+    // A reversed range means the same days.
     if (days.length === 2 && days[0][1] > days[1][1]) [days[0][1], days[1][1]] = [days[1][1], days[0][1]];
     dialog.close();
     choose(days.map(([kind, value]) => ({ kind, value })));
   };
-  const quick = offers().uploaded.filter(({ kind }) => kind !== "days");
+  const quick = commonFilters().uploaded.filter(({ kind }) => kind !== "days");
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "days" },
     el("h2", { id: "days" }, t("search.uploaded")),

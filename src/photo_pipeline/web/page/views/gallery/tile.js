@@ -1,21 +1,28 @@
 // One photo of the gallery, in each of its states.
 
+import { failure, stageName } from "../../parts/messages.js";
 import { labelName, t } from "../../parts/text.js";
 import { count, el, icon } from "../../parts/ui.js";
-import { failure, stageName } from "../../parts/words.js";
-import { address } from "../../service/api.js";
-import { held, inWork, rendition } from "../../service/photos.js";
+import { apiUrl } from "../../service/api.js";
+import { held, inProgress, rendition } from "../../service/photos.js";
 
-export const isMoving = (photo) => photo.sending !== undefined || inWork(photo);
+/** @param {Photo} photo */
+export const isMoving = (photo) => photo.sending !== undefined || inProgress(photo);
 
-/** Whether the tile says no more than that the photo waits: of many in a row, one says it. */
+/**
+ * Whether the tile shows only that the photo is waiting: of many in a row, one shows that.
+ * @param {Photo} photo
+ */
 export const onlyWaits = (photo) =>
   photo.sending === undefined
     ? photo.status === "queued" && Object.values(photo.stages).every((status) => status === "pending")
     : photo.sending === null && !photo.pause;
 
-/** The tile of a photo; *arrived* if people have just seen it in work. */
-export function tile(photo, width, arrived) {
+/**
+ * The tile of a photo; *arrived* if it was just shown in progress.
+ * @param {Photo} photo
+ */
+export function tile(photo, width, arrived = false) {
   const name = photo.filename;
   const link = (state, ...inside) =>
     el("a", { class: `tile ${state}`, href: photo.id ? `#/photos/${photo.id}` : null, tabindex: "0" }, ...inside);
@@ -50,9 +57,10 @@ export function tile(photo, width, arrived) {
   );
 }
 
+/** @param {Photo} photo */
 function picture(photo, width) {
   const found = photo.renditions.length > 0 && !held(photo) && rendition(photo, width * Math.min(2, devicePixelRatio));
-  const source = found ? address(found.url) : photo.preview;
+  const source = found ? apiUrl(found.url) : photo.preview;
   if (!source) return null;
   const image = el("img", { src: source, alt: described(photo), decoding: "async", draggable: "false" });
   // Formats that this browser cannot show, such as HEIC, leave the name visible.
@@ -70,17 +78,20 @@ function picture(photo, width) {
   return image;
 }
 
-/** What a screen reader says of a picture: its alt text, else the likeliest that detection has found. */
-export const described = ({ alt_text: text, labels }) =>
+/** The alt attribute of a picture: its alt text, else the most likely detected label. */
+export const described = ({ alt_text: text = null, labels = [] }) =>
   text || (labels?.length ? t("gallery.perhaps", { what: labelName(labels[0]) }) : "");
 
 const word = (text) => el("span", { class: "word" }, text);
 
-/** Where a photo is, in a word and in one mark for each stage. */
+/**
+ * The progress of a photo: a word, and one step for each stage.
+ * @param {Photo} photo
+ */
 function progress(photo) {
   if (photo.sending !== undefined) {
     const line = el("i", {});
-    line.style.setProperty("--share", photo.sending ?? 0);
+    line.style.setProperty("--share", String(photo.sending ?? 0));
     const text =
       photo.pause ??
       (photo.sending === null

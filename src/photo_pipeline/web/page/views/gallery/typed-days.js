@@ -1,10 +1,10 @@
-// Days as people type them in the language of the page: "21", "21 dec", "21 de diciembre", "yesterday", "24.12.2026".
+// Parses dates in the language of the web UI: "21", "21 dec", "21 de diciembre", "yesterday", "24.12.2026".
 
 import { format } from "../../parts/text.js";
-import { now } from "../../service/stream.js";
+import { now } from "../../service/clock.js";
 import { dayValue } from "./terms.js";
 
-const SHORTEST = 3; // letters of a name: "dec"
+const MIN_PREFIX_LENGTH = 3; // letters of a name: "dec"
 const MONTHS_BACK = 12; // for the number of a day alone
 const YEARS_BACK = 5;
 const WEEKS_BACK = 4;
@@ -13,7 +13,7 @@ const BETWEEN = new Set(["de", "del", "of", "the", "el", "on"]);
 /** Lower case without accents, as the service compares words. */
 export const fold = (text) => text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
 
-const begins = (name, word) => word.length >= SHORTEST && fold(name).startsWith(word);
+const begins = (name, word) => word.length >= MIN_PREFIX_LENGTH && fold(name).startsWith(word);
 
 const monthNames = () =>
   Array.from({ length: 12 }, (_, month) =>

@@ -1,10 +1,10 @@
-// What can be done about one cause. Where another try cannot help, discarding comes first.
+// The actions for one cause. Where a retry cannot help, discarding comes first.
 
+import { failure } from "../../parts/messages.js";
 import { reason, t } from "../../parts/text.js";
-import { button, duration, el, icon, renew, toast } from "../../parts/ui.js";
-import { failure } from "../../parts/words.js";
+import { button, duration, el, focusedIn, icon, renew, toast } from "../../parts/ui.js";
 import { recount } from "../../service/counts.js";
-import { discardGroup, replayGroup, tryGroup } from "../../service/failures.js";
+import { discardGroup, dryRunGroup, replayGroup } from "../../service/failures.js";
 
 /** Buttons for a cause, and the result of the last one; *changed* is called after a replay or a discard. */
 export function actionsOf({ fingerprint, error: { code } }, isEvent, changed) {
@@ -12,34 +12,35 @@ export function actionsOf({ fingerprint, error: { code } }, isEvent, changed) {
   const result = el("p", { class: "result", role: "status" });
   let helps = failure(code).again;
   let n = 0;
-  let asks = false; // whether to discard
-  let works = false;
+  let confirming = false; // whether the confirmation of a discard is shown
+  let busy = false;
 
-  const say = (name, text) => result.replaceChildren(icon(name), el("span", {}, text));
+  const focus = (name) => /** @type {HTMLElement} */ (buttons.querySelector(`[data-press="${name}"]`))?.focus();
+  const showResult = (name, text) => result.replaceChildren(icon(name), el("span", {}, text));
 
-  /** Run *work* on all *n* with the buttons disabled, and say what went wrong. */
+  /** Run *work* on all *n* with the buttons disabled, and show any error. */
   const act = (work) => async () => {
-    const { press: pressed } = document.activeElement.dataset;
-    works = true;
+    const { press: pressed } = focusedIn(document).dataset;
+    busy = true;
     buttons.querySelectorAll("button").forEach((one) => Object.assign(one, { disabled: true }));
     try {
       await work(n);
     } catch (error) {
-      say("alert", t("operations.didNotWork", { reason: error.message }));
+      showResult("alert", t("operations.didNotWork", { reason: error.message }));
     }
-    works = asks = false;
+    busy = confirming = false;
     draw();
     // A disabled button loses the focus.
-    if (document.activeElement === document.body) buttons.querySelector(`[data-press="${pressed}"]`)?.focus();
+    if (document.activeElement === document.body) focus(pressed);
   };
   const attempt = act(async () => {
-    say("wait", t("operations.trying"));
-    const trial = await tryGroup(fingerprint);
-    if (!trial.error) {
-      say("check", t("operations.worksNow", { time: duration(trial.work_ms) }));
+    showResult("wait", t("operations.trying"));
+    const dryRun = await dryRunGroup(fingerprint);
+    if (!dryRun.error) {
+      showResult("check", t("operations.worksNow", { time: duration(dryRun.work_ms) }));
       helps = true;
-    } else if (trial.error.fingerprint === fingerprint) say("alert", t("operations.sameFault"));
-    else say("alert", t("operations.otherFault", { fault: failure(trial.error.code).title.toLowerCase() }));
+    } else if (dryRun.error.fingerprint === fingerprint) showResult("alert", t("operations.sameFault"));
+    else showResult("alert", t("operations.otherFault", { fault: failure(dryRun.error.code).title.toLowerCase() }));
   });
   const replay = act(async (all) => {
     const refused = await replayGroup(fingerprint);
@@ -60,28 +61,28 @@ export function actionsOf({ fingerprint, error: { code } }, isEvent, changed) {
     changed();
   }
 
-  const ask = (now) => () => {
-    asks = now;
+  const confirmDiscard = (now) => () => {
+    confirming = now;
     draw();
-    buttons.querySelector(`[data-press=${now ? "keep" : "discard"}]`).focus();
+    focus(now ? "keep" : "discard");
   };
   const press = (name, text, onclick, more = {}, iconName = null) =>
     button(t(`operations.${text}`, { n }), { "data-press": name, onclick, ...more }, iconName);
 
   function draw() {
-    if (works) return;
-    const removal = press("discard", "discard", ask(true), { kind: "risky" });
-    const trial = !isEvent && press("try", "tryOne", attempt);
+    if (busy) return;
+    const removal = press("discard", "discard", confirmDiscard(true), { kind: "risky" });
+    const dryRun = !isEvent && press("try", "tryOne", attempt);
     const again = press("replay", "replay", replay, {}, "again");
-    if (asks)
+    if (confirming)
       renew(
         buttons,
         el("span", {}, t("operations.discardQuestion", { n })),
         press("sure", "discardN", discard, { kind: "main alarm" }),
-        press("keep", "keep", ask(false)),
+        press("keep", "keep", confirmDiscard(false)),
       );
-    else if (helps) renew(buttons, trial, again, removal);
-    else renew(buttons, removal, trial || again); // an event cannot be tried alone
+    else if (helps) renew(buttons, dryRun, again, removal);
+    else renew(buttons, removal, dryRun || again); // events have no dry run
   }
   return {
     node: el("div", { class: "actions" }, buttons, result),

@@ -1,24 +1,24 @@
-// The files of one cause: who has sent them, their names, and a list to copy for whoever is asked for them again.
+// The files of one cause: their uploaders, their names, and a list to copy when asking for them again.
 
 import { t } from "../../parts/text.js";
 import { button, copy, el, listed, renew, toast, update } from "../../parts/ui.js";
-import { ask } from "../../service/api.js";
+import { fetchJson } from "../../service/api.js";
 
 const SHOWN = 12;
 const PAGE = 200;
-const LONGEST = 80; // characters of own data, which may have thousands
+const MAX_LENGTH = 80; // characters of metadata, which may have thousands
 const ABOUT_THE_FILE = ["unreadable_image", "too_many_pixels", "memory_limit_exceeded"];
-const RANDOM = /^[0-9a-f-]{16,}$/i; // the name of a batch that no person has given
+const RANDOM = /^[0-9a-f-]{16,}$/i; // a generated batch id
 
-/** The gallery with all photos of a cause. Some codes are the cause; for them it also finds earlier failures. */
+/** The gallery route for a cause. Where the error code is the cause, it also finds earlier failures. */
 const gallery = ({ fingerprint, stage, error: { code } }) =>
   `#/photos?${new URLSearchParams(ABOUT_THE_FILE.includes(code) ? { error: code, stage } : { fingerprint })}`;
 
 /** The path of a file as its sender knows it. */
 const path = ({ folder, filename, photo_id: id }) => [folder, filename ?? id].filter(Boolean).join("/");
 
-/** What else the sender has said about a photo, such as "order: 7". */
-const said = ({ metadata = {}, batch }) =>
+/** The uploader's metadata of a photo, such as "order: 7". */
+const metadataText = ({ metadata = {}, batch }) =>
   [
     ...Object.entries(metadata).map(
       ([name, value]) => `${name}: ${typeof value === "object" ? JSON.stringify(value) : value}`,
@@ -28,7 +28,7 @@ const said = ({ metadata = {}, batch }) =>
     .filter(Boolean)
     .join(", ");
 
-const shortly = (text) => text && el("small", {}, text.length > LONGEST ? `${text.slice(0, LONGEST)} …` : text);
+const shortly = (text) => text && el("small", {}, text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)} …` : text);
 
 const files = (n, name) => t(name === null ? "operations.fromUnknown" : "operations.from", { n, name });
 
@@ -39,13 +39,13 @@ function senders({ uploaders = [] }, items) {
   return folders.length > 0 && folders.length < 4 && t("operations.inFolders", { folders: listed(folders) });
 }
 
-/** At most so many dead letters of a cause, newest first. */
+/** Read up to *limit* dead letters of a cause, newest first. */
 async function readItems(fingerprint, limit, cursor = null) {
   const items = [];
   do {
     const some = Math.min(PAGE, limit - items.length);
-    const query = new URLSearchParams({ fingerprint, limit: some, ...(cursor && { cursor }) });
-    const page = await ask(`/dead?${query}`);
+    const query = new URLSearchParams({ fingerprint, limit: `${some}`, ...(cursor && { cursor }) });
+    const page = await fetchJson(`/dead?${query}`);
     items.push(...page.items);
     cursor = page.next_cursor;
   } while (cursor && items.length < limit);
@@ -55,7 +55,7 @@ async function readItems(fingerprint, limit, cursor = null) {
 /** The list as text: the files of each sender below a name. */
 function asText(items) {
   const bySender = Map.groupBy(items, (item) => item.uploaded_by ?? null);
-  const lines = (some) => some.map((item) => [path(item), said(item)].filter(Boolean).join("  ")).join("\n");
+  const lines = (some) => some.map((item) => [path(item), metadataText(item)].filter(Boolean).join("  ")).join("\n");
   if (bySender.size === 1 && bySender.has(null)) return lines(items);
   return [...bySender].map(([name, some]) => `${files(some.length, name)}:\n${lines(some)}`).join("\n\n");
 }
@@ -94,7 +94,7 @@ export function filesNode({ fingerprint }, isEvent) {
       list,
       items.map((item) => {
         const link = el("a", { href: `#/photos/${item.photo_id}`, "data-press": item.id }, path(item));
-        return el("li", {}, link, shortly(said(item)));
+        return el("li", {}, link, shortly(metadataText(item)));
       }),
     );
     const left = cause.count - items.length;

@@ -1,10 +1,10 @@
-// One cause of failures: understand it, see whose files they are, try one, replay or discard them all.
+// One cause of failures: its explanation, its files, and dry run, replay and discard.
 
+import { failure, stageName } from "../../parts/messages.js";
 import { t } from "../../parts/text.js";
 import { clock, count, day, el, icon, shortDay } from "../../parts/ui.js";
-import { failure, stageName } from "../../parts/words.js";
-import { ask } from "../../service/api.js";
-import { now } from "../../service/stream.js";
+import { fetchJson } from "../../service/api.js";
+import { now } from "../../service/clock.js";
 import { actionsOf } from "./cause-actions.js";
 import { filesNode } from "./cause-files.js";
 import { moment } from "./hours.js";
@@ -53,7 +53,7 @@ export function causeItem(cause, isEvent, changed) {
   async function open() {
     toggle(true);
     files.read();
-    const letter = await ask(`/dead/${cause.example}`).catch(() => null);
+    const letter = await fetchJson(`/dead/${cause.example}`).catch(() => null);
     if (letter?.error.traceback) traceback.textContent = letter.error.traceback;
   }
   function toggle(on) {

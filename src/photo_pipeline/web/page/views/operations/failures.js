@@ -2,12 +2,12 @@
 
 import { t } from "../../parts/text.js";
 import { el, icon } from "../../parts/ui.js";
-import { ask } from "../../service/api.js";
+import { fetchJson } from "../../service/api.js";
 import { causeItem } from "./cause.js";
 
 /** The groups of open dead letters, largest first. */
 export async function readCauses() {
-  const { groups } = await ask("/dead?limit=1");
+  const { groups } = await fetchJson("/dead?limit=1");
   return groups.sort((a, b) => b.count - a.count);
 }
 
@@ -39,17 +39,17 @@ export function failuresNode(changed) {
       }
       shown.get(cause.fingerprint).update(cause);
     }
-    // The largest group is open at first: it is what people come for.
+    // Open the largest group at first.
     if (!begun && causes.length) shown.get(causes[0].fingerprint).open();
     begun = true;
     node.querySelector(".fine-day")?.remove();
     list.hidden = !causes.length;
-    if (!causes.length) node.append(fineDay());
+    if (!causes.length) node.append(noFailures());
   }
   return { node, draw };
 }
 
-const fineDay = () =>
+const noFailures = () =>
   el(
     "div",
     { class: "fine-day" },

@@ -2,18 +2,18 @@
 
 import { t } from "../../parts/text.js";
 import { clock, count, day, duration, el, shortDay, update } from "../../parts/ui.js";
-import { ask } from "../../service/api.js";
-import { now } from "../../service/stream.js";
+import { fetchJson } from "../../service/api.js";
+import { now } from "../../service/clock.js";
 
 const LABELLED = 6; // every sixth hour
 
 /** The hours, or null from an API that does not count them (yet). */
 export async function readHours() {
-  const hours = await ask("/hours").catch(() => null);
+  const hours = await fetchJson("/hours").catch(() => null);
   return hours?.latest ? hours : null;
 }
 
-/** When something was, within a sentence: "at 01:44", "yesterday at 01:44", "on 20 Dec". */
+/** A time as part of a sentence: "at 01:44", "yesterday at 01:44", "on 20 Dec". */
 export function moment(at) {
   const { days } = day(at, now());
   if (days > 1) return t("operations.onDay", { day: shortDay(at) });
@@ -28,7 +28,7 @@ export function hoursNode() {
     draw(hours, causes) {
       node.hidden = !hours;
       if (!hours) return;
-      // Failures that nobody has dealt with are an alarm, others only a fact.
+      // Only open failures are shown as an alarm.
       node.classList.toggle("open-failures", causes.length > 0);
       const busy = hours.items.some(({ done, failed }) => done + failed);
       update(node, el("p", {}, sentence(hours.latest, causes)), busy && chart(hours.items));
@@ -47,9 +47,9 @@ function sentence({ done, failed, typical_s: typical }, causes) {
 }
 
 function chart(items) {
-  const most = Math.max(...items.map(({ done, failed }) => done + failed));
-  const highest = items.findIndex(({ done, failed }) => done + failed === most);
-  const share = (n) => ({ height: `${(100 * n) / most}%` });
+  const max = Math.max(...items.map(({ done, failed }) => done + failed));
+  const highest = items.findIndex(({ done, failed }) => done + failed === max);
+  const share = (n) => ({ height: `${(100 * n) / max}%` });
   return el(
     "ol",
     {},
@@ -62,7 +62,7 @@ function chart(items) {
         el("span", { class: "unseen" }, describe(hour)),
         el(
           "span",
-          { class: "tower", "aria-hidden": "true", "data-most": n === highest ? count(most) : null },
+          { class: "tower", "aria-hidden": "true", "data-most": n === highest ? count(max) : null },
           hour.failed > 0 && el("i", { class: "failed", size: share(hour.failed) }),
           hour.done > 0 && el("i", { size: share(hour.done) }),
         ),

@@ -1,20 +1,20 @@
-// Jobs: work on many photos, with how far each is, and a way to its photos.
+// The list of jobs, each with its progress and a link to its photos.
 
 import { t } from "../../parts/text.js";
 import { button, duration, el, icon, renew, toast } from "../../parts/ui.js";
-import { ask, post } from "../../service/api.js";
+import { fetchJson, post } from "../../service/api.js";
 import { parameters } from "../../service/chosen.js";
-import { takeJobBack } from "../../service/deletion.js";
+import { now } from "../../service/clock.js";
+import { undoJob } from "../../service/deletion.js";
 import { isOver } from "../../service/jobs.js";
-import { now } from "../../service/stream.js";
 import { readFilters } from "../gallery/terms.js";
 
 const SHOWN = 10;
-const KEPT_MS = 24 * 3600e3; // how long a job that is over is shown
+const KEPT_MS = 24 * 3600e3; // how long an ended job is shown
 
-/** Jobs that go on, and those of the last day; none from an API that does not know jobs. */
+/** Active jobs, and those of the last day; none from an API without jobs. */
 export async function readJobs() {
-  const { items } = await ask(`/jobs?limit=${SHOWN}`).catch(() => ({ items: [] }));
+  const { items } = await fetchJson(`/jobs?limit=${SHOWN}`).catch(() => ({ items: [] }));
   return items.filter(({ finished_at: at }) => !at || now() - Date.parse(at) < KEPT_MS);
 }
 
@@ -24,7 +24,7 @@ export function jobsNode(read) {
   const node = el("section", { class: "jobs", "aria-labelledby": "jobs", hidden: true }, heading, el("ul"));
   const change = (job, state) => async () => {
     try {
-      if (waits(job) && state === "stopped") await takeJobBack(job.id);
+      if (waits(job) && state === "stopped") await undoJob(job.id);
       else await post(`/jobs/${job.id}`, { state });
     } catch (error) {
       toast(t("operations.jobNotChanged", { reason: error.message }));
@@ -43,11 +43,12 @@ export function jobsNode(read) {
   };
 }
 
-/** Whether a job begins later, so that it can be taken back completely. */
+/** Whether a job has not started yet, so that it can be undone completely. */
 const waits = ({ state, begins_at: at }) => state === "running" && Boolean(at) && Date.parse(at) > now();
-/** Whether a job has stopped by itself, and somebody must decide. */
+/** Whether a job has stopped by itself, and needs a decision. */
 const gaveUp = ({ state, reason, left }) => state === "stopped" && Boolean(reason) && left > 0;
 
+/** @param {Api.JobDocument} job */
 function row(job, change) {
   const title = describe(job);
   const over = job.total - job.left;
@@ -90,8 +91,9 @@ function describe({ action, total, photos, to }) {
   });
 }
 
-/** Ways to the photos of a job in the gallery, and to those that have failed; deleted ones are gone. */
-function links({ action, photos: { ids, ...terms }, total, failed, state }) {
+/** Links to a job's photos in the gallery, and to the failed ones; none after a deletion. */
+function links({ action, photos, total, failed, state }) {
+  const { ids, ...terms } = photos;
   if (!total || (action === "delete" && state === "done")) return null;
   const chosen = ids ? [["id", ids.join(",")]] : parameters(terms);
   const to = (more) => `#/photos?${new URLSearchParams([...chosen, ...more])}`;
@@ -106,6 +108,7 @@ function links({ action, photos: { ids, ...terms }, total, failed, state }) {
   ];
 }
 
+/** @param {Api.JobDocument} job */
 function progress(job, over) {
   if (waits(job))
     return t("operations.beginsIn", { time: duration(Math.max(1000, Date.parse(job.begins_at) - now())) });

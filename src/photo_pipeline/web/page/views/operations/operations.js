@@ -1,19 +1,20 @@
-// Operations: how things stand, in a sentence; then the last hours, jobs, stages, and what failed, by cause.
+// Operations: a one-line summary, then the last hours, jobs, stages, and failures by cause.
 
+import { stageName } from "../../parts/messages.js";
 import { problemNode } from "../../parts/problem.js";
 import { parts, t } from "../../parts/text.js";
 import { duration, el, listed, renew, update } from "../../parts/ui.js";
-import { stageName } from "../../parts/words.js";
-import { ask } from "../../service/api.js";
-import { now } from "../../service/stream.js";
+import { fetchJson } from "../../service/api.js";
+import { now } from "../../service/clock.js";
 import { failuresNode, isEvent, readCauses } from "./failures.js";
 import { hoursNode, readHours } from "./hours.js";
 import { jobsNode, readJobs } from "./jobs.js";
 import { isLate, isStopped, remember, stageTable, subscriberTable } from "./stages.js";
 
-const EVERY_MS = 2000;
-const HOURS_EVERY_MS = 30_000;
+const POLL_INTERVAL_MS = 2000;
+const HOURS_INTERVAL_MS = 30_000;
 
+/** @returns {View} */
 export function operationsView() {
   const node = el("div", { class: "operations" });
   const head = el("header");
@@ -34,10 +35,10 @@ export function operationsView() {
     clearTimeout(timer);
     if (!document.hidden || !drawn) {
       try {
-        const due = now() - countedAt > HOURS_EVERY_MS;
+        const due = now() - countedAt > HOURS_INTERVAL_MS;
         if (due) countedAt = now();
         const [queues, causes, begun, latest] = await Promise.all([
-          ask("/queues"),
+          fetchJson("/queues"),
           readCauses(),
           readJobs(),
           due ? readHours() : counted,
@@ -49,7 +50,7 @@ export function operationsView() {
         if (!ended) node.replaceChildren(problemNode("queues", error, read));
       }
     }
-    if (!ended) timer = setTimeout(read, EVERY_MS);
+    if (!ended) timer = setTimeout(read, POLL_INTERVAL_MS);
   }
 
   function draw(queues, causes, begun) {
@@ -82,7 +83,7 @@ export function operationsView() {
 const names = (stages) => ({ stages: listed(stages.map((stage) => stageName(stage.stage))), n: stages.length });
 const sum = (some, value) => some.reduce((total, one) => total + value(one), 0);
 
-/** How things stand, in one sentence; what needs a person comes first. */
+/** The one-line summary; what needs an operator comes first. */
 function summary({ stages }, causes) {
   const some = (test) => stages.filter(test);
   if (some(isStopped).length) return t("operations.noWorker", names(some(isStopped)));

@@ -1,20 +1,20 @@
-// What each stage and each subscriber does.
+// The tables of stages and subscribers.
 
+import { stageName } from "../../parts/messages.js";
 import { t } from "../../parts/text.js";
 import { button, count, duration, el, icon, svg, toast } from "../../parts/ui.js";
-import { stageName } from "../../parts/words.js";
 import { post } from "../../service/api.js";
 
 const LATE_S = 60;
-const REMEMBERED = 60; // answers, for the lines
+const REMEMBERED = 60; // responses, for the sparklines
 
-let history = []; // of /queues, kept while people look at other views
+let history = []; // of /queues; it outlives the view
 
 export function remember(queues) {
   history = [...history, queues].slice(-REMEMBERED);
 }
 
-/** Photos wait and nobody works. Without photos, a stage may do without workers. */
+/** Photos are waiting and there is no worker. An idle stage may do without workers. */
 export const isStopped = ({ consumers, ready, paused }) => !consumers && ready > 0 && !paused;
 export const isLate = (stage) => stage.oldest_s > LATE_S && !stage.paused;
 
@@ -69,9 +69,10 @@ function pauseSwitch({ stage, paused }, read) {
   });
 }
 
+/** @param {Api.StageQueue} stage */
 function stageRow(stage, read) {
   const [late, stopped] = [isLate(stage), isStopped(stage)];
-  // A worker may have several photos in work at once, so the number of workers is no limit.
+  // A worker may have several photos in progress at once, so the number of workers is no limit.
   const workers = Math.max(stage.consumers, stage.running);
   const gauge = el(
     "span",
@@ -132,7 +133,7 @@ export const subscriberTable = ({ subscribers }) =>
     ),
   );
 
-/** A small line of the rate; its top is the highest of the shown time. */
+/** A sparkline of the rate, scaled to its maximum. */
 function line(values) {
   const [width, height] = [72, 20];
   const top = Math.max(1, ...values);

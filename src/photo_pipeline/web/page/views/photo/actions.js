@@ -1,27 +1,28 @@
-// What people can do with a photo: process it again, save the original, delete it.
+// The actions for a photo: reprocess, download the original, delete.
 
-import { askForPreset } from "../../parts/again.js";
+import { openPresetDialog } from "../../parts/preset-dialog.js";
 import { t } from "../../parts/text.js";
 import { button, el, linkButton, toast } from "../../parts/ui.js";
-import { address, post } from "../../service/api.js";
-import { inWork } from "../../service/photos.js";
+import { apiUrl, post } from "../../service/api.js";
+import { inProgress } from "../../service/photos.js";
 import { may } from "../../service/session.js";
 
+/** @param {Api.StatusDocument} photo */
 export const actions = (photo, remove) =>
   el(
     "footer",
     {},
-    !inWork(photo) &&
+    !inProgress(photo) &&
       may("operate") &&
-      button(t("photo.again"), { "data-name": "again", onclick: () => processAgain(photo) }, "again"),
+      button(t("photo.again"), { "data-name": "again", onclick: () => reprocess(photo) }, "again"),
     photo.links.original &&
-      linkButton(t("photo.original"), address(photo.links.original), { download: photo.filename }, "save"),
+      linkButton(t("photo.original"), apiUrl(photo.links.original), { download: photo.filename }, "save"),
     may("operate") && button(t("photo.delete"), { kind: "risky", "data-name": "delete", onclick: remove }, "trash"),
   );
 
-/** Process the photo again, by Enter with the preset that it has. Stages that would make the same are skipped. */
-const processAgain = (photo) =>
-  askForPreset(t("photo.againTitle", { name: photo.filename }), photo.preset, async (preset) => {
+/** Reprocess the photo; its current preset is preselected. Unchanged stages are skipped. */
+const reprocess = (photo) =>
+  openPresetDialog(t("photo.againTitle", { name: photo.filename }), photo.preset, async (preset) => {
     try {
       await post(`/photos/${photo.id}/reprocess`, preset ? { preset } : {});
       toast(t("photo.begunAgain", { name: photo.filename }));

@@ -2,14 +2,14 @@
 
 import { t } from "../../parts/text.js";
 import { el } from "../../parts/ui.js";
-import { address, ask } from "../../service/api.js";
+import { apiUrl, fetchJson } from "../../service/api.js";
 import { readChosen } from "../../service/chosen.js";
 import { held, rendition } from "../../service/photos.js";
 
 const ALIKE = 4;
 
 export async function alike(photo) {
-  const { exact = [], near } = await ask(`/photos/${photo.id}/duplicates`).catch(() => ({}));
+  const { exact = [], near } = await fetchJson(`/photos/${photo.id}/duplicates`).catch(() => ({}));
   const all = new Map([
     ...(near ?? []).map((one) => [one.id, t("photo.looksSame")]),
     ...exact.map((one) => [one.id, t("photo.sameFile")]),
@@ -37,7 +37,7 @@ export const alikeNode = (all) =>
           el(
             "a",
             { href: `#/photos/${photo.id}` },
-            el("img", { src: address(rendition(photo, 160).url), alt: photo.alt_text ?? "" }),
+            el("img", { src: apiUrl(rendition(photo, 160).url), alt: photo.alt_text ?? "" }),
             el("b", {}, photo.filename),
             el("small", {}, text),
           ),

@@ -1,6 +1,7 @@
-// The photos before and after one: in the list that people came from, or among all.
+// The previous and the next photo: in the list that the user came from, or among all.
 
-import { ask } from "../../service/api.js";
+import { fetchJson } from "../../service/api.js";
+import { parameters } from "../../service/chosen.js";
 import { currentList } from "../../service/lists.js";
 import { merge, photos } from "../../service/photos.js";
 
@@ -8,14 +9,14 @@ const SOME = 5; // one may be about to be deleted
 
 const isThere = (photo) => photo && photo.status !== "deleted";
 
-/** Whether *one* belongs between a photo and those beside it: it is new, or its deletion was taken back. */
-export const isBetween = (one, photo, [newer, older]) =>
+/** Whether *one* belongs between a photo and its neighbours: it is new, or its deletion was undone. */
+export const isBetween = (one, photo, /** @type {Photo[]} */ [newer, older]) =>
   isThere(one) &&
   ((one.order > photo.order && newer !== undefined && !(one.order >= newer?.order)) ||
     (one.order < photo.order && older !== undefined && !(one.order <= older?.order)));
 
 /**
- * The newer and the older photo as far as the page knows them: null if there is none, undefined if it must be read.
+ * The newer and the older photo as far as they are loaded: null if there is none, undefined if it must be read.
  * Returns undefined if no list has the photo.
  */
 export function listedNeighbours(id) {
@@ -33,9 +34,7 @@ export function listedNeighbours(id) {
 /** Return the newer and the older photo, null if there is none. */
 export async function readNeighbours(id) {
   const known = listedNeighbours(id);
-  const terms = known
-    ? Object.entries(currentList().terms).flatMap(([name, all]) => all.map((one) => [name, one]))
-    : [];
+  const terms = known ? parameters(currentList().terms) : [];
   const read = async (found, order) => {
     if (found !== undefined) return found;
     const query = new URLSearchParams([
@@ -44,7 +43,7 @@ export async function readNeighbours(id) {
       ["order", order],
       ["cursor", photos.get(id)?.order ?? id],
     ]);
-    const page = await ask(`/photos?${query}`).catch(() => ({ items: [] }));
+    const page = await fetchJson(`/photos?${query}`).catch(() => ({ items: [] }));
     return page.items.map(merge).find(isThere) ?? null;
   };
   return Promise.all([read(known?.[0], "oldest"), read(known?.[1], "newest")]);

@@ -1,18 +1,19 @@
-// What people should know about a photo first: why it failed, what it waits for, what was removed from it.
+// Notices about a photo: why it failed, what it is waiting for, which metadata was removed.
 
+import { failure, receipt, stageName } from "../../parts/messages.js";
 import { t, textAt } from "../../parts/text.js";
 import { button, el, icon, linkButton, toast } from "../../parts/ui.js";
-import { failure, receipt, stageName } from "../../parts/words.js";
-import { ask } from "../../service/api.js";
+import { fetchJson } from "../../service/api.js";
 import { letterOf, retryPhoto } from "../../service/failures.js";
 import { may } from "../../service/session.js";
 
 /** The dead letter of a failed photo with its traceback, as far as the caller may see it. */
 export async function details(photo) {
   const letter = may("operate") ? await letterOf(photo).catch(() => null) : null;
-  return letter && ask(`/dead/${letter.id}`).catch(() => null);
+  return letter && fetchJson(`/dead/${letter.id}`).catch(() => null);
 }
 
+/** @param {Api.StatusDocument} photo */
 export function broken(photo, letter) {
   const { title, advice, again } = failure(photo.error?.code);
   const slot = photo.stages.find((one) => one.status === "failed");
@@ -61,6 +62,7 @@ export function broken(photo, letter) {
   );
 }
 
+/** @param {Api.StatusDocument} photo */
 export function waiting(photo) {
   const { verdict, reason, by } = photo.moderation;
   const name = { rejected: reason ? "rejectedFor" : "rejected", pending: "pending" }[verdict] ?? "review";
@@ -77,14 +79,14 @@ export function waiting(photo) {
 }
 
 export function privacy(photo) {
-  const said = receipt(photo);
+  const summary = receipt(photo);
   return (
-    said &&
+    summary &&
     el(
       "section",
-      { class: `receipt${said.clean ? "" : " alarm"}` },
-      icon(said.clean ? "shield" : "alert"),
-      el("p", {}, said.text, " ", said.credit),
+      { class: `receipt${summary.clean ? "" : " alarm"}` },
+      icon(summary.clean ? "shield" : "alert"),
+      el("p", {}, summary.text, " ", summary.credit),
     )
   );
 }

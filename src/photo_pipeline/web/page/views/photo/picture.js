@@ -2,20 +2,20 @@
 
 import { labelName, t } from "../../parts/text.js";
 import { el, icon, listed } from "../../parts/ui.js";
-import { address } from "../../service/api.js";
+import { apiUrl } from "../../service/api.js";
 import { held, photos } from "../../service/photos.js";
 
 export function picture(photo, shown, faces, before) {
-  // Of a failed photo the upload itself is shown, as far as the browser can read it.
+  // A failed photo shows its original, as far as the browser can decode it.
   const original = photo.status === "failed" && photo.links?.original;
   const source =
-    (shown?.url ?? original) && !held(photo) ? address(shown?.url ?? original) : photos.get(photo.id)?.preview;
+    (shown?.url ?? original) && !held(photo) ? apiUrl(shown?.url ?? original) : photos.get(photo.id)?.preview;
   if (!source || held(photo)) {
     const name = held(photo) ? "hidden" : photo.status === "failed" ? "alert" : "wait";
     return el("div", { class: "nothing" }, icon(name), el("p", {}, t(`photo.noPicture.${name}`)));
   }
   const image = el("img", { src: source, alt: described(photo), decoding: "async", draggable: "false" });
-  // The picture that is there stays below until the new one is.
+  // The previous picture stays as the background until the new one has loaded.
   const under = before?.complete && before.src !== source && before.naturalWidth ? before.src : photo.placeholder;
   if (before?.src !== source && under) image.style.backgroundImage = `url("${under}")`;
   image.addEventListener(
@@ -28,7 +28,7 @@ export function picture(photo, shown, faces, before) {
   image.addEventListener(
     "error",
     () =>
-      image.parentNode?.replaceWith(
+      image.parentElement?.replaceWith(
         el("div", { class: "nothing" }, icon("alert"), el("p", {}, t("photo.noPicture.unknown"))),
       ),
     { once: true },
@@ -47,7 +47,7 @@ export function picture(photo, shown, faces, before) {
     image,
     boxes,
   );
-  frame.style.setProperty("--ratio", width / height);
+  frame.style.setProperty("--ratio", String(width / height));
   frame.style.setProperty("--natural", `${Math.max(photo.width, 720)}px`);
   return frame;
 }

@@ -1,15 +1,16 @@
-// The renditions of a photo, to look at and to copy their addresses.
+// The list of a photo's renditions, to show one or copy its URL.
 
 import { t } from "../../parts/text.js";
 import { button, copy, count, el, size } from "../../parts/ui.js";
-import { sharedAddress } from "../../service/api.js";
+import { publicUrl } from "../../service/api.js";
 import { pictureName } from "../../sharing/pictures.js";
 
+/** @param {Api.StatusDocument} photo */
 export function renditions(photo, shown, choose) {
   if (!photo.renditions.length) return null;
   const srcset = Object.values(photo.srcset)
     .join(", ")
-    .replace(/\S*\/photos\/\S+/g, (url) => sharedAddress(url));
+    .replace(/\S*\/photos\/\S+/g, (url) => publicUrl(url));
   const row = (one) =>
     el(
       "li",
@@ -34,7 +35,7 @@ export function renditions(photo, shown, choose) {
           "aria-label": t("photo.copyAddressOf", { name: one.name }),
           "data-name": `copy ${one.name}`,
           title: t("photo.copyAddress"),
-          onclick: () => copy(sharedAddress(one.url), t("photo.address")),
+          onclick: () => copy(publicUrl(one.url), t("photo.address")),
         },
         "copy",
       ),

@@ -1,11 +1,11 @@
-// Turn to the next photo with a finger. Scrolling, zooming, and the browser's own gesture at the edge stay as they are.
+// Swipe to the next photo. Scrolling, zooming, and the browser's edge gesture keep working.
 
 const EDGE = 28; // pixels at both sides that belong to the browser
 const FAR = 56; // pixels of a swipe
 const STEEP = 2; // how much wider than high it is
 
 const zoomed = () => visualViewport.scale > 1.05;
-// In a magnified page a finger moves what is seen: the style sheet then leaves that to the browser.
+// In a zoomed page a finger pans: the style sheet then leaves touches to the browser.
 visualViewport.addEventListener("resize", () => document.body.classList.toggle("zoomed", zoomed()));
 
 /** Call *turn* with 1 after a swipe towards the next photo, and with -1 after one back. */

@@ -1,11 +1,11 @@
-// The texts of a photo as fields, which are saved as people leave them.
+// The editable texts of a photo, saved when a field is left.
 
 import { t } from "../../parts/text.js";
 import { el, toast } from "../../parts/ui.js";
 import { draftOf, dropDraft, keepDraft, saveDraft } from "../../service/drafts.js";
 import { may } from "../../service/session.js";
 
-const LONGEST = 1000; // characters, as the API has it
+const MAX_LENGTH = 1000; // characters: the API's limit
 const NAMES = ["alt_text", "headline", "caption", "keywords"];
 
 const tidy = (text) => text.replace(/\s+/g, " ").trim();
@@ -18,10 +18,10 @@ const split = (text) =>
     .filter(Boolean);
 
 const textOf = (photo, name) => (name === "keywords" ? joined(photo.keywords ?? []) : (photo[name] ?? ""));
-const valueOf = (text, name) => (name === "keywords" ? split(text) : tidy(text) || null);
-const isSame = (a, b, name) => JSON.stringify(valueOf(a, name)) === JSON.stringify(valueOf(b, name));
+const parseValue = (text, name) => (name === "keywords" ? split(text) : tidy(text) || null);
+const isSame = (a, b, name) => JSON.stringify(parseValue(a, name)) === JSON.stringify(parseValue(b, name));
 
-/** The fields of a photo. `show` takes over its present texts, but leaves alone what somebody is typing. */
+/** The fields of a photo. `show` updates them, but keeps unsaved input. */
 export function textFields(id, saved) {
   const fields = NAMES.map((name) => field(id, name, saved));
   return {
@@ -38,18 +38,18 @@ export function textFields(id, saved) {
 function field(id, name, saved) {
   let stored; // the text that the service has
   const state = el("small", { role: "status" });
-  const say = (text) => state.replaceChildren(text);
+  const showStatus = (text) => state.replaceChildren(text);
   const input = el("textarea", {
     id: `text-${name}`,
     rows: 1,
-    maxlength: LONGEST,
+    maxlength: MAX_LENGTH,
     dir: "auto",
     "data-name": name,
     placeholder: t(`photo.texts.${name}.help`),
     oninput() {
-      say("");
+      showStatus("");
       if (isSame(input.value, stored, name)) dropDraft(id, name);
-      else keepDraft(id, name, input.value, valueOf(input.value, name));
+      else keepDraft(id, name, input.value, parseValue(input.value, name));
       grow();
     },
     onblur: save,
@@ -72,12 +72,12 @@ function field(id, name, saved) {
   async function save() {
     const label = t(`photo.texts.${name}.name`);
     try {
-      const answer = await saveDraft(id, name);
-      if (!answer) return;
-      say(t("photo.saved"));
-      saved(answer);
+      const response = await saveDraft(id, name);
+      if (!response) return;
+      showStatus(t("photo.saved"));
+      saved(response);
     } catch (error) {
-      say(t("photo.notSaved", { reason: error.message }));
+      showStatus(t("photo.notSaved", { reason: error.message }));
       if (!input.isConnected) toast(t("photo.textNotSaved", { name: label, reason: error.message }));
     }
   }
@@ -91,7 +91,7 @@ function field(id, name, saved) {
       if (!isSame(input.value, text, name)) input.value = text;
     } else if (!isSame(draft, text, name)) {
       input.value = draft;
-      if (changed) say(t("photo.changedMeanwhile", { text: text || "–" }));
+      if (changed) showStatus(t("photo.changedMeanwhile", { text: text || "–" }));
     }
     requestAnimationFrame(grow);
   }
@@ -99,7 +99,7 @@ function field(id, name, saved) {
   return { node: el("p", {}, el("label", { for: input.id }, t(`photo.texts.${name}.name`)), state, input), show, save };
 }
 
-/** The same for those who may only read. */
+/** The same texts for users who may only read. */
 export const plainTexts = (photo) =>
   !may("operate") &&
   NAMES.map((name) => textOf(photo, name))

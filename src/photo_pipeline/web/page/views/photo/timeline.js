@@ -1,18 +1,21 @@
-// Where a photo's time went: each stage on one axis, waiting thin and light, working thick and dark.
+// The timeline of a photo: all stages on one axis; waiting is thin and light, working thick and dark.
 
+import { stageName } from "../../parts/messages.js";
 import { t } from "../../parts/text.js";
 import { duration, el, exactClock } from "../../parts/ui.js";
-import { stageName } from "../../parts/words.js";
-import { inWork } from "../../service/photos.js";
+import { inProgress } from "../../service/photos.js";
 
 const ENDS = ["stage.done", "stage.retrying", "stage.failed"];
 
-/** The spans of each stage in the latest run; the days between two runs do not count. */
+/**
+ * The spans of each stage in the latest run; the days between two runs do not count.
+ * @param {Api.StatusDocument} photo
+ */
 function spansOf(photo) {
   const run = photo.timeline.slice(photo.timeline.findLastIndex((entry) => entry.type === "photo.queued"));
   const from = Date.parse(run[0].at);
   const stages = Object.fromEntries(photo.stages.map((slot) => [slot.name, []]));
-  let idle = from; // since when nothing works on the photo
+  let idle = from; // since when the photo has been idle
   for (const { type, at, stage } of run) {
     const to = Date.parse(at);
     if (type === "stage.started" && to > idle) stages[stage]?.push({ kind: "wait", from: idle, to });
@@ -26,6 +29,7 @@ function spansOf(photo) {
 const sum = (spans, ...kinds) =>
   spans.filter((span) => kinds.includes(span.kind)).reduce((ms, span) => ms + span.to - span.from, 0);
 
+/** @param {Api.StatusDocument} photo */
 export function timeline(photo) {
   const { from, to, stages } = spansOf(photo);
   const whole = Math.max(1, to - from);
@@ -79,7 +83,7 @@ export function timeline(photo) {
             "td",
             { class: "axis" },
             el("span", {}, exactClock(from)),
-            !inWork(photo) && el("span", {}, exactClock(to)),
+            !inProgress(photo) && el("span", {}, exactClock(to)),
           ),
           el("th", { scope: "col" }, el("i", { class: "key wait" }), t("photo.time.waited")),
           el("th", { scope: "col" }, el("i", { class: "key work" }), t("photo.time.worked")),

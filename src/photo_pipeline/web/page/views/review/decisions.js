@@ -1,14 +1,14 @@
-// Who has decided what, the latest first. Pictures are hidden until somebody asks for one.
+// The log of decisions, the latest first. Pictures are hidden until the moderator asks for one.
 
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { button, el, emptyView, linkButton } from "../../parts/ui.js";
-import { ask } from "../../service/api.js";
+import { fetchJson } from "../../service/api.js";
 import { may, userName } from "../../service/session.js";
-import { pictureOf } from "./easel.js";
-import { told } from "./facts.js";
-import { ways } from "./head.js";
-import { NOBODY, allSent, withdraw } from "./verdicts.js";
+import { decisionText } from "./facts.js";
+import { tabs } from "./tabs.js";
+import { ANONYMOUS, allSent, withdraw } from "./verdicts.js";
+import { pictureOf } from "./viewer.js";
 
 const VERDICTS = ["approved", "rejected"];
 const PIXELS = 320;
@@ -18,6 +18,7 @@ const link = (filters) => {
   return `#/review/decisions${query.size ? `?${query}` : ""}`;
 };
 
+/** @returns {View} */
 export function decisionsView(query) {
   const [verdict, by] = [query.get("verdict"), query.get("by")];
   const list = el("ul", { class: "log" });
@@ -26,7 +27,7 @@ export function decisionsView(query) {
   const node = el(
     "div",
     { class: "decisions" },
-    ways("decisions"),
+    tabs("decisions"),
     el("h1", {}, t("review.ways.decisions")),
     filters(),
     body,
@@ -49,7 +50,7 @@ export function decisionsView(query) {
     const terms = Object.entries({ verdict, by, cursor }).filter(([, value]) => value);
     try {
       await allSent(); // else the latest ones are missing
-      const page = await ask(`/review/decisions?${new URLSearchParams(terms)}`);
+      const page = await fetchJson(`/review/decisions?${new URLSearchParams(terms)}`);
       list.append(...page.items.map(row));
       more.replaceChildren(
         ...(page.next_cursor ? [button(t("review.log.more"), { onclick: () => read(page.next_cursor) })] : []),
@@ -76,12 +77,13 @@ export function decisionsView(query) {
       linkButton(t("review.ways.single"), "#/review"),
     );
 
+  /** @param {Api.DecisionPage["items"][number]} entry */
   function row({ photo, reason, ...decision }) {
     const item = el("li", { class: decision.verdict });
-    const back = button(t("common.undo"), { onclick: takeBack }, "undo");
+    const back = button(t("common.undo"), { onclick: undoDecision }, "undo");
     back.setAttribute("aria-label", t("review.log.takeBackOne", { name: photo.filename }));
     let asked = false; // a disabled button would lose the focus
-    async function takeBack() {
+    async function undoDecision() {
       if (asked) return;
       asked = true;
       asked = await withdraw([photo]);
@@ -97,9 +99,9 @@ export function decisionsView(query) {
         "div",
         {},
         el("b", {}, may("read") ? el("a", { href: `#/photos/${photo.id}` }, photo.filename) : photo.filename),
-        el("p", {}, told(decision)),
+        el("p", {}, decisionText(decision)),
         reason && el("p", { class: "soft" }, reason),
-        ![by, NOBODY].includes(decision.by) &&
+        ![by, ANONYMOUS].includes(decision.by) &&
           el(
             "a",
             { class: "soft", href: link({ verdict, by: decision.by }) },
@@ -115,7 +117,7 @@ export function decisionsView(query) {
   return { title: t("review.ways.decisions"), node };
 }
 
-/** A place for the picture, which is loaded only when somebody asks for it. */
+/** A placeholder that loads the picture on click. */
 function peek(photo) {
   const place = button(
     t("review.log.show"),

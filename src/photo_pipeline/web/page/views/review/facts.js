@@ -1,20 +1,23 @@
-// Why a photo waits for a moderator, who has sent it, and what else is known.
+// Why a photo is waiting for review, who uploaded it, and its metadata.
 
 import { format, labelName, t } from "../../parts/text.js";
 import { clock, el, listed, shortDay } from "../../parts/ui.js";
-import { NOBODY } from "./verdicts.js";
+import { ANONYMOUS } from "./verdicts.js";
 
-/* How the API begins these reasons. */
-const KNOWN = "known picture: ";
+/* The API's prefixes of these reasons. */
+const BLOCKLISTED = "known picture: ";
 const NOT_RUN = "detection did not run: ";
 const UNCHECKED = "detection did not check: ";
 const VIEW = /\(view: (\w+)\)$/;
 
-const MOST_DATA = 8; // lines of the client's own data
+const MAX_METADATA_LINES = 8; // lines of the client's metadata
 
 const score = (value) => format("NumberFormat", { minimumFractionDigits: 2, maximumFractionDigits: 2 }).format(value);
 
-/** What detection said, on its own scale. */
+/**
+ * The reason for the review: the detection score on its scale, or a sentence.
+ * @param {Api.ReviewItem} item
+ */
 export function why({ moderation, thresholds }) {
   const blocked = moderation.verdict === "blocked" && el("p", {}, t("review.why.blocked"));
   const title = el("h2", {}, t("review.why.title"));
@@ -43,9 +46,9 @@ export function why({ moderation, thresholds }) {
   );
 }
 
-/** The reason that is not the score. After an Undo the reason is still that of the moderator. */
-function inWords({ score: rated, reason, band, by, verdict }) {
-  if (!by && reason?.startsWith(KNOWN)) return t("review.why.known", { label: reason.slice(KNOWN.length) });
+/** The reason, unless it is the score. After an Undo, `reason` is still that of the moderator. */
+function inWords(/** @type {Api.Moderation} */ { score: rated, reason, band, by, verdict }) {
+  if (!by && reason?.startsWith(BLOCKLISTED)) return t("review.why.known", { label: reason.slice(BLOCKLISTED.length) });
   if (rated === null && !by && reason?.startsWith(NOT_RUN))
     return t("review.why.notCheckedBecause", { reason: reason.slice(NOT_RUN.length) });
   if (rated === null) return t("review.why.notChecked");
@@ -55,7 +58,10 @@ function inWords({ score: rated, reason, band, by, verdict }) {
   return band === "ok" && verdict !== "blocked" ? t("review.why.moves") : null;
 }
 
-/** Who has sent the photo, and what the photo's file and the client say about it. */
+/**
+ * The uploader, and the metadata from the file and from the client.
+ * @param {Api.ReviewItem} item
+ */
 export function facts(item) {
   const { created_at: at, uploaded_by: by, same_uploader: others, origin, labels = [], keywords = [] } = item;
   const row = (name, ...text) => text.some(Boolean) && [el("dt", {}, name), el("dd", {}, text)];
@@ -77,8 +83,8 @@ export function facts(item) {
       ["headline", "caption", "alt_text"].map((name) => written(name, item[name])),
       written("keywords", keywords.length > 0 && keywords.join(", ")),
       known("origin", origin?.ai && t("photo.ai")),
-      data.slice(0, MOST_DATA).map(([name, value]) => row(name, value)),
-      data.length > MOST_DATA && row("…", t("review.facts.more", { n: data.length - MOST_DATA })),
+      data.slice(0, MAX_METADATA_LINES).map(([name, value]) => row(name, value)),
+      data.length > MAX_METADATA_LINES && row("…", t("review.facts.more", { n: data.length - MAX_METADATA_LINES })),
     ),
     earlier(item.decisions ?? []),
   );
@@ -91,7 +97,7 @@ const othersOf = ({ waiting, rejected }) =>
         .join(" · ")
     : t("review.facts.none");
 
-/** Names and values of the client's own data; dots separate nested names. */
+/** Flatten the client's metadata; dots separate nested names. */
 const flat = (value, name = "") =>
   value !== null && typeof value === "object"
     ? Object.entries(value).flatMap(([key, inner]) => flat(inner, name ? `${name}.${key}` : key))
@@ -103,10 +109,14 @@ const earlier = (decisions) =>
     el(
       "ul",
       {},
-      decisions.map((one) => el("li", {}, told(one), one.reason && `: ${one.reason}`)),
+      decisions.map((one) => el("li", {}, decisionText(one), one.reason && `: ${one.reason}`)),
     ),
   ];
 
 /** "Rejected by ada, 24 Dec, 14:05". */
-export const told = ({ verdict, by, at }) =>
-  t(`review.told.${verdict}`, { name: by === NOBODY ? t("review.somebody") : by, day: shortDay(at), time: clock(at) });
+export const decisionText = ({ verdict, by, at }) =>
+  t(`review.told.${verdict}`, {
+    name: by === ANONYMOUS ? t("review.somebody") : by,
+    day: shortDay(at),
+    time: clock(at),
+  });

@@ -1,9 +1,9 @@
-// Nobody decides about what was not on the screen.
+// A verdict counts only for a picture that was on the screen.
 
-/** Nobody judges a picture faster, but the second half of a double click comes within. */
+/** No moderator judges a picture faster, but the second click of a double click comes sooner. */
 export const LOOK_MS = 300;
 
-/** Whether all of *node* is on the screen, with nothing above it; *across* are the places to look at. */
+/** Whether all of *node* is on the screen and uncovered; *across* are the horizontal positions to test. */
 export function isOnScreen(node, across = [0.5]) {
   const { left, top, width, height } = node.getBoundingClientRect();
   return across.every((x) =>

@@ -2,7 +2,7 @@
 
 import { decisionsView } from "./decisions.js";
 import { severalView } from "./several.js";
-import { singleView } from "./single.js";
+import { singleView } from "./single/single.js";
 
 const VIEWS = { several: severalView, decisions: decisionsView };
 

@@ -4,20 +4,20 @@ import { pressedAt } from "../../parts/press.js";
 import { problemNode } from "../../parts/problem.js";
 import { keyName, t } from "../../parts/text.js";
 import { button, el, emptyView, icon, linkButton, renew, update } from "../../parts/ui.js";
-import { pictureOf } from "./easel.js";
-import { undoText, ways } from "./head.js";
-import { LOOK_MS, isOnScreen } from "./onscreen.js";
-import { allSent, decide, latest, recall, undo } from "./verdicts.js";
+import { isOnScreen, LOOK_MS } from "./onscreen.js";
+import { tabs, undoText } from "./tabs.js";
 import { isOpen, open } from "./veil.js";
+import { allSent, decide, latest, recall, undo } from "./verdicts.js";
+import { pictureOf } from "./viewer.js";
 import { onChanges, readWaiting } from "./waiting.js";
 
 const AT_ONCE = 20;
 const PAGES = 10; // read at most, to find harmless ones
 const PIXELS = 640;
 const EDGES = [0.05, 0.95];
-const AGAIN_MS = 1000; // a message above a photo may have gone
+const RETRY_MS = 1000; // a message above a photo may have gone
 
-/** Unsafe and known pictures, animations and what nothing has checked deserve a look of their own. */
+/** Unsafe, blocklisted, animated and unchecked photos must be reviewed one by one. */
 const harmless = ({ moderation: { verdict, band, score } }) =>
   verdict === "review" && score !== null && !["block", "ok"].includes(band);
 
@@ -26,15 +26,16 @@ const takenOut = new Set(); // ids, for this visit
 export function severalView() {
   const grid = el("ul", { class: "grid", tabindex: "-1" });
   const title = el("h1");
-  const said = el("p", { role: "status" });
+  const status = el("p", { role: "status" });
   const approval = el("button", { type: "button", class: "main", "data-name": "approve", onclick: approve });
-  const bar = el("div", { class: "decide-all" }, said, approval);
+  const bar = el("div", { class: "decide-all" }, status, approval);
   const node = el("div", { class: "several" });
   let tiles = []; // {item, node, image, since: when it had been looked at}
   let reads = 0;
 
   async function read() {
-    const number = (reads += 1);
+    reads += 1;
+    const number = reads;
     const items = [];
     try {
       await Promise.all([allSent(), recall()]);
@@ -59,12 +60,12 @@ export function severalView() {
   }
 
   function draw() {
-    if (!tiles.length) return node.replaceChildren(ways("several"), nothing());
+    if (!tiles.length) return node.replaceChildren(tabs("several"), nothing());
     // What stays is not moved, because it may have the focus.
     const nodes = tiles.map((tile) => tile.node);
     for (const old of [...grid.children]) if (!nodes.includes(old)) old.remove();
     nodes.forEach((one, n) => grid.children[n] !== one && grid.insertBefore(one, grid.children[n] ?? null));
-    if (grid.parentNode !== node) node.replaceChildren(ways("several"), title, help(), grid, bar);
+    if (grid.parentNode !== node) node.replaceChildren(tabs("several"), title, help(), grid, bar);
     node.classList.toggle("closed", !isOpen());
     lookSoon();
     count();
@@ -77,7 +78,9 @@ export function severalView() {
       "check",
       t("review.several.nothing"),
       t("review.several.nothingHelp"),
-      latest() ? button(undoText(), { onclick: takeBack }, "undo") : linkButton(t("review.ways.single"), "#/review"),
+      latest()
+        ? button(undoText(), { onclick: undoDecision }, "undo")
+        : linkButton(t("review.ways.single"), "#/review"),
     );
 
   function tileOf(item) {
@@ -138,7 +141,7 @@ export function severalView() {
     const shown = unseen.filter((tile) => isOnScreen(tile.image, EDGES));
     for (const tile of shown) tile.since = performance.now();
     if (shown.length) count();
-    if (shown.length < unseen.length) looking = setTimeout(lookNow, AGAIN_MS);
+    if (shown.length < unseen.length) looking = setTimeout(lookNow, RETRY_MS);
   }
 
   const ready = (moment) => tiles.filter((tile) => !tile.out && tile.since < moment);
@@ -151,8 +154,8 @@ export function severalView() {
       ? ["check", t("review.several.approve", { n: seen.length }), "A"]
       : ["review", t("review.several.show"), keyName("Space")];
     update(approval, icon(name), text, el("kbd", { "aria-hidden": "true" }, key));
-    approval.setAttribute("aria-disabled", isOpen() && !seen.length);
-    renew(said, latest() && button(undoText(), { kind: "plain", "data-press": "undo", onclick: takeBack }));
+    approval.setAttribute("aria-disabled", String(isOpen() && !seen.length));
+    renew(status, latest() && button(undoText(), { kind: "plain", "data-press": "undo", onclick: undoDecision }));
   }
 
   function approve(event) {
@@ -173,7 +176,7 @@ export function severalView() {
     return true;
   }
 
-  function takeBack(event) {
+  function undoDecision(event) {
     if (!latest() || event?.detail > 1) return false;
     const { items } = undo();
     const ids = items.map((item) => item.id);
@@ -181,7 +184,8 @@ export function severalView() {
     const others = tiles.map((tile) => tile.item).filter((item) => !ids.includes(item.id));
     fill([...items.filter(harmless), ...others].slice(0, AT_ONCE));
     // The button of the empty view is gone.
-    if (document.activeElement === document.body) (said.querySelector("button") ?? grid).focus({ preventScroll: true });
+    if (document.activeElement === document.body)
+      (status.querySelector("button") ?? grid).focus({ preventScroll: true });
     window.scrollTo(0, 0);
     read();
     return true;
@@ -201,6 +205,6 @@ export function severalView() {
       events.forEach((name) => removeEventListener(name, lookSoon));
       ended();
     },
-    keys: { " ": () => !isOpen() && look(), a: approve, z: takeBack },
+    keys: { " ": () => !isOpen() && look(), a: approve, z: undoDecision },
   };
 }

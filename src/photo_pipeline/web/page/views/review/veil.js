@@ -1,4 +1,4 @@
-// Pictures are hidden until somebody asks for them; who has asked need not ask again during this visit.
+// Pictures are hidden until the moderator asks for them, once per visit.
 
 let opened = false;
 

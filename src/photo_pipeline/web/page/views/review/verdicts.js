@@ -1,31 +1,31 @@
 // The verdicts of this browser. They are sent one after the other, so that an Undo never overtakes its decision.
 
-import { remember, remembered } from "../../parts/stored.js";
+import { remember, remembered } from "../../parts/storage.js";
 import { t } from "../../parts/text.js";
 import { toast } from "../../parts/ui.js";
-import { ask } from "../../service/api.js";
+import { fetchJson } from "../../service/api.js";
 import { recount } from "../../service/counts.js";
 import { userName } from "../../service/session.js";
 
 const STORED = "decided";
-const KEPT = 20; // presses that can be taken back after a reload
+const KEPT = 20; // decisions that can be undone after a reload
 const LOST = -1;
 const STALE = 412;
 
-/** Who decides if there are no keys. */
-export const NOBODY = "web page";
+/** The moderator's name if there are no API keys. */
+export const ANONYMOUS = "web page";
 
-let decided = []; // for Undo: the items about which one press has decided, together
-const answered = new Map(); // id: {at}, when the API confirmed its verdict; Infinity until then
+let decided = []; // for Undo: the items of each decision
+const confirmed = new Map(); // id: {at}, when the API confirmed its verdict; Infinity until then
 const revisions = new Map(); // id: the revision that this browser's latest verdict made; LOST without a response
-let last = Promise.resolve();
+let last = Promise.resolve(true);
 let unsent = 0;
 
 export const sendingVerdicts = () => unsent > 0;
 export const allSent = () => last;
 
 /** The items of a list that was asked for at *moment*, without those that were decided since. */
-export const undecided = (items, moment) => items.filter(({ id }) => !(answered.get(id)?.at > moment));
+export const undecided = (items, moment) => items.filter(({ id }) => !(confirmed.get(id)?.at > moment));
 
 /** The items that Undo brings back. */
 export const latest = () => decided.at(-1);
@@ -37,13 +37,13 @@ export function decide(items, body) {
   return send(items, body, true);
 }
 
-/** Take back the latest decision. Return its items, and whether the API has confirmed it. */
+/** Undo the latest decision. Return its items, and whether the API has confirmed it. */
 export function undo() {
   const items = latest();
   return { items, sent: withdraw(items) };
 }
 
-/** Let *items* wait again, and say so: an earlier message may offer what has just been done. */
+/** Return *items* to the queue. The toast replaces an earlier one, which may still offer this undo. */
 export function withdraw(items) {
   items.forEach(forget);
   toast(t("review.again", { n: items.length }));
@@ -57,8 +57,8 @@ function forget({ id }) {
 function send(items, body, decides) {
   const marks = items.map(({ id }) => {
     const mark = { at: Infinity };
-    if (decides) answered.set(id, mark);
-    else answered.delete(id);
+    if (decides) confirmed.set(id, mark);
+    else confirmed.delete(id);
     return mark;
   });
   unsent += 1;
@@ -76,10 +76,10 @@ function send(items, body, decides) {
 /** Send one verdict, unless somebody else has changed the photo. Resolve to the error, if there is one. */
 async function sendOne(item, body, mark) {
   try {
-    const photo = await ask(`/review/${item.id}`, {
+    const photo = await fetchJson(`/review/${item.id}`, {
       method: "POST",
       // The API records who decides, and knows it if there are keys.
-      body: { ...body, by: userName() ? undefined : NOBODY },
+      body: { ...body, by: userName() ? undefined : ANONYMOUS },
       revision: await seenRevision(item),
     });
     revisions.set(item.id, photo.revision);
@@ -88,7 +88,7 @@ async function sendOne(item, body, mark) {
   } catch (error) {
     mark.at = 0;
     forget(item);
-    // After a lost answer the verdict may be in force, so that Undo must be able to take it back.
+    // After a lost response the verdict may be in force, so Undo must remain possible.
     if (!(error.status >= 400 && error.status < 500)) {
       keep([...decided, [item]]);
       revisions.set(item.id, LOST);
@@ -106,8 +106,8 @@ async function seenRevision({ id, revision }) {
 
 /** The photos whose decision in force has this user's name, by id. */
 async function ownDecisions() {
-  const by = encodeURIComponent(userName() ?? NOBODY);
-  const page = await ask(`/review/decisions?limit=200&by=${by}`, { quiet: true });
+  const by = encodeURIComponent(userName() ?? ANONYMOUS);
+  const page = await fetchJson(`/review/decisions?limit=200&by=${by}`, { quiet: true });
   return new Map(page.items.map(({ photo }) => [photo.id, photo]));
 }
 

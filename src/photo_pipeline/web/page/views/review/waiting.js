@@ -1,6 +1,6 @@
 // The photos that wait for a moderator.
 
-import { ask } from "../../service/api.js";
+import { fetchJson } from "../../service/api.js";
 import { onCounts } from "../../service/counts.js";
 import { idAfter } from "../../service/ids.js";
 import { listen } from "../../service/photos.js";
@@ -13,19 +13,19 @@ const SOON_MS = 500; // after a change
 /** Read a page of the photos that wait, without those that were decided since it `begun`. */
 export async function readWaiting(cursor, limit = PAGE) {
   const begun = performance.now();
-  const page = await ask(`/review?limit=${limit}${cursor ? `&cursor=${cursor}` : ""}`);
+  const page = await fetchJson(`/review?limit=${limit}${cursor ? `&cursor=${cursor}` : ""}`);
   return {
     begun,
     items: undecided(page.items, begun),
     next: page.next_cursor,
-    reasons: page.reject_reasons ?? [], // an API of an earlier release may answer during an upgrade
+    reasons: page.reject_reasons ?? [], // an API of an earlier release may respond during an upgrade
   };
 }
 
 /** The photo with this id, wherever it is in the list; null if it does not wait. */
 export async function readOne(id) {
   if (!/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(id)) return null;
-  // A page begins after any id: this one after the id before it.
+  // Any id is a valid cursor, so start right before this one.
   const { items } = await readWaiting(idAfter(id, -1n), 1);
   return items[0]?.id === id ? items[0] : null;
 }

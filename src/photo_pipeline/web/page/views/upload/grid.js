@@ -1,9 +1,9 @@
-// The photos of an upload as squares, in the order of their names. More come into the page as people scroll.
+// The photos of a batch as squares, sorted by name. More are rendered as the user scrolls.
 
 import { el } from "../../parts/ui.js";
 import { refreshQuietly } from "../../service/photos.js";
+import { byName } from "../../uploads/messages.js";
 import { showPreview } from "../../uploads/previews.js";
-import { byName } from "../../uploads/words.js";
 import { isMoving, redrawTile, tile } from "../gallery/tile.js";
 
 const AT_ONCE = 60;
@@ -13,15 +13,15 @@ export function photoGrid() {
   const list = el("ul", {});
   const end = el("i", {});
   const node = el("div", { class: "squares" }, list, end);
-  const shown = new Map(); // photo: its item, and whether it was in work
+  const shown = new Map(); // photo: its item, and whether it was in progress
   let sorted = [];
   let all = new Set();
-  let most = AT_ONCE;
+  let limit = AT_ONCE;
 
   const more = new IntersectionObserver(
     ([{ isIntersecting }]) => {
-      if (!isIntersecting || most >= sorted.length) return;
-      most += AT_ONCE;
+      if (!isIntersecting || limit >= sorted.length) return;
+      limit += AT_ONCE;
       put();
     },
     { rootMargin: "800px" },
@@ -29,7 +29,7 @@ export function photoGrid() {
   more.observe(end);
 
   function put() {
-    const wanted = sorted.slice(0, most);
+    const wanted = sorted.slice(0, limit);
     const kept = new Set(wanted);
     for (const [photo, { item }] of shown) {
       if (kept.has(photo)) continue;
@@ -44,7 +44,7 @@ export function photoGrid() {
       if (photo.stale) refreshQuietly(photo);
       showPreview(photo);
     });
-    // The last ones may have moved the end into the window without leaving it.
+    // The end may still be in the viewport, and then the observer would not fire again.
     more.unobserve(end);
     more.observe(end);
   }

@@ -1,11 +1,11 @@
-// What people do with the photos of an upload when they are ready: copy, share or save them.
+// The actions for the finished photos of a batch: copy links, share, download.
 
 import { t } from "../../parts/text.js";
 import { button, copy, el, toast } from "../../parts/ui.js";
 import { downloadPhotos } from "../../service/downloads.js";
 import { FORMS } from "../../sharing/forms.js";
 import { linkWarnings, pictureOf, pictureOptions, usualPicture } from "../../sharing/pictures.js";
-import { byName, title } from "../../uploads/words.js";
+import { byName, title } from "../../uploads/messages.js";
 
 let picked = {}; // the name of a rendition, and the id of the upload for which it was chosen
 

@@ -1,21 +1,22 @@
-// The place of an upload: how far it is, which files are missing, what cannot be used, and the links to its photos.
+// The view of one batch: its progress, missing and unusable files, and the links to its photos.
 
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { setTitle } from "../../parts/title.js";
-import { button, el, emptyView, go, linkButton, present, renew } from "../../parts/ui.js";
-import { ask } from "../../service/api.js";
+import { button, el, emptyView, focusedIn, go, linkButton, present, renew } from "../../parts/ui.js";
+import { fetchJson } from "../../service/api.js";
 import { listOf } from "../../service/lists.js";
 import { listen } from "../../service/photos.js";
 import { openLinks } from "../../sharing/links.js";
 import { batchOf, onBatch } from "../../uploads/batches.js";
 import { choose } from "../../uploads/choose.js";
+import { namesNode, timeLeft, title } from "../../uploads/messages.js";
 import { leaveOut } from "../../uploads/missing.js";
-import { namesNode, timeLeft, title } from "../../uploads/words.js";
 import { photoGrid } from "./grid.js";
-import { badNode } from "./bad.js";
 import { publishNode } from "./publish.js";
+import { refusedFilesNode } from "./refused-files.js";
 
+/** @returns {View} */
 export function uploadView(id) {
   const batch = batchOf(id);
   const heading = el("h1", { tabindex: "-1" });
@@ -38,7 +39,7 @@ export function uploadView(id) {
   let drawn = "";
   let by = []; // who has sent it
 
-  /** Give a part of the page its content; a button that is gone leaves the focus to the heading. */
+  /** Fill a section; if its focused button disappears, the heading gets the focus. */
   function fill(part, ...children) {
     const focused = part.contains(document.activeElement);
     renew(part, ...children);
@@ -65,7 +66,7 @@ export function uploadView(id) {
     const cut = state.sending.some((photo) => photo.cut);
     const left = cut || state.over === state.total ? "" : timeLeft(state.left);
     const key = JSON.stringify([numbers, n, unkept, cut, left, by]);
-    if (key === drawn) return; // bytes on their way change nothing here
+    if (key === drawn) return; // upload progress changes nothing here
     drawn = key;
     const name = title(state.total, batch.at ?? first);
     if (heading.textContent !== name) {
@@ -76,7 +77,7 @@ export function uploadView(id) {
     fill(head, progressNodes(batch, state, { by, unkept, cut, left }));
     fill(need, n > 0 && missingNodes(batch));
     fill(publish, state.ready.length > 0 && publishNode(batch, redraw));
-    fill(bad, state.bad > 0 && badNode(batch));
+    fill(bad, state.bad > 0 && refusedFilesNode(batch));
     grid.show(state.all);
     list.add(state.all);
     if (before && n) focusOn(need.querySelector(".main"));
@@ -89,7 +90,7 @@ export function uploadView(id) {
 
   async function read() {
     const [found] = await Promise.all([
-      ask(`/batches?${new URLSearchParams({ id })}`).catch(() => ({ items: [] })), // an earlier release
+      fetchJson(`/batches?${new URLSearchParams({ id })}`).catch(() => ({ items: [] })), // an earlier release
       batch.read(),
     ]);
     by = found.items[0]?.by ?? [];
@@ -130,13 +131,13 @@ export function uploadView(id) {
   };
 }
 
-/** Give a button the focus, unless people have begun to do something else. */
+/** Focus a button, unless the user has focused something else. */
 function focusOn(node) {
-  const { activeElement: focused } = document;
+  const focused = focusedIn(document);
   if ([document.body, document.getElementById("content")].includes(focused)) node.focus({ preventScroll: true });
 }
 
-/** How far it is: what has still to happen comes last. */
+/** The progress of a batch. */
 function progressNodes(batch, { total, over, ready, held, sending, work, bad }, { by, unkept, cut, left }) {
   const states = [
     ready.length > 0 && t("uploads.ready", { n: ready.length }),

@@ -1,11 +1,11 @@
-// The latest uploads, each with its place.
+// The list of the latest batches.
 
 import { t } from "../../parts/text.js";
 import { button, el, emptyView, present } from "../../parts/ui.js";
-import { ask } from "../../service/api.js";
+import { fetchJson } from "../../service/api.js";
 import { choose } from "../../uploads/choose.js";
+import { title } from "../../uploads/messages.js";
 import { records } from "../../uploads/records.js";
-import { title } from "../../uploads/words.js";
 import { uploadView } from "./upload.js";
 
 /** `#/uploads`, `#/uploads/latest` and `#/uploads/ID`. */
@@ -18,9 +18,11 @@ function latestView(leave) {
   const open = (id) => location.replace(`#/uploads/${id}`);
 
   async function read(cursor) {
-    const query = new URLSearchParams({ limit: 50, ...(cursor && { cursor }) });
+    const query = new URLSearchParams({ limit: "50", ...(cursor && { cursor }) });
     // An earlier release has no such list, and some keys may not read it: then there are those of this browser.
-    const { items, next_cursor: next } = await ask(`/batches?${query}`, { quiet: true }).catch(() => ({ items: [] }));
+    const { items, next_cursor: next } = await fetchJson(`/batches?${query}`, { quiet: true }).catch(() => ({
+      items: [],
+    }));
     if (!node.isConnected) return;
     if (leave && items.length) return open(items[0].id);
     const found = items.map((item) => ({ ...item, at: Date.parse(item.created_at), ...refusedHere(item.id) }));

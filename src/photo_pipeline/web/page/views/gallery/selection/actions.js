@@ -1,0 +1,76 @@
+// The actions for the selected photos, or else for the focused one.
+
+import { t } from "../../../parts/text.js";
+import { toast } from "../../../parts/ui.js";
+import { deletePhotos } from "../../../service/deletion.js";
+import { may } from "../../../service/session.js";
+import { openDownload } from "../../../sharing/download.js";
+import { openLinks } from "../../../sharing/links.js";
+import { focusedPhoto } from "../grid.js";
+import { writeAltTexts } from "./alt-texts.js";
+import { comparePhotos, MAX_COMPARED } from "./compare.js";
+import { reprocess } from "./reprocess.js";
+
+/**
+ * The actions in the order of the bar. On phones, the `second` ones are in a menu.
+ * @type {Record<string, {key: string, icon: string, scope?: Api.Scope, second?: boolean}>}
+ */
+export const ACTIONS = {
+  links: { key: "l", icon: "copy" },
+  download: { key: "d", icon: "save" },
+  compare: { key: "c", icon: "photos", second: true },
+  altText: { key: "t", icon: "code", scope: "operate", second: true },
+  again: { key: "p", icon: "again", scope: "operate", second: true },
+  remove: { key: "Delete", icon: "trash", scope: "operate" },
+};
+
+export const isAllowed = (name) => !ACTIONS[name].scope || may(ACTIONS[name].scope);
+
+/**
+ * Return a function that runs an action by its name.
+ * @param {import("./controller.js").SelectionController} controller
+ * @param {import("../grid.js").Grid} grid
+ * @param {() => boolean} hasFocus Whether the focus is in the gallery or in the bar.
+ */
+export function actionRunner(controller, grid, hasFocus) {
+  const { list, selection } = controller;
+  const loaded = (photos) => (selection.isEmpty ? photos : selection.known);
+  const handlers = {
+    links: openLinks,
+    download: (photos, n) => openDownload(photos, loaded(photos), n),
+    compare: (photos) =>
+      Array.isArray(photos) && photos.length > 1 && photos.length <= MAX_COMPARED
+        ? comparePhotos(photos, (photo) => controller.set([photo], false))
+        : toast(t("gallery.compareHelp", { n: MAX_COMPARED })),
+    altText: writeAltTexts,
+    again(photos, n) {
+      const { version } = selection;
+      reprocess(photos, n, (failed, reasonOf) => controller.keep(failed, reasonOf, version));
+    },
+    remove(photos) {
+      const known = loaded(photos);
+      const at = list.photos.indexOf(known.at(-1));
+      const next = list.photos[at + 1] ?? list.photos.findLast((photo) => !known.includes(photo));
+      const focused = hasFocus();
+      deletePhotos(photos, known);
+      controller.clear();
+      if (focused && next) grid.focus(next);
+    },
+  };
+
+  async function chosen() {
+    if (!selection.isEmpty) return selection.chosen();
+    const photo = focusedPhoto();
+    return photo?.id ? [photo] : [];
+  }
+
+  return async (name) => {
+    try {
+      const photos = await chosen();
+      const n = selection.isEmpty ? photos.length : selection.size;
+      if (!Array.isArray(photos) || photos.length) await handlers[name](photos, n);
+    } catch (error) {
+      toast(t("sharing.unread", { reason: error.message }));
+    }
+  };
+}

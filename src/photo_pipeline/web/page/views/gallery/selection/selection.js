@@ -1,0 +1,121 @@
+// The selection of photos. It outlives the gallery view, so the user can open single photos meanwhile.
+
+import { readChosen } from "../../../service/chosen.js";
+import { now } from "../../../service/clock.js";
+
+const MAX_QUERY_IDS = 10_000; // in a job
+
+/** Identifies the search of a list, regardless of its order. */
+const searchOf = (list) => JSON.stringify(list.terms);
+
+/** Photos of one list: some, or everything that its search finds, except those in `without`. */
+export class Selection {
+  /** @type {Set<Photo>} */
+  photos = new Set();
+  everything = null; // {terms, at, n}
+  from = null; // the photo where a range begins
+  reasons = new Map(); // photo: why the latest action failed for it
+  version = 0; // incremented by every change
+  changed = () => {}; // renders it
+  #ranged = []; // the photos of the latest range
+  #without = new Set();
+
+  constructor(list) {
+    this.list = list;
+    this.search = searchOf(list);
+  }
+
+  has(photo) {
+    if (!this.everything) return this.photos.has(photo);
+    return !this.#without.has(photo) && Boolean(photo.id) && Date.parse(photo.created_at) <= this.everything.at;
+  }
+
+  /** How many are selected; null while the service counts them. */
+  get size() {
+    return this.everything ? this.everything.n && this.everything.n - this.#without.size : this.photos.size;
+  }
+
+  get isEmpty() {
+    return this.size === 0;
+  }
+
+  /** The selected photos that are loaded. */
+  get known() {
+    return this.list.photos.filter((photo) => this.has(photo));
+  }
+
+  set(photos, on) {
+    this.version += 1;
+    const some = photos.filter(({ id, status }) => id && status !== "deleted"); // not those that are still uploading
+    for (const photo of some) {
+      if (this.everything) this.#without[on ? "delete" : "add"](photo);
+      else this.photos[on ? "add" : "delete"](photo);
+    }
+    if (this.isEmpty) this.clear();
+  }
+
+  flip(photo) {
+    this.set([photo], !this.has(photo));
+    this.begin(photo);
+  }
+
+  /** Let the next range begin here. */
+  begin(photo) {
+    this.from = photo;
+    this.#ranged = [];
+  }
+
+  /** Select everything from where the range begins to this photo, instead of what the range was before. */
+  extend(photo) {
+    const all = this.list.photos;
+    const [a, b] = [all.indexOf(this.from), all.indexOf(photo)].sort((one, other) => one - other);
+    const between = a < 0 ? [photo] : all.slice(a, b + 1);
+    const kept = new Set(between);
+    this.set(
+      this.#ranged.filter((one) => !kept.has(one)),
+      false,
+    );
+    this.#ranged = between.filter((one) => !this.has(one) || this.#ranged.includes(one));
+    this.set(between, true);
+    this.from ??= photo;
+  }
+
+  clear() {
+    this.version += 1;
+    this.photos.clear();
+    this.reasons.clear();
+    this.#without.clear();
+    this.everything = this.from = null;
+    this.#ranged = [];
+  }
+
+  /** Select what the search finds, but nothing that is uploaded later. */
+  selectEverything(n) {
+    const at = now();
+    const { to, ...terms } = this.list.terms;
+    const end = to && Date.parse(to) < at ? to : new Date(at).toISOString();
+    this.clear();
+    this.everything = { terms: { ...terms, to: end }, at, n };
+  }
+
+  /** The selection as jobs and links take it: search terms only if nothing was deselected. */
+  async chosen() {
+    if (!this.everything) return [...this.photos];
+    if (!this.#without.size) return this.everything.terms;
+    const found = await readChosen(this.everything.terms, { limit: MAX_QUERY_IDS + this.#without.size });
+    return found.filter((photo) => !this.#without.has(photo)).slice(0, MAX_QUERY_IDS);
+  }
+}
+
+let current = null;
+
+/** The selection for a list; *ended* is called with the size of an earlier one for other filters. */
+export function selectionFor(list, ended) {
+  const before = current;
+  if (before?.search === searchOf(list)) before.list = list;
+  else {
+    current = new Selection(list);
+    if (before && !before.isEmpty) ended(before.size);
+  }
+  return current;
+}

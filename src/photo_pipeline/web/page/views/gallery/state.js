@@ -1,0 +1,53 @@
+// The state of the gallery view: its filters, its list, and which photos are laid out.
+
+import { t } from "../../parts/text.js";
+import { toast } from "../../parts/ui.js";
+import { listOf } from "../../service/lists.js";
+import { LONG } from "./rail.js";
+import { selectionFor } from "./selection/selection.js";
+import { readFilters } from "./terms.js";
+
+export class GalleryState {
+  /** @type {Photo[]} The photos that are laid out; new ones may be held back at the top. */
+  laid = [];
+  unfolded = false; // whether all waiting photos have tiles
+  #loading = false;
+
+  /** @param {URLSearchParams} query */
+  constructor(query) {
+    const all = readFilters(query);
+    this.start = all.find(({ kind }) => kind === "cursor"); // the day that the URL links to
+    this.filters = all.filter((filter) => filter !== this.start);
+    this.byDay = this.filters.every(({ kind }) => kind === "order");
+    this.list = listOf(this.filters);
+    this.selection = selectionFor(this.list, (n) => toast(t("gallery.selectionEnded", { n })));
+  }
+
+  /** Whether to reserve room for the date rail. It loads later, and the tiles must not move then. */
+  get isLong() {
+    const { length } = this.laid;
+    return !this.filters.length && (length >= LONG || (length > 0 && !this.list.complete));
+  }
+
+  /** The number of new photos above those that are laid out; 0 if the list has changed in another way too. */
+  get addedOnTop() {
+    const { photos } = this.list;
+    const added = this.laid.length ? photos.indexOf(this.laid[0]) : 0;
+    return added > 0 && photos.length === this.laid.length + added ? added : 0;
+  }
+
+  /** The photos of a contact sheet: the selected ones, else all. */
+  get printable() {
+    return this.selection.isEmpty ? this.list.photos : this.selection.known;
+  }
+
+  /** Load a page of a gap, or the next page, and call *loaded*. Does nothing while a page is loading. */
+  async load(gap, upwards, loaded) {
+    if (this.#loading) return;
+    this.#loading = true;
+    this.list.error = null;
+    await (gap ? this.list.fill(gap, upwards) : this.list.more());
+    this.#loading = false;
+    loaded();
+  }
+}

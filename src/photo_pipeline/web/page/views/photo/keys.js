@@ -1,0 +1,25 @@
+// The keyboard shortcuts of the photo view. Each returns whether it has handled the key.
+
+import { go } from "../../parts/ui.js";
+import { may } from "../../service/session.js";
+import { backUrl } from "./render.js";
+import { NEWER, OLDER } from "./state.js";
+
+const handled = (action) => () => {
+  action();
+  return true;
+};
+
+/**
+ * @param {import("./state.js").PhotoState} state
+ * @param {import("./render.js").PhotoRenderer} renderer
+ */
+export const photoKeys = (state, renderer, { turnTo, remove }) => ({
+  Escape: handled(() => go(backUrl())),
+  ArrowLeft: () => turnTo(NEWER),
+  ArrowRight: () => turnTo(OLDER),
+  f: handled(() => renderer.control("faces")?.click()),
+  t: handled(() => renderer.focus("alt_text")),
+  p: handled(() => renderer.control("again")?.click()),
+  Delete: () => Boolean(state.document) && may("operate") && remove(),
+});

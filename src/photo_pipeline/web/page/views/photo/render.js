@@ -1,0 +1,165 @@
+// Renders the photo view: the viewer, and the facts beside it.
+
+import { problemNode } from "../../parts/problem.js";
+import { t } from "../../parts/text.js";
+import { setTitle } from "../../parts/title.js";
+import { clock, count, day, el, emptyView, focusedIn, icon, linkButton, size } from "../../parts/ui.js";
+import { now } from "../../service/clock.js";
+import { currentList, galleryUrl } from "../../service/lists.js";
+import { held, photos } from "../../service/photos.js";
+import { may } from "../../service/session.js";
+import { actions } from "./actions.js";
+import { shows } from "./detection.js";
+import { alikeNode } from "./duplicates.js";
+import { broken, privacy, waiting } from "./notices.js";
+import { picture } from "./picture.js";
+import { renditions } from "./renditions.js";
+import { NEWER, OLDER } from "./state.js";
+import { plainTexts, textFields } from "./texts.js";
+import { timeline } from "./timeline.js";
+
+/** The route of the gallery, with the filters that it had. */
+export const backUrl = () => currentList()?.url ?? "#/photos";
+
+export class PhotoRenderer {
+  viewer = el("div", { class: "viewer" });
+  #above = el("div", {}); // the facts above the text fields
+  #below = el("div", {});
+  #facts = el("div", { class: "facts", id: "about", tabindex: "0", role: "region", "aria-label": t("photo.about") });
+  node = el("article", { class: "photo" }, this.viewer, this.#facts);
+  #state;
+  #remove;
+  #texts;
+
+  /**
+   * Render what the lists know about the photo, until its status document arrives.
+   * @param {import("./state.js").PhotoState} state
+   * @param {() => void} remove
+   */
+  constructor(state, remove) {
+    this.#state = state;
+    this.#remove = remove;
+    this.#texts = may("operate") ? textFields(state.id, (document) => state.accept(document)) : null;
+    if (photos.has(state.id)) {
+      this.#above.append(heading(photos.get(state.id)));
+      this.#facts.append(this.#above);
+    }
+    this.drawViewer();
+  }
+
+  /** @returns {HTMLElement} The control with this `data-name`, or null. */
+  control(name) {
+    return this.node.querySelector(`[data-name="${CSS.escape(name)}"]`);
+  }
+
+  focus(name) {
+    this.control(name)?.focus({ preventScroll: true });
+  }
+
+  saveTexts() {
+    this.#texts?.save();
+  }
+
+  drawError(error) {
+    this.node.replaceChildren(
+      error.status === 404 ? notFound() : problemNode("photo", error, () => this.#state.read()),
+    );
+  }
+
+  drawViewer() {
+    const state = this.#state;
+    const photo = state.document ?? photos.get(state.id);
+    const before = this.viewer.querySelector(".picture img");
+    const back = { class: "button quiet back", "aria-label": t("frame.photos") };
+    this.#keepingFocus(() =>
+      this.viewer.replaceChildren(
+        linkButton(t("frame.photos"), backUrl(), back, "left"),
+        photo ? picture(photo, state.shownOf(photo), state.faces, before) : el("div", { class: "nothing" }),
+        el(
+          "div",
+          { class: "turns" },
+          neighbourLink(state.neighbours[NEWER], "newer", "left"),
+          neighbourLink(state.neighbours[OLDER], "older", "right"),
+        ),
+      ),
+    );
+  }
+
+  draw() {
+    const state = this.#state;
+    const photo = state.document;
+    if (photo.status === "deleted") return this.node.replaceChildren(notFound());
+    setTitle(photo.filename);
+    const open = this.#below.parentNode && this.#facts.querySelector("details")?.open;
+    this.drawViewer();
+    this.#keepingFocus(() => {
+      this.#above.replaceChildren(
+        ...[
+          heading(photo),
+          photo.status === "failed" && broken(photo, state.letter),
+          held(photo) && waiting(photo),
+          renditions(photo, state.shownOf(photo), (name) => state.choose(name)),
+        ].filter(Boolean),
+      );
+      this.#below.replaceChildren(
+        ...[
+          privacy(photo),
+          shows(photo, this.node, state),
+          timeline(photo),
+          !held(photo) && alikeNode(state.alike),
+          actions(photo, this.#remove),
+        ].filter(Boolean),
+      );
+    });
+    this.#texts?.show(photo);
+    // A node loses the focus when it is detached, so these are attached only once.
+    if (!this.#above.parentNode) this.#facts.append(this.#above);
+    if (!this.#below.parentNode) this.#facts.append(...[this.#texts?.node, this.#below].filter(Boolean));
+    if (open) this.#facts.querySelector("details")?.setAttribute("open", "");
+  }
+
+  /** Run *change*, and then focus the control with the same name as the focused one before. */
+  #keepingFocus(change) {
+    const name = focusedIn(this.node)?.dataset.name;
+    change();
+    if (name && !focusedIn(this.node)) this.focus(name);
+  }
+}
+
+const neighbourLink = (photo, name, iconName) =>
+  photo
+    ? el(
+        "a",
+        {
+          class: `button quiet turn ${name}`,
+          href: `#/photos/${photo.id}`,
+          "aria-label": t(`photo.${name}`),
+          "data-name": name,
+        },
+        icon(iconName),
+        el("span", {}, t(`photo.${name}Short`)),
+      )
+    : "";
+
+/** @param {Partial<Omit<Api.StatusDocument, "stages" | "renditions">>} photo */
+function heading(photo) {
+  return el(
+    "header",
+    {},
+    el("h1", { tabindex: "-1", "data-name": "name" }, photo.filename),
+    el(
+      "p",
+      {},
+      el("span", {}, `${day(photo.created_at, now()).name}, ${clock(photo.created_at)}`),
+      el("span", {}, `${count(photo.width)} × ${count(photo.height)}`),
+      el("span", {}, size(photo.bytes)),
+      photo.origin?.ai && el("span", { title: photo.origin.ai_system ?? photo.origin.source_type }, t("photo.ai")),
+    ),
+    photo.folder &&
+      el("p", {}, linkButton(photo.folder, galleryUrl([{ kind: "folder", value: photo.folder }]), {}, "folder")),
+    plainTexts(photo),
+  );
+}
+
+const notFound = () =>
+  emptyView("photos", t("photo.gone"), t("photo.goneHelp"), linkButton(t("common.allPhotos"), "#/photos"));

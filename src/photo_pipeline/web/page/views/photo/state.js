@@ -1,0 +1,96 @@
+// The state of the photo view: the status document, the neighbours, and what the user has chosen.
+
+import { photos, refresh, rendition } from "../../service/photos.js";
+import { alike } from "./duplicates.js";
+import { isBetween, listedNeighbours, readNeighbours } from "./neighbours.js";
+import { details } from "./notices.js";
+
+export const NEWER = 0;
+export const OLDER = 1;
+
+export class PhotoState {
+  /** @type {Api.StatusDocument} null until it is read. */
+  document = null;
+  chosen = null; // the name of a rendition
+  faces = false; // whether their boxes are shown
+  alike = []; // duplicates
+  letter = null; // the dead letter of a failed photo
+  near; // the id of the photo that the gallery focuses if this one is deleted
+  #readingNeighbours = false;
+  #on;
+
+  /**
+   * @param {string} id
+   * @param {{changed(): void, neighboursChanged(): void, failed(error): void}} on
+   */
+  constructor(id, on) {
+    this.id = id;
+    this.#on = on;
+    this.neighbours = [];
+    this.#setNeighbours(listedNeighbours(id) ?? []);
+  }
+
+  /** The rendition to show of *photo*. */
+  shownOf(photo) {
+    return photo.renditions.find((one) => one.name === this.chosen) ?? rendition(photo, 1280);
+  }
+
+  choose(name) {
+    this.chosen = name;
+    this.#on.changed();
+  }
+
+  /** Accept a status document, unless a newer one has overtaken it. */
+  accept(document) {
+    if (this.document && document.revision < this.document.revision) return;
+    this.document = document;
+    this.#on.changed();
+  }
+
+  /** Read the status document, and then the duplicates and the dead letter. */
+  async read() {
+    try {
+      this.accept(await refresh(this.id));
+    } catch (error) {
+      if (!this.document) this.#on.failed(error);
+      return;
+    }
+    this.findNeighbours();
+    const { document, letter } = this;
+    const { length } = this.alike;
+    const failed = document.status === "failed";
+    [this.alike, this.letter] = await Promise.all([alike(document), failed ? details(document) : null]);
+    if (this.alike.length !== length || this.letter !== letter) this.#on.changed();
+  }
+
+  /** @param {Photo[]} changed */
+  photosChanged(changed) {
+    const isStale = this.document && photos.get(this.id)?.revision !== this.document.revision;
+    if (isStale && changed.some((one) => one.id === this.id)) this.read();
+    this.findNeighbours(changed);
+  }
+
+  /** Find the newer and the older photo, whenever they may have changed. */
+  async findNeighbours(changed = []) {
+    const { id, neighbours: before } = this;
+    if (this.#readingNeighbours || !photos.has(id)) return;
+    const outdated = changed.some((one) => isBetween(one, photos.get(id), before));
+    // A photo can leave its list, for example when it gets its missing alt text. Its neighbours then stay.
+    this.neighbours = listedNeighbours(id) ?? (outdated ? [] : before);
+    const found = this.neighbours;
+    if (!found.length || found.includes(undefined) || found.some((one) => one?.status === "deleted")) {
+      this.#readingNeighbours = true;
+      this.neighbours = await readNeighbours(id);
+      this.#readingNeighbours = false;
+    }
+    const after = this.neighbours;
+    if (before.length === after.length && before.every((one, n) => one === after[n])) return;
+    this.#setNeighbours(after);
+    this.#on.neighboursChanged();
+  }
+
+  #setNeighbours(neighbours) {
+    this.neighbours = neighbours;
+    this.near = neighbours.findLast((one) => one && one.status !== "deleted")?.id ?? this.near;
+  }
+}

@@ -1,0 +1,104 @@
+// The single review: one held picture at a time, veiled until the moderator asks for it, decided with one key.
+
+import { t } from "../../../parts/text.js";
+import { toast } from "../../../parts/ui.js";
+import { rejectForm } from "../reject-form.js";
+import { open } from "../veil.js";
+import { decide, latest, undo, withdraw } from "../verdicts.js";
+import { onChanges } from "../waiting.js";
+import { reviewKeys } from "./keys.js";
+import { ReviewRenderer } from "./render.js";
+import { ReviewState } from "./state.js";
+
+/** @returns {View} */
+export function singleView(_, id) {
+  const state = new ReviewState(id);
+  const actions = { unveil, approve, reject, undoDecision, cancel };
+  const renderer = new ReviewRenderer(state, actions);
+  const { node } = renderer;
+
+  async function read() {
+    try {
+      await state.read(({ changed, stays, gone }) => {
+        if (!changed && renderer.isDrawn) return;
+        if (gone) toast(t("review.gone", { name: gone.filename }));
+        if (!stays || !state.form) renderer.draw(); // else the moderator may be typing a reason
+      });
+    } catch (error) {
+      renderer.drawError(error, read);
+    }
+  }
+
+  function unveil() {
+    open();
+    state.unveiled = true;
+    renderer.draw();
+    renderer.focusPicture();
+    return true;
+  }
+
+  function approve(event) {
+    if (state.form || !renderer.shown) return false;
+    if (!state.unveiled) return unveil();
+    if (renderer.shown.judged(event)) settle({ verdict: "approve" });
+    return true;
+  }
+
+  function reject(event) {
+    if (state.form || !renderer.shown) return false;
+    if (!state.unveiled) return unveil();
+    if (!renderer.shown.broken && !renderer.shown.judged(event)) return true;
+    state.form = rejectForm(state.reasons, settle, cancel);
+    renderer.draw();
+    renderer.focus(".reasons button");
+    return true;
+  }
+
+  /** Send the verdict about the shown photo, and show the next one. */
+  function settle(body) {
+    const { item } = renderer.shown;
+    state.remove(item);
+    showResult(decide([item], body));
+    const done = body.known ? "keptOut" : body.verdict === "approve" ? "approved" : "rejected";
+    // The toast outlives this view and later decisions.
+    const run = () => (node.isConnected && latest()?.includes(item) ? undoDecision() : withdraw([item]));
+    toast(t(`review.done.${done}`, { name: item.filename }), { text: t("common.undo"), run });
+  }
+
+  function undoDecision(event) {
+    if (!latest() || event?.detail > 1) return false; // a double click undoes only one
+    const { items, sent } = undo();
+    state.restore(items);
+    showResult(sent);
+    return true;
+  }
+
+  /** Render at once, and correct that if the API does not confirm what was *sent*. */
+  async function showResult(sent) {
+    renderer.draw();
+    renderer.focusPicture();
+    const confirmed = await sent;
+    if (!confirmed && !state.form) renderer.draw(); // a refused verdict cannot be undone
+    if (!confirmed || (!state.items.length && !state.complete)) read();
+  }
+
+  /** Leave the zoom, or else the form. */
+  function cancel() {
+    if (renderer.shown?.zoom.set(false)) return true;
+    if (!state.form) return false;
+    state.form = null;
+    renderer.draw();
+    return true;
+  }
+
+  read();
+  return {
+    title: t("review.name"),
+    node,
+    left: onChanges(
+      (one) => state.items.some((item) => item.id === one),
+      () => node.isConnected && !state.form && read(),
+    ),
+    keys: reviewKeys(state, renderer, actions),
+  };
+}

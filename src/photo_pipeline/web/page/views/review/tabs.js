@@ -1,0 +1,23 @@
+// What all review views share: the tabs, and the label of Undo.
+
+import { t } from "../../parts/text.js";
+import { el } from "../../parts/ui.js";
+import { latest } from "./verdicts.js";
+
+const VIEWS = { single: "#/review", several: "#/review/several", decisions: "#/review/decisions" };
+
+/** The tabs of the review views; *here* is the current one. */
+export const tabs = (here) =>
+  el(
+    "nav",
+    { class: "ways", "aria-label": t("review.ways.title") },
+    Object.entries(VIEWS).map(([name, href]) =>
+      el("a", { href, "aria-current": name === here && "page" }, t(`review.ways.${name}`)),
+    ),
+  );
+
+/** "Undo photo.jpg", or how many photos it is about. */
+export function undoText() {
+  const items = latest();
+  return items.length > 1 ? t("review.undoAll", { n: items.length }) : t("review.undo", { name: items[0].filename });
+}

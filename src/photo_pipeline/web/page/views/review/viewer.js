@@ -1,0 +1,83 @@
+// The viewer for the picture under review.
+
+import { pressedAt } from "../../parts/press.js";
+import { keyName, t } from "../../parts/text.js";
+import { button, el, icon } from "../../parts/ui.js";
+import { apiUrl } from "../../service/api.js";
+import { isOnScreen, LOOK_MS } from "./onscreen.js";
+import { zoom } from "./zoom.js";
+
+const KEPT = 4;
+
+const images = new Map(); // id: the element, which is preloaded and outlives a redraw
+
+/** Load the picture of an item, or return the cached one. */
+export function load(item) {
+  const image =
+    images.get(item.id) ??
+    el("img", { src: pictureOf(item, 1280), tabindex: "-1", "data-name": "picture", decoding: "sync" });
+  images.delete(item.id);
+  images.set(item.id, image);
+  if (images.size > KEPT) images.delete(images.keys().next().value);
+  return image;
+}
+
+/** The URL of an uncropped picture with this longest side, else of the next larger one, or of the largest. */
+export function pictureOf({ pictures, whole = {} }, pixels) {
+  const sizes = Object.entries(whole).sort(([, a], [, b]) => a - b);
+  const [name] = sizes.find(([, size]) => size >= pixels) ??
+    sizes.at(-1) ?? [1280 in pictures ? 1280 : Object.keys(pictures)[0]];
+  return apiUrl(pictures[name]);
+}
+
+// *look* unveils the picture. *changed* is called when it can be judged, or cannot be shown; with true to load it again.
+
+/** Show the picture of *item*, veiled unless *open*. */
+export function viewer(item, open, look, changed) {
+  const image = load(item);
+  image.alt = open ? item.filename : t("review.hidden");
+  const show = el(
+    "button",
+    { type: "button", class: "look", "data-name": "show", onclick: look },
+    icon("review"),
+    el("b", {}, t("review.show")),
+    el("kbd", { "aria-hidden": "true" }, keyName("Space")),
+  );
+  const frame = el("div", { class: `picture${open ? "" : " veiled"}` }, image);
+  frame.style.setProperty("--ratio", String(item.width / item.height));
+  frame.style.setProperty("--natural", `${Math.max(item.width, 720)}px`);
+  const zooming = zoom(frame, image, () => pictureOf(item, 2048), whole);
+  const node = el("div", { class: "viewer" }, frame, open ? zooming.button : show);
+  const self = { item, open, image, node, zoom: zooming, broken: false, ready: false, judged };
+  let since = 0; // when it was ready
+
+  const wait = () =>
+    setTimeout(() => {
+      since = performance.now();
+      self.ready = true;
+      changed();
+    }, LOOK_MS);
+  image.decode().then(wait, () => {
+    images.delete(item.id);
+    self.broken = true;
+    const again = button(t("common.tryAgain"), { onclick: () => changed(true) }, "again");
+    self.node.replaceChildren(el("div", { class: "nothing" }, icon("alert"), t("review.broken"), again));
+    changed();
+  });
+
+  /** Whether the whole picture can be judged now. If it is not on the screen, scroll to it. */
+  function whole() {
+    if (!self.ready || isOnScreen(frame)) return self.ready;
+    window.scrollTo(0, 0);
+    self.ready = false;
+    wait();
+    changed();
+    return false;
+  }
+
+  /** Whether the press behind *event* began with all of the picture on the screen. */
+  function judged(event) {
+    return whole() && pressedAt(event) > since;
+  }
+  return self;
+}

@@ -1,0 +1,52 @@
+// The unusable files of a batch by reason, as a list that can be copied.
+
+import { failure } from "../../parts/messages.js";
+import { t } from "../../parts/text.js";
+import { button, copy, el } from "../../parts/ui.js";
+import { retryPhotos } from "../../service/failures.js";
+import { may } from "../../service/session.js";
+import { namesNode, problems } from "../../uploads/messages.js";
+
+export function refusedFilesNode(batch) {
+  const { bad, failed } = batch.state;
+  const found = problems(batch, { failed });
+  const retryable = may("operate") ? failed.filter(({ error }) => failure(error?.code).again) : [];
+  const list = () =>
+    problems(batch, batch.state)
+      .flatMap(({ reason, files }) => files.map(({ name }) => `${name}: ${reason}`))
+      .join("\n");
+  return [
+    el(
+      "header",
+      {},
+      el("h2", {}, t("uploads.bad", { n: bad })),
+      button(t("uploads.copyList"), {
+        kind: "plain",
+        "data-press": "list",
+        onclick: () => copy(list(), t("uploads.list")),
+      }),
+    ),
+    el(
+      "ul",
+      {},
+      found.map(({ reason, files }) =>
+        el(
+          "li",
+          {},
+          namesNode(
+            files.map(({ name }) => name),
+            true,
+          ),
+          `: ${reason}`,
+        ),
+      ),
+    ),
+    batch.refused.length > 0 && el("p", { class: "soft" }, t("uploads.onlyHere", { n: batch.refused.length })),
+    retryable.length > 0 &&
+      button(
+        t("uploads.tryAgain", { n: retryable.length }),
+        { "data-press": "again", onclick: () => retryPhotos(retryable) },
+        "again",
+      ),
+  ];
+}
