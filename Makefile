@@ -79,11 +79,14 @@ SETS  ?= S,M,L
 PEERS ?= celery,dramatiq,aio_pika
 PARTS ?= roles,pictures,messages,models,s3
 
-check: $(VENV)/.dev ## Run linters, type checks and import contracts
+check: $(VENV)/.dev $(NODE_TOOLS) ## Run linters, type checks and import contracts
 	$(BIN)/ruff check
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
 	$(BIN)/lint-imports
+	$(WITH_NODE) biome ci --error-on-warnings
+	$(BIN)/python -P tests/support/openapi_types.py build/openapi.d.ts
+	$(WITH_NODE) tsc
 
 compose-check: $(VENV)/.dev ## Run compose.yml in Docker, and kill parts of it under load
 	$(BIN)/python -m pytest tests/containers --timeout=1800 -s
@@ -125,6 +128,7 @@ $(VENV)/.dev: $(VENV)/.python $(LOCKS)/dev.lock $(LOCKS)/uv.lock pyproject.toml
 
 $(NODE_TOOLS): package.json package-lock.json | $(VENV)/.dev
 	$(WITH_NODE) npm ci --loglevel=error
+	@echo '*' >node_modules/.gitignore
 	@touch $@
 
 $(VENV)/.bench: $(VENV)/.embedded $(LOCKS)/bench.lock

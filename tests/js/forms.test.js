@@ -1,0 +1,54 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FORMS } from "#page/sharing/forms.js";
+
+const BASE = "https://example.com/prefix/photos/1";
+
+const rendition = (name, fields) => {
+  const width = parseInt(name, 10);
+  return { name, width, height: width / 2, format: "webp", url: `/photos/1/${name}`, ...fields };
+};
+const pair = (fields, ...others) => {
+  const picture = rendition("640");
+  return [{ filename: "a.jpg", alt_text: null, renditions: [picture, ...others], ...fields }, picture];
+};
+
+test("paths get the prefix of the page, and public URLs stay", () => {
+  const cdn = [{}, { url: "https://cdn.example/1?v=2" }];
+  assert.equal(FORMS.addresses([pair(), cdn]), `${BASE}/640\nhttps://cdn.example/1?v=2`);
+});
+
+test("Markdown escapes the alt text, and keeps it on one line", () => {
+  assert.equal(FORMS.markdown([pair({ alt_text: " a]\n*b* " })]), `![a\\] \\*b\\*](${BASE}/640)`);
+});
+
+test("HTML escapes the alt text, and has no srcset for one size", () => {
+  assert.equal(
+    FORMS.html([pair({ alt_text: '"><b>&' })]),
+    `<img src="${BASE}/640" alt="&#34;&#62;&#60;b&#62;&#38;" width="640" height="320" loading="lazy">`,
+  );
+});
+
+test("srcset has only unsigned sizes of the same variant, format and crop", () => {
+  const others = [
+    rendition("320"),
+    rendition("1280-watermarked"),
+    rendition("800", { format: "avif" }),
+    rendition("160", { height: 160 }),
+    rendition("2048", { url: "/photos/1/2048?sig=x" }),
+  ];
+  assert.equal(FORMS.html([pair({}, ...others)]).match(/srcset="(.*?)"/)[1], `${BASE}/320 320w, ${BASE}/640 640w`);
+});
+
+for (const [filename, cell] of [
+  ["a-1.jpg", "a-1.jpg"],
+  ['a,"b".jpg', '"a,""b"".jpg"'],
+  ["=1+1", "'=1+1"],
+  [" @a", "' @a"],
+  ["a;-1", "a;'-1"],
+  ["a\n+1", '"a\n\'+1"'],
+  ["\ta", "'\ta"],
+])
+  test(`CSV quotes ${JSON.stringify(filename)} so that it is no formula`, () => {
+    assert.equal(FORMS.csv([pair({ filename })]), `file,address,alt_text,width,height\n${cell},${BASE}/640,,640,320`);
+  });
