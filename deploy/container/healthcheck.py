@@ -14,8 +14,8 @@ port = int(os.environ["PHOTO_HEALTH_PORT"])
 try:
     with socket.create_connection(("127.0.0.1", port), TIMEOUT_S) as connection:
         connection.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
-        with connection.makefile("r", encoding="utf-8", newline="\r\n") as answer:
-            status_line, *_, checks = answer.read().splitlines()
+        with connection.makefile("r", encoding="utf-8", newline="\r\n") as response:
+            status_line, *_, checks = response.read().splitlines()
 except (OSError, ValueError) as error:
     sys.exit(f"port {port}: {error}")
 print(checks)  # `docker inspect` shows this output as the reason

@@ -17,7 +17,7 @@ from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 
-AT_ONCE: Final = 2000
+BATCH_SIZE: Final = 2000
 POLL_INTERVAL_S: Final = 0.05
 
 
@@ -41,8 +41,8 @@ class Space:
         return Names(self.environment["PHOTO_TOPOLOGY_PREFIX"]).stage_queue("resize")
 
 
-async def multiply(space: Space, photo_id: str, many: int) -> None:
-    """Queue *many* copies of a photo, as if they had been uploaded.
+async def multiply(space: Space, photo_id: str, count: int) -> None:
+    """Queue *count* copies of a photo, as if they had been uploaded.
 
     They share its files, but each has its own status document and message. For speed this waits
     neither for a majority nor for confirms, but at the end for all messages.
@@ -60,12 +60,12 @@ async def multiply(space: Space, photo_id: str, many: int) -> None:
         channel = await broker.channel(publisher_confirms=False)
         # Do not wait for each message to be sent: at most one batch is buffered.
         publish: Any = (await channel.get_underlay_channel()).basic_publish
-        wanted = await _length(channel, space.queue) + many
-        documents = islice(_alike(photo), many)
-        while some := list(islice(documents, AT_ONCE)):
-            await photos.insert_many(some, ordered=False)
-            for one in some:
-                own = body.replace(photo_id.encode(), one["_id"].encode(), 1)
+        wanted = await _length(channel, space.queue) + count
+        documents = islice(_copies(photo), count)
+        while batch := list(islice(documents, BATCH_SIZE)):
+            await photos.insert_many(batch, ordered=False)
+            for document in batch:
+                own = body.replace(photo_id.encode(), document["_id"].encode(), 1)
                 await publish(own, routing_key=space.queue, properties=properties, wait=False)
         while await _length(channel, space.queue) < wanted:
             await asyncio.sleep(POLL_INTERVAL_S)
@@ -75,7 +75,7 @@ async def _length(channel: AbstractChannel, queue: str) -> int:
     return (await channel.declare_queue(queue, passive=True)).declaration_result.message_count or 0
 
 
-def _alike(photo: Photo) -> Iterator[dict[str, Any]]:
+def _copies(photo: Photo) -> Iterator[dict[str, Any]]:
     example = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
     while True:
         now = utc_now()

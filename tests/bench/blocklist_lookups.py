@@ -49,7 +49,7 @@ async def main(sizes: Sequence[int]) -> None:
                         likeness, began = Likeness("0f" * 32, _random_hash()), time.perf_counter()
                         await blocklist.label_of(likeness)
                         times.append((time.perf_counter() - began) * 1000)
-                    print(f"{size:9,} known pictures: {median(times):.1f} ms", flush=True)
+                    print(f"{size:9,} blocklist entries: {median(times):.1f} ms", flush=True)
         finally:
             await server.kill()
 

@@ -18,7 +18,7 @@ from PIL import Image, ImageDraw, ImageEnhance, ImageOps
 from photo_pipeline.domain.blocklist import Likeness
 from photo_pipeline.tools.client.blocklist.picture import HashPicture, hashing
 
-SMALLEST = 200  # pixels; icons are no photos
+MIN_SIDE = 200  # pixels; icons are no photos
 
 Change = Callable[[Image.Image], Image.Image]
 
@@ -71,7 +71,7 @@ async def main(paths: list[Path]) -> None:
             for path in paths:
                 with Image.open(path) as image:
                     upright = ImageOps.exif_transpose(image).convert("RGB")
-                if min(upright.size) < SMALLEST:
+                if min(upright.size) < MIN_SIDE:
                     continue
                 originals[path] = await _likeness(hash_picture, path)
                 for name, (quality, change) in CHANGES.items():

@@ -22,7 +22,7 @@ import aiohttp
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from bench.backlog import AT_ONCE
+from bench.backlog import BATCH_SIZE
 from bench.ours import in_space, outcome, upload
 from bench.photos import make_photos
 from bench.processes import Role, running
@@ -66,8 +66,8 @@ async def multiply(database: Database, photo_id: str, many: int, storage: str) -
     photo = await store.get(photo_id)
     original = await blobs.read(photo.original)
     example = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
-    for start in range(0, many, AT_ONCE):
-        some = [{**example, "_id": new_photo_id()} for _ in range(min(AT_ONCE, many - start))]
+    for start in range(0, many, BATCH_SIZE):
+        some = [{**example, "_id": new_photo_id()} for _ in range(min(BATCH_SIZE, many - start))]
         for number, each in enumerate(some, start):
             if number >= many - OWN_FILES:
                 each["original"] = original_key(each["_id"], photo.filename, photo.format)

@@ -28,7 +28,7 @@ from bench.processes import Role, cpu_ms, running
 from photo_pipeline.domain.pictures.on_demand import WIDTHS
 from photo_pipeline.tools.embedded import servers
 
-AT_ONCE: Final = 8
+CONCURRENCY: Final = 8
 PRESETS: Final = "[default]\ndetect.detectors = []\n"
 
 
@@ -45,7 +45,7 @@ async def crawl(api: Role, ids: list[str], http: aiohttp.ClientSession) -> Count
                 responses["larger" if late else "right"] += 1
 
     with suppress(asyncio.CancelledError):
-        await asyncio.gather(*(ask() for _ in range(AT_ONCE)))
+        await asyncio.gather(*(ask() for _ in range(CONCURRENCY)))
     return responses
 
 

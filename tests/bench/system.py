@@ -205,9 +205,9 @@ async def with_s3(bench: Bench) -> dict[str, Any]:
     photos = photo_files(IN_S3, PHOTOS[IN_S3], bench.folder)
     async with s3_server(bench.folder.parent / "s3") as s3, AsyncExitStack() as stack:
         contenders: dict[str, Contender] = {}
-        for place, storage in {"files": None, "S3": s3.new_url}.items():
-            running = await bench.start_ours(place, stack, storage=storage, **s3.environment)
-            contenders |= {f"{way}, {place}": each.workers for way, each in running.items()}
+        for backend, storage in {"files": None, "S3": s3.new_url}.items():
+            running = await bench.start_ours(backend, stack, storage=storage, **s3.environment)
+            contenders |= {f"{way}, {backend}": each.workers for way, each in running.items()}
         for run in contenders.values():
             await run(photos[:FEW])
         # By the clock even on a busy machine: CPU times leave out the waiting for S3.

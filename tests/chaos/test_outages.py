@@ -19,7 +19,7 @@ from support.waiting import until
 PHOTO = SAMPLES / "rocket-adobe-rgb.jpg"
 SMALL = SAMPLES / "cat-small.jpg"
 
-OUTAGE_S = float(os.environ.get("TEST_BROKER_AWAY_S", "10"))
+OUTAGE_S = float(os.environ.get("TEST_BROKER_OUTAGE_S", "10"))
 
 SETTLING_S = 2.5
 """Wait this long before killing RabbitMQ. It saves its table of raft members every 0.5 s, and loses

@@ -110,12 +110,12 @@ async def test_a_pipeline_with_one_broken_line_fails_the_proof(tmp_path: Path) -
         assert soak.report["accepted"] == 30
         assert soak.report["terminal"] < 30
         assert "kept in" in soak.stderr
-    acknowledged_first, without_outbox = (_places(soak) for soak in soaks)
+    acknowledged_first, without_outbox = (_message_locations(soak) for soak in soaks)
     assert acknowledged_first == {"in no queue"}
     assert without_outbox == {"first message still in the outbox"}
 
 
-def _places(soak: Soak) -> set[str]:
+def _message_locations(soak: Soak) -> set[str]:
     return {photo["where"].rpartition(", ")[2] for photo in soak.report["stuck"]}
 
 

@@ -16,7 +16,7 @@ from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
 from support.webhook_receiver import Receiver, receiving
 
-OUTAGE_S = float(os.environ.get("TEST_SUBSCRIBER_AWAY_S", "3"))
+OUTAGE_S = float(os.environ.get("TEST_SUBSCRIBER_OUTAGE_S", "3"))
 PAUSE_S = 0.4  # between uploads: about as fast as two cores can process them
 
 

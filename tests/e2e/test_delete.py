@@ -169,7 +169,7 @@ async def test_photo_deleted_during_a_stage_stays_deleted(fleet: Fleet, space: S
         api = await fleet.start_api()
         roles = {stage: await fleet.start(stage, forked=False) for stage in STAGES}
         for stage, role in roles.items():
-            await _delete_and_go_on(fleet, api, space, stage, role)
+            await _delete_and_resume(fleet, api, space, stage, role)
             roles[stage] = await _delete_and_kill(fleet, api, space, stage, role)
         for role in roles.values():
             assert await role.terminate() == 0
@@ -181,7 +181,7 @@ async def test_photo_deleted_during_a_stage_stays_deleted(fleet: Fleet, space: S
         assert set(await watcher.left()) == subscribers
 
 
-async def _delete_and_go_on(
+async def _delete_and_resume(
     fleet: Fleet, api: RoleProcess, space: Space, stage: str, role: RoleProcess
 ) -> None:
     photo_id, held = await _begun(fleet, api, stage, role)

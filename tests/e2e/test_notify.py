@@ -11,7 +11,7 @@ import pytest
 from aiohttp import web
 
 from photo_pipeline.domain.messages import OutcomeEvent
-from photo_pipeline.roles.subscribers import DISTRIBUTED_AT_ONCE
+from photo_pipeline.roles.subscribers import DISTRIBUTION_PREFETCH
 from photo_pipeline.settings import read_settings
 from photo_pipeline.tools.check.finding import Verdict
 from photo_pipeline.tools.check.unconfigured_subscriber import check_missing_setting
@@ -216,7 +216,7 @@ async def test_a_receiver_that_hangs_delays_no_other_url_or_event(
     api = await fleet.start_api()
     await fleet.start("notify", environment=_to(f"{receiver.url}/slow", f"{receiver.url}/quick"))
     # More events than any prefetch: those for the slow receiver must not wait in the process.
-    events = [make_outcome() for _ in range(2 * DISTRIBUTED_AT_ONCE)]
+    events = [make_outcome() for _ in range(2 * DISTRIBUTION_PREFETCH)]
     for event in events:
         await watcher.publish(event)
     quick = await until(lambda: receiver.received("/quick", len(events)))

@@ -38,8 +38,8 @@ async def test_a_loaded_fleet_that_is_stopped_leaves_nothing_half_done(
             for roles in ("workers", "subscribers", "reconcile")
         ]
         ids = await asyncio.gather(*(fleet.upload(api, PHOTO) for _ in range(PHOTOS)))
-        go_on, in_flight = asyncio.Event(), asyncio.Event()
-        uploading = asyncio.create_task(_upload_slowly(fleet, api, in_flight, go_on))
+        resume, in_flight = asyncio.Event(), asyncio.Event()
+        uploading = asyncio.create_task(_upload_slowly(fleet, api, in_flight, resume))
         await in_flight.wait()
         await until(lambda: _every_stage_has_done_one(fleet, api, ids))
 
@@ -47,7 +47,7 @@ async def test_a_loaded_fleet_that_is_stopped_leaves_nothing_half_done(
         started = loop.time()
         stops = [asyncio.create_task(role.terminate()) for role in (api, *others)]
         await until(lambda: _takes_no_connection(api))
-        go_on.set()
+        resume.set()
         ids.append(await uploading)
         assert await asyncio.gather(*stops) == [0] * len(stops)
         assert loop.time() - started < GRACE_S
@@ -95,9 +95,9 @@ async def _takes_no_connection(api: RoleProcess) -> bool:
 
 
 async def _upload_slowly(
-    fleet: Fleet, api: RoleProcess, in_flight: asyncio.Event, go_on: asyncio.Event
+    fleet: Fleet, api: RoleProcess, in_flight: asyncio.Event, resume: asyncio.Event
 ) -> str:
-    """Upload a photo whose second half follows when *go_on* is set; return its id."""
+    """Upload a photo whose second half follows when *resume* is set; return its id."""
     data = PHOTO.read_bytes()
     head = (
         "--cut\r\nContent-Type: image/jpeg\r\n"
@@ -107,7 +107,7 @@ async def _upload_slowly(
     async def body() -> AsyncIterator[bytes]:
         yield head.encode() + data[: len(data) // 2]
         in_flight.set()
-        await go_on.wait()
+        await resume.wait()
         yield data[len(data) // 2 :] + b"\r\n--cut--\r\n"
 
     headers = {"Content-Type": "multipart/form-data; boundary=cut"}

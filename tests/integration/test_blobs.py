@@ -335,12 +335,12 @@ async def test_a_failed_background_write_is_raised_by_the_next_call(
 async def test_an_upload_cancelled_during_a_write_leaves_nothing(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    begun, goes_on = threading.Event(), threading.Event()
+    begun, resume = threading.Event(), threading.Event()
     real = os.writev
 
     def slow(file: int, chunks: list[bytes]) -> int:
         begun.set()
-        goes_on.wait(10)
+        resume.wait(10)
         return real(file, chunks)
 
     monkeypatch.setattr(os, "writev", slow)
@@ -357,7 +357,7 @@ async def test_an_upload_cancelled_during_a_write_leaves_nothing(
     await asyncio.to_thread(begun.wait, 10)
     task.cancel()
     assert _files(tmp_path) != []
-    goes_on.set()
+    resume.set()
     with pytest.raises(asyncio.CancelledError):
         await task
     await until(nothing)

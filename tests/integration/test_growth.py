@@ -24,7 +24,7 @@ from photo_pipeline.domain.search.terms import BANDS
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus, StageStatus
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photo_counts import MongoPhotoCounts
-from photo_pipeline.storage.mongo.photo_selection import KEYS_AT_ONCE
+from photo_pipeline.storage.mongo.photo_selection import KEYS_PER_READ
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import DecisionSelection, Selection
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
@@ -165,7 +165,7 @@ ALLOWED = {
     # By chance, 12 of 1000 photos share a part of their hash with another, and are to be measured.
     "alike": MANY // 50 + 2 * RARE * BANDS,
     "ended": 200,  # one photo a second
-    **{name: 3 * KEYS_AT_ONCE * beginnings for name, beginnings in LOOKED_UP.items()},
+    **{name: 3 * KEYS_PER_READ * beginnings for name, beginnings in LOOKED_UP.items()},
 }
 
 

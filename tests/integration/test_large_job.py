@@ -23,11 +23,11 @@ from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.jobs.throttle import MAX_ACTIVE
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.jobs import MongoJobs
-from photo_pipeline.storage.mongo.photo_changes import short_place
-from photo_pipeline.storage.mongo.photo_indexes import SHORT_PLACE
+from photo_pipeline.storage.mongo.photo_changes import short_sort_key
+from photo_pipeline.storage.mongo.photo_indexes import SHORT_SORT_KEY
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Selection
-from support.many_photos import AT_ONCE, FILLED_WITHIN_S
+from support.many_photos import BATCH_SIZE, FILLED_WITHIN_S
 from support.pipeline import make_photo
 
 MANY = int(os.environ.get("TEST_DOCUMENTS", "1000000"))
@@ -38,7 +38,7 @@ log = logging.getLogger(__name__)
 def _copies(example: Document) -> Iterator[Document]:
     for n in range(1, MANY):
         photo_id = first_id(example["created_at"] - timedelta(seconds=n))
-        yield {**example, "_id": photo_id, SHORT_PLACE: short_place(photo_id)}
+        yield {**example, "_id": photo_id, SHORT_SORT_KEY: short_sort_key(photo_id)}
 
 
 @pytest.mark.long
@@ -51,7 +51,7 @@ async def test_job_begins_and_ends_over_a_million_photos(database: Database) -> 
     copies = _copies(example)
     unjournaled = database["photos"].with_options(write_concern=WriteConcern(w=1))
     with pymongo.timeout(FILLED_WITHIN_S):
-        while some := list(islice(copies, AT_ONCE)):
+        while some := list(islice(copies, BATCH_SIZE)):
             await unjournaled.insert_many(some, ordered=False)
     await asyncio.gather(photos.ensure_indexes(), jobs.ensure_indexes())
     log.info("%d photos stored and indexed after %.0f s", MANY, time.monotonic() - began)

@@ -39,11 +39,11 @@ async def test_new_installation_is_strict_from_its_first_start(
     assert await would_begin_strict(database)
 
 
-@pytest.mark.parametrize("left", ["photo", "session", "storage record", "indexes"])
+@pytest.mark.parametrize("existing", ["photo", "session", "storage record", "indexes"])
 async def test_installation_of_an_earlier_release_keeps_legacy_defaults(
-    database: Database, left: str
+    database: Database, existing: str
 ) -> None:
-    match left:
+    match existing:
         case "photo":
             await MongoPhotos(database).insert(make_photo())
         case "session":

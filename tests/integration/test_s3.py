@@ -274,7 +274,7 @@ def test_missing_package_names_the_extra(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 @pytest.mark.parametrize(
-    ("url", "more", "address", "region"),
+    ("url", "more", "bucket_url", "region"),
     [
         ("s3://photos/a", {}, "https://photos.s3.us-east-1.amazonaws.com", "us-east-1"),
         (
@@ -298,10 +298,10 @@ def test_missing_package_names_the_extra(monkeypatch: pytest.MonkeyPatch) -> Non
     ],
 )
 def test_url_overrides_the_variables(
-    url: str, more: dict[str, str], address: str, region: str
+    url: str, more: dict[str, str], bucket_url: str, region: str
 ) -> None:
     found = S3Folder.find(S3Url.parse(url), CREDENTIALS | more)
-    assert (found.bucket_url, found.region) == (address, region)
+    assert (found.bucket_url, found.region) == (bucket_url, region)
 
 
 @pytest.mark.parametrize(

@@ -42,7 +42,7 @@ async def test_requests_are_aborted_after_the_grace_period(grace_s: float) -> No
 
 
 async def test_request_with_a_pending_body_gets_a_response() -> None:
-    begun, go_on = asyncio.Event(), asyncio.Event()
+    begun, resume = asyncio.Event(), asyncio.Event()
 
     async def measure(request: web.Request) -> web.Response:
         begun.set()
@@ -50,7 +50,7 @@ async def test_request_with_a_pending_body_gets_a_response() -> None:
 
     async def body() -> AsyncIterator[bytes]:
         yield b"first half"
-        await go_on.wait()
+        await resume.wait()
         yield b"other half"
 
     app = partial_app(background=BackgroundTasks())
@@ -62,7 +62,7 @@ async def test_request_with_a_pending_body_gets_a_response() -> None:
         await begun.wait()
         stopping = asyncio.create_task(stack.aclose())
         await until(lambda: _takes_no_connection(url))
-        go_on.set()
+        resume.set()
         response = await asking
         assert await response.text() == "20"
         await stopping

@@ -21,7 +21,7 @@ from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photo_selection import MAX_LABELS
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.mongo.search_keys import AT_ONCE, MongoSearchKeys
+from photo_pipeline.storage.mongo.search_keys import BATCH_SIZE, MongoSearchKeys
 from photo_pipeline.storage.photos import Photos, Selection
 from released.releases import RELEASES
 from support.pipeline import make_photo
@@ -200,7 +200,7 @@ async def test_photos_of_earlier_releases_are_found(database: Database, release:
     await database["photos"].update_one(
         {"_id": changed}, {"$set": {"found_by.3.keys": ["headline"]}}
     )
-    assert await keys.add_missing() == len(stored) < AT_ONCE
+    assert await keys.add_missing() == len(stored) < BATCH_SIZE
     assert await keys.add_missing() == 0
     for each in kept:
         names = await find(photos, each["filename"])

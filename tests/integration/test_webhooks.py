@@ -88,7 +88,7 @@ class ScriptedResolver(AbstractResolver):
     """Returns the next list of addresses."""
 
     def __init__(self, *results: Sequence[str]) -> None:
-        self.answers = deque(results)
+        self.results = deque(results)
 
     async def resolve(
         self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_INET
@@ -102,7 +102,7 @@ class ScriptedResolver(AbstractResolver):
                 proto=0,
                 flags=0,
             )
-            for address in self.answers.popleft()
+            for address in self.results.popleft()
         ]
 
     async def close(self) -> None:
@@ -228,7 +228,7 @@ async def test_dns_rebinding_is_refused(inside: Receiver) -> None:
         open_sender(OUTSIDE_ALLOWED, resolver=resolver) as send,
     ):
         assert await send(url, b"{}", HEADERS) == 204
-        assert len(resolver.answers) == 1, "one connection asks once"
+        assert len(resolver.results) == 1, "one connection asks once"
         with pytest.raises(WebhookRefusedError, match=r"rebinding.example.*127\.0\.0\.1 is not"):
             await send(url, b"{}", HEADERS)
         assert len(outside.calls) == 1

@@ -57,11 +57,11 @@ def _call(line: str) -> None:
     function = eval(f"lambda {parameters.removesuffix(')')}: None")  # noqa: S307  # our own file
     released = inspect.signature(function).parameters
     by_name = [n for n, each in released.items() if each.kind is each.KEYWORD_ONLY]
-    by_place = [n for n in released if n not in by_name]
+    positional = [n for n in released if n not in by_name]
     needed = [n for n, each in released.items() if each.default is each.empty]
     owner = ["self"] if is_method else []
     call = inspect.signature(found).bind
-    given = call(*owner, *by_place, **dict(zip(by_name, by_name, strict=True))).arguments
+    given = call(*owner, *positional, **dict(zip(by_name, by_name, strict=True))).arguments
     if "/" not in parameters:
         assert all(name == value for name, value in given.items()), given
         call(*owner, **dict.fromkeys(needed))

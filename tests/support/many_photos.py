@@ -15,15 +15,15 @@ from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.search.terms import SearchTerms, bands
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.storage.mongo.client import Database, Document
-from photo_pipeline.storage.mongo.photo_changes import search_fields, short_place
-from photo_pipeline.storage.mongo.photo_indexes import SHORT_PLACE
+from photo_pipeline.storage.mongo.photo_changes import search_fields, short_sort_key
+from photo_pipeline.storage.mongo.photo_indexes import SHORT_SORT_KEY
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos
 from support.stored_photos import finished_photo, small_photo
 
-AT_ONCE = 5000
+BATCH_SIZE = 5000
 FILLED_WITHIN_S = 3600  # a million takes minutes; the service's own limit is 5 s for everything
-EVERY = timedelta(seconds=1)  # from one photo to the next
+INTERVAL = timedelta(seconds=1)  # from one photo to the next
 TAGS = [f"tag-{n}" for n in range(100)]
 COLOURS = ("black", "white", "grey", "blue", "green", "red")
 LOOK = "0f1e2d3c4b5a6978"
@@ -68,10 +68,10 @@ async def fill(database: Database, many: int, *, rare: int) -> Photo:
     example["preset"] = photo.preset.document()
     now = datetime.now(UTC)
     kinds = [kind for kind in _kinds(now) for _ in range(rare)]
-    first = now - EVERY * (len(kinds) + many)
+    first = now - INTERVAL * (len(kinds) + many)
     documents = _documents(example, kinds, many, first, chance)
     with pymongo.timeout(FILLED_WITHIN_S):
-        while some := list(islice(documents, AT_ONCE)):
+        while some := list(islice(documents, BATCH_SIZE)):
             await collection.insert_many(some, ordered=False)
     return Photo.model_validate(await collection.find_one({"sha256": SAME}))
 
@@ -100,7 +100,7 @@ def _documents(
 ) -> Iterator[Document]:
     usual = search_fields(example)["found_by"]
     for n in range(len(kinds) + many):
-        at = first + EVERY * n
+        at = first + INTERVAL * n
         phash = f"{chance.getrandbits(64):016x}"
         own = kinds[n] if n < len(kinds) else {}
         found = {
@@ -120,8 +120,8 @@ def _documents(
             "found": found,
             **own,
         }
-        sort_key = short_place(document["_id"])
-        fields = search_fields(document) if own else {"found_by": usual, SHORT_PLACE: sort_key}
+        sort_key = short_sort_key(document["_id"])
+        fields = search_fields(document) if own else {"found_by": usual, SHORT_SORT_KEY: sort_key}
         yield {**document, **fields}
 
 

@@ -23,7 +23,7 @@ from photo_pipeline.text.typed_text import (
 from photo_pipeline.text.validation import describe_errors, unknown_field
 
 BODY_BYTES: Final = 4096  # a few short names
-MAX_VALUES: Final = 50  # of one parameter; with more, MongoDB would sort instead of using an index
+MAX_VALUES: Final = 50  # per parameter; with more, MongoDB would sort instead of using an index
 
 ANY_NAME: Final = "KEY"
 """A placeholder at the end of a parameter name, as in ``metadata.KEY``."""
@@ -65,7 +65,7 @@ def parse_query(
         if name is not None:
             values[name].append(value)
         elif (exact or given not in _CACHE_BUSTERS) and (
-            strict or find_similar(given, fields, likeness=MIN_SIMILARITY)
+            strict or find_similar(given, fields, cutoff=MIN_SIMILARITY)
         ):
             raise InvalidRequestError(f"invalid query: {given}: {unknown_field(model)}")
     one = {name for name in values if get_origin(fields[name].annotation) is not tuple}
@@ -162,7 +162,7 @@ class OneOf:
         """Return the schema of the values, which Pydantic also shows as an enumeration."""
         names = [str(name) for name in self.names]
 
-        def parse(value: Any) -> Any:  # of a query or of a JSON body
+        def parse(value: Any) -> Any:  # from a query or a JSON body
             return parse_word(value, names) if isinstance(value, str) else value
 
         return core_schema.no_info_before_validator_function(

@@ -19,7 +19,7 @@ FULL_S: Final = 0.5
 """With more work than this in the queues, which others have put there, no photo is started."""
 
 TRY_S: Final = 1.0
-"""How often one photo more is started to find out whether the workers can take it."""
+"""How often one extra photo is started, to probe for spare worker capacity."""
 
 MAX_ACTIVE: Final = 200
 """Photos that wait for another attempt are in no queue. Many of them are a reason to wait too."""

@@ -19,7 +19,7 @@ async def count_with_receivers(
     wanted = list(queues)
     receivers = await uses.receivers(wanted)
     counts = await count_messages(link, [*wanted, *chain.from_iterable(receivers.values())])
-    for home, own in receivers.items():
+    for main_queue, own in receivers.items():
         ready = sum(counts.pop(queue).ready for queue in own)
-        counts[home] = replace(counts[home], ready=counts[home].ready + ready)
+        counts[main_queue] = replace(counts[main_queue], ready=counts[main_queue].ready + ready)
     return counts

@@ -28,7 +28,7 @@ from photo_pipeline.worker.subscriber import SubscriberConsumer
 if TYPE_CHECKING:
     from photo_pipeline.subscribers.archive import Archive
 
-DISTRIBUTED_AT_ONCE: Final = 100  # events that wait for RabbitMQ's confirms only
+DISTRIBUTION_PREFETCH: Final = 100  # events that wait for RabbitMQ's confirms only
 HEARTBEAT_INTERVAL_S: Final = 60.0
 
 log = structlog.get_logger()
@@ -63,8 +63,8 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
     async with AsyncExitStack() as stack:
         handle = await stack.enter_async_context(subscriber(tools))
         if missing is None:
-            noting = _note_regularly(partial(uses.note, name, socket.gethostname()))
-            await stack.enter_async_context(run_in_background(noting))
+            recording = _record_periodically(partial(uses.record, name, socket.gethostname()))
+            await stack.enter_async_context(run_in_background(recording))
             if name == "archive":
                 # Imported only now, because other subscribers do not need the job modules.
                 from photo_pipeline.roles.archive_jobs import filling_archive  # noqa: PLC0415
@@ -100,11 +100,11 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
         yield
 
 
-async def _note_regularly(note: Callable[[], Awaitable[None]]) -> Never:
-    """Call *note* periodically, so that other processes know that this one is running."""
+async def _record_periodically(record: Callable[[], Awaitable[None]]) -> Never:
+    """Call *record* periodically, so that other processes know that this one is running."""
     while True:
         try:
-            await note()
+            await record()
         except StoreUnavailableError as error:
             log.debug("subscriber.not_noted", error=error.message)
         await asyncio.sleep(HEARTBEAT_INTERVAL_S)
@@ -134,7 +134,7 @@ async def _consuming_events(
         publisher=resources.publisher,
     )
     distributing = consuming_queue(
-        resources, name, queue, distributor, prefetch=DISTRIBUTED_AT_ONCE, topology=topology
+        resources, name, queue, distributor, prefetch=DISTRIBUTION_PREFETCH, topology=topology
     )
     queues = {receiver: names.receiver_queue(name, receiver) for receiver in consumers}
     handling = (
@@ -150,8 +150,8 @@ async def _consuming_events(
         for receiver, consumer in consumers.items()
     )
     uses = MongoSubscriberUses(resources.database)
-    noting = _note_regularly(partial(uses.note_receivers, queue, list(queues.values())))
-    async with _open_together(distributing, *handling), run_in_background(noting):
+    recording = _record_periodically(partial(uses.record_receivers, queue, list(queues.values())))
+    async with _open_together(distributing, *handling), run_in_background(recording):
         yield
 
 

@@ -32,7 +32,7 @@ class S3Url:
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Parse what an operator has typed; raise ValueError that says what is wrong."""
+        """Parse what an operator has typed; raise ValueError with the reason."""
         parts = urlsplit(text)
         if parts.scheme == "https" and (found := _AMAZON.fullmatch(parts.netloc)):
             bucket, path = found["bucket"], parts.path
@@ -51,7 +51,7 @@ class S3Url:
             folder=_folder(parts.path),
             endpoint=_endpoint(given["endpoint"]) if "endpoint" in given else None,
             region=given.get("region"),
-            path_style=_yes(given["path_style"]) if "path_style" in given else None,
+            path_style=_boolean(given["path_style"]) if "path_style" in given else None,
         )
 
     @classmethod
@@ -87,7 +87,7 @@ def _parameters(query: str) -> Mapping[str, str]:
         name = find_word(typed, _PARAMETERS)
         if name is None:
             similar = find_similar(typed, _PARAMETERS)
-            hint = f"did you mean {similar}?" if similar else f"known are {', '.join(_PARAMETERS)}"
+            hint = f"did you mean {similar}?" if similar else f"expected {', '.join(_PARAMETERS)}"
             raise ValueError(f"has an unknown parameter {typed!r}; {hint}")
         if name in given:
             raise ValueError(f"has the parameter {name} twice")
@@ -121,5 +121,5 @@ def _endpoint(text: str) -> str:
     return text.rstrip("/")
 
 
-def _yes(text: str) -> bool:
+def _boolean(text: str) -> bool:
     return parse_word(text, ("true", "false")) == "true"

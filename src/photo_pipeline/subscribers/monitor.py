@@ -23,7 +23,7 @@ from photo_pipeline.webhooks.sender import open_sender, place
 
 log = structlog.get_logger()
 
-TRACES_PATH: Final = "/v1/traces"  # of OTLP over HTTP
+TRACES_PATH: Final = "/v1/traces"  # as defined by OTLP/HTTP
 EXPORT_TIMEOUT_S: Final = 2.0  # a collector responds at once, and a trace is not worth a delay
 
 _JSON: Final = {"Content-Type": "application/json"}

@@ -242,10 +242,10 @@ def parse_word(text: str, words: Iterable[str]) -> str:
     raise ValueError(f"must be one of: {', '.join(words)}{hint}")
 
 
-def find_similar(text: str, words: Iterable[str], *, likeness: float = 0.6) -> str | None:
-    """Return the most similar of *words* with at least *likeness* (0 to 1)."""
+def find_similar(text: str, words: Iterable[str], *, cutoff: float = 0.6) -> str | None:
+    """Return the most similar of *words* with at least *cutoff* (0 to 1)."""
     by_folded = {_folded(word): word for word in words}
-    similar = get_close_matches(_folded(text), by_folded, n=1, cutoff=likeness)
+    similar = get_close_matches(_folded(text), by_folded, n=1, cutoff=cutoff)
     return by_folded[similar[0]] if similar else None
 
 

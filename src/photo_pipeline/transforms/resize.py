@@ -209,7 +209,7 @@ class _Stills:
             try:
                 picture = self._write(rendition.name, image, rendition, fields)
                 self._encoded[key] = self._gain_maps.add_to(picture, plan.region)
-            except (OSError, ValueError) as error:  # of the encoder: save the other renditions
+            except (OSError, ValueError) as error:  # the encoder failed: keep the other renditions
                 self._notes.append(Note("format_replaced", f"{rendition.name} is a PNG: {error}"))
                 png = rendition.model_copy(update={"format": "png"})
                 self._encoded[key] = encode(rendition.name, image, png, fields)

@@ -46,7 +46,7 @@ def watermark(inputs: Mapping[str, bytes], styles: Styles, *, must_mark: bool) -
     pictures, marks, expected, notes = [], {}, {}, []
     for name, style in styles.items():
         data, copy = without_gain_map(inputs[name]), marked_name(name)
-        # Of a JPEG made by ``resize``, encode only the rows below the watermark: the others stay as
+        # In a JPEG made by ``resize``, encode only the rows below the watermark: the others stay as
         # they are, bit for bit. Any other file, or another ``encoding``, is encoded as a whole.
         omitted = not must_mark and not is_legible(displayed_size(data), style)
         marked: MarkedRows | MarkedFrames | None = None if omitted else mark_rows(data, style)

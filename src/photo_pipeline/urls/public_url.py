@@ -16,7 +16,7 @@ class PublicUrl:
     """
 
     text: str = ""
-    signer: Signer = field(default_factory=Signer)  # of the pictures below it
+    signer: Signer = field(default_factory=Signer)  # signs picture URLs
 
     def __str__(self) -> str:
         return self.text

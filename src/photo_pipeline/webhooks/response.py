@@ -12,7 +12,7 @@ from typing import Final
 
 SUCCESS: Final = range(200, 300)  # RFC 9110, 15.3
 REDIRECTION: Final = range(300, 400)  # RFC 9110, 15.4
-QUOTED_BYTES: Final = 200  # of an error response: enough to recognize the cause
+QUOTED_BYTES: Final = 200  # from an error response: enough to recognize the cause
 
 _STATUS_LINE: Final = re.compile(rb"HTTP/\d(?:\.\d)? +(\d{3})(?!\d)[^\n]*\n")
 _END_OF_HEADERS: Final = re.compile(rb"\r?\n\r?\n")

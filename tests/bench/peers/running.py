@@ -62,7 +62,7 @@ WITH_PICTURES: Final[Mapping[str, Peer]] = {
 }
 """With our own stage functions, and with the code of a tutorial."""
 
-LEAST: Final = "aio-pika and Motor alone"
+BASELINE: Final = "aio-pika and Motor alone"
 _MINIMAL: Final = Peer(framework="aio_pika", work="nothing", durable=True)
 # Short tasks want a large prefetch, says Celery's manual; 8 threads are Dramatiq's default.
 _TUNED_CELERY: Final = replace(_DURABLE_CELERY, work="nothing", prefetch=16)
@@ -71,9 +71,9 @@ _TUNED_DRAMATIQ: Final = replace(
 )
 
 MESSAGES_ONLY: Final[Mapping[str, Peer]] = {
-    f"{LEAST}, separate": _MINIMAL,
-    f"{LEAST}, fused": replace(_MINIMAL, steps=FUSED),
-    f"{LEAST}, separate, starts recorded": replace(_MINIMAL, starts=True),
+    f"{BASELINE}, separate": _MINIMAL,
+    f"{BASELINE}, fused": replace(_MINIMAL, steps=FUSED),
+    f"{BASELINE}, separate, starts recorded": replace(_MINIMAL, starts=True),
     "Celery, separate": _TUNED_CELERY,
     "Celery, fused": replace(_TUNED_CELERY, steps=FUSED),
     "Dramatiq, separate": _TUNED_DRAMATIQ,

@@ -61,16 +61,16 @@ class FakeUploadUrls:
     """Upload URLs in memory."""
 
     def __init__(self) -> None:
-        self.addresses: dict[str, UploadUrl] = {}
+        self.urls: dict[str, UploadUrl] = {}
 
     async def ensure_indexes(self) -> None:
         return None
 
     async def add(self, upload_url: UploadUrl) -> None:
-        self.addresses[upload_url.photo_id] = upload_url
+        self.urls[upload_url.photo_id] = upload_url
 
     async def find(self, photo_id: str) -> UploadUrl | None:
-        upload_url = self.addresses.get(photo_id)
+        upload_url = self.urls.get(photo_id)
         return upload_url if upload_url and upload_url.expires_at > utc_now() - FOLLOWED else None
 
 

@@ -13,7 +13,7 @@ from support.servers.external_broker import BROKER_VARIABLE, servers_with_broker
 from support.servers.processes import Fleet, Space, new_space
 from support.servers.s3 import S3Server, s3_server
 
-RARE_TICKS = "[{rabbit, [{quorum_tick_interval, 120000}]}].\n"
+LONG_TICK_INTERVAL = "[{rabbit, [{quorum_tick_interval, 120000}]}].\n"
 """Each test leaves 17 queues, and by default each of them costs RabbitMQ CPU time every 5 s."""
 
 
@@ -25,7 +25,7 @@ async def servers(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Emb
     """
     folder = tmp_path_factory.mktemp("servers")
     (folder / "rabbitmq/conf").mkdir(parents=True)
-    (folder / "rabbitmq/conf/advanced.config").write_text(RARE_TICKS)
+    (folder / "rabbitmq/conf/advanced.config").write_text(LONG_TICK_INTERVAL)
     broker = os.environ.get(BROKER_VARIABLE)
     running = servers_with_broker(broker, folder) if broker else embedded_servers(folder)
     async with running as servers:

@@ -22,7 +22,7 @@ from support.waiting import until
 if TYPE_CHECKING:  # benchmarks run without what it imports
     from support.servers.processes import Space
 
-START_S = 150  # alone it takes 15
+START_TIMEOUT_S = 150  # alone it takes 15
 REGION = "us-east-1"
 
 
@@ -85,9 +85,9 @@ class S3Server:
         await self.server.start()
 
     async def writable(self) -> bool:
-        """Return whether the server takes blobs, which it does 15 s after its start."""
+        """Return whether the server accepts writes, which it does 15 s after its start."""
         try:
-            for name in ("first", "second"):  # the server takes the very first one at once
+            for name in ("first", "second"):  # the server accepts the very first one at once
                 await obstore.put_async(self.store("started"), name, b"byte")
         except BaseError:
             return False
@@ -111,7 +111,7 @@ async def s3_server(folder: Path, **more: str) -> AsyncIterator[S3Server]:
     server = await start_on_free_ports(Server, seaweedfs.PORTS, plan)
     try:
         running = S3Server(server.url.partition("endpoint=")[2], server)
-        await until(running.writable, within_s=START_S)
+        await until(running.writable, within_s=START_TIMEOUT_S)
         yield running
     finally:
         await server.kill()

@@ -40,7 +40,7 @@ class WatchedPhotos(FakePhotos):
     def _read(self) -> None:
         self.reads += 1
         if self.unavailable:
-            raise StoreUnavailableError("away")
+            raise StoreUnavailableError("unavailable")
 
 
 @pytest.fixture

@@ -38,7 +38,7 @@ class FailingPhotos(FakePhotos):
 
     async def get(self, photo_id: str) -> Photo:
         if self.unavailable:
-            raise StoreUnavailableError("away")
+            raise StoreUnavailableError("unavailable")
         return await super().get(photo_id)
 
 

@@ -119,7 +119,7 @@ async def test_a_websocket_lasts_as_long_as_the_token(
         for _ in range(4):  # the first at the start
             await checks.acquire()
         assert not socket.closed
-        store.addresses.clear()
+        store.urls.clear()
         assert (await socket.receive(timeout=10)).data == WSCloseCode.POLICY_VIOLATION
 
 
@@ -142,16 +142,16 @@ async def test_upload_url_expires(client: Client, world: World) -> None:
     store = app[SERVICES].stores.upload_urls
     used, unused = [await create_url(client, lifetime_s="15 min") for _ in range(2)]
     assert (await post(client, used["url"]))[0] == 202
-    for photo_id, created in store.addresses.items():
+    for photo_id, created in store.urls.items():
         earlier = created.expires_at - timedelta(hours=1)
-        store.addresses[photo_id] = created.model_copy(update={"expires_at": earlier})
+        store.urls[photo_id] = created.model_copy(update={"expires_at": earlier})
     assert await post(client, unused["url"]) == (410, "upload_address_expired")
     assert photos(world) == [used["id"]]
     async with client.get(used["links"]["self"]) as response:  # its photo may still be in progress
         assert response.status == 200
-    for photo_id, created in store.addresses.items():
+    for photo_id, created in store.urls.items():
         earlier = created.expires_at - FOLLOWED
-        store.addresses[photo_id] = created.model_copy(update={"expires_at": earlier})
+        store.urls[photo_id] = created.model_copy(update={"expires_at": earlier})
     async with client.get(used["links"]["self"]) as response:
         assert response.status == 401
     assert await post(client, unused["url"]) == (404, "unknown_upload_address")

@@ -46,7 +46,7 @@ def test_s3_url_is_normalized(typed: str, stored: str) -> None:
         ("s3://photos/a/../b", "must not contain"),
         ("s3://photos/a#b", "must have the form"),
         ("s3://photos?endpiont=https://a", "unknown parameter 'endpiont'; did you mean endpoint"),
-        ("s3://photos?x=1", "unknown parameter 'x'; known are endpoint, region, path_style"),
+        ("s3://photos?x=1", "unknown parameter 'x'; expected endpoint, region, path_style"),
         ("s3://photos?region=a&region=b", "parameter region twice"),
         ("s3://photos?endpoint=s3.example.org", "needs an endpoint such as https://"),
         ("s3://photos?endpoint=https://a:b", "Invalid URL: port"),

@@ -15,7 +15,7 @@ from photo_pipeline.text.typed_text import clean
 
 MAX_IDS: Final = 10_000
 SHOWN_IDS: Final = 100
-SELECTION_BYTES: Final = 1_000_000  # of a request body: MAX_IDS ids, each in a line of its own
+SELECTION_BYTES: Final = 1_000_000  # request body limit: MAX_IDS ids, one per line
 _IDS: Final = "ids"
 _IDS_PER_QUERY: Final = 1000  # ids in a query
 

@@ -8,7 +8,7 @@ from photo_pipeline.errors import PreconditionFailedError
 
 
 def require_match(request: web.Request, photo: Photo) -> None:
-    """Raise PreconditionFailedError if ``If-Match`` names only other revisions than *photo* has.
+    """Raise PreconditionFailedError if ``If-Match`` does not name the revision of *photo*.
 
     The change that follows must expect this revision, and check again if it is not applied.
     """

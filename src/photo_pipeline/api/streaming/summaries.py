@@ -26,7 +26,7 @@ class RecentSummaries:
         self._photos = photos
         self._public_url = public_url
         self._summaries: OrderedDict[str, tuple[int, str]] = OrderedDict()  # revision and JSON
-        self._expiry = 0  # of the signed URLs in them
+        self._expiry = 0  # when their signed URLs expire
         self._reading = asyncio.Lock()
 
     async def frames(self, changes: Sequence[StatusEvent], *read: Photo) -> list[Frame]:

@@ -45,7 +45,7 @@ MAX_SHOWN_NAME: Final = 100  # characters of an ignored field's name that the re
 _FILE: Final = ("file", "filepond", "files[]")
 """Names of the part with the photo: ours, and the defaults of FilePond and jQuery File Upload."""
 _STRICT: Final = ("preset", "focal_point", "metadata", "alt_text")
-"""In these fields an invalid value, a second value and a similar name are errors. Add none:
+"""These fields reject invalid values, repeated values and misspelled names. Add none:
 releases have accepted all other names with any value, so clients may already send them."""
 _LENIENT: Final = ("folder", "batch", "background", *SENT)
 """Fields whose unusable values are ignored, and named in the response."""
@@ -55,12 +55,12 @@ _CHUNK_COUNTS: Final = frozenset(
     {"dztotalchunkcount", "resumabletotalchunks", "flowtotalchunks", "qqtotalparts", "chunks"}
 )
 """Dropzone, Resumable.js, Flow.js, Fine Uploader and Plupload send their chunk count in these."""
-_WHOLE: Final = (b"", b"0", b"1")
+_SINGLE_CHUNK: Final = (b"", b"0", b"1")
 
 
 @dataclass(frozen=True, slots=True)
 class FileLimits:
-    """The size of the largest photo, and which of FORMATS are refused."""
+    """The maximum file size, and the refused FORMATS."""
 
     bytes: int
     refused_formats: frozenset[str] = frozenset()
@@ -146,14 +146,14 @@ async def _read_part(part: Part, form: Form, upload: Upload, limits: FileLimits)
 
 async def _skip_field(part: Part) -> bool:
     """Skip an unknown field, unless it is a mistake; return whether it has a value."""
-    if similar := find_similar(part.name, _STRICT, likeness=MIN_SIMILARITY):
+    if similar := find_similar(part.name, _STRICT, cutoff=MIN_SIMILARITY):
         raise InvalidRequestError(f"unknown field {part.name!r}; did you mean {similar!r}?")
     value = bytearray()
     async for chunk in part.chunks:
         value += chunk
         if part.filename or len(value) > FIELD_BYTES:  # a photo under another name
             raise InvalidRequestError(f"unknown field {part.name!r}; send the photo as 'file'")
-    if part.name.lower() in _CHUNK_COUNTS and bytes(value) not in _WHOLE:
+    if part.name.lower() in _CHUNK_COUNTS and bytes(value) not in _SINGLE_CHUNK:
         raise InvalidRequestError("send a photo in one piece: switch off chunked uploads")
     return bool(value)
 
@@ -210,7 +210,7 @@ async def _read_text(part: Part) -> str:
     except UnicodeDecodeError:
         if part.name in _STRICT:
             raise InvalidRequestError(f"field {part.name!r} is not UTF-8") from None
-        return value.decode("cp1252", "replace")  # the encoding of some pages
+        return value.decode("cp1252", "replace")  # legacy web forms send this encoding
 
 
 def _set_strict(form: Form, name: str, value: str) -> None:

@@ -18,7 +18,7 @@ from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.errors import InvalidRequestError
 
 STALL_S: Final = 60.0  # a client that sends nothing for this long has disconnected
-HEADER_BYTES: Final = 16 * 1024  # of one part; browsers send about 200
+HEADER_BYTES: Final = 16 * 1024  # per part; browsers send about 200
 MAX_BOUNDARY_LENGTH: Final = 70  # characters (RFC 2046, 5.1.1)
 
 _CRLF: Final = b"\r\n"

@@ -22,7 +22,7 @@ def explain_unknown(name: str, known: Iterable[str]) -> str | None:
     """Return why the field *name* is ignored, or None if nobody expects it to have an effect."""
     if _AUTOMATIC.fullmatch(name):
         return None
-    if similar := find_similar(name, known, likeness=MIN_FIELD_SIMILARITY):
+    if similar := find_similar(name, known, cutoff=MIN_FIELD_SIMILARITY):
         return f"unknown field; did you mean {similar!r}?"
     return (
         "unknown field; the preset decides how a photo is processed, "

@@ -25,7 +25,7 @@ ERASED: Final = "the photo was deleted; the message and the details of its error
 
 _MAX_TEXT: Final = 4000  # characters of a header
 _MAX_NAME: Final = 255  # characters of a name or an id
-_MAX_DEPTH: Final = 5  # of nested header values; x-death has three levels
+_MAX_DEPTH: Final = 5  # nesting of header values; x-death has three levels
 _ID_CHARACTERS: Final = 32  # 128 bits of a hash
 
 _NO_REASON: Final = "no_reason"

@@ -16,7 +16,7 @@ from photo_pipeline.errors import (
 
 _PACKAGE: Final = __name__.partition(".")[0]
 _MAX_FRAMES: Final = 40  # more means recursion, whose depth must not change the fingerprint
-_MAX_CHARACTERS: Final = 120  # of a name
+_MAX_CHARACTERS: Final = 120  # per name
 _FINGERPRINT_CHARACTERS: Final = 16  # 64 bits are enough for dozens of kinds of errors
 
 _ABOUT_THE_PHOTO: Final = frozenset(

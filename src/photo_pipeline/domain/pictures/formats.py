@@ -10,12 +10,12 @@ from photo_pipeline.text.typed_text import find_word, parse_word
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ImageFormat:
-    """A format, as all parts of the service know it.
+    """An image format.
 
     ``title`` is its display name, ``pillow`` its name in Pillow, ``content_type`` the media type
     (IANA). Files begin with ``signature``, a regular expression, and their names end with one of
-    ``suffixes``, of which the first is written. ``written`` says whether renditions can have the
-    format, and ``max_side`` how long its longest side can be, in pixels.
+    ``suffixes``, of which output files get the first. ``written`` is true for output formats.
+    ``max_side`` limits width and height, in pixels.
     """
 
     title: str
@@ -24,11 +24,11 @@ class ImageFormat:
     suffixes: tuple[str, ...]
     signature: bytes
     written: bool = False
-    max_side: int = (1 << 31) - 1  # of PNG
+    max_side: int = (1 << 31) - 1  # PNG's limit
 
     @property
     def extension(self) -> str:
-        """The suffix of written files."""
+        """The extension of output files."""
         return self.suffixes[0]
 
 
@@ -50,7 +50,7 @@ FORMATS: Final[dict[str, ImageFormat]] = {
         suffixes=("jpg", "jpeg", "jpe", "jfif", "jif", "mpo"),
         signature=rb"\xff\xd8\xff",
         written=True,
-        max_side=65_500,  # of libjpeg; the format has 65535
+        max_side=65_500,  # libjpeg's limit; the format allows 65535
     ),
     "png": ImageFormat(
         title="PNG",
@@ -121,7 +121,7 @@ SUPPORTED: Final = ", ".join(each.title for each in FORMATS.values())
 
 
 def parse_formats(words: Iterable[str]) -> frozenset[str]:
-    """Return the formats that *words* mean: names, as in FORMATS, or suffixes of files.
+    """Return the formats that *words* mean: names, as in FORMATS, or file extensions.
 
     Raises ValueError, with all names, for an unknown word.
     """

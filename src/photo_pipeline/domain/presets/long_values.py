@@ -7,7 +7,7 @@ from hashlib import sha256
 from typing import Any, Final
 
 MIN_LENGTH: Final = 1024
-"""In characters. Storing a shorter text in every photo is cheaper than a lookup."""
+"""Counted in characters. Storing a shorter text in every photo is cheaper than a lookup."""
 
 MIB: Final = 1024 * 1024
 MAX_SHORT_MIB: Final = 8

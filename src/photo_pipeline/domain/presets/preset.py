@@ -71,7 +71,7 @@ class Preset(BaseModel):
 
     ``withheld`` names the original or renditions that must not be served. ``withheld_stages`` names
     stages whose renditions must not be served at all, because those of earlier runs may have other
-    names. Of both, those in ``reserved`` and ``reserved_stages`` are for clients with a signed
+    names. Names that are also in ``reserved`` and ``reserved_stages`` are for clients with a signed
     URL; releases that do not know these fields serve them to nobody. ``visibility.py`` fills them.
 
     ``on_demand`` allows on-demand sizes.

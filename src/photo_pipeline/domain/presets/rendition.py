@@ -10,7 +10,7 @@ from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.stage import ORIGINAL
 
 MAX_SIDE: Final = 10_000
-"""In pixels. A square of this side has nearly as many pixels as the default pixel limit."""
+"""A square with a side this long has nearly as many pixels as the default pixel limit."""
 
 MAX_PROPORTION: Final = 4
 """Above this aspect ratio, as in full-page screenshots, the shorter side determines the size,

@@ -11,7 +11,7 @@ MAX_BATCH_LENGTH: Final = 64  # characters: enough for any identifier
 class Batch(BaseModel):
     """A batch of photos. ``sort_key`` is an id that was made when its first photo arrived.
 
-    ``by`` are the keys and people that have sent its photos.
+    ``by`` are the API keys and users that uploaded its photos.
     """
 
     model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True)

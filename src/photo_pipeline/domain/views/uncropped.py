@@ -13,7 +13,7 @@ _SAME_PICTURE: Final = ("resize", "watermark", "detect")
 def whole_pictures(photo: Photo, stages: Collection[str] = _SAME_PICTURE) -> list[Rendition]:
     """Return the public, uncropped renditions, in the order of the pipeline.
 
-    Renditions of other stages than *stages* count only if they have ``in_srcset``. Animations are
+    Renditions of stages outside *stages* count only if they have ``in_srcset``. Animations are
     among them only if there are no stills.
     """
     others = [r.name for r in photo.renditions if r.stage not in stages and not r.in_srcset]

@@ -1,4 +1,4 @@
-"""Find the main colours of a picture, and name them."""
+"""Find the dominant colours of a picture, and name them."""
 
 from math import dist
 from typing import Final, NamedTuple
@@ -12,7 +12,7 @@ from photo_pipeline.imaging.cielab import Lab, Levels, from_lab, to_lab
 from photo_pipeline.imaging.scale import fit
 
 COLOUR_SIDE: Final = 64
-"""4096 pixels: enough for shares to a percent."""
+"""4096 pixels: enough for 1 % precision."""
 SETTLED: Final = 8
 """k-means stops when at most this many pixels change their cluster."""
 SAME_COLOUR: Final = 10.0

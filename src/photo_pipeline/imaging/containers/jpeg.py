@@ -17,7 +17,7 @@ PICTURE: Final = frozenset(
 """Markers of tables, frames, scans and the end."""
 LAST_BYTES: Final = 256
 """Where to look for the end marker if not every byte is read: some cameras append zeros."""
-JFIF_BYTES: Final = 14  # of a JFIF segment without a thumbnail
+JFIF_BYTES: Final = 14  # size of a JFIF segment without a thumbnail
 
 SIGNATURES: Final[tuple[tuple[int, bytes, Kind], ...]] = (
     (APP1, b"Exif\0\0", Kind.EXIF),

@@ -22,7 +22,7 @@ NOTHING_TO_DO: Final = "nothing to do"
 CACHED_PROFILES: Final = 4
 """Photos uploaded together often share a profile. A press profile may have 2 MiB."""
 GRID: Final = 6  # steps of each channel, to find out whether a profile is sRGB
-IDENTITY_TOLERANCE: Final = 2  # of 255, because the sRGB profiles in use differ a little
+IDENTITY_TOLERANCE: Final = 2  # out of 255, because the sRGB profiles in use differ a little
 
 
 def is_usable(profile: bytes, mode: str) -> bool:
@@ -35,7 +35,7 @@ def to_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
 
     The rendering intent is relative colorimetric with black point compensation (ISO 18619), the
     usual choice for photographs. An unusable profile, or sRGB itself, changes nothing. CMYK
-    without a usable profile is converted as a press prints it.
+    without a usable profile is converted to approximate offset print.
     """
     transform = _transform(profile, image.mode) if profile else NOTHING_TO_DO
     if isinstance(transform, str):

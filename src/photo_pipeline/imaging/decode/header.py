@@ -57,7 +57,7 @@ only the first picture of a multi-picture JPEG is read, and our pixel limit is t
 ``Image.open`` warns at its limit, and raises at twice that limit."""
 
 MAX_SIDE: Final = 1_000_000
-"""In pixels. A decoder takes time for each row, even if it has a single pixel."""
+"""Counted in pixels. A decoder takes time for each row, even if it has a single pixel."""
 
 REASONS: Final = (
     (r"unsupported|not yet supported|cannot handle|unknown (pixel|data)",

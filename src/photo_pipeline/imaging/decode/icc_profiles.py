@@ -32,7 +32,7 @@ CURVE_STEPS: Final = 1024
 
 GAMMA, SRGB_LIKE = 0, 3
 SRGB_CURVE: Final = (2.4, 1 / 1.055, 0.055 / 1.055, 1 / 12.92, 0.04045)
-MAX_TAGS: Final = 100  # of a profile; usual ones have 10 to 20
+MAX_TAGS: Final = 100  # per profile; usual ones have 10 to 20
 D50: Final = (0.9642, 1.0, 0.8249)
 TO_CONES: Final = (
     (0.8951, 0.2664, -0.1614), (-0.7502, 1.7135, 0.0367), (0.0389, -0.0685, 1.0296)

@@ -24,7 +24,7 @@ DRI: Final = 0xDD
 BLOCK: Final = 8
 SEPARATORS: Final = tuple(bytes((0xFF, 0xD0 + number)) for number in range(8))
 UNSUPPORTED: Final = frozenset({*range(0xC1, 0xD0), 0xEE} - {0xC4, 0xC8, 0xCC})
-"""Markers of other processes than baseline, and Adobe's marker, which may change the colours."""
+"""Markers of non-baseline processes, and Adobe's marker, which may change the colours."""
 NOT_NEEDED: Final = frozenset({*range(0xE0, 0xF0), 0xFE})
 """Markers of metadata and comments."""
 OVERSAMPLING: Final = 2

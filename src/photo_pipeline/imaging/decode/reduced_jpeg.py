@@ -18,7 +18,7 @@ BLOCK: Final = 8
 SCALES: Final = (8, 4, 2)
 """The scales, 1/8 to 1/2, that Pillow can ask of libjpeg."""
 MIN_SIDE: Final = 100
-"""In pixels. From this size, the last block, which may be incomplete, is less than 1 %."""
+"""From this many pixels, the last block, which may be incomplete, is less than 1 %."""
 
 DQT: Final = 0xDB
 

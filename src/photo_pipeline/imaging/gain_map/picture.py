@@ -19,7 +19,6 @@ from photo_pipeline.imaging.gain_map.heif import read_heif_map
 from photo_pipeline.imaging.gain_map.metadata import CHANNELS, Gain, GainMapMetadata
 from photo_pipeline.imaging.scale import BILINEAR, Region, shrink
 
-SMALLEST: Final = MIN_HDR_SIDE
 QUALITY: Final = 75
 SHAPE_TOLERANCE: Final = 0.03
 """Tolerance between the aspect ratios of map and photo, for rounding. A larger difference means
@@ -70,7 +69,7 @@ class GainMap:
 
 def can_carry(picture: Picture) -> bool:
     """Return whether *picture* is large enough for a gain map, and in a format that can have it."""
-    return picture.format == "jpeg" and max(picture.width, picture.height) >= SMALLEST
+    return picture.format == "jpeg" and max(picture.width, picture.height) >= MIN_HDR_SIDE
 
 
 def read_gain_map(data: bytes, side: float) -> GainMap | None:

@@ -6,12 +6,13 @@ from typing import Final
 
 from PIL import Image
 
+from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
 from photo_pipeline.domain.stage import HDR, Note, Picture
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.decode.luminance import PART
 from photo_pipeline.imaging.gain_map.container import split
 from photo_pipeline.imaging.gain_map.luminance import from_luminance
-from photo_pipeline.imaging.gain_map.picture import SMALLEST, GainMap, can_carry, read_gain_map
+from photo_pipeline.imaging.gain_map.picture import GainMap, can_carry, read_gain_map
 from photo_pipeline.imaging.scale import Region
 
 OMITTED: Final = "hdr_omitted"
@@ -52,7 +53,7 @@ class GainMaps:
         """Return the headroom of *pictures*; note which large ones have no gain map."""
         if self._whole is None:
             return {}
-        large = [each for each in pictures if max(each.width, each.height) >= SMALLEST]
+        large = [each for each in pictures if max(each.width, each.height) >= MIN_HDR_SIDE]
         flat = [each.name for each in large if not split(each.data).gain_map]
         if flat:
             reason = "only JPEG can keep it"

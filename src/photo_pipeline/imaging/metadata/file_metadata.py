@@ -54,7 +54,7 @@ READERS: Final[tuple[tuple[int, bytes, Callable[[bytes], Iterator[Block]]], ...]
 """Offset of the magic number, the number, and the reader of the format."""
 
 _STANDARDS: Final = (Kind.EDITED_IPTC, Kind.XMP, Kind.EXIF, Kind.TIFF, Kind.IPTC, Kind.TEXT)
-"""In order of precedence: XMP is Unicode, and current programs write it. An IPTC that was edited
+"""Ordered by precedence: XMP is Unicode, and current programs write it. An IPTC that was edited
 after the XMP is newer, and wins, as the Metadata Working Group advises."""
 SHORTEST_CUT: Final = 32
 """IPTC truncates names at 32 bytes, and other texts at greater lengths."""

@@ -16,7 +16,7 @@ from PIL import Image, ImageDraw, ImageFont, features
 from PIL.ImageFont import FreeTypeFont, Layout
 
 FONTS: Final = ("DejaVuSans.ttf", "DroidSansFallback.ttf")
-"""In the order of preference: alphabets first; Han, kana and Hangul last."""
+"""Ordered by preference: alphabets first; Han, kana and Hangul last."""
 
 JOINERS: Final = "\u200c\u200d\u200e\u200f"
 """Joiners and direction marks (Unicode 23.2, 23.3). They are invisible, but Persian needs them."""

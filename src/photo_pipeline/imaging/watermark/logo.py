@@ -15,7 +15,7 @@ MAX_LOGO_BYTES: Final = 1 << 20
 """1 MiB is ample for a PNG logo, and every photo stores its preset with the logo in it."""
 MAX_LOGO_PIXELS: Final = 4_000_000
 """More than a watermark on a rendition of 2048 px can show; 16 MB decoded."""
-CACHED_LOGOS: Final = 4  # of 16 MB at most, for a few renditions and presets
+CACHED_LOGOS: Final = 4  # at most 16 MB each, for a few renditions and presets
 
 
 @lru_cache(maxsize=CACHED_LOGOS)

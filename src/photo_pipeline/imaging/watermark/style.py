@@ -24,7 +24,7 @@ MAX_TEXT: Final = 200
 """Such a line is 4 px high on a width of 2048 px: longer text would be illegible."""
 LEGIBLE: Final = 3.0
 """The contrast that WCAG 2.2 requires for large text (1.4.3) and graphics (1.4.11)."""
-MAX_CONTRAST: Final = 21.0  # of white and black
+MAX_CONTRAST: Final = 21.0  # white on black
 
 
 def _drawable(text: str) -> str:

@@ -212,14 +212,14 @@ class StorageIdentity:
     def _describe_lost(self, record: StorageRecord | None) -> Problem:
         return Problem(
             f"{self._url} on {self._host} has none of the latest photos"
-            + (f"; they are in {_place(record)}" if record else ""),
+            + (f"; they are in {_describe(record)}" if record else ""),
             self._purpose.remedy + self._purpose.if_lost,
         )
 
     def _describe_other(self, record: StorageRecord) -> Problem:
         return Problem(
             f"{self._url} on {self._host} is not the storage that other roles use: "
-            f"{_place(record)}",
+            f"{_describe(record)}",
             self._purpose.remedy,
         )
 
@@ -231,5 +231,5 @@ class StorageIdentity:
             log.info("storage.right", url=self._url)
 
 
-def _place(record: StorageRecord) -> str:
+def _describe(record: StorageRecord) -> str:
     return f"{record.url}, last used by {record.host} at {record.used_at:%F %T} UTC"

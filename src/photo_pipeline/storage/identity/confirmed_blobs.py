@@ -11,7 +11,7 @@ from photo_pipeline.storage.blobs import Blobs, Upload
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 
 ROOM_BYTES: Final = 64 * MIB
-"""What the files of a photo may need. After a failed write, consumers pause until it is free."""
+"""Disk space that a photo may need. After a failed write, consumers pause until it is free."""
 
 
 async def require_room(blobs: Blobs) -> int:

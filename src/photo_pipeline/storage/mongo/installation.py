@@ -1,4 +1,4 @@
-"""What the database remembers about the installation: storages, subscribers, prefixes, pauses.
+"""Store the state of the installation: storages, subscribers, prefixes, pauses.
 
 All of it is in the collection ``installation``.
 """
@@ -25,7 +25,7 @@ subscriber's queue within an hour, and RabbitMQ deletes it long after that."""
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StorageRecord:
-    """Which storage belongs to the database: its id, where it is, and who last used it when."""
+    """The storage that belongs to the database: its id, URL, and host and time of last use."""
 
     id: str
     url: str
@@ -53,7 +53,7 @@ class MongoStorageRecords:
     async def put(
         self, record: StorageRecord, *, instead_of: StorageRecord | None
     ) -> StorageRecord | None:
-        """Store *record*, unless there is another one than *instead_of*; return the one there."""
+        """Store *record*, only if the current one is *instead_of*; return the stored one."""
         document = {
             "_id": self._name,
             "storage": record.id,
@@ -74,7 +74,7 @@ class MongoStorageRecords:
 
 @dataclass(frozen=True, slots=True)
 class SubscriberUse:
-    """Which host last ran the subscriber with its setting, and when."""
+    """The host that last ran the configured subscriber, and when."""
 
     host: str
     at: datetime
@@ -86,8 +86,8 @@ class MongoSubscriberUses:
     def __init__(self, database: Database) -> None:
         self._collection = database["installation"]
 
-    async def note(self, subscriber: str, host: str) -> None:
-        """Record that *host* runs *subscriber* with its setting."""
+    async def record(self, subscriber: str, host: str) -> None:
+        """Record that *host* runs *subscriber* and has it configured."""
         await self._put(f"subscriber {subscriber}", host=host)
 
     async def last(self, subscriber: str) -> SubscriberUse | None:
@@ -97,20 +97,20 @@ class MongoSubscriberUses:
         return None if found is None else SubscriberUse(found["host"], found["used_at"])
 
     async def is_running(self, subscriber: str) -> bool:
-        """Return whether a process has run *subscriber* with its setting within RECENT."""
+        """Return whether a process has run the configured *subscriber* within RECENT."""
         last = await self.last(subscriber)
         return last is not None and last.at > utc_now() - RECENT
 
-    async def note_receivers(self, home: str, queues: Sequence[str]) -> None:
-        """Record that the events of the queue *home* are distributed to *queues*.
+    async def record_receivers(self, main_queue: str, queues: Sequence[str]) -> None:
+        """Record that the events of *main_queue* are distributed to *queues*.
 
         Only the process that knows the receivers declares these queues, but others count them.
         """
-        await self._put(f"receivers {home}", queues=list(queues))
+        await self._put(f"receivers {main_queue}", queues=list(queues))
 
-    async def receivers(self, homes: Collection[str]) -> dict[str, list[str]]:
-        """Return the queues to which the events of *homes* are distributed now."""
-        wanted = {f"receivers {home}": home for home in homes}
+    async def receivers(self, main_queues: Collection[str]) -> dict[str, list[str]]:
+        """Return the queues to which the events of *main_queues* are distributed now."""
+        wanted = {f"receivers {main_queue}": main_queue for main_queue in main_queues}
         recent = {"_id": {"$in": list(wanted)}, "used_at": {"$gt": utc_now() - RECENT}}
         with mongo_errors():
             return {wanted[r["_id"]]: r["queues"] async for r in self._collection.find(recent)}

@@ -9,7 +9,7 @@ from bson import ObjectId
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.search.index_keys import SOURCES, keys_of, search_keys
 from photo_pipeline.storage.mongo.client import Document
-from photo_pipeline.storage.mongo.photo_indexes import SHORT_PLACE
+from photo_pipeline.storage.mongo.photo_indexes import SHORT_SORT_KEY
 
 
 def filter_for(changes: Sequence[Change]) -> Document:
@@ -28,11 +28,11 @@ def search_fields(document: Mapping[str, Any]) -> Document:
     """Return the fields by which a whole status document is found."""
     return {
         "found_by": [{"keys": keys} for keys in keys_of(document)],
-        SHORT_PLACE: short_place(document.get("listed_as") or document["_id"]),
+        SHORT_SORT_KEY: short_sort_key(document.get("listed_as") or document["_id"]),
     }
 
 
-def short_place(sort_key: str) -> ObjectId:
+def short_sort_key(sort_key: str) -> ObjectId:
     """Return the first 12 bytes of a sort key: its time, and 42 random bits."""
     return ObjectId(sort_key.replace("-", "")[:24])
 

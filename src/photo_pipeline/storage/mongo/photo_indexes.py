@@ -22,7 +22,7 @@ WITHOUT_KEYS: Final[Document] = {KEYS: None}
 WITH_OLD_KEYS: Final[Document] = {f"{KEYS}.0": {"$gt": KEYS_VERSION}}
 """Photos with a source whose keys an earlier release has written."""
 
-SHORT_PLACE: Final = "short_place"
+SHORT_SORT_KEY: Final = "short_place"
 """The sort key as 12 bytes. A photo has about 20 keys, so text would double their index."""
 
 DECIDED: Final[Document] = {"moderation.by": {"$gt": ""}}
@@ -64,7 +64,7 @@ INDEXES: Final[Sequence[IndexModel]] = (
     *_newest_first("status"),
     *_newest_first("found.tags", only={"found.tags": {"$exists": True}}),
     # Also photos without keys, so that they are found and get some.
-    IndexModel([(KEYS, ASCENDING), (SHORT_PLACE, DESCENDING)], name=BY_KEY),
+    IndexModel([(KEYS, ASCENDING), (SHORT_SORT_KEY, DESCENDING)], name=BY_KEY),
     IndexModel("created_at", name=OLD_KEYS, partialFilterExpression=WITH_OLD_KEYS),  # mostly empty
     IndexModel(
         [("batch", ASCENDING), ("status", ASCENDING)],

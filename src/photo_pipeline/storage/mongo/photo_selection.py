@@ -14,7 +14,7 @@ MAX_COMPLETIONS: Final = 20
 MAX_LABELS: Final = 150
 """The limit per word. From 200 values on, MongoDB sorts all photos instead of merging ranges."""
 
-KEYS_AT_ONCE: Final = 50  # read to find out which words begin with a typed one
+KEYS_PER_READ: Final = 50  # read to find out which words begin with a typed one
 
 TAGS: Final = "found.tags"
 
@@ -73,7 +73,7 @@ def _any_of(keys: Sequence[str]) -> object:
 
 async def _having(word: str, labels: Sequence[str], photos: Collection) -> list[Document]:
     """Return the conditions for photos with a text that has *word*, or with one of *labels*."""
-    words = await distinct_keys(photos, KEYS, word, MAX_COMPLETIONS + 1, at_once=KEYS_AT_ONCE)
+    words = await distinct_keys(photos, KEYS, word, MAX_COMPLETIONS + 1, at_once=KEYS_PER_READ)
     few = len(words) <= MAX_COMPLETIONS
     text = {KEYS: _any_of(words) if few else {"$regex": f"^{word}"}}
     if not labels:
@@ -104,7 +104,7 @@ async def _outdated(versions: Mapping[str, str], photos: Collection) -> object:
     for name, version in versions.items():
         current = preset_key(name, version)
         every = await distinct_keys(
-            photos, KEYS, f"{preset_key(name)}:", None, at_once=KEYS_AT_ONCE
+            photos, KEYS, f"{preset_key(name)}:", None, at_once=KEYS_PER_READ
         )
         others += [key for key in every if key != current]
     return _any_of(others)

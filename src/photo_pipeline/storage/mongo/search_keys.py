@@ -19,7 +19,7 @@ from photo_pipeline.storage.mongo.photo_indexes import BY_KEY, OLD_KEYS, WITH_OL
 
 log = structlog.get_logger()
 
-AT_ONCE: Final = 200
+BATCH_SIZE: Final = 200
 """This many documents are read within 20 ms, so that other work hardly waits."""
 
 _FIELDS: Final = (*SOURCES, "listed_as", "found_by", "revision")
@@ -45,16 +45,16 @@ class MongoSearchKeys:
         return [_computed_keys(document) for document in documents]
 
     async def add_missing(self) -> int:
-        """Give current keys to at most AT_ONCE photos that lack them; return to how many."""
-        documents = await self._find(WITHOUT_KEYS, BY_KEY, AT_ONCE) or await self._find(
-            WITH_OLD_KEYS, OLD_KEYS, AT_ONCE
+        """Give current keys to at most BATCH_SIZE photos that lack them; return to how many."""
+        documents = await self._find(WITHOUT_KEYS, BY_KEY, BATCH_SIZE) or await self._find(
+            WITH_OLD_KEYS, OLD_KEYS, BATCH_SIZE
         )
         return await self._correct(documents or [])
 
     async def correct_since(self, since: datetime) -> int:
         """Correct the keys of photos that have changed since *since*; return of how many."""
         changed, order = {"updated_at": {"$gte": since}}, [("updated_at", ASCENDING)]
-        pages = read_pages(self._collection, changed, order, _FIELDS, size=AT_ONCE)
+        pages = read_pages(self._collection, changed, order, _FIELDS, size=BATCH_SIZE)
         return sum([await self._correct(page) async for page in pages])
 
     async def _find(self, query: Document, index: str, limit: int) -> list[Document] | None:

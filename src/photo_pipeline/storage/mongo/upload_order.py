@@ -12,8 +12,8 @@ from pymongo import DESCENDING
 from pymongo.errors import OperationFailure
 
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
-from photo_pipeline.storage.mongo.photo_changes import short_place
-from photo_pipeline.storage.mongo.photo_indexes import KEYS, LATE_PHOTOS, SHORT_PLACE
+from photo_pipeline.storage.mongo.photo_changes import short_sort_key
+from photo_pipeline.storage.mongo.photo_indexes import KEYS, LATE_PHOTOS, SHORT_SORT_KEY
 
 _ID: Final = "_id"
 _LISTED: Final = "listed_as"
@@ -36,7 +36,7 @@ def _has_keys(matching: Document) -> bool:
 
 
 def _shortened(bounds: Document) -> Document:
-    return {condition: short_place(sort_key) for condition, sort_key in bounds.items()}
+    return {condition: short_sort_key(sort_key) for condition, sort_key in bounds.items()}
 
 
 class UploadOrder:
@@ -58,7 +58,7 @@ class UploadOrder:
         """Return at most *limit* documents whose sort keys are within *bounds*, in order."""
         if _has_keys(matching):
             bounds = _shortened(bounds)
-            return await self._sorted(SHORT_PLACE, matching, bounds, limit, fields, direction)
+            return await self._sorted(SHORT_SORT_KEY, matching, bounds, limit, fields, direction)
         if not await self._is_indexed():
             return await self._sorted(_ID, matching, bounds, limit, fields, direction)
         late = await self._sorted(
@@ -77,8 +77,8 @@ class UploadOrder:
         Each has the field by which its index sorts.
         """
         if _has_keys(matching):
-            limits = {SHORT_PLACE: _shortened(bounds)} if bounds else {}
-            return [({**matching, **limits}, SHORT_PLACE)]
+            limits = {SHORT_SORT_KEY: _shortened(bounds)} if bounds else {}
+            return [({**matching, **limits}, SHORT_SORT_KEY)]
         if not bounds:
             return [(matching, _ID)]
         late = {**matching, _LISTED: bounds}

@@ -113,7 +113,7 @@ class S3Folder:
             self.bucket,
             config=config,
             prefix=self.folder or None,
-            # Of the two aliases, this one overrides all environment variables.
+            # Unlike its alias, this name overrides all environment variables.
             aws_endpoint_url_s3=endpoint,
             region=self.region,
             virtual_hosted_style_request=not self.path_style,

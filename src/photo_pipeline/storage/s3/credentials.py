@@ -24,7 +24,7 @@ SETS: Final = (
 )
 """Sets of variables, each of which is enough, in the order in which the client looks for them."""
 
-_CONTAINERS: Final = "http://169.254.170.2"  # of Amazon ECS
+_CONTAINERS: Final = "http://169.254.170.2"  # the credentials endpoint of Amazon ECS
 _SOON: Final = timedelta(minutes=5)
 
 
@@ -97,7 +97,7 @@ async def _assume_role(
         "WebIdentityToken": await _read(environment["AWS_WEB_IDENTITY_TOKEN_FILE"]),
     }
     async with http.post(url, data=form, raise_for_status=True) as response:
-        document = ET.fromstring(await response.text())  # noqa: S314  # of Amazon
+        document = ET.fromstring(await response.text())  # noqa: S314  # from Amazon
     found = document.find(".//{*}Credentials")
     return Credentials.read({each.tag.rpartition("}")[2]: each.text for each in found or ()})
 

@@ -15,9 +15,9 @@ from photo_pipeline.errors import (
 )
 
 _REASONS: Final = (
-    re.compile(r"<Code>([\w.]+)</Code>"),  # of the server, such as NoSuchBucket or AccessDenied
+    re.compile(r"<Code>([\w.]+)</Code>"),  # from the server, such as NoSuchBucket or AccessDenied
     re.compile(r"status code: (\d+ [A-Z][\w ]+)"),
-    re.compile(r'message: "([\w ]+)"'),  # of the operating system, such as Connection refused
+    re.compile(r'message: "([\w ]+)"'),  # from the OS, such as Connection refused
     re.compile(r"InvalidCertificate\(\s*([A-Z][a-zA-Z]+?)(?:Context)?\b"),
     re.compile(r'"(dns error)"'),
     re.compile(r"\b(BareRedirect|IncompleteMessage|TimedOut|Timeout|Connect)\b"),

@@ -109,7 +109,7 @@ class S3Bucket:
 
 def _parse_page(body: bytes, what: str) -> ET.Element:
     """Parse a page of a listing; another response must not pass for its end."""
-    page = ET.fromstring(body)  # noqa: S314  # of the user's own server
+    page = ET.fromstring(body)  # noqa: S314  # from the user's own server
     is_cut = page.findtext("{*}IsTruncated") == "true" and not page.findtext(_NEXT)
     if is_cut or not page.tag.endswith("ListBucketResult"):
         raise BlobUnavailableError(f"S3: invalid response on {what}")

@@ -21,7 +21,7 @@ from photo_pipeline.storage.s3.signed_requests import (
     refusal_reason,
 )
 
-_GONE: Final = 404
+_NOT_FOUND: Final = 404
 
 
 class _RefusedError(Exception):
@@ -76,7 +76,7 @@ class Versions:
         self, http: ClientSession, method: str, key: str, query: Mapping[str, str]
     ) -> str:
         async with await self._requests.send(http, method, key, query) as response:
-            if response.ok or (method == "DELETE" and response.status == _GONE):
+            if response.ok or (method == "DELETE" and response.status == _NOT_FOUND):
                 return await response.text()
             reason = await refusal_reason(response)
             if response.status in BUSY:

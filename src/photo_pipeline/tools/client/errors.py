@@ -31,7 +31,7 @@ class UnreachableError(RetryableError):
 
     code = "service_unreachable"
 
-    def explained(self, url: str) -> str:
+    def message_for(self, url: str) -> str:
         """Return the complete message for a user who wants to reach *url*."""
         return f"cannot reach {url}: {self.message}; start the service, or set PHOTO_URL"
 
@@ -39,7 +39,7 @@ class UnreachableError(RetryableError):
 class InvalidUrlError(UnreachableError):
     """The URL cannot lead to a service."""
 
-    def explained(self, url: str) -> str:
+    def message_for(self, url: str) -> str:
         """Return the message without the advice to start the service."""
         return f"cannot reach {url}: {self.message}; check --url or PHOTO_URL"
 

@@ -33,7 +33,7 @@ SYSTEM_NAMES: Final = frozenset(
 )
 """Files and folders of operating systems and network drives; some contain small pictures."""
 
-MAX_NAMED: Final = 3  # skipped files of one kind to name; more are only counted
+MAX_LISTED: Final = 3  # skipped files of one kind to name; more are only counted
 
 STORES: Final = "folders in which the service stores photos"
 """Their files are copies of photos, and each upload would add more of them."""
@@ -69,7 +69,7 @@ class PhotoFiles(Iterable[Source]):
         folders = [_absolute(path if _is_folder(path) else path.parent) for path in paths]
         self.base = Path(os.path.commonpath(folders or [Path.cwd()]))
         self.skipped: dict[str, list[Path]] = {}
-        """The first skipped files of each kind; beyond MAX_NAMED only their number is printed."""
+        """The first skipped files of each kind; beyond MAX_LISTED only their number is printed."""
         self._count: Counter[str] = Counter()
 
     @property
@@ -146,14 +146,14 @@ class PhotoFiles(Iterable[Source]):
 
     def _skip(self, kind: str, path: Path) -> None:
         self._count[kind] += 1
-        if self._count[kind] <= MAX_NAMED:
+        if self._count[kind] <= MAX_LISTED:
             self.skipped.setdefault(kind, []).append(path)
 
     def describe_skipped(self) -> str:
         """Describe the skipped files in one line; empty if there are none."""
         parts: list[str] = []
         for kind, paths in sorted(self.skipped.items()):
-            if self._count[kind] > MAX_NAMED:
+            if self._count[kind] > MAX_LISTED:
                 parts.append(f"{self._count[kind]} {kind}")
             else:
                 parts += (os.path.relpath(path, self.base) for path in paths)

@@ -23,7 +23,7 @@ from photo_pipeline.tools.client.console import (
 from photo_pipeline.tools.client.errors import BusyError, RefusedError, UnreachableError
 from photo_pipeline.tools.client.follow import TRIES
 from photo_pipeline.tools.client.search_terms import parse_terms
-from photo_pipeline.tools.client.service import Service, explained
+from photo_pipeline.tools.client.service import Service, open_service
 
 POLL_INTERVAL_S: Final = 1.0
 FAILED: Final = 1
@@ -89,7 +89,7 @@ def _confirms(console: Console, action: str, total: int) -> bool:
 
 async def _start(url: str, headers: Headers, body: Json) -> Json:
     try:
-        async with explained(url, headers) as service:
+        async with open_service(url, headers) as service:
             return await service.call("POST", "jobs", body=body)
     except RefusedError as error:
         if text := error.message.partition(_TERMS_ERROR_PREFIX)[2]:
@@ -100,7 +100,7 @@ async def _start(url: str, headers: Headers, body: Json) -> Json:
 
 
 async def _change(url: str, headers: Headers, job_id: str, state: str) -> Json:
-    async with explained(url, headers) as service:
+    async with open_service(url, headers) as service:
         return await service.call("POST", "jobs", job_id, body={"state": state})
 
 
@@ -111,7 +111,7 @@ async def _follow(url: str, headers: Headers, job: Json, console: Console) -> Js
         BarColumn(),
         TextColumn("{task.description}"),
     )
-    async with explained(url, headers) as service:
+    async with open_service(url, headers) as service:
         with Progress(
             *columns, console=console, transient=True, disable=not console.is_terminal
         ) as line:
@@ -137,7 +137,7 @@ async def _get_job(service: Service, job_id: str) -> Json:
 async def list_jobs(url: str, headers: Headers, *, as_json: bool) -> int:
     """Print the newest jobs; return the exit status."""
     out = standard_output()
-    async with explained(url, headers) as service:
+    async with open_service(url, headers) as service:
         page = await service.call("GET", "jobs")
     if as_json:
         print_json(out, page)

@@ -11,7 +11,7 @@ from photo_pipeline.tools.client.result import Ending
 
 
 class Phase(StrEnum):
-    """What happens to a file that has no result yet."""
+    """The state of a file that has no result yet."""
 
     WAITING = "waiting"
     THROTTLED = "throttled"  #: the host of its URL asked for a pause
@@ -30,7 +30,7 @@ class Phase(StrEnum):
 class Progress:
     """The progress of a file, its current stage and last error code.
 
-    ``hindrance`` is what an operator has to repair before the service accepts the file. A
+    ``hindrance`` is an error that an operator must fix before the service accepts the file. A
     ``notice`` is printed once, however many files report it.
     """
 

@@ -48,8 +48,8 @@ def showing_progress(console: Console, total: int | None) -> Iterator[Watch]:
             count[progress.phase] += 1
             if progress.phase not in GOOD:
                 latest[index] = progress.phase
-            finished = sum(count[ending] for ending in Ending)
-            failed = finished - sum(count[ending] for ending in GOOD)
+            finished = sum(count[status] for status in Ending)
+            failed = finished - sum(count[status] for status in GOOD)
             facts = [f"[red]{failed} failed[/]"] if failed else []
             facts += [f"[yellow]{what}[/]" for phase, what in TROUBLE.items() if count[phase]]
             line.update(task, completed=finished, description=" · ".join(facts))

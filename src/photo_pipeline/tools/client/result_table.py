@@ -115,13 +115,13 @@ def _list(group: Group, names: Mapping[int, str], total: int) -> str:
 
 
 def _totals(tally: Tally) -> Text:
-    endings = ", ".join(
-        f"{tally.endings[ending]} {ending.value}" for ending in Ending if tally.endings[ending]
+    statuses = ", ".join(
+        f"{tally.statuses[status]} {status.value}" for status in Ending if tally.statuses[status]
     )
-    total = tally.endings.total()
+    total = tally.statuses.total()
     photos = "1 photo" if total == 1 else f"{total} photos"
     size = decimal(tally.rendition_bytes)
-    return Text(f"{photos}: {endings}; {tally.renditions} renditions, {size}", style="bold")
+    return Text(f"{photos}: {statuses}; {tally.renditions} renditions, {size}", style="bold")
 
 
 def duration(seconds: float | None) -> str:

@@ -31,9 +31,9 @@ from photo_pipeline.tools.client.errors import (
     refusal,
 )
 
-CONNECT_S: Final = 10.0
-RESPONSE_S: Final = 60.0  # after the whole request is sent
-SLOWEST_BYTES_PER_S: Final = 16 * 1024  # a slower upload counts as stuck
+CONNECT_TIMEOUT_S: Final = 10.0
+RESPONSE_TIMEOUT_S: Final = 60.0  # after the whole request is sent
+MIN_BYTES_PER_S: Final = 16 * 1024  # a slower upload counts as stuck
 MAX_CALL_S: Final = 120.0  # the replay of hundreds of photos, or the dry run of a slow stage
 CHUNK_BYTES: Final = 1024 * 1024
 REPLAYED: Final = "Idempotency-Replayed"
@@ -71,7 +71,7 @@ class Service:
         url = self.base / "healthz"
         async with (
             _translate_errors(),
-            asyncio.timeout(CONNECT_S),
+            asyncio.timeout(CONNECT_TIMEOUT_S),
             self.session.get(url, allow_redirects=False),
         ):
             pass
@@ -97,7 +97,7 @@ class Service:
         for field, value in fields.items():
             form.add_field(field, value)
         form.add_field("file", file, filename=printable(name))
-        limit_s = RESPONSE_S + os.fstat(file.fileno()).st_size / SLOWEST_BYTES_PER_S
+        limit_s = RESPONSE_TIMEOUT_S + os.fstat(file.fileno()).st_size / MIN_BYTES_PER_S
         async with (
             asyncio.timeout(limit_s),
             self.session.post(
@@ -134,7 +134,7 @@ class Service:
                         received.update(chunk)
                         await asyncio.to_thread(file.write, chunk)
             if received.hexdigest() != sha256:
-                raise UnexpectedAnswerError(f"{url} has other bytes than the status document says")
+                raise UnexpectedAnswerError(f"{url} does not match its SHA-256")
             part.replace(target)
         finally:
             part.unlink(missing_ok=True)
@@ -151,7 +151,7 @@ class Service:
         url = (self.base / "status" / photo_id).with_query(wait=f"{wait_s:g}")
         async with (
             _translate_errors(),
-            asyncio.timeout(wait_s + CONNECT_S),
+            asyncio.timeout(wait_s + CONNECT_TIMEOUT_S),
             self.session.get(url) as response,
         ):
             return parse_document(await _object(response, HTTPStatus.OK))
@@ -181,7 +181,9 @@ async def connected(url: str, headers: Mapping[str, str] | None = None) -> Async
 
     Raises UnreachableError when it does not respond.
     """
-    timeout = aiohttp.ClientTimeout(total=None, sock_connect=CONNECT_S, sock_read=RESPONSE_S)
+    timeout = aiohttp.ClientTimeout(
+        total=None, sock_connect=CONNECT_TIMEOUT_S, sock_read=RESPONSE_TIMEOUT_S
+    )
     # No limit here, because a long poll must never block an upload. The caller limits both.
     connector = aiohttp.TCPConnector(limit=0)
     async with aiohttp.ClientSession(
@@ -196,17 +198,19 @@ async def connected(url: str, headers: Mapping[str, str] | None = None) -> Async
 
 
 @asynccontextmanager
-async def explained(url: str, headers: Mapping[str, str] | None = None) -> AsyncIterator[Service]:
+async def open_service(
+    url: str, headers: Mapping[str, str] | None = None
+) -> AsyncIterator[Service]:
     """Yield the service at *url*; turn its errors into complete messages."""
     try:
         async with connected(url, headers) as service:
             yield service
     except UnreachableError as error:
-        raise UnreachableError(error.explained(shown_url(url))) from error
+        raise UnreachableError(error.message_for(shown_url(url))) from error
     except RefusedError as error:
         raise RefusedError(error.problem_code, f"{error.problem_code}: {error.message}") from error
     except (KeyError, TypeError) as error:
-        raise UnexpectedAnswerError(f"unexpected response of the service: {error!r}") from error
+        raise UnexpectedAnswerError(f"unexpected response from the service: {error!r}") from error
 
 
 def base_url(url: str) -> URL:

@@ -35,7 +35,7 @@ from photo_pipeline.tools.client.tally import Tally
 from photo_pipeline.tools.client.upload import Order, unreachable
 
 NOTHING_TO_UPLOAD: Final = 2
-MAX_NAMED: Final = 24  # missing files
+MAX_LISTED: Final = 24  # missing files
 _FOCAL_POINT: Final = re.compile(r"(0?\.\d+|[01](\.0*)?),(0?\.\d+|[01](\.0*)?)")
 _SIGNAL_EXIT_BASE: Final = 128  # shells report 128 + number of the signal
 
@@ -73,7 +73,7 @@ async def submit(
         json_list = stack.enter_context(closing(JsonList())) if as_json else None
         results = _Results(json_list, photos.base, service_url)
         if not await asyncio.to_thread(_any_exists, photos):
-            missing = [photo.shown for photo in islice(photos, MAX_NAMED)] or paths
+            missing = [photo.shown for photo in islice(photos, MAX_LISTED)] or paths
             not_found = f"no photos found at {', '.join(map(str, missing))}"
             print_message(err, not_found if missing else "no files or folders given")
             if skipped := photos.describe_skipped():
@@ -108,7 +108,7 @@ async def submit(
                     stop=stop.event,
                 )
         except UnreachableError as error:
-            print_message(err, error.explained(service_url))
+            print_message(err, error.message_for(service_url))
             if as_json:
                 for index, source in enumerate(photos):
                     results.add(index, unreachable(source.shown, error))
@@ -144,7 +144,7 @@ class _Results:
     def print(self, console: Console) -> None:
         if self.json is not None:
             self.json.print(console)
-        elif self.tally.endings:
+        elif self.tally.statuses:
             print_table(console, self.tally, self.base)
 
 

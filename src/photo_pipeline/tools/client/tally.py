@@ -35,7 +35,7 @@ class Tally:
     ``finished`` counts all but interrupted files that were never uploaded: there may be thousands.
     """
 
-    endings: Counter[Ending] = field(default_factory=Counter)
+    statuses: Counter[Ending] = field(default_factory=Counter)
     finished: int = 0
     renditions: int = 0
     rendition_bytes: int = 0
@@ -54,7 +54,7 @@ class Tally:
 
     def add(self, index: int, result: SubmitResult) -> None:
         """Count the result of the file *index*."""
-        self.endings[result.status] += 1
+        self.statuses[result.status] += 1
         if result.status is Ending.INTERRUPTED and result.photo_id is None:
             return
         self.finished += 1
@@ -77,4 +77,4 @@ class Tally:
     @property
     def exit_status(self) -> int:
         """0 if every photo is done, or will be; else 1."""
-        return 0 if self.endings.keys() <= GOOD else 1
+        return 0 if self.statuses.keys() <= GOOD else 1

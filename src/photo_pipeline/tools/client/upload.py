@@ -323,8 +323,8 @@ def unreachable(
 
 
 def _failed(
-    file: Path | str, ending: Ending, code: str, message: str, report: Report | None
+    file: Path | str, status: Ending, code: str, message: str, report: Report | None
 ) -> SubmitResult:
     if report is not None:
-        report(Progress(phase=ending, code=code))
-    return SubmitResult(file=file, status=ending, error=PhotoError(code=code, message=message))
+        report(Progress(phase=status, code=code))
+    return SubmitResult(file=file, status=status, error=PhotoError(code=code, message=message))

@@ -27,12 +27,12 @@ class Load:
     """The results of all uploads.
 
     ``accepted`` maps the id of each photo to the SHA-256 of its file. An upload without a response
-    (``unanswered``) may have created a photo too; a ``refused`` one has not, and mostly means that
-    the database was down. ``given_up`` explains which photos were never accepted.
+    (``without_response``) may have created a photo too; a ``refused`` one has not, and mostly means
+    that the database was down. ``given_up`` explains which photos were never accepted.
     """
 
     accepted: dict[str, str] = field(default_factory=dict)
-    unanswered: int = 0
+    without_response: int = 0
     refused: int = 0
     given_up: list[str] = field(default_factory=list)
 
@@ -100,7 +100,7 @@ async def _upload(
             if isinstance(error, RefusedError):
                 load.refused += 1
             else:
-                load.unanswered += 1
+                load.without_response += 1
             if asyncio.get_running_loop().time() > deadline:
                 load.given_up.append(f"{file.name}: {error.message}")
                 return

@@ -66,7 +66,7 @@ async def soak(
             if not testing.done():
                 print_message(err, "interrupted: no result")
                 return FAILED
-            with only_first_error():  # of several uploads and faults
+            with only_first_error():  # several uploads and faults may fail
                 result, report = testing.result()
             for line in result.details():
                 print_message(err, line)
@@ -121,7 +121,7 @@ async def _test(
             "seed": plan.seed,
             "kill": plan.kinds,
             "faults": faults,
-            "unanswered_tries": load.unanswered,
+            "unanswered_tries": load.without_response,
             "refused_tries": load.refused,
             "never_accepted": load.given_up,
             "crashes": {name: p.crashes for name, p in pipeline.fleet.items() if p.crashes},

@@ -37,7 +37,7 @@ class ChildPool:
         self._confined = confined
         self._free: asyncio.Queue[asyncio.Task[ChildProcess]] = asyncio.Queue()
         self._slots: set[asyncio.Task[ChildProcess]] = set()
-        self._ending: set[asyncio.Task[None]] = set()
+        self._stopping: set[asyncio.Task[None]] = set()
         self._photo_at = self._renewed_at = float("-inf")
         for _ in range(settings.concurrency):
             self._free.put_nowait(self._start())
@@ -144,14 +144,14 @@ class ChildPool:
     def _replace(self, slot: asyncio.Task[ChildProcess]) -> asyncio.Task[ChildProcess]:
         """End the child of *slot* and start another at once, so no photo waits for two starts."""
         self._slots.remove(slot)
-        ending = asyncio.create_task(_end(slot))
-        self._ending.add(ending)
-        ending.add_done_callback(self._ending.discard)
+        stopping = asyncio.create_task(_end(slot))
+        self._stopping.add(stopping)
+        stopping.add_done_callback(self._stopping.discard)
         return self._start()
 
     async def close(self) -> None:
         """End every child process."""
-        await asyncio.gather(*self._ending, *(_end(slot) for slot in self._slots))
+        await asyncio.gather(*self._stopping, *(_end(slot) for slot in self._slots))
 
 
 async def _end(slot: asyncio.Task[ChildProcess]) -> None:

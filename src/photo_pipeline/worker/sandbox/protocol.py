@@ -1,9 +1,9 @@
-"""Exchange packets between a worker and its child processes, as files in memory.
+"""Exchange packets between a worker and its child processes, as memfd files.
 
 A packet is a JSON header and blobs. It never contains pickled objects, because an attacker who has
 taken over a child process must not be able to run code in its parent.
 
-The packet is written to a file in memory, and a socket passes the file's descriptor on, together
+The packet is written to a memfd file, and a Unix socket passes its descriptor on, together
 with those of stored files that the child may read. A pipe would copy a picture in pieces and wake
 both sides for each: 12 ms of CPU for a photo of 4 MB instead of 2.
 """
@@ -51,7 +51,7 @@ def send(channel: socket.socket, packet: Packet, files: Sequence[BinaryIO] = ())
 
 
 def _create_file() -> int:
-    """Return the descriptor of a new file in memory."""
+    """Return the descriptor of a new memfd file."""
     descriptor: int = _LIBC.memfd_create(b"packet", _CLOSE_ON_EXEC | _ALLOW_SEALING)
     if descriptor < 0:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))

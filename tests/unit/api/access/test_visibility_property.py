@@ -118,14 +118,16 @@ class Pixels:
 
 
 @cache
-def look(data):
+def inspect_pixels(data):
     """Return what a viewer sees in a picture, on an HDR screen too."""
     with Image.open(io.BytesIO(data)) as image:
         base = image.convert("RGB")
     layers = [base, *filter(None, [stored_gain_map(data)])]
-    likeness = [np.corrcoef(_face_detail(each), _face_detail(portrait()))[0, 1] for each in layers]
+    correlations = [
+        np.corrcoef(_face_detail(each), _face_detail(portrait()))[0, 1] for each in layers
+    ]
     logo = (np.abs(np.asarray(base, int) - MAGENTA).max(axis=2) < 40).mean()
-    return Pixels(watermarked=logo > 0.01, shows_face=any(each > 0.6 for each in likeness))
+    return Pixels(watermarked=logo > 0.01, shows_face=any(each > 0.6 for each in correlations))
 
 
 def allowed(table, pixels, *, privileged):
@@ -176,8 +178,12 @@ async def check(client, world, photo_id, table):
     served = set()
     async for route, privileged, data in fetch_all(client, photo_id):
         assert not moderation or moderation.verdict in ("passed", "approved"), route
-        assert allowed(table, look(data), privileged=privileged), (route, look(data), table)
-        served.add((privileged, look(data)))
+        assert allowed(table, inspect_pixels(data), privileged=privileged), (
+            route,
+            inspect_pixels(data),
+            table,
+        )
+        served.add((privileged, inspect_pixels(data)))
     return served
 
 
@@ -242,7 +248,7 @@ async def test_no_caller_gets_pixels_of_a_restricted_source(seed, monkeypatch):
             assert done.status == "done", done.error
             served = await check(client, world, photo.id, table)
             # The opposite holds too: every rendition that the table allows is served.
-            made = {look(world.blobs.data[each.key]) for each in done.renditions}
+            made = {inspect_pixels(world.blobs.data[each.key]) for each in done.renditions}
             assert served >= {
                 (privileged, pixels)
                 for pixels in made
@@ -251,12 +257,12 @@ async def test_no_caller_gets_pixels_of_a_restricted_source(seed, monkeypatch):
             }
 
 
-def test_the_judge_sees_faces_in_pictures_and_gain_maps():
+def test_the_oracle_sees_faces_in_pictures_and_gain_maps():
     def resized(data):
         resize = STAGES["resize"]
         return resize.transform({"original": data}, resize.typed({"sizes": [640]})).pictures[0].data
 
-    assert look(resized(upload(hdr=False))) == Pixels(watermarked=False, shows_face=True)
+    assert inspect_pixels(resized(upload(hdr=False))) == Pixels(watermarked=False, shows_face=True)
     assert stored_gain_map(resized(upload(hdr=True)))
-    assert look(resized(hidden_in_gain_map(portrait()))).shows_face
-    assert not look(resized(hidden_in_gain_map(portrait().rotate(180)))).shows_face
+    assert inspect_pixels(resized(hidden_in_gain_map(portrait()))).shows_face
+    assert not inspect_pixels(resized(hidden_in_gain_map(portrait().rotate(180)))).shows_face

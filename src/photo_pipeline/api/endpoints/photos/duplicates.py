@@ -19,7 +19,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.urls.public_url import PublicUrl
 
-MAX_DUPLICATES: Final = 100  # of each kind: with more, their number matters, not the list
+MAX_DUPLICATES: Final = 100  # per kind: with more, their number matters, not the list
 
 
 class Duplicate(BaseModel):

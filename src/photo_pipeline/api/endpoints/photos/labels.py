@@ -20,10 +20,10 @@ from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import matching, read_query
 from photo_pipeline.storage.photos import Selection
 
-MAX_NAMED: Final = 100
-"""At most this many labels count for a translated prefix; in Spanish only "ca", "co" match more."""
+MAX_TRANSLATED: Final = 100
+"""At most this many labels match a prefix by translation; in Spanish only "ca", "co" exceed it."""
 
-MAX_COMBINED: Final = 12
+MAX_RECOUNTED: Final = 12
 """At most this many labels, the most frequent ones, are counted again within a search."""
 
 _LANGUAGE: Final = "[A-Za-z]{2,3}([-_][A-Za-z0-9]+)*"
@@ -92,21 +92,21 @@ async def _find(
 ) -> Mapping[str, int]:
     """Count the photos of each label that starts with *prefix* in *language*."""
     names = label_names()
-    named = names.labels_like(language, prefix)[:MAX_NAMED]
-    counts = await services.stores.photos.counts.by_tag(prefix, named)
+    translated = names.labels_like(language, prefix)[:MAX_TRANSLATED]
+    counts = await services.stores.photos.counts.by_tag(prefix, translated)
     # A Spanish user who types "ca" means "caballo", not "cat".
     found = {
         name: photos
         for name, photos in counts.items()
-        if name in named or name == prefix or names.name(language, name) is None
+        if name in translated or name == prefix or names.name(language, name) is None
     }
-    return found if selection is None else await _combine(services, found, selection)
+    return found if selection is None else await _recount(services, found, selection)
 
 
-async def _combine(
+async def _recount(
     services: Services, found: Mapping[str, int], selection: Selection
 ) -> Mapping[str, int]:
-    names: Sequence[str] = sorted(found, key=lambda name: -found[name])[:MAX_COMBINED]
+    names: Sequence[str] = sorted(found, key=lambda name: -found[name])[:MAX_RECOUNTED]
     counts = await asyncio.gather(
         *(
             services.stores.photos.counts.selected(replace(selection, tags=(*selection.tags, name)))

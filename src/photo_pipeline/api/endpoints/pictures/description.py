@@ -11,10 +11,10 @@ from photo_pipeline.api.endpoints.pictures.sending import IGNORED_PARAMETERS
 from photo_pipeline.domain.provenance import TDM_POLICY, TDM_RESERVATION
 
 IMAGE: Final = {"image/*": {"type": "string", "format": "binary"}}
-_IN_STORAGE: Final = "https://photos.s3.eu-west-1.amazonaws.com/renditions/9c/1280.jpg"
+_STORAGE_URL: Final = "https://photos.s3.eu-west-1.amazonaws.com/renditions/9c/1280.jpg"
 _ETAG: Final = f'"{EXAMPLES["getStatus 200"]["sha256"]}"'
 
-_NOTICES: Final = {
+_INFO_HEADERS: Final = {
     IGNORED_PARAMETERS: header(
         "Query parameters such as `w` that had no effect. A size belongs in the path: `w480`.",
         "w, format",
@@ -46,7 +46,7 @@ def file_responses(
         "Content-Disposition": header("The suggested file name.", 'inline; filename="dogs.jpg"'),
         "Accept-Ranges": header("Range requests are supported.", "bytes"),
         **headers,
-        **_NOTICES,
+        **_INFO_HEADERS,
     }
     content_range = header("The range, and the size of the file.", "bytes 0-1023/214310")
     return {
@@ -58,20 +58,20 @@ def file_responses(
             "With `PHOTO_PICTURE_DELIVERY=redirect`: a presigned URL that is valid for some "
             "minutes.",
             headers={
-                "Location": header("The URL in the photo storage.", _IN_STORAGE),
+                "Location": header("The URL in the photo storage.", _STORAGE_URL),
                 "Cache-Control": header(
                     "Valid no longer than the URL.", redirect_cache(VERSIONED_CACHE)
                 ),
                 "Vary": header("CORS requests get another URL.", "Sec-Fetch-Mode, Origin"),
                 **headers,
-                **_NOTICES,
+                **_INFO_HEADERS,
             },
         ),
         304: Response("Your copy is up to date.", headers=cached),
     }
 
 
-CONDITIONS: Final = (
+CONDITIONAL_HEADERS: Final = (
     in_header(
         "Range",
         "One range of bytes (RFC 9110, 14). For several ranges the whole file is sent.",

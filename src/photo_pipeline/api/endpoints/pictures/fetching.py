@@ -22,7 +22,7 @@ from photo_pipeline.api.endpoints.pictures.caching import (
     signed_cache,
 )
 from photo_pipeline.api.endpoints.pictures.description import (
-    CONDITIONS,
+    CONDITIONAL_HEADERS,
     FILE_ERRORS,
     IMAGE,
     file_responses,
@@ -59,7 +59,7 @@ _SIGNED: Final = (
     READ_OR_SIGNED,
     PHOTOS,
     f"Return the uploaded file, unchanged and with its metadata. {_DATES}",
-    parameters=(ID, *_SIGNED, *CONDITIONS),
+    parameters=(ID, *_SIGNED, *CONDITIONAL_HEADERS),
     responses=file_responses(
         header(
             "Shared caches must not store it, because its metadata may contain the location. "
@@ -96,7 +96,7 @@ async def get_original(request: web.Request) -> web.StreamResponse:
         in_path("rendition", "The rendition's name, or a size.", "1280"),
         in_query(VERSION, "The version from the `url` in the status document.", TEXT),
         *_SIGNED,
-        *CONDITIONS,
+        *CONDITIONAL_HEADERS,
     ),
     responses=file_responses(
         header(
@@ -135,7 +135,7 @@ async def get_rendition(request: web.Request) -> web.StreamResponse:
     parameters=(
         ID,
         in_path("rendition", "`original`, or the rendition's name.", "1280"),
-        *CONDITIONS,
+        *CONDITIONAL_HEADERS,
     ),
     responses=file_responses(header("Caches must not store it.", REVIEW_CACHE)),
     errors=(*FILE_ERRORS, errors.UnknownRenditionError, errors.NotModeratedError),

@@ -18,7 +18,7 @@ from photo_pipeline.tools.client.console import (
     standard_output,
 )
 from photo_pipeline.tools.client.errors import RefusedError
-from photo_pipeline.tools.client.service import explained
+from photo_pipeline.tools.client.service import open_service
 
 FAILED: Final = 1
 MAX_PICTURES_PER_REQUEST: Final = 5000  # the API's limit
@@ -33,7 +33,7 @@ async def list_known(
     """Print the newest *limit* blocklist entries; return the exit status."""
     items: list[dict[str, Any]] = []
     query = {"limit": str(min(limit, _PAGE_SIZE)), **({"label": label} if label else {})}
-    async with explained(url, headers) as service:
+    async with open_service(url, headers) as service:
         while len(items) < limit:
             page = await service.call("GET", "known", query=query)
             items += page["items"]
@@ -62,7 +62,7 @@ async def add_known(
     """Add *files*, which are pictures or hash lists, to the blocklist."""
     pictures = await _read(files)
     waiting, counts = iter(pictures), {"added": 0, "changed": 0}
-    async with explained(url, headers) as service:
+    async with open_service(url, headers) as service:
         while chunk := list(islice(waiting, MAX_PICTURES_PER_REQUEST)):
             body = {"label": label, "pictures": chunk}
             response = await service.call("POST", "known", body=body)
@@ -117,7 +117,7 @@ async def remove_known(ids: Sequence[str], url: str, headers: Headers, *, label:
     if bool(ids) is bool(label):
         raise SettingsError("select pictures by their ids, or all of a list by --label")
     out, status = standard_output(), 0
-    async with explained(url, headers) as service:
+    async with open_service(url, headers) as service:
         if label:
             removed, more = 0, True
             while more:

@@ -13,7 +13,7 @@ from photo_pipeline.errors import SettingsError
 MAX_LINE_LENGTH: Final = (
     1_000_000  # characters; a longer line cannot be part of a list, and would fill the memory
 )
-MAX_NAMED: Final = 5  # invalid lines to report; the rest are only counted
+MAX_LISTED: Final = 5  # invalid lines to report; the rest are only counted
 
 _DELIMITERS: Final = re.compile(r"[\s,;|=:*\"'`\\()\[\]{}<>]+")
 """Characters that separate or surround values in tables, JSON and the output of ``sha256sum``."""
@@ -53,9 +53,9 @@ def read_hash_list(path: Path) -> list[Hashes]:
         if len(found) > MAX_BLOCKED:
             raise SettingsError(f"{path.name}: more than {MAX_BLOCKED:,} pictures")
     if problems:
-        more = len(problems) - MAX_NAMED
+        more = len(problems) - MAX_LISTED
         also = [f"{path.name}: {more} more wrong lines"] if more > 0 else []
-        raise SettingsError("\n".join((*problems[:MAX_NAMED], *also, "nothing was added")))
+        raise SettingsError("\n".join((*problems[:MAX_LISTED], *also, "nothing was added")))
     return found
 
 

@@ -13,7 +13,7 @@ from photo_pipeline.tools.client.dead_letters.tables import (
     print_list,
 )
 from photo_pipeline.tools.client.errors import RefusedError
-from photo_pipeline.tools.client.service import Service, explained
+from photo_pipeline.tools.client.service import Service, open_service
 
 FAILED: Final = 1
 WRONG_USE: Final = 2
@@ -68,7 +68,7 @@ async def list_dead(
     """Print groups and the newest *limit* dead letters; return the exit status."""
     filters = {"fingerprint": fingerprint, "stage": stage, "state": state, "limit": str(limit)}
     query = {name: value for name, value in filters.items() if value is not None}
-    async with explained(url, headers) as service:
+    async with open_service(url, headers) as service:
         page = await service.call("GET", "dead", query=query)
     (print_json if as_json else print_list)(standard_output(), page)
     return 0
@@ -76,7 +76,7 @@ async def list_dead(
 
 async def show_dead(case_id: str, *, url: str, as_json: bool, headers: Headers = None) -> int:
     """Print a case file; return the exit status."""
-    async with explained(url, headers) as service:
+    async with open_service(url, headers) as service:
         file = await service.call("GET", "dead", case_id)
     (print_json if as_json else print_case_file)(standard_output(), file)
     return 0
@@ -93,7 +93,7 @@ async def replay_dead(
     if problem is not None:
         output.error(problem)
         return WRONG_USE
-    async with explained(url, headers) as service:
+    async with open_service(url, headers) as service:
         if selection.ids:
             return await _call_each(service, output, selection.ids, "replayed", "POST", "replay")
         body = {} if selection.fingerprint is None else {"fingerprint": selection.fingerprint}
@@ -138,7 +138,7 @@ async def discard_dead(
     if (problem := selection.problem) is not None:
         output.error(problem)
         return WRONG_USE
-    async with explained(url, headers) as service:
+    async with open_service(url, headers) as service:
         ids = list(selection.ids) or await _open_ids(service, selection.fingerprint)
         return await _call_each(service, output, ids, "discarded", "DELETE")
 
