@@ -103,9 +103,9 @@ class InFlight:
             routing_key=message.routing_key or "",
             reply_to=message.reply_to,
         )
-        settlement = await self._until_handled(delivery, message.channel)
-        try:
-            match settlement:
+        settlement = Settlement.REQUEUE
+        try:  # message.channel raises too, if the channel has closed since the message arrived
+            match settlement := await self._until_handled(delivery, message.channel):
                 case Settlement.ACK:
                     await message.ack()
                 case Settlement.REQUEUE:
