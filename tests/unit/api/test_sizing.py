@@ -171,3 +171,13 @@ async def test_a_preset_can_forbid_other_sizes(world: World) -> None:
                     404,
                     "unknown_rendition",
                 )
+
+
+@pytest.mark.usefixtures("worker")
+async def test_size_is_not_cached_while_later_stages_may_change_it(
+    photo: Photo, client: Client, world: World
+) -> None:
+    await world.reprocess(photo.id, from_stage="second")
+    async with client.get(f"/photos/{photo.id}/w320") as response:
+        assert (response.status, await response.text()) == (200, "w320 1")
+        assert response.headers["Cache-Control"] == "no-store"

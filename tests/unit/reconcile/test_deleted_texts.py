@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Collection
 from dataclasses import dataclass, field
+from unittest.mock import AsyncMock
 
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
@@ -145,3 +146,58 @@ async def test_deletion_clears_a_concurrent_edit(world: World) -> None:
     for change in (photo_edited(photo, {"caption": SECRET}, at=utc_now()), deletion):
         assert (await world.photos.apply(photo.id, photo.run, change)).applied
     assert SECRET not in repr(await world.photos.get(photo.id))
+
+
+def _task(world: World, store: FakeDeadLetters, queues: Queues) -> deleted_texts.DeletedTexts:
+    return deleted_texts.DeletedTexts(
+        dead_letters=store,
+        photos=world.photos,
+        remove_dead_messages=queues.remove,
+        clear_tombstones=AsyncMock(return_value=0),
+    )
+
+
+async def test_stopped_scan_is_repeated_by_the_next_call(world: World) -> None:
+    store, queues, (photo, case) = FakeDeadLetters(), Queues(), await _failed_webhook(world)
+    await store.file(case)
+    world.entomb(photo.id)
+    task, stop = _task(world, store, queues), asyncio.Event()
+    stop.set()
+    assert await task(stop) == 0
+    assert await task(asyncio.Event()) == 1
+    assert queues.removed == {case.id}
+
+
+async def test_no_message_is_removed_after_a_stop(world: World) -> None:
+    store, queues, (photo, case) = FakeDeadLetters(), Queues(), await _failed_webhook(world)
+    await store.file(case)
+    task, stop = _task(world, store, queues), asyncio.Event()
+    await task(stop)
+    await store.erase([photo.id], utc_now())
+    stop.set()
+    await task(stop)
+    assert queues.removed == set()
+
+
+async def test_next_full_scan_finds_deletions_of_an_earlier_release(world: World) -> None:
+    store, (photo, case) = FakeDeadLetters(), await _failed_webhook(world)
+    await store.file(case)
+    task, stop = _task(world, store, Queues()), asyncio.Event()
+    await task(stop)
+    world.entomb(photo.id)
+    assert await task(stop) == 0
+    task.scanned_at -= 2 * deleted_texts.FULL_SCAN_INTERVAL
+    assert await task(stop) == 1
+    assert SECRET not in repr(store.cases)
+    task.clear_tombstones.assert_awaited_once()
+
+
+async def test_repeated_deletion_publishes_one_event(world: World) -> None:
+    app, photo = api_over(world), make_photo()
+    await world.accept(photo)
+    async with TestClient(TestServer(app)) as client:
+        for _ in range(2):
+            async with client.delete(f"/photos/{photo.id}") as response:
+                assert (response.status, (await response.json())["status"]) == (202, "deleted")
+        await app[SERVICES].background.drain(grace_s=10)
+    assert [event.type for event in world.publisher.outcomes] == ["photo.deleted"]

@@ -5,13 +5,14 @@ from datetime import timedelta
 from uuid import UUID
 
 import pytest
+import structlog
 
 from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.photo import Photo, created_at, new_photo_id, utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.reconcile.orphaned_files import AGE, AGE_UNKNOWN, sweep, sweep_task
-from photo_pipeline.storage.blobs import IDENTITIES, SHARDS, original_key, rendition_key
+from photo_pipeline.storage.blobs import _SIZES, IDENTITIES, SHARDS, original_key, rendition_key
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos
 from support.pipeline import World, make_photo
@@ -127,3 +128,21 @@ async def test_sweep_task_handles_one_shard_per_call() -> None:
         assert await task(asyncio.Event()) == 1
         assert len(blobs.data) == left
     assert PhotoStatus.DELETED not in {p.status for p in await photos._all()}
+
+
+async def test_on_demand_size_is_deleted_without_a_warning(done: tuple[World, Photo]) -> None:
+    world, photo = done
+    size, replaced = (rendition_key(photo.id, r, "w320", "jpg") for r in (f"{_SIZES}0", "before"))
+    await _old(world.blobs, size, replaced)
+    with structlog.testing.capture_logs() as logs:
+        assert await _sweep_all(world.photos, world.blobs) == 2
+    assert [(entry["event"], entry["key"]) for entry in logs] == [("reconcile.orphan", replaced)]
+
+
+async def test_nothing_is_deleted_after_a_stop(done: tuple[World, Photo]) -> None:
+    world, photo = done
+    world.entomb(photo.id)
+    shard, stop = photo.original.split("/")[1], asyncio.Event()
+    stop.set()
+    assert await sweep(shard, world.photos, world.blobs, Metrics(), stop) == 0
+    assert await sweep(shard, world.photos, world.blobs, Metrics(), asyncio.Event()) > 0

@@ -2,13 +2,19 @@
 
 import asyncio
 from datetime import timedelta
+from unittest.mock import AsyncMock
 
 import pytest
 
 from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.messages import WorkMessage, first_message
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.errors import BrokerUnavailableError, StorageDownError
+from photo_pipeline.errors import (
+    BrokerUnavailableError,
+    StorageDownError,
+    StoreUnavailableError,
+    WrongStorageError,
+)
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import dispatch
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
@@ -90,3 +96,51 @@ async def test_an_interrupted_dispatch_loses_nothing(at: int, after: bool) -> No
     await _flush(photos, publisher)
     assert {WorkMessage.decode(b).photo_id for b in publisher.queues["first"]} == {photo.id}
     assert [p async for p in photos.pending_outbox(before=utc_now())] == []
+
+
+async def _two_pending(photos: FakePhotos) -> list[str]:
+    """Insert two photos with old outboxes; return their ids, the oldest first."""
+    pending = [make_photo(created_at=utc_now() - LONG_AGO * age) for age in (2, 1)]
+    for photo in pending:
+        await photos.insert(photo)
+    return [photo.id for photo in pending]
+
+
+async def _pending(photos: FakePhotos) -> list[str]:
+    return [photo.id async for photo in photos.pending_outbox(before=utc_now())]
+
+
+async def test_unexpected_error_does_not_block_later_outboxes() -> None:
+    photos, publisher = FakePhotos(), FakePublisher()
+    oldest, _ = await _two_pending(photos)
+    publisher.work = AsyncMock(side_effect=[ValueError("invalid"), None])
+    assert await _flush(photos, publisher) == 1
+    assert await _pending(photos) == [oldest]
+
+
+async def test_database_outage_ends_the_flush() -> None:
+    photos, publisher = FakePhotos(), FakePublisher()
+    ids = await _two_pending(photos)
+    photos.queued_again = AsyncMock(side_effect=[StoreUnavailableError(), None])
+    with pytest.raises(StoreUnavailableError):
+        await _flush(photos, publisher)
+    assert await _pending(photos) == ids
+
+
+async def test_deletion_stays_pending_with_the_wrong_storage() -> None:
+    photos, publisher, blobs = FakePhotos(), FakePublisher(), FakeBlobs()
+    oldest, _ = await _two_pending(photos)
+    photo = await photos.get(oldest)
+    await photos.apply(photo.id, photo.run, photo_deleted(photo, at=photo.created_at))
+    blobs.delete_under = AsyncMock(side_effect=WrongStorageError())
+    assert await _flush(photos, publisher, blobs) == 1
+    assert await _pending(photos) == [oldest]
+    assert publisher.outcomes == []
+
+
+async def test_stop_leaves_outboxes_pending() -> None:
+    photos, stop = FakePhotos(), asyncio.Event()
+    ids = await _two_pending(photos)
+    stop.set()
+    assert await flush_outbox(photos, FakeBlobs(), FakePublisher(), Metrics(), stop) == 0
+    assert await _pending(photos) == ids

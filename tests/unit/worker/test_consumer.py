@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -423,3 +424,18 @@ async def test_a_photo_waits_before_a_paused_stage(world: World) -> None:
     world.pauses.stages = frozenset()
     await world.run()
     assert (await world.photos.get(photo.id)).status is PhotoStatus.DONE
+
+
+@pytest.mark.parametrize("invalid", ["message", "document"])
+async def test_invalid_input_is_requeued_until_it_can_be_dead_lettered(
+    world: World, monkeypatch: pytest.MonkeyPatch, invalid: str
+) -> None:
+    photo = make_photo()
+    await world.accept(photo)
+    world.photos._documents[photo.id]["width"] = "wide"
+    body = b"not JSON" if invalid == "message" else first_message(photo).encode()
+    with monkeypatch.context() as patch:
+        patch.setattr(world.publisher, "dead_letter", AsyncMock(side_effect=BrokerUnavailableError))
+        assert not await world.deliver("first", body)
+    assert await world.deliver("first", body)
+    assert [letter.body for letter in world.publisher.dead["first"]] == [body]

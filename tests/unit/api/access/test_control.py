@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from ipaddress import ip_network
 from types import SimpleNamespace
 from typing import cast
+from unittest.mock import AsyncMock
 
 import pytest
 import structlog
@@ -13,12 +14,14 @@ from aiohttp.test_utils import TestClient, TestServer
 from multidict import CIMultiDict
 
 from photo_pipeline.api.access import control
+from photo_pipeline.api.access.browser_sessions import COOKIE
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.proxies import TrustedProxies, parse_group_scopes
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.streaming import one_photo
+from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.urls.public_url import PublicUrl
 from support.api import api_over
 from support.fakes.stores import FakeSessions
@@ -279,3 +282,22 @@ async def test_stream_of_a_proxy_user_ends_for_reauthentication(
             await socket.receive_json()
             with pytest.raises(TimeoutError):  # a key is compared with the list itself
                 await socket.receive(timeout=0.2)
+
+
+async def test_stream_outlasts_an_outage_of_the_session_store(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 0.001)
+    allowed = access()
+    digest = allowed.keyring.keys[0].digest.hex()
+    # The connection, then three rechecks; the last one finds that the session has ended.
+    key_of = AsyncMock(side_effect=[digest, StoreUnavailableError(), digest, None])
+    monkeypatch.setattr(allowed.sessions, "key_of", key_of)
+    async with (
+        TestClient(TestServer(api_over(World(), access=allowed))) as client,
+        client.ws_connect("/ws", headers={"Cookie": f"{COOKIE}=token"}) as socket,
+    ):
+        async for _ in socket:
+            pass
+    assert socket.close_code == WSCloseCode.POLICY_VIOLATION
+    assert key_of.await_count == 4

@@ -205,3 +205,24 @@ async def test_only_watermarked_renditions_have_unsigned_urls() -> None:
         "three": False,
     }
     assert document.links.original == f"/photos/{photo.id}/original"
+
+
+async def test_invalid_key_does_not_replace_a_signature() -> None:
+    world = World()
+    photo = await finished(world, "members")
+    access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
+    async with (
+        TestClient(TestServer(api_over(world, access=access))) as client,
+        client.get(f"/photos/{photo.id}/{CLEAN}", headers={"X-API-Key": make_key()}) as response,
+    ):
+        assert (response.status, (await response.json())["code"]) == (403, "invalid_signature")
+
+
+@pytest.mark.parametrize("picture", ["original", CLEAN, WIDTH])
+async def test_deleted_photo_is_not_served_before_its_files_are_erased(picture: str) -> None:
+    world = World()
+    photo = await finished(world, "public")
+    world.entomb(photo.id)
+    found = await results(world, photo, picture)
+    assert "served" not in found.values()
+    assert found[SIGNED] == found[READ] == "photo_deleted"

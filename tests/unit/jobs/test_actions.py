@@ -1,0 +1,120 @@
+"""Job actions on photos that have changed, or cannot be reprocessed."""
+
+from collections.abc import AsyncIterator, Sequence
+
+import pytest
+
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, JobAction, Result
+from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.jobs.actions import MAX_PLANS, SKIPPED, Reprocess, delete_photos
+from support.fakes.jobs import FakeJobs
+from support.pipeline import World, make_photo
+
+FIRST_RUN_DONE = (1, PhotoStatus.DONE)
+
+
+@pytest.fixture
+async def photo(world: World) -> Photo:
+    photo = make_photo()
+    await world.accept(photo)
+    await world.run()
+    return await world.photos.get(photo.id)
+
+
+@pytest.fixture
+def jobs() -> FakeJobs:
+    return FakeJobs()
+
+
+@pytest.fixture
+def reprocess(world: World, jobs: FakeJobs) -> Reprocess:
+    return Reprocess(jobs, world.photos, world.blocklist, world.publisher)
+
+
+async def _job(
+    jobs: FakeJobs,
+    photo: Photo,
+    action: JobAction = JobAction.REPROCESS,
+    *,
+    problem: str | None = None,
+    from_stage: str | None = None,
+) -> tuple[Job, ActivePhoto]:
+    async def ids() -> AsyncIterator[Sequence[str]]:
+        yield [photo.id]
+
+    times = {"created_at": utc_now(), "measured_at": utc_now()}
+    job = Job(id=0, action=action, photos={}, total=0, from_stage=from_stage, **times)
+    planned = PlannedPreset(preset=photo.preset, pipeline=photo.pipeline, problem=problem)
+    return await jobs.add(job, ids(), RerunPlan(to=planned)), ActivePhoto(id=photo.id, run=1)
+
+
+async def test_preset_with_a_problem_fails_without_a_run(
+    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+) -> None:
+    ended = await reprocess(*await _job(jobs, photo, problem="no logo"), FIRST_RUN_DONE)
+    assert ended == Ended(Result.FAILED, "no logo")
+    assert await world.photos.get(photo.id) == photo
+
+
+async def test_photo_without_the_start_stage_is_skipped(
+    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+) -> None:
+    assert await reprocess(*await _job(jobs, photo, from_stage="detect"), FIRST_RUN_DONE) == SKIPPED
+    assert await world.photos.get(photo.id) == photo
+
+
+async def test_run_that_started_after_the_status_was_read_is_not_repeated(
+    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+) -> None:
+    requeued = await world.reprocess(photo.id)
+    assert await reprocess(*await _job(jobs, photo), FIRST_RUN_DONE) is None
+    assert await world.photos.get(photo.id) == requeued
+    assert len(world.publisher.queues["first"]) == 1
+
+
+async def test_photo_deleted_just_before_the_update_gets_no_run(
+    world: World,
+    photo: Photo,
+    jobs: FakeJobs,
+    reprocess: Reprocess,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    apply = world.photos.apply
+
+    async def delete_and_apply(*arguments: object) -> object:
+        world.entomb(photo.id)
+        return await apply(*arguments)
+
+    monkeypatch.setattr(world.photos, "apply", delete_and_apply)
+    assert await reprocess(*await _job(jobs, photo), FIRST_RUN_DONE) is None
+    assert (await world.photos.get(photo.id)).status is PhotoStatus.DELETED
+    assert not world.publisher.queues["first"]
+
+
+async def test_failed_run_is_reported_with_its_error(
+    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+) -> None:
+    world.erase(photo.id)  # so that no result is reused
+    world.blobs.data[photo.original] = b"photo"
+    world.failures["first"].append(UnreadableImageError("truncated"))
+    step = await _job(jobs, photo)
+    assert await reprocess(*step, FIRST_RUN_DONE) is None
+    await world.run()
+    assert await reprocess(*step, (2, PhotoStatus.FAILED)) == Ended(Result.FAILED, "truncated")
+
+
+async def test_jobs_keep_their_own_plan_when_the_cache_overflows(
+    photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+) -> None:
+    steps = {str(n): await _job(jobs, photo, problem=str(n)) for n in range(MAX_PLANS + 1)}
+    for problem, step in [*steps.items()] * 2:
+        assert await reprocess(*step, FIRST_RUN_DONE) == Ended(Result.FAILED, problem)
+
+
+async def test_deletion_skips_an_unknown_photo(world: World, jobs: FakeJobs) -> None:
+    delete = delete_photos(world.photos, world.blobs, world.publisher)
+    assert await delete(*await _job(jobs, make_photo(), JobAction.DELETE), None) == SKIPPED
+    assert world.publisher.outcomes == []
