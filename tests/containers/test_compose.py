@@ -126,7 +126,7 @@ async def test_killed_containers_lose_nothing(stack: Stack, client: Fleet) -> No
         return running >= {"resize"} and any(d["status"] == "done" for d in documents)
 
     await until(in_the_middle, within_s=SLOW_S)
-    stack.kill("resize", most=1)
+    stack.kill("resize", limit=1)
     stack.kill("detect")
     assert not stack.containers("detect")
     documents = await asyncio.gather(*(client.status(stack, i) for i in ids))

@@ -19,10 +19,10 @@ def _instruction(name: str) -> Any:
 
 
 def test_containerfile_passes_the_linter() -> None:
-    response = subprocess.run(
+    result = subprocess.run(
         [TOOLS / "hadolint", ROOT / "Containerfile"], check=False, capture_output=True, text=True
     )
-    assert response.returncode == 0, response.stdout + response.stderr
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
 def test_the_image_needs_no_frontend_and_no_mounts() -> None:

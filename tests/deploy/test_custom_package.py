@@ -24,8 +24,8 @@ def test_the_image_passes_the_linter(tmp_path: Path) -> None:
     (tmp_path / "Containerfile").write_text(text)
     # The base is built on the same machine, so its last tag is the right one.
     call = [TOOLS / "hadolint", "--ignore", "DL3007", tmp_path / "Containerfile"]
-    response = subprocess.run(call, check=False, capture_output=True, text=True)
-    assert response.returncode == 0, response.stdout + response.stderr
+    result = subprocess.run(call, check=False, capture_output=True, text=True)
+    assert result.returncode == 0, result.stdout + result.stderr
     ours = (ROOT / "Containerfile").read_text()
     assert re.findall(r"^USER .*$", text, re.MULTILINE)[-1] in ours
     assert "/opt/photo-pipeline" in ours
@@ -49,11 +49,11 @@ def test_pods_run_the_package_beside_a_built_in_role(tmp_path: Path) -> None:
     overlay = {"resources": [start], **yaml.safe_load(OVERLAY)}
     (tmp_path / "kustomization.yaml").write_text(yaml.safe_dump(overlay))
     call = [kubectl(), "kustomize", tmp_path]
-    response = subprocess.run(call, check=False, capture_output=True, text=True)
-    assert response.returncode == 0, response.stderr
+    result = subprocess.run(call, check=False, capture_output=True, text=True)
+    assert result.returncode == 0, result.stderr
     pods: dict[str, Any] = {
         thing["metadata"]["name"]: thing["spec"]["template"]["spec"]["containers"][0]
-        for thing in yaml.safe_load_all(response.stdout)
+        for thing in yaml.safe_load_all(result.stdout)
         if thing["kind"] == "Deployment"
     }
     assert pods["resize"]["args"] == ["--role", "resize,monochrome"]

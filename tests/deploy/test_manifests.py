@@ -34,34 +34,34 @@ CUSTOM_KINDS: Final = (
 
 SERVERS: Final = ("rabbitmq", "mongo")
 
-MADE_BEFORE: Final = frozenset({"private-ca", "photo-trust-list"})
+USER_CONFIG_MAPS: Final = frozenset({"private-ca", "photo-trust-list"})
 """The ConfigMaps that the user creates, following docs/kubernetes.md."""
 
 
-def _is_custom(thing: Any) -> bool:
-    group = thing["apiVersion"].rpartition("/")[0]
+def _is_custom(resource: Any) -> bool:
+    group = resource["apiVersion"].rpartition("/")[0]
     return "." in group and not group.endswith(".k8s.io")
 
 
 @pytest.mark.parametrize("version", KUBERNETES)
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
 def test_core_objects_are_valid(folder: str, version: str) -> None:
-    things = [thing for thing in render(folder) if not _is_custom(thing)]
-    assert len(things) > 20
-    for thing in things:
-        check_core(thing, version)
+    resources = [resource for resource in render(folder) if not _is_custom(resource)]
+    assert len(resources) > 20
+    for resource in resources:
+        check_core(resource, version)
 
 
 @pytest.mark.parametrize("kind", CUSTOM_KINDS)
 def test_custom_resources_are_valid(kind: str) -> None:
     for folder in (*RENDERED, *VARIANTS):
-        for thing in of_kind(folder, kind):
-            assert faults(thing) == [], (folder, thing["metadata"]["name"])
+        for resource in of_kind(folder, kind):
+            assert faults(resource) == [], (folder, resource["metadata"]["name"])
 
 
 def test_every_custom_kind_is_checked() -> None:
     kinds = {
-        folder: {thing["kind"] for thing in render(folder) if _is_custom(thing)}
+        folder: {resource["kind"] for resource in render(folder) if _is_custom(resource)}
         for folder in (*RENDERED, *VARIANTS)
     }
     assert set().union(*kinds.values()) == kinds[PRODUCTION] == set(CUSTOM_KINDS)
@@ -69,9 +69,9 @@ def test_every_custom_kind_is_checked() -> None:
 
 
 def test_misspelt_field_of_a_custom_resource_is_a_fault() -> None:
-    thing = dict(named(PRODUCTION, "ScaledObject", "resize"))
-    thing["spec"] = {**thing["spec"], "maxReplicas": 3}
-    assert any("maxReplicas" in fault for fault in faults(thing))
+    resource = dict(named(PRODUCTION, "ScaledObject", "resize"))
+    resource["spec"] = {**resource["spec"], "maxReplicas": 3}
+    assert any("maxReplicas" in fault for fault in faults(resource))
 
 
 def test_definitions_are_read_from_crd_dir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -94,9 +94,11 @@ def test_every_component_is_checked() -> None:
 
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
 def test_everything_is_in_the_one_namespace(folder: str) -> None:
-    for thing in render(folder):
-        if thing["kind"] != "Namespace":
-            assert thing["metadata"]["namespace"] == "photo-pipeline", thing["metadata"]["name"]
+    for resource in render(folder):
+        if resource["kind"] != "Namespace":
+            assert resource["metadata"]["namespace"] == "photo-pipeline", resource["metadata"][
+                "name"
+            ]
 
 
 @pytest.mark.parametrize("folder", OVERLAYS)
@@ -111,10 +113,10 @@ def test_images_have_a_version(folder: str) -> None:
 @pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
 def test_referenced_objects_exist(folder: str) -> None:
     claims, maps = (
-        {thing["metadata"]["name"] for thing in of_kind(folder, kind)}
+        {resource["metadata"]["name"] for resource in of_kind(folder, kind)}
         for kind in ("PersistentVolumeClaim", "ConfigMap")
     )
-    maps |= MADE_BEFORE
+    maps |= USER_CONFIG_MAPS
     for workload in workloads(folder):
         for volume in workload.pod.get("volumes", []):
             if "persistentVolumeClaim" in volume:
@@ -128,10 +130,10 @@ def test_rabbitmq_has_the_consumer_timeout_that_roles_assume() -> None:
         ROOT / "deploy/overlays/single-node/rabbitmq/20-photo-pipeline.conf",
         ROOT / "deploy/overlays/production/servers/rabbitmq.yaml",
     ]
-    reckoned_ms = f"{read_settings({}).work.consumer_timeout_s * 1000:.0f}"
+    assumed_ms = f"{read_settings({}).work.consumer_timeout_s * 1000:.0f}"
     for file in files:
         declared = re.findall(r"^\s*consumer_timeout = (\d+)$", file.read_text(), re.MULTILINE)
-        assert declared == [reckoned_ms], file
+        assert declared == [assumed_ms], file
 
 
 def test_all_manifests_name_the_same_servers() -> None:

@@ -177,7 +177,7 @@ async def test_publish_to_a_full_queue_raises(
     broker: Broker, servers: EmbeddedServers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """RabbitMQ sends a negative confirm when a queue is full or has no quorum."""
-    monkeypatch.setattr("photo_pipeline.broker.publisher.PATIENCE_S", 0.5)
+    monkeypatch.setattr("photo_pipeline.broker.publisher.MAX_RETRY_S", 0.5)
     prefix = broker.names.prefix
     pattern = f"^{prefix}first$".replace(".", r"\.")
     await servers.rabbitmq.rabbitmqctl(
@@ -284,7 +284,7 @@ async def test_connection_loss_while_draining_starts_no_new_work(
 async def test_publishes_are_not_repeated_during_an_alarm(
     broker: Broker, servers: EmbeddedServers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.broker.publisher.PATIENCE_S", 2.0)
+    monkeypatch.setattr("photo_pipeline.broker.publisher.MAX_RETRY_S", 2.0)
     monkeypatch.setattr("photo_pipeline.broker.publisher.CONFIRM_TIMEOUT_S", 0.3)
     message = first_message(make_photo(STAGES))
     await broker.publisher.work(message, trace=Trace(TRACE))

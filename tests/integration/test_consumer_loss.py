@@ -233,7 +233,7 @@ async def test_long_alarm_does_not_exhaust_the_delivery_limit(
     broker: Broker, servers: EmbeddedServers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The test scales an alarm of hours down to seconds."""
-    monkeypatch.setattr("photo_pipeline.broker.publisher.PATIENCE_S", 0.2)
+    monkeypatch.setattr("photo_pipeline.broker.publisher.MAX_RETRY_S", 0.2)
     monkeypatch.setattr("photo_pipeline.broker.publisher.CONFIRM_TIMEOUT_S", 0.3)
     monkeypatch.setattr("photo_pipeline.broker.consumer.PAUSE_AFTER_S", 0.3)
     queue = f"{broker.names.prefix}first"

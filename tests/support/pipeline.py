@@ -157,7 +157,7 @@ class World:
             metrics=self.metrics,
             worker="worker-1",
             pauses=self.pauses,
-            unrecorded_s=-1 if self.slow else 60,
+            max_record_delay_s=-1 if self.slow else 60,
         )
 
     async def accept(self, photo: Photo) -> None:

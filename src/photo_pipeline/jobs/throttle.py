@@ -16,15 +16,15 @@ AHEAD_S: Final = 0.1
 time and not a number of photos, because their sizes, the models and the workers differ."""
 
 FULL_S: Final = 0.5
-"""With more work than this in the queues, which others have put there, no photo is started."""
+"""No photo is started while others have queued more work than this."""
 
-TRY_S: Final = 1.0
+PROBE_INTERVAL_S: Final = 1.0
 """How often one extra photo is started, to probe for spare worker capacity."""
 
 MAX_ACTIVE: Final = 200
 """Photos that wait for another attempt are in no queue. Many of them are a reason to wait too."""
 
-SPEED_OVER_S: Final = 2.0
+SPEED_WINDOW_S: Final = 2.0
 
 
 class Throttle:
@@ -65,7 +65,7 @@ class Throttle:
         if ready > self.speed * FULL_S:
             return 0
         ahead = round(self.speed * AHEAD_S)
-        if active >= self.slots and self._at - self._busy_at >= TRY_S:
+        if active >= self.slots and self._at - self._busy_at >= PROBE_INTERVAL_S:
             self._busy_at = self._at
             ahead = max(1, ahead)
         # Photos that wait for another attempt are active too. When they end, others must not follow
@@ -75,6 +75,6 @@ class Throttle:
     def _measure(self) -> None:
         now = self._clock()
         if (seconds := now - self._at) > 0:
-            weight = 1 - math.exp(-seconds / SPEED_OVER_S)
+            weight = 1 - math.exp(-seconds / SPEED_WINDOW_S)
             self.speed += weight * (self._ended / seconds - self.speed)
             self._at, self._ended = now, 0

@@ -9,7 +9,7 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.broker.publisher import CONFIRM_TIMEOUT_S, PATIENCE_S, Publisher
+from photo_pipeline.broker.publisher import CONFIRM_TIMEOUT_S, MAX_RETRY_S, Publisher
 from photo_pipeline.domain.messages import verdict_events
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus
@@ -29,7 +29,7 @@ from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
 
-MIN_AGE_S: Final = PATIENCE_S + 2 * CONFIRM_TIMEOUT_S
+MIN_AGE_S: Final = MAX_RETRY_S + 2 * CONFIRM_TIMEOUT_S
 """The API may still be publishing what has been pending for a shorter time."""
 
 INTERVAL_S: Final = 2.0

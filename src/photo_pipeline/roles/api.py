@@ -37,7 +37,7 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
     throughput = StageThroughput()
     async with AsyncExitStack() as stack:
         change_feed = await stack.enter_async_context(running_change_feed(resources.stores.photos))
-        hint_router = HintRouter(change_feed.offer, throughput.note)
+        hint_router = HintRouter(change_feed.offer, throughput.record)
         link = await stack.enter_async_context(
             listening(url, names.status, hint_router.on_body, name=name, topology=topology)
         )

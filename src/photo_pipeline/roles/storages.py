@@ -40,18 +40,18 @@ async def open_storage(
         yield ConfirmedBlobs(identity.blobs, identity)
 
 
-async def open_right_blobs(settings: StoreSettings, database: Database) -> Blobs:
+async def open_verified_blobs(settings: StoreSettings, database: Database) -> Blobs:
     """Return the photo storage for a command; raise WrongStorageError if it is another one."""
-    return await _open_right(settings.storage_url, PHOTOS, database)
+    return await _open_verified(settings.storage_url, PHOTOS, database)
 
 
-async def open_right_archive(settings: ArchiveSettings, database: Database) -> Blobs | None:
-    """Return the archive for a command, if there is one, as ``open_right_blobs`` does."""
+async def open_verified_archive(settings: ArchiveSettings, database: Database) -> Blobs | None:
+    """Return the archive for a command, if there is one, as ``open_verified_blobs`` does."""
     url = settings.archive_url
-    return None if url is None else await _open_right(url, ARCHIVE, database)
+    return None if url is None else await _open_verified(url, ARCHIVE, database)
 
 
-async def _open_right(url: str, purpose: Purpose, database: Database) -> Blobs:
+async def _open_verified(url: str, purpose: Purpose, database: Database) -> Blobs:
     identity = storage_identity(url, purpose, database)
     if problem := await identity.find_problem(may_claim=False):
         raise WrongStorageError(str(problem))

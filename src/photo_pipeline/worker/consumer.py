@@ -15,7 +15,7 @@ RabbitMQ redelivers the message and the next attempt repeats work or a publish. 
 downstream must tolerate repeats.
 
 Steps 4 and 5 also happen during step 3: files are stored while the last stage runs, and what takes
-long is recorded, so that people see the photo's progress.
+long is recorded, so that clients see the photo's progress.
 """
 
 import asyncio
@@ -60,7 +60,7 @@ MAX_STARTS: Final = 15
 Must stay below the delivery limit of the queue: there RabbitMQ dead-letters the message by
 itself, and the photo's status would never show the failure."""
 
-UNRECORDED_S: Final = 0.25
+MAX_RECORD_DELAY_S: Final = 0.25
 """Record a change after this time at the latest. Most photos then need a single update."""
 
 _STARTABLE: Final = sources(STAGE_TRANSITIONS, StageStatus.RUNNING)
@@ -78,7 +78,7 @@ class StageConsumer:
     metrics: Metrics
     worker: str
     pauses: Pauses
-    unrecorded_s: float = UNRECORDED_S
+    max_record_delay_s: float = MAX_RECORD_DELAY_S
 
     async def __call__(self, delivery: Delivery) -> Settlement:
         """Handle one delivery and return how to settle it."""
@@ -175,7 +175,7 @@ class StageConsumer:
                 await self._store(progress)
             if progress.changes:
                 age = utc_now() - progress.changes[0].entry.at
-                await asyncio.wait([task], timeout=self.unrecorded_s - age.total_seconds())
+                await asyncio.wait([task], timeout=self.max_record_delay_s - age.total_seconds())
                 if not task.done():
                     await self._save(progress)
             return await task

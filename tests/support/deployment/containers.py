@@ -17,16 +17,16 @@ CONTAINERFILE: Final = (ROOT / "Containerfile").read_text()
 def read_compose(*files: Path, **environment: str) -> dict[str, Any]:
     """Return the configuration that Compose reads from *files*, with this environment alone."""
     options = [part for file in files for part in ("--file", str(file))]
-    response = subprocess.run(
+    process = subprocess.run(
         [docker_compose(), *options, "config", "--format", "json"],
         env={"HOME": "/nonexistent", **environment},
         check=False,
         capture_output=True,
         text=True,
     )
-    assert response.returncode == 0, response.stderr
-    assert not response.stderr
-    result: dict[str, Any] = json.loads(response.stdout)
+    assert process.returncode == 0, result.stderr
+    assert not process.stderr
+    result: dict[str, Any] = json.loads(process.stdout)
     return result
 
 

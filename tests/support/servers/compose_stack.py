@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from support.paths import ROOT
 
-COMMAND_S: Final = 1200  # enough for a build without cache on a slow network
+COMMAND_TIMEOUT_S: Final = 1200  # enough for a build without cache on a slow network
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,8 +40,8 @@ class Stack:
         """
         self.compose("up", "--detach", *arguments, files=files)
         deadline = time.monotonic() + within_s
-        while ill := self.unhealthy():
-            assert time.monotonic() < deadline, ill
+        while unhealthy := self.unhealthy():
+            assert time.monotonic() < deadline, unhealthy
             time.sleep(1)
 
     def containers(self, *services: str) -> list[dict[str, Any]]:
@@ -50,9 +50,9 @@ class Stack:
         found: list[dict[str, Any]] = json.loads(run("docker", "inspect", *ids)) if ids else []
         return found
 
-    def kill(self, *services: str, most: int | None = None) -> None:
+    def kill(self, *services: str, limit: int | None = None) -> None:
         """Kill containers of *services* as a power cut would."""
-        ids = [container["Id"] for container in self.containers(*services)[:most]]
+        ids = [container["Id"] for container in self.containers(*services)[:limit]]
         assert ids
         run("docker", "kill", *ids)
 
@@ -64,17 +64,17 @@ class Stack:
 
 def run(*command: str, environment: Mapping[str, str] | None = None) -> str:
     """Run *command* and return its output; fail with the output if it fails."""
-    response = subprocess.run(
+    result = subprocess.run(
         command,
         env=environment,
         cwd=ROOT,
         check=False,
         capture_output=True,
         text=True,
-        timeout=COMMAND_S,
+        timeout=COMMAND_TIMEOUT_S,
     )
-    assert response.returncode == 0, f"{shlex.join(command)}\n{response.stdout}\n{response.stderr}"
-    return response.stdout
+    assert result.returncode == 0, f"{shlex.join(command)}\n{result.stdout}\n{result.stderr}"
+    return result.stdout
 
 
 def show(text: str) -> None:

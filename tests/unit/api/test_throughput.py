@@ -25,11 +25,11 @@ def test_the_rate_is_that_of_the_last_minute() -> None:
     throughput = StageThroughput(clock)
     clock.now += WINDOW_S
     for _ in range(30):
-        throughput.note(_event(EventType.STAGE_DONE))
+        throughput.record(_event(EventType.STAGE_DONE))
     assert throughput.per_second("resize") == 0.5
     assert throughput.per_second("detect") == 0
     clock.now += WINDOW_S
-    throughput.note(_event(EventType.STAGE_DONE))
+    throughput.record(_event(EventType.STAGE_DONE))
     assert throughput.per_second("resize") == round(31 / WINDOW_S, 3)
     clock.now += 0.1
     assert throughput.per_second("resize") == round(1 / WINDOW_S, 3)
@@ -40,7 +40,7 @@ def test_the_rate_is_that_of_the_last_minute() -> None:
 def test_a_young_process_divides_by_its_age() -> None:
     clock = Clock()
     throughput = StageThroughput(clock)
-    throughput.note(_event(EventType.STAGE_DONE))
+    throughput.record(_event(EventType.STAGE_DONE))
     assert throughput.per_second("resize") == 1  # less than a second counts as one
     clock.now += 10
     assert throughput.per_second("resize") == 0.1
@@ -50,6 +50,6 @@ def test_only_finished_stages_count() -> None:
     throughput = StageThroughput(Clock())
     for type_ in EventType:
         if type_ is not EventType.STAGE_DONE:
-            throughput.note(_event(type_))
-    throughput.note(_event(EventType.STAGE_DONE, stage=None))
+            throughput.record(_event(type_))
+    throughput.record(_event(EventType.STAGE_DONE, stage=None))
     assert throughput.per_second("resize") == 0

@@ -11,7 +11,7 @@ from pamqp.commands import Basic
 
 from photo_pipeline.broker import publisher as publishing
 from photo_pipeline.broker.connection import Link
-from photo_pipeline.broker.publisher import FIRST_PAUSE_S, PATIENCE_S, AmqpPublisher
+from photo_pipeline.broker.publisher import FIRST_PAUSE_S, MAX_RETRY_S, AmqpPublisher
 from photo_pipeline.broker.topology import Names
 from photo_pipeline.domain.messages import first_message
 from photo_pipeline.domain.trace_context import Trace
@@ -71,7 +71,7 @@ async def _publish(broker: Broker) -> None:
 @pytest.fixture(autouse=True)
 def quick(monkeypatch: pytest.MonkeyPatch) -> None:
     """Divide all times by a hundred."""
-    for name in ("CONFIRM_TIMEOUT_S", "PATIENCE_S", "FIRST_PAUSE_S", "MAX_PAUSE_S"):
+    for name in ("CONFIRM_TIMEOUT_S", "MAX_RETRY_S", "FIRST_PAUSE_S", "MAX_PAUSE_S"):
         monkeypatch.setattr(publishing, name, getattr(publishing, name) / 100)
 
 
@@ -98,8 +98,8 @@ async def test_publish_raises_after_the_time_limit(freezes: bool) -> None:
     began = loop.time()
     with pytest.raises(BrokerUnavailableError):
         await _publish(broker)
-    assert all(at - began <= PATIENCE_S / 100 + 0.1 for at in broker.at), "0.1 s: a busy machine"
-    assert 3 <= len(broker.at) <= PATIENCE_S / (FIRST_PAUSE_S / 2)
+    assert all(at - began <= MAX_RETRY_S / 100 + 0.1 for at in broker.at), "0.1 s: a busy machine"
+    assert 3 <= len(broker.at) <= MAX_RETRY_S / (FIRST_PAUSE_S / 2)
     assert broker.published == []
 
 

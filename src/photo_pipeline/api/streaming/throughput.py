@@ -19,7 +19,7 @@ class StageThroughput:
         self._started = clock()
         self._done: defaultdict[str, deque[float]] = defaultdict(deque)
 
-    def note(self, change: StatusEvent) -> None:
+    def record(self, change: StatusEvent) -> None:
         """Count *change* if a stage has finished a photo."""
         if change.type is EventType.STAGE_DONE and change.stage is not None:
             self._done[change.stage].append(self._clock())

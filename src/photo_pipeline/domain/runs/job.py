@@ -23,7 +23,7 @@ FAILED_OF_SAMPLE: Final = 10
 million photos would become a dead letter."""
 
 MEASURE_S: Final = 10.0
-SPEED_OVER_S: Final = 120.0
+SPEED_WINDOW_S: Final = 120.0
 
 
 class JobAction(StrEnum):
@@ -188,7 +188,7 @@ class Job(BaseModel):
             return self
         speed = (self.ended - self.measured) / seconds
         if self.speed is not None:
-            speed = self.speed + min(1, seconds / SPEED_OVER_S) * (speed - self.speed)
+            speed = self.speed + min(1, seconds / SPEED_WINDOW_S) * (speed - self.speed)
         return self.changed(speed=speed, measured_at=at, measured=self.ended)
 
     def change_state(self, state: JobState, at: datetime) -> Self:

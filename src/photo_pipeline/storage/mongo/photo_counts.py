@@ -19,7 +19,7 @@ from photo_pipeline.storage.mongo.photo_selection import TAGS, distinct_keys, pa
 from photo_pipeline.storage.mongo.upload_order import UploadOrder
 from photo_pipeline.storage.photos import MAX_TAGS, Ended, Selection
 
-COUNTING_S: Final = 2.0
+COUNT_TIMEOUT_S: Final = 2.0
 """Enough for half a million photos with one word, or tens of thousands with several common ones."""
 
 UNDER_REVIEW: Final[Document] = {"moderation.verdict": {"$in": list(WAITING)}}
@@ -57,14 +57,14 @@ class MongoPhotoCounts:
         matching, bounds = await query_for(selection, self._collection), page_bounds(selection)
         without: Document | None = None
         if selection.statuses == NOT_DELETED and "$and" in matching:
-            # The index of the keys does not have the status. To subtract the few that are deleted
+            # The index of the keys does not have the status. Subtracting the few deleted photos
             # takes a tenth of the time of reading all others. A deleted photo has no tags.
             if not selection.tags:
                 without = {**matching, "status": PhotoStatus.DELETED}
             del matching["status"]
         with mongo_errors():
             try:
-                with pymongo.timeout(COUNTING_S):
+                with pymongo.timeout(COUNT_TIMEOUT_S):
                     count = await self._count(matching, bounds)
                     return count - (await self._count(without, bounds) if without else 0)
             except PyMongoError as error:
@@ -99,12 +99,12 @@ class MongoPhotoCounts:
             try:
                 count = self._collection.count_documents
                 counts = await count(done, hint=BY_END), await count(failed, hint=BY_END)
-                some = await latest.limit(DURATION_SAMPLE).to_list(DURATION_SAMPLE)
+                sample = await latest.limit(DURATION_SAMPLE).to_list(DURATION_SAMPLE)
             except OperationFailure as error:
                 if error.code == _BAD_HINT:
                     return None
                 raise
-        took = [(each["finished_at"] - each["created_at"]).total_seconds() for each in some]
+        took = [(each["finished_at"] - each["created_at"]).total_seconds() for each in sample]
         return Ended(*counts, typical_s=median_low(took) if took else None)
 
     async def under_review(self) -> int:

@@ -77,7 +77,7 @@ INDEXES: Final[Sequence[IndexModel]] = (
     *_newest_first("position.stage", "status", only=_AT_A_STAGE),
     *_newest_first("error.code", only={"error.code": {"$exists": True}}),
     *_newest_first("error.fingerprint", only={"error.fingerprint": {"$exists": True}}),
-    IndexModel(  # has all that is counted of the photos that ended lately
+    IndexModel(  # covers the counts of recently finished photos
         [("status", ASCENDING), ("finished_at", DESCENDING), ("run", ASCENDING), ("created_at", 1)],
         name=BY_END,
         partialFilterExpression={"finished_at": {"$gt": datetime.fromtimestamp(0, UTC)}},

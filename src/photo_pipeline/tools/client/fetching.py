@@ -25,7 +25,7 @@ from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.tools.client.errors import REDIRECTS, TRY_AGAIN, connection_error
 from photo_pipeline.tools.client.host_pauses import MAX_PAUSE_S, HostPauses
 from photo_pipeline.tools.client.progress import Phase, Progress, Report
-from photo_pipeline.tools.client.service import CHUNK_BYTES, CONNECT_TIMEOUT_S, RESPONSE_TIMEOUT_S
+from photo_pipeline.tools.client.service import CHUNK_BYTES, CONNECT_S, RESPONSE_S
 from photo_pipeline.tools.client.sources import Source
 
 if TYPE_CHECKING:
@@ -207,9 +207,7 @@ async def _write(chunks: AsyncIterator[bytes], file: IO[bytes]) -> None:
 @asynccontextmanager
 async def open_fetcher() -> AsyncIterator[Fetcher]:
     """Yield a fetcher. It uses the environment's proxy, and never sends the API key."""
-    timeout = aiohttp.ClientTimeout(
-        total=None, sock_connect=CONNECT_TIMEOUT_S, sock_read=RESPONSE_TIMEOUT_S
-    )
+    timeout = aiohttp.ClientTimeout(total=None, sock_connect=CONNECT_S, sock_read=RESPONSE_S)
     async with aiohttp.ClientSession(
         timeout=timeout,
         trust_env=True,

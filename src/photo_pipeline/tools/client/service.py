@@ -31,8 +31,8 @@ from photo_pipeline.tools.client.errors import (
     refusal,
 )
 
-CONNECT_TIMEOUT_S: Final = 10.0
-RESPONSE_TIMEOUT_S: Final = 60.0  # after the whole request is sent
+CONNECT_S: Final = 10.0
+RESPONSE_S: Final = 60.0  # after the whole request is sent
 MIN_BYTES_PER_S: Final = 16 * 1024  # a slower upload counts as stuck
 MAX_CALL_S: Final = 120.0  # the replay of hundreds of photos, or the dry run of a slow stage
 CHUNK_BYTES: Final = 1024 * 1024
@@ -71,7 +71,7 @@ class Service:
         url = self.base / "healthz"
         async with (
             _translate_errors(),
-            asyncio.timeout(CONNECT_TIMEOUT_S),
+            asyncio.timeout(CONNECT_S),
             self.session.get(url, allow_redirects=False),
         ):
             pass
@@ -97,7 +97,7 @@ class Service:
         for field, value in fields.items():
             form.add_field(field, value)
         form.add_field("file", file, filename=printable(name))
-        limit_s = RESPONSE_TIMEOUT_S + os.fstat(file.fileno()).st_size / MIN_BYTES_PER_S
+        limit_s = RESPONSE_S + os.fstat(file.fileno()).st_size / MIN_BYTES_PER_S
         async with (
             asyncio.timeout(limit_s),
             self.session.post(
@@ -151,7 +151,7 @@ class Service:
         url = (self.base / "status" / photo_id).with_query(wait=f"{wait_s:g}")
         async with (
             _translate_errors(),
-            asyncio.timeout(wait_s + CONNECT_TIMEOUT_S),
+            asyncio.timeout(wait_s + CONNECT_S),
             self.session.get(url) as response,
         ):
             return parse_document(await _object(response, HTTPStatus.OK))
@@ -181,9 +181,7 @@ async def connected(url: str, headers: Mapping[str, str] | None = None) -> Async
 
     Raises UnreachableError when it does not respond.
     """
-    timeout = aiohttp.ClientTimeout(
-        total=None, sock_connect=CONNECT_TIMEOUT_S, sock_read=RESPONSE_TIMEOUT_S
-    )
+    timeout = aiohttp.ClientTimeout(total=None, sock_connect=CONNECT_S, sock_read=RESPONSE_S)
     # No limit here, because a long poll must never block an upload. The caller limits both.
     connector = aiohttp.TCPConnector(limit=0)
     async with aiohttp.ClientSession(

@@ -3,7 +3,7 @@
 import sys
 
 from photo_pipeline.errors import WrongStorageError
-from photo_pipeline.roles.storages import open_right_archive, open_right_blobs
+from photo_pipeline.roles.storages import open_verified_archive, open_verified_blobs
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.notes import other_databases
@@ -22,10 +22,10 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
     if the photos may be those of another database, unless *yes* is set.
     """
     async with open_database(settings.store.mongo_url) as database:
-        photos, blobs = MongoPhotos(database), await open_right_blobs(settings.store, database)
+        photos, blobs = MongoPhotos(database), await open_verified_blobs(settings.store, database)
         if preset is not None and not yes:
             await _require_only_owner(database, blobs)
-        archive = await open_right_archive(settings.archive, database)
+        archive = await open_verified_archive(settings.archive, database)
         replaced = await replace_files(photos, blobs, archive)
         created = failed = unknown = 0
         if preset is not None:

@@ -19,7 +19,7 @@ from photo_pipeline.tools.soak.synthetic_photos import synthetic_jpeg
 
 START_TIMEOUT_S: Final = 90.0  # for a dozen processes that start at once on two cores
 START_POLL_S: Final = 0.2
-UPLOAD_PATIENCE_S: Final = 120.0  # several times the longest outage of a plan
+UPLOAD_TIMEOUT_S: Final = 120.0  # several times the longest outage of a plan
 
 
 @dataclass(slots=True)
@@ -92,7 +92,7 @@ def _create(seed: int, number: int, file: Path) -> str:
 async def _upload(
     file: Path, checksum: str, key: str, services: Sequence[Service], load: Load
 ) -> None:
-    deadline = asyncio.get_running_loop().time() + UPLOAD_PATIENCE_S
+    deadline = asyncio.get_running_loop().time() + UPLOAD_TIMEOUT_S
     for tries, service in enumerate(cycle(services), 1):
         try:
             accepted = await service.upload(file, idempotency_key=key)

@@ -14,7 +14,7 @@ from rich.progress import Progress, SpinnerColumn, TextColumn, TimeElapsedColumn
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.extensions import stage_names
-from photo_pipeline.roles.storages import open_right_blobs
+from photo_pipeline.roles.storages import open_verified_blobs
 from photo_pipeline.running.lifecycle import only_first_error
 from photo_pipeline.settings import Settings, WorkSettings
 from photo_pipeline.stages import load
@@ -47,7 +47,7 @@ async def verify(
     """
     async with AsyncExitStack() as stack:
         database = await stack.enter_async_context(open_database(settings.store.mongo_url))
-        photos, blobs = MongoPhotos(database), await open_right_blobs(settings.store, database)
+        photos, blobs = MongoPhotos(database), await open_verified_blobs(settings.store, database)
         check: Check
         if quick:
             check, jobs = partial(check_sizes, blobs), SIZE_JOBS
