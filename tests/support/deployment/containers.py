@@ -24,7 +24,7 @@ def read_compose(*files: Path, **environment: str) -> dict[str, Any]:
         capture_output=True,
         text=True,
     )
-    assert process.returncode == 0, result.stderr
+    assert process.returncode == 0, process.stderr
     assert not process.stderr
     result: dict[str, Any] = json.loads(process.stdout)
     return result
