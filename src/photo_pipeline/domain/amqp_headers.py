@@ -2,7 +2,7 @@
 
 from typing import Annotated, Any, Final
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.trace_context import TRACEPARENT
 
@@ -21,10 +21,8 @@ _Trace = Annotated[
 ]
 
 
-class Headers(BaseModel):
+class Headers(BaseModel, frozen=True, populate_by_name=True, extra="ignore"):
     """Headers of every message."""
-
-    model_config = ConfigDict(frozen=True, populate_by_name=True, extra="ignore")
 
     traceparent: _Trace
     tracestate: str | None = Field(

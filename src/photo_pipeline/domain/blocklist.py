@@ -5,7 +5,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Annotated, Any, Final, NamedTuple, Self
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+from pydantic import BaseModel, BeforeValidator, Field
 
 from photo_pipeline.domain.photo import DETECT, Photo, new_photo_id
 from photo_pipeline.domain.search.terms import HASH_BITS, NEAR, bands, hamming
@@ -96,15 +96,13 @@ def _key(number: int, block: int) -> str:
     return f"{number}:{block:04x}"
 
 
-class BlocklistEntry(BaseModel):
+class BlocklistEntry(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     """A blocked picture.
 
     The entry of a rejected photo uses the photo's id, so that undoing the rejection finds it. Other
     entries use their hashes as the id, so that adding one again updates it. ``sort_key`` orders the
     list; it is monotonic, because MongoDB takes three times as long to index random keys.
     """
-
-    model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True)
 
     id: str = Field(alias="_id")
     label: str

@@ -12,7 +12,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel
 
 UNSAFE: Final = "unsafe"
 """The detector for moderation, and its fact with ``score`` and ``band``."""
@@ -49,14 +49,12 @@ _WAS_KNOWN: Final = "held as a known picture in an earlier run"
 _LOST_GATE: Final = "moved to a preset without a gate before detection had passed it"
 
 
-class Moderation(BaseModel):
+class Moderation(BaseModel, frozen=True, extra="ignore"):
     """The verdict on a photo, with its reason and time.
 
     ``score`` (0 to 1) and ``band`` (ok, review, block) come from detection and are null if it did
     not run. ``by`` is the moderator, null if none has decided.
     """
-
-    model_config = ConfigDict(frozen=True, extra="ignore")
 
     gate: Gate
     verdict: Verdict = Verdict.PENDING

@@ -8,7 +8,7 @@ import re
 from collections.abc import Mapping
 from typing import Final, Literal
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 SOURCE_TYPES: Final = "http://cv.iptc.org/newscodes/digitalsourcetype/"
 AI_SOURCE_TYPES: Final = frozenset(
@@ -67,10 +67,8 @@ TDM_POLICY: Final = "tdm-policy"
 ToldBy = Literal["xmp", "credentials"]
 
 
-class Origin(BaseModel):
+class Origin(BaseModel, frozen=True, extra="ignore"):
     """How a photo was made, as far as its file says so."""
-
-    model_config = ConfigDict(frozen=True, extra="ignore")
 
     source_type: str | None = Field(
         description="The code of IPTC's digital source type, such as `trainedAlgorithmicMedia`."

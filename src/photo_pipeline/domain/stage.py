@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, Final, Generic, TypeVar, cast
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel
 from pydantic_core import to_jsonable_python
 
 from photo_pipeline.domain.pictures.content_credentials import Edit
@@ -38,10 +38,8 @@ CREDENTIALS: Final = "credentials"
 """What the manifests of the upload say (C2PA), with their ``state``."""
 
 
-class Parameters(BaseModel):
+class Parameters(BaseModel, frozen=True, extra="forbid"):
     """Base class of a stage's parameters: frozen, serializable to JSON, without unknown keys."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
 
 P = TypeVar("P", bound=Parameters)

@@ -7,7 +7,7 @@ from typing import Annotated, Final, TypeVar
 from urllib.parse import urlencode
 
 from aiohttp import hdrs, web
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
+from pydantic import BaseModel, BeforeValidator, Field, WithJsonSchema
 
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
@@ -22,10 +22,8 @@ _PHOTO_ID: Final = "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _T = TypeVar("_T")
 
 
-class PageQuery(BaseModel):
+class PageQuery(BaseModel, extra="forbid"):
     """The query parameter that every list has."""
-
-    model_config = ConfigDict(extra="forbid")
 
     limit: Annotated[int, WHOLE_NUMBER] = Field(
         DEFAULT_PAGE, ge=1, le=MAX_PAGE, description="The maximum number of entries."

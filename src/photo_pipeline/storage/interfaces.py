@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final, Protocol
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.runs.job import Job
 from photo_pipeline.domain.runs.reprocessing import RerunPlan
@@ -61,15 +61,13 @@ class IdempotencyKeys(Protocol):
         """
 
 
-class UploadUrl(BaseModel):
+class UploadUrl(BaseModel, frozen=True, populate_by_name=True):
     """An upload URL and its limits; ``token`` is the SHA-256 of its secret part, in hex.
 
     Its photo has the id ``photo_id``. The store of photos accepts an id once, which makes the URL
     valid for one photo at all API processes. ``sender`` is the key or person who requested the URL,
     ``max_per_day`` the limit of that key; earlier releases stored neither, and no ``batch``.
     """
-
-    model_config = ConfigDict(frozen=True, populate_by_name=True)
 
     photo_id: str = Field(alias="_id")
     token: str
@@ -92,10 +90,8 @@ class UploadUrls(Protocol):
         """Return the upload URL for the photo *photo_id*, or None if there is none (any more)."""
 
 
-class Download(BaseModel):
+class Download(BaseModel, frozen=True, populate_by_name=True):
     """The photos whose *picture* a browser is about to fetch as one file, until ``expires_at``."""
-
-    model_config = ConfigDict(frozen=True, populate_by_name=True)
 
     id: str = Field(alias="_id")
     photos: tuple[str, ...]

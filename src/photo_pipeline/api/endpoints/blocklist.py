@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 
 import structlog
 from aiohttp import web
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+from pydantic import BaseModel, BeforeValidator, Field, model_validator
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
@@ -52,10 +52,8 @@ _Sha256 = Annotated[str, _digits(64), Field(pattern="^[0-9a-f]{64}$")]
 _PerceptualHash = Annotated[str, _digits(16), Field(pattern="^[0-9a-f]{16}$")]
 
 
-class PictureHashes(BaseModel):
+class PictureHashes(BaseModel, frozen=True, extra="forbid"):
     """The hashes of a picture; at least one is required."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     sha256: _Sha256 | None = Field(None, description="The file's SHA-256: blocks identical files.")
     hash: _PerceptualHash | None = Field(
@@ -73,10 +71,8 @@ class PictureHashes(BaseModel):
         return self
 
 
-class KnownBody(BaseModel):
+class KnownBody(BaseModel, frozen=True, extra="forbid"):
     """Pictures to block, and their label."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     label: Label = Field(description=f"At most {MAX_LABEL} characters.")
     pictures: list[PictureHashes] = Field(min_length=1, max_length=MAX_PICTURES)
@@ -117,10 +113,8 @@ class KnownQuery(PhotoPageQuery):
     label: Label | None = Field(None, description="Only the pictures with this label.")
 
 
-class RemovalQuery(BaseModel):
+class RemovalQuery(BaseModel, extra="forbid"):
     """The query parameter of a removal."""
-
-    model_config = ConfigDict(extra="forbid")
 
     label: Label = Field(description="The label of the entries to remove.")
 

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 
 import structlog
 from aiohttp import hdrs, web
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
@@ -44,10 +44,8 @@ MAX_DELAY_S: Final = 3600  # time to undo, not a scheduler
 _NUMBER: Final = "[0-9]{1,9}"
 
 
-class JobBody(BaseModel):
+class JobBody(BaseModel, frozen=True, extra="forbid"):
     """What to do with which photos."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     action: Annotated[str, OneOf(JobAction)]
     photos: dict[str, Any] = Field(
@@ -78,10 +76,8 @@ class JobBody(BaseModel):
     )
 
 
-class JobStateBody(BaseModel):
+class JobStateBody(BaseModel, frozen=True, extra="forbid"):
     """The new state of a job."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     state: Annotated[str, OneOf(("running", "paused", "stopped"))]
 

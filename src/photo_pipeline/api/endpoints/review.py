@@ -6,7 +6,7 @@ from typing import Annotated, Final
 
 import structlog
 from aiohttp import ETag, hdrs, web
-from pydantic import BaseModel, ConfigDict, Field, StringConstraints
+from pydantic import BaseModel, Field, StringConstraints
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Caller
@@ -48,10 +48,8 @@ UNDECIDED: Final = "undecided"
 """Withdraws the moderators' decision."""
 
 
-class ReviewBody(BaseModel):
+class ReviewBody(BaseModel, frozen=True, extra="forbid"):
     """A verdict, who gives it, and why."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     verdict: Annotated[str, OneOf(("approve", "reject", UNDECIDED))]
     by: (

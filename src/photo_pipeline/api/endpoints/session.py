@@ -3,7 +3,7 @@
 from datetime import timedelta
 
 from aiohttp import hdrs, web
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access import browser_sessions
@@ -19,10 +19,8 @@ from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.storage.interfaces import SESSION_LIFETIME
 
 
-class SessionBody(BaseModel):
+class SessionBody(BaseModel, frozen=True, extra="forbid", hide_input_in_errors=True):
     """The key, unless a header has it."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid", hide_input_in_errors=True)
 
     key: str | None = None
 

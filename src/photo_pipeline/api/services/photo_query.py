@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Annotated, Final, TypeVar
 
-from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
+from pydantic import AfterValidator, BaseModel, BeforeValidator, Field, WithJsonSchema
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.languages import label_names
@@ -95,10 +95,8 @@ def _end_sort_key(text: str) -> str:
     return first_id(parse_times(text)[1])
 
 
-class PhotoTerms(BaseModel):
+class PhotoTerms(BaseModel, extra="forbid"):
     """The terms of a search for photos."""
-
-    model_config = ConfigDict(extra="forbid")
 
     q: Annotated[
         tuple[str, ...], BeforeValidator(_parse_words), WithJsonSchema({"type": "string"})

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel
 
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import StatusEvent
@@ -14,10 +14,8 @@ from photo_pipeline.domain.views.uploader import uploader_document, uploader_eve
 from photo_pipeline.urls.public_url import PublicUrl
 
 
-class Snapshot(BaseModel):
+class Snapshot(BaseModel, frozen=True):
     """The first message of a photo's stream: its status document at this revision."""
-
-    model_config = ConfigDict(frozen=True)
 
     type: Literal["snapshot"] = "snapshot"
     photo_id: str
@@ -25,10 +23,8 @@ class Snapshot(BaseModel):
     photo: StatusDocument
 
 
-class SnapshotOfAll(BaseModel):
+class SnapshotOfAll(BaseModel, frozen=True):
     """The first message of the stream of all photos: the newest ones at this time."""
-
-    model_config = ConfigDict(frozen=True)
 
     type: Literal["snapshot"] = "snapshot"
     at: datetime

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, Literal
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 Choice = Literal["auto", "embedded", "sidecar", "none"]
 """Where the manifest of a rendition goes. ``auto``: into large files, and beside small ones."""
@@ -21,13 +21,11 @@ EXTENSION: Final = "c2pa"
 CONTENT_TYPE: Final = "application/c2pa"
 
 
-class CredentialsReceipt(BaseModel):
+class CredentialsReceipt(BaseModel, frozen=True, extra="ignore"):
     """The manifest of a rendition: where it is, its size, and its SHA-256 in hex.
 
     ``parent``: whether the upload had a manifest, which renditions never contain.
     """
-
-    model_config = ConfigDict(frozen=True, extra="ignore")
 
     kind: Kind
     bytes: int

@@ -14,7 +14,6 @@ from typing import Any, Final, Self, TypeVar
 
 from pydantic import (
     BaseModel,
-    ConfigDict,
     ModelWrapValidatorHandler,
     ValidationError,
     model_validator,
@@ -63,7 +62,7 @@ class Serve(StrEnum):
     SIGNED = "signed"  #: clients with a signed URL, until it expires
 
 
-class Preset(BaseModel):
+class Preset(BaseModel, frozen=True):
     """The complete parameters of every stage, as JSON values by stage name.
 
     Photos do not go through the stages in ``left_out``. A built-in stage that is in neither was
@@ -76,8 +75,6 @@ class Preset(BaseModel):
 
     ``on_demand`` allows on-demand sizes.
     """
-
-    model_config = ConfigDict(frozen=True)
 
     name: str
     description: str = ""

@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any, Final, Self
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline.errors import JobEndedError
 
@@ -59,24 +59,20 @@ class Ended:
     error: str | None = None
 
 
-class ActivePhoto(BaseModel):
+class ActivePhoto(BaseModel, frozen=True):
     """A photo that the job has started on, and its run at that time."""
-
-    model_config = ConfigDict(frozen=True)
 
     id: str
     run: int
 
 
-class Job(BaseModel):
+class Job(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     """A job. If it selects by ``ids``, ``photos`` has only the first few.
 
     A ``waiting`` job does nothing until the store begins it, at ``begins_at`` or soon after.
     ``failed_in_a_row``, ``sampled`` and ``sample_failed`` serve to stop it after many failures,
     ``speed`` (photos per second) to estimate its end. At ``measured_at``, ``measured`` had ended.
     """
-
-    model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True)
 
     id: int = Field(alias="_id")
     revision: int = 1

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel
 
 from photo_pipeline.domain.changes import Change, photo_requeued
 from photo_pipeline.domain.photo import Photo
@@ -28,23 +28,19 @@ def stage_named(name: str, pipeline: Sequence[str]) -> str:
         raise UnknownStageError(f"unknown stage {name!r}; known stages: {names}") from None
 
 
-class PlannedPreset(BaseModel):
+class PlannedPreset(BaseModel, frozen=True):
     """A preset with its stages; with a *problem* no photo can be processed."""
-
-    model_config = ConfigDict(frozen=True)
 
     preset: Preset
     pipeline: tuple[str, ...]
     problem: str | None = None
 
 
-class RerunPlan(BaseModel):
+class RerunPlan(BaseModel, frozen=True):
     """The presets for reprocessing: *to* for all photos, or the current presets by name.
 
     The API makes it when a job begins, because other processes have no file with presets.
     """
-
-    model_config = ConfigDict(frozen=True)
 
     to: PlannedPreset | None = None
     presets: Mapping[str, PlannedPreset] = {}

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from itertools import pairwise
 from typing import Annotated, Any, Final, Self
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+from pydantic import BaseModel, BeforeValidator, Field
 
 NAMED: Final = (
     ("black", "#000000 #1c1c1c #1a1420 #141a1e #1e1810"),
@@ -33,15 +33,13 @@ gets the name of the nearest sample in Lab."""
 COLOUR_NAMES: Final = tuple(name for name, _ in NAMED)
 
 
-class SearchTerms(BaseModel):
+class SearchTerms(BaseModel, frozen=True, extra="ignore"):
     """A copy of searchable facts, which exists only for database indexes.
 
     ``tags`` are the labels, groups and objects in lower case. ``faces`` is their number, None if
     the detector did not run. ``hash`` is the DCT hash, and ``bands`` are its parts; the difference
     hash is not used, because it confuses all objects with the same outline on a plain background.
     """
-
-    model_config = ConfigDict(frozen=True, extra="ignore")
 
     tags: tuple[str, ...] = ()
     faces: int | None = None

@@ -3,18 +3,16 @@
 import unicodedata
 from typing import Final
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 MAX_BATCH_LENGTH: Final = 64  # characters: enough for any identifier
 
 
-class Batch(BaseModel):
+class Batch(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     """A batch of photos. ``sort_key`` is an id that was made when its first photo arrived.
 
     ``by`` are the API keys and users that uploaded its photos.
     """
-
-    model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True)
 
     id: str = Field(alias="_id")
     sort_key: str = Field(alias="place")

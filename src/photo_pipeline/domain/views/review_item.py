@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Final, Self
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.document import (
     ALT_TEXT_MEANS,
@@ -55,10 +55,8 @@ class DecisionDocument(BaseModel):
         return cls(verdict=verdict, by=entry.by, at=entry.at, reason=entry.reason)
 
 
-class ReviewItem(BaseModel):
+class ReviewItem(BaseModel, extra="ignore"):
     """A photo with a gate; ``pictures`` are the URLs of its pictures."""
-
-    model_config = ConfigDict(extra="ignore")
 
     id: str
     filename: str

@@ -3,7 +3,7 @@
 from datetime import datetime
 from typing import Final
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.document import (
     ALT_TEXT_MEANS,
@@ -27,10 +27,8 @@ from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 SHOWN_LABELS: Final = 2  # enough for a short description
 
 
-class PhotoSummary(BaseModel):
+class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     """The status document without stages and timeline; ``stage`` is the current one."""
-
-    model_config = ConfigDict(frozen=True, extra="ignore")
 
     id: str
     status: PhotoStatus

@@ -4,7 +4,7 @@ from typing import Annotated, Final
 
 import structlog
 from aiohttp import web
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.rules import OPERATE
@@ -29,10 +29,8 @@ log = structlog.get_logger()
 MAX_DISCARDED: Final = 500  # per request, to respond within seconds
 
 
-class DiscardBody(BaseModel):
+class DiscardBody(BaseModel, frozen=True, extra="forbid"):
     """Selects the open dead letters with *fingerprint*."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     fingerprint: Annotated[str, Field(min_length=1, max_length=100)]
 

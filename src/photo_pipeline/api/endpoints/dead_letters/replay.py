@@ -9,7 +9,7 @@ from typing import Final
 
 import structlog
 from aiohttp import web
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.rules import OPERATE
@@ -48,10 +48,8 @@ _ERRORS: Final = (
 )
 
 
-class ReplayBody(BaseModel):
+class ReplayBody(BaseModel, frozen=True, extra="forbid"):
     """Selects the open dead letters with *fingerprint*, or all. ``dry_run`` only tries one."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     fingerprint: str | None = Field(None, max_length=100)
     dry_run: bool = False

@@ -5,7 +5,7 @@ from datetime import datetime
 
 import structlog
 from aiohttp import hdrs, web
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.rules import OPERATE
@@ -108,10 +108,8 @@ async def get_queues(request: web.Request) -> web.Response:
     return json_response(queues, headers={hdrs.CACHE_CONTROL: "no-store"})
 
 
-class Pause(BaseModel):
+class Pause(BaseModel, frozen=True, extra="forbid"):
     """Whether a stage is paused."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     paused: bool
 

@@ -6,7 +6,7 @@ from typing import Annotated, Any, Final, Self
 
 import structlog
 from aiohttp import ETag, hdrs, web
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
@@ -42,10 +42,8 @@ MERGE_PATCH: Final = "application/merge-patch+json"
 _Text = Annotated[str, Field(max_length=MAX_FIELD)]
 
 
-class Edits(BaseModel):
+class Edits(BaseModel, frozen=True, extra="forbid"):
     """New values; null removes one, and a missing field stays as it is."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     alt_text: Annotated[str, Field(max_length=MAX_ALT_TEXT_LENGTH)] | None = None
     headline: _Text | None = None

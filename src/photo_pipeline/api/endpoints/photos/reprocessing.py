@@ -4,7 +4,7 @@ from typing import Final
 
 import structlog
 from aiohttp import web
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.rules import OPERATE
@@ -25,10 +25,8 @@ REPROCESS_BODY_BYTES: Final = BODY_BYTES + 12 * MAX_ALT_TEXT_LENGTH
 """A character outside the basic plane can have 12 bytes in JSON."""
 
 
-class ReprocessBody(BaseModel):
+class ReprocessBody(BaseModel, frozen=True, extra="forbid"):
     """The first stage of the run, and its preset; by default the first one and the photo's own."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     from_stage: str | None = Field(None, max_length=100)
     preset: str | None = Field(None, max_length=100)

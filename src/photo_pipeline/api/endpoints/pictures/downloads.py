@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, Final
 
 from aiohttp import hdrs, web
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.caller import ANYBODY
@@ -43,10 +43,8 @@ _ZIP: Final = "application/zip"
 _EXAMPLE: Final = "Vb3kQ9"
 
 
-class DownloadBody(BaseModel):
+class DownloadBody(BaseModel, frozen=True, extra="forbid"):
     """Which picture of which photos."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     photos: dict[str, Any] = Field(
         description=f"`ids`: a list of at most {MAX_IDS} ids; or parameters of `GET /photos` that "

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Annotated, Any, Final
 
 from aiohttp import hdrs, web
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field
+from pydantic import AfterValidator, BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
@@ -70,10 +70,8 @@ def _parsed_batch(text: str | None) -> str | None:
     return parse_batch(text or "")
 
 
-class UploadAddressBody(BaseModel):
+class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     """What may be uploaded, and for how long."""
-
-    model_config = ConfigDict(frozen=True, extra="forbid")
 
     preset: str | None = Field(None, max_length=100, description="By default `default`.")
     metadata: Annotated[dict[str, Any], AfterValidator(_checked)] = Field(
