@@ -22,7 +22,7 @@ from yarl import URL
 from photo_pipeline.broker.topology import Topology, declare
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.running.lifecycle import cancel_all, run_in_background
 from photo_pipeline.settings.field_types import each_host
 from photo_pipeline.settings.url_in_file import latest
 from photo_pipeline.text.connection_errors import plain_reason
@@ -260,9 +260,7 @@ class Link:
             await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
         finally:
             ended = [end for end in ends if end.done()]
-            for end in ends:
-                end.cancel()
-            await asyncio.gather(*ends, return_exceptions=True)
+            await cancel_all(*ends)
         errors = [end.exception() for end in ended if not end.cancelled()]
         return next((str(error) for error in errors if error is not None), "closed")
 

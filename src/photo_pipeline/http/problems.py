@@ -10,15 +10,7 @@ from aiohttp import hdrs, http_exceptions, web
 from multidict import istr
 from pydantic import BaseModel, Field
 
-from photo_pipeline.errors import (
-    AccessError,
-    BlobUnavailableError,
-    PhotoPipelineError,
-    RangeNotSatisfiableError,
-    RetryableError,
-    StorageReserveError,
-    StoreUnavailableError,
-)
+from photo_pipeline import errors
 from photo_pipeline.http.path_prefix import public_path
 
 log = structlog.get_logger()
@@ -45,16 +37,16 @@ def problem_of(request: web.Request, error: Exception) -> web.Response:
     detail: str | None = None
     headers: Headers = {}
     match error:
-        case PhotoPipelineError():
+        case errors.PhotoPipelineError():
             status, code, detail = error.http_status, error.code, error.message
-            if isinstance(error, RetryableError):
+            if isinstance(error, errors.RetryableError):
                 headers = {hdrs.RETRY_AFTER: str(error.retry_after_s)}
-            if isinstance(error, RangeNotSatisfiableError):
+            if isinstance(error, errors.RangeNotSatisfiableError):
                 headers = {hdrs.CONTENT_RANGE: f"bytes */{error.size}"}
-            if isinstance(error, AccessError):
+            if isinstance(error, errors.AccessError):
                 headers = {hdrs.WWW_AUTHENTICATE: error.challenge}
-            hidden = isinstance(error, (StoreUnavailableError, BlobUnavailableError))
-            if hidden and not isinstance(error, StorageReserveError):
+            hidden = isinstance(error, (errors.StoreUnavailableError, errors.BlobUnavailableError))
+            if hidden and not isinstance(error, errors.StorageReserveError):
                 # The message names servers and files, and pictures are public.
                 log.info("http.unavailable", code=code, error=detail)
                 detail = error.meaning()

@@ -34,7 +34,7 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
     links = open_picture_links(settings.store.storage_url) if redirects else None
     url, names, topology = settings.broker.amqp_url, resources.names, resources.topology
     name = f"api@{resources.worker}"
-    throughput = StageThroughput()
+    throughput, uses = StageThroughput(), MongoSubscriberUses(resources.database)
     async with AsyncExitStack() as stack:
         change_feed = await stack.enter_async_context(running_change_feed(resources.stores.photos))
         hint_router = HintRouter(change_feed.offer, throughput.record)
@@ -55,10 +55,8 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
             names=names,
             topology=topology,
             stage_pauses=MongoStagePauses(resources.database),
-            has_archive=partial(MongoSubscriberUses(resources.database).is_running, "archive"),
-            count_queues=partial(
-                count_with_receivers, link, MongoSubscriberUses(resources.database)
-            ),
+            has_archive=partial(uses.is_running, "archive"),
+            count_queues=partial(count_with_receivers, link, uses),
             plans=read_plans(settings),
             refused_formats=refused_formats(settings.http),
             health=resources.health,

@@ -69,16 +69,11 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
                 pauses=pauses,
             )
             queue = resources.names.stage_queue(name)
-            await stack.enter_async_context(
-                consuming_queue(
-                    resources,
-                    name,
-                    queue,
-                    DryRuns(consumer),
-                    prefetch=work.concurrency,
-                    usable=partial(_require_usable, name, pauses, resources),
-                )
+            usable = partial(_require_usable, name, pauses, resources)
+            consuming_stage = consuming_queue(
+                resources, name, queue, DryRuns(consumer), prefetch=work.concurrency, usable=usable
             )
+            await stack.enter_async_context(consuming_stage)
         if RESIZE in stages:
             sizes = Sizes(photos=resources.stores.photos, blobs=resources.blobs, executor=executor)
             await stack.enter_async_context(

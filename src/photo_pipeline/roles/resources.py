@@ -116,14 +116,9 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
         storage = open_storage(settings.store.storage_url, PHOTOS, database)
         blobs = await stack.enter_async_context(storage)
         stack.enter_context(health.watching("storage", blobs.check))
+        url = settings.broker.amqp_url
         publisher = await stack.enter_async_context(
-            open_publisher(
-                settings.broker.amqp_url,
-                name=worker,
-                names=names,
-                topology=topology,
-                public_url=public_url,
-            )
+            open_publisher(url, name=worker, names=names, topology=topology, public_url=public_url)
         )
         stack.enter_context(health.watching("rabbitmq", publisher.check, needs_broker=True))
         metrics.broker_connected.set_function(lambda: publisher.is_connected)

@@ -88,6 +88,13 @@ def only_first_error() -> Iterator[None]:
         raise error from error.__cause__  # without the group
 
 
+async def cancel_all(*tasks: asyncio.Future[Any]) -> None:
+    """Cancel *tasks* and wait until they have ended; ignore their errors."""
+    for task in tasks:
+        task.cancel()
+    await asyncio.gather(*tasks, return_exceptions=True)
+
+
 async def wait_for_stop(stop: asyncio.Event, seconds: float) -> bool:
     """Wait up to *seconds* for *stop*; return whether it is set."""
     with suppress(TimeoutError):

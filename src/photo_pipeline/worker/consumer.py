@@ -28,20 +28,12 @@ from typing import Final
 
 import structlog
 
+from photo_pipeline import errors
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.messages import WorkMessage
 from photo_pipeline.domain.photo import DETECT, Photo, utc_now
 from photo_pipeline.domain.status import STAGE_TRANSITIONS, PhotoStatus, StageStatus, sources
-from photo_pipeline.errors import (
-    BlobUnavailableError,
-    CrashLoopError,
-    ForwardFailedError,
-    MalformedMessageError,
-    RetryableError,
-    StageFailedError,
-    UnknownPhotoError,
-)
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import erase_bytes
 from photo_pipeline.storage.blocklist import Blocklist, label_to_hold
@@ -84,7 +76,7 @@ class StageConsumer:
         """Handle one delivery and return how to settle it."""
         try:
             progress = self._parse(delivery)
-        except MalformedMessageError as error:
+        except errors.MalformedMessageError as error:
             return await self.failures.handle_malformed(self.name, delivery, error)
         with structlog.contextvars.bound_contextvars(
             photo_id=progress.message.photo_id, stage=self.name, attempt=progress.message.attempt
@@ -101,7 +93,7 @@ class StageConsumer:
     def _parse(self, delivery: Delivery) -> Progress:
         message = WorkMessage.decode(delivery.body)
         if message.stage != self.name:
-            raise MalformedMessageError(f"for stage {message.stage!r}, not {self.name!r}")
+            raise errors.MalformedMessageError(f"for stage {message.stage!r}, not {self.name!r}")
         return Progress(
             message=message,
             trace=delivery.trace,
@@ -141,7 +133,7 @@ class StageConsumer:
         photo = await self._save(progress)
         running = progress.stage_status(photo) is StageStatus.RUNNING
         if running and photo.stages[self.name].unended > MAX_STARTS:
-            raise CrashLoopError(f"started {MAX_STARTS} times without finishing or failing")
+            raise errors.CrashLoopError(f"started {MAX_STARTS} times without finishing or failing")
         return photo
 
     async def _transform(self, progress: Progress, photo: Photo) -> None:
@@ -204,7 +196,7 @@ class StageConsumer:
             recorded = await self.recorder.apply(progress, *progress.changes)
         if recorded.applied:
             for key in progress.saved():
-                with suppress(BlobUnavailableError):  # reconcile deletes the file later
+                with suppress(errors.BlobUnavailableError):  # reconcile deletes the file later
                     await self.runner.blobs.delete(key)
             structlog.contextvars.bind_contextvars(stage=progress.message.stage)
         return recorded.photo
@@ -222,10 +214,10 @@ class StageConsumer:
                 done = changes.photo_done(at=utc_now())
                 photo = (await self.recorder.apply(progress, done)).photo
             await self.recorder.publish_outcome(progress, photo)
-        except RetryableError:
+        except errors.RetryableError:
             raise
         except Exception as error:
-            raise ForwardFailedError(f"{type(error).__name__}: {error}") from error
+            raise errors.ForwardFailedError(f"{type(error).__name__}: {error}") from error
 
     async def _end_obsolete(self, progress: Progress) -> Result:
         """Publish the outcome of the message's run; erase the files of a deleted photo."""
@@ -234,10 +226,10 @@ class StageConsumer:
             await self.recorder.publish_outcome(progress, photo)
             if photo.status is PhotoStatus.DELETED:
                 await erase_bytes(photo.id, self.runner.blobs)
-        except RetryableError as error:
+        except errors.RetryableError as error:
             log.warning("stage.not_ended", error=error.message)
             return Result.RETURNED
-        except UnknownPhotoError:
+        except errors.UnknownPhotoError:
             pass
         return Result.OBSOLETE
 
@@ -248,8 +240,8 @@ class StageConsumer:
         self.metrics.stage_seconds.labels(stage).observe(time.monotonic() - progress.began)
 
 
-def _recorded_failure(photo: Photo, stage: str) -> StageFailedError:
+def _recorded_failure(photo: Photo, stage: str) -> errors.StageFailedError:
     error = photo.stages[stage].error
     if error is None:
-        return StageFailedError(f"{stage} has failed", StageFailedError.code)
-    return StageFailedError(error.message, error.code)
+        return errors.StageFailedError(f"{stage} has failed", errors.StageFailedError.code)
+    return errors.StageFailedError(error.message, error.code)

@@ -4,30 +4,16 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
+from photo_pipeline import errors
 from photo_pipeline.domain.photo import StageError
-from photo_pipeline.errors import (
-    DecoderCrashedError,
-    FidelityViolationError,
-    MissingSettingError,
-    PhotoPipelineError,
-    PrivacyViolationError,
-    SandboxUnavailableError,
-    StageFailedError,
-    StageTimeoutError,
-    StorageDownError,
-    StorageFullError,
-    StoreUnavailableError,
-    UnexpectedError,
-    WrongStorageError,
-)
 from photo_pipeline.worker.result import Result
 
 MAX_CRASHES: Final = 2
 """A photo that has killed two child processes would kill a third, and delay other photos."""
 
 _INFRASTRUCTURE_ERRORS: Final = (
-    *(StoreUnavailableError, StorageDownError, StorageFullError, WrongStorageError),
-    *(SandboxUnavailableError, MissingSettingError),
+    *(errors.StoreUnavailableError, errors.StorageDownError, errors.StorageFullError),
+    *(errors.WrongStorageError, errors.SandboxUnavailableError, errors.MissingSettingError),
 )
 """Errors that no photo causes, so they do not count as an attempt."""
 
@@ -67,11 +53,11 @@ def decide(
     reason = stage_error(error)
     if isinstance(error, _INFRASTRUCTURE_ERRORS):
         return Retry(delays_s[0], attempt, crashes, reason, Result.POSTPONED)
-    if isinstance(error, DecoderCrashedError | StageTimeoutError):
+    if isinstance(error, errors.DecoderCrashedError | errors.StageTimeoutError):
         crashes += 1
         if crashes >= MAX_CRASHES:
             return DeadLetter(reason)
-    if isinstance(error, PrivacyViolationError | FidelityViolationError):
+    if isinstance(error, errors.PrivacyViolationError | errors.FidelityViolationError):
         return DeadLetter(reason)  # a stage makes the same bytes from the same photo
     if not reason.retryable or attempt > len(delays_s):
         return DeadLetter(reason)
@@ -80,10 +66,10 @@ def decide(
 
 def stage_error(error: Exception) -> StageError:
     """Return *error* as the status document, the status stream and dead letters show it."""
-    if isinstance(error, StageFailedError):
+    if isinstance(error, errors.StageFailedError):
         return StageError(code=error.stored_code, message=error.message, retryable=False)
-    if not isinstance(error, PhotoPipelineError):
-        error = UnexpectedError(f"{type(error).__name__}: {error}")
+    if not isinstance(error, errors.PhotoPipelineError):
+        error = errors.UnexpectedError(f"{type(error).__name__}: {error}")
     return StageError(
         code=error.code, message=error.message[:_MAX_MESSAGE_CHARACTERS], retryable=error.retryable
     )

@@ -195,9 +195,8 @@ def _plan(body: JobBody, plans: Plans) -> tuple[RerunPlan, str | None]:
     if body.to:
         preset = plans.usable(plans.presets.named(body.to))
         return RerunPlan(to=_planned(preset, plans)), from_stage
-    return RerunPlan(
-        presets={each.name: _planned(each, plans) for each in plans.presets}
-    ), from_stage
+    presets = {each.name: _planned(each, plans) for each in plans.presets}
+    return RerunPlan(presets=presets), from_stage
 
 
 def _planned(preset: Preset, plans: Plans) -> PlannedPreset:

@@ -6,9 +6,8 @@ from typing import Final
 
 from photo_pipeline.text.typed_text import find_similar
 
-MIN_FIELD_SIMILARITY: Final = (
-    0.85  # "backgroud" is a misspelt "background"; "backgroundColor" is not
-)
+MIN_FIELD_SIMILARITY: Final = 0.85
+"""``backgroud`` is a misspelt ``background``; ``backgroundColor`` is not."""
 
 _AUTOMATIC: Final = re.compile(
     r"(_|dz|qq|flow|resumable|chunk).*|.*(csrf|xsrf|token|captcha|nonce).*"

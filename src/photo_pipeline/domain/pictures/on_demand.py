@@ -75,16 +75,13 @@ class SizedPicture:
     @property
     def source_suffices(self) -> bool:
         """Whether the source is that picture already, because nothing is enlarged."""
-        width, height = self.size.width, self.size.height
-        crops = bool(width and height) and (self.source.width, self.source.height) != (
-            width,
-            height,
+        source, width, height = self.source, self.size.width, self.size.height
+        crops = bool(width and height) and (source.width, source.height) != (width, height)
+        smaller = source.width <= (width or 0) or source.height <= (height or 0)
+        is_format = source.format == self.format or (
+            self.size.format is None and source.format in _SHOWN_EVERYWHERE
         )
-        smaller = self.source.width <= (width or 0) or self.source.height <= (height or 0)
-        is_format = self.source.format == self.format or (
-            self.size.format is None and self.source.format in _SHOWN_EVERYWHERE
-        )
-        return smaller and not crops and is_format and not self.source.moving
+        return smaller and not crops and is_format and not source.moving
 
     @property
     def parameters(self) -> Mapping[str, Any]:

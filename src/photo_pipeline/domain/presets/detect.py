@@ -1,7 +1,7 @@
 """Parameters of the stage ``detect``: what to look for, and which faces to blur."""
 
 from collections.abc import Mapping
-from typing import Annotated, Final, Literal, Self
+from typing import Annotated, Final, Literal, Self, get_args
 
 from pydantic import Field, field_validator, model_validator
 
@@ -15,6 +15,7 @@ MAX_COLOURS: Final = 16
 MAX_DETECTORS: Final = 16
 
 DetectorName = Literal["labels", "faces", "unsafe", "objects"]
+_ALL: Final = get_args(DetectorName)
 
 
 def blurred_name(rendition: str) -> str:
@@ -44,12 +45,7 @@ class DetectParameters(Parameters):
     """
 
     rendition: PictureName = RENDITION
-    detectors: Annotated[tuple[DetectorName, ...], Field(max_length=MAX_DETECTORS)] = (
-        "labels",
-        "faces",
-        "unsafe",
-        "objects",
-    )
+    detectors: Annotated[tuple[DetectorName, ...], Field(max_length=MAX_DETECTORS)] = _ALL
     min_label: Annotated[float, Field(ge=0.05, le=1)] = 0.15
     min_group: Annotated[float, Field(ge=0.1, le=1)] = 0.4
     min_face: Annotated[float, Field(ge=0.5, le=1)] = 0.9

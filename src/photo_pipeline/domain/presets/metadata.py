@@ -59,6 +59,7 @@ Keepable = Literal[
 ]
 """What a preset can keep. Locations, serial numbers, people, maker notes, embedded previews and
 unknown data are always removed."""
+_KEPT_BY_DEFAULT: Final = ("copyright", "creator", "licence")
 
 MAX_FIELD: Final = 1000
 """Maximum length of a kept field. Ample for usage terms; each rendition contains a copy."""
@@ -120,11 +121,7 @@ class MetadataParameters(Parameters):
     - ``texts``: other fields that override the embedded metadata; they come from the upload.
     """
 
-    keep: Annotated[tuple[Keepable, ...], Field(max_length=10)] = (
-        "copyright",
-        "creator",
-        "licence",
-    )
+    keep: Annotated[tuple[Keepable, ...], Field(max_length=10)] = _KEPT_BY_DEFAULT
     # Left out of stored presets and recipe hashes unless set, so that older ones stay valid.
     data_mining: ReservedRight | None = Field(None, exclude_if=lambda value: value is None)
     alt_text: Annotated[str, Field(max_length=MAX_FIELD)] | None = Field(

@@ -62,13 +62,11 @@ class ResizeParameters(Parameters):
     @property
     def wanted(self) -> tuple[RenditionParameters, ...]:
         """All renditions to make, those of ``sizes`` first."""
-        return (
-            *(
-                RenditionParameters(name=str(side), longest_side=side, quality=self.quality)
-                for side in self.sizes
-            ),
-            *self.renditions,
+        sized = (
+            RenditionParameters(name=str(side), longest_side=side, quality=self.quality)
+            for side in self.sizes
         )
+        return (*sized, *self.renditions)
 
     @property
     def names(self) -> tuple[str, ...]:

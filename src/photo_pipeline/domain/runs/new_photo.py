@@ -29,6 +29,7 @@ def new_photo(
     stages = {name: StageSlot() for name in pipeline}
     if not background:
         stages[pipeline[0]] = StageSlot(queued_at=now)
+    position = Position(stage=pipeline[0], status=StageStatus.PENDING, since=now)
     return Photo(
         **upload,
         **trace.headers(),
@@ -42,9 +43,7 @@ def new_photo(
         caption=texts.get(CAPTION),
         keywords=tuple(texts[KEYWORDS].split("; ")) if KEYWORDS in texts else None,
         background=background,
-        position=None
-        if background
-        else Position(stage=pipeline[0], status=StageStatus.PENDING, since=now),
+        position=None if background else position,
         stages=stages,
         timeline=(TimelineEntry(at=now, type=EventType.PHOTO_QUEUED),),
     )

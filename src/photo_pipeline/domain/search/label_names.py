@@ -2,7 +2,7 @@
 
 from bisect import bisect_left
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from photo_pipeline.domain.search.index_keys import fold, split_words
@@ -52,12 +52,9 @@ class LabelNames:
         """
         if len(word) < MIN_PREFIX_LENGTH:
             return ()
-        whole = word in self._english
-        return _unique(
-            label
-            for words in self._words.values()
-            for label in (_with(words, word) if whole else _with_prefix(words, word))
-        )
+        find = _with if word in self._english else _with_prefix
+        labels = (label for words in self._words.values() for label in find(words, word))
+        return tuple(dict.fromkeys(labels))
 
     def labels_like(self, language: str, text: str) -> tuple[str, ...]:
         """Return the labels whose names in *language* match the words of *text* by prefix.
@@ -113,7 +110,3 @@ def _with_prefix(words: _Words, word: str) -> Iterator[str]:
 def _with(words: _Words, word: str) -> Iterator[str]:
     begin, end = (bisect_left(words, (each,)) for each in (word, f"{word}\0"))
     yield from (label for _, label in words[begin:end])
-
-
-def _unique(labels: Iterable[str]) -> tuple[str, ...]:
-    return tuple(dict.fromkeys(labels))

@@ -39,10 +39,7 @@ def read_items(data: Data, iinf: Box) -> Iterator[HeifItem]:
 
 
 class _Numbers:
-    """Read consecutive numbers from the content of a box.
-
-    *head* is the length of its version and flags.
-    """
+    """Read consecutive numbers from a box's content, after *head* bytes of version and flags."""
 
     def __init__(self, data: Data, box: Box, head: int = 4) -> None:
         self._data = data[box.start : box.end]

@@ -111,10 +111,7 @@ def _lacks_only_eoi(data: bytes) -> bool:
 
 
 def displayed_size(data: bytes) -> tuple[int, int]:
-    """Read the displayed width and height from a picture's header.
-
-    Raises the errors of ``open_upright``.
-    """
+    """Read the displayed size from a picture's header; raise the errors of ``open_upright``."""
     source = reopened(data)
     return pixel_shape.displayed_size(source, orientation.orientation(source))
 

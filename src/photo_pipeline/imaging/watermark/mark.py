@@ -147,9 +147,8 @@ def lay(
         brightness = sum(mean_luminance(crop) for crop in crops) / len(crops)
         tone = "dark" if brightness > MIDDLE else "light"
     reached, layer = draw(None, opacity)
-    is_see_through = contrast > 1 and any(
-        map(is_transparent, crops)
-    )  # the page behind it may be dark or light
+    # The page behind it may be dark or light.
+    is_see_through = contrast > 1 and any(map(is_transparent, crops))
     if reached < contrast or is_see_through:
         halos = [halo for halo in COLOURS if halo != tone]  # both for a coloured logo
         halo = max(halos, key=lambda halo: draw(halo, 1)[0]) if len(halos) > 1 else halos[0]

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import KW_ONLY, dataclass, field
 from datetime import timedelta
 from typing import Final, Never
 from uuid import uuid4
@@ -51,36 +51,27 @@ class Problem:
         return f"{self.reason}. To correct it, {self.remedy}."
 
 
+@dataclass(eq=False)
 class StorageIdentity:
     """Compares the storage at *url*, which is ``blobs``, with the record in the database.
 
     *host* and *database* name this process and the database in messages.
     """
 
-    def __init__(
-        self,
-        blobs: Blobs,
-        records: MongoStorageRecords,
-        photos: Photos,
-        *,
-        purpose: Purpose,
-        url: str,
-        host: str,
-        database: str = "",
-    ) -> None:
-        self.blobs = blobs
-        self._records = records
-        self._photos = photos
-        self._purpose = purpose
-        self._url = url
-        self._host = host
-        self._database = database
-        self._new_id = uuid4().hex
-        self._lock = asyncio.Lock()
-        self._compared_at = float("-inf")
-        self._unknown: RetryableError | None = None  # why the last comparison has no result
-        self._known = False  # whether any had one, which is then the problem or None
-        self._problem: Problem | None = None
+    blobs: Blobs
+    records: MongoStorageRecords
+    photos: Photos
+    _: KW_ONLY
+    purpose: Purpose
+    url: str
+    host: str
+    database: str = ""
+    _new_id: str = field(default_factory=lambda: uuid4().hex)
+    _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
+    _compared_at: float = float("-inf")
+    _unknown: RetryableError | None = None  # why the last comparison has no result
+    _known: bool = False  # whether any had one, which is then the problem or None
+    _problem: Problem | None = None
 
     @property
     def is_wrong(self) -> bool:
@@ -159,17 +150,17 @@ class StorageIdentity:
         without photos that no running role uses.
         """
         while True:
-            record = await self._records.find()
+            record = await self.records.find()
             size = None if record is None else await self.blobs.size(key_of(record.id))
             if record is not None and size is not None:
                 if may_claim and utc_now() - record.used_at > RENEW:
-                    await self._records.put(self._record(record.id), instead_of=record)
+                    await self.records.put(self._record(record.id), instead_of=record)
                     if is_nameless(size):
                         with suppress(BlobUnavailableError):  # the note is optional
                             await self._write_note(record.id)
                 return None
-            photos = await self._photos.page(Selection(statuses=NOT_DELETED), COMPARED)
-            may_be_new = record is None and self._purpose.one_per_url
+            photos = await self.photos.page(Selection(statuses=NOT_DELETED), COMPARED)
+            may_be_new = record is None and self.purpose.one_per_url
             if photos and not may_be_new and not await self._holds_any(photos):
                 return self._describe_lost(record)
             if not photos and record is not None and utc_now() - record.used_at < UNUSED:
@@ -179,7 +170,7 @@ class StorageIdentity:
 
     async def accept(self) -> None:
         """Make this the right storage, even if it has none of the photos."""
-        while not await self._claim(await self._records.find(), lacks_blob_only=False):
+        while not await self._claim(await self.records.find(), lacks_blob_only=False):
             pass
 
     async def _claim(self, record: StorageRecord | None, *, lacks_blob_only: bool) -> bool:
@@ -190,37 +181,37 @@ class StorageIdentity:
         keeps_id = record is not None and lacks_blob_only
         storage_id = record.id if record is not None and keeps_id else self._new_id
         await self._write_note(storage_id)
-        stored = await self._records.put(self._record(storage_id), instead_of=record)
+        stored = await self.records.put(self._record(storage_id), instead_of=record)
         if stored is not None and stored.id == storage_id:
-            log.info("storage.recorded", url=self._url)
+            log.info("storage.recorded", url=self.url)
             return True
         if not keeps_id:
             await self.blobs.delete(key_of(storage_id))
         return False
 
     async def _write_note(self, storage_id: str) -> None:
-        await self.blobs.write(key_of(storage_id), note_for(self._database, self._host))
+        await self.blobs.write(key_of(storage_id), note_for(self.database, self.host))
 
     async def _holds_any(self, photos: Sequence[Photo]) -> bool:
-        keys = map(self._purpose.original, photos)
+        keys = map(self.purpose.original, photos)
         sizes = await asyncio.gather(*map(self.blobs.size, keys))
         return any(size == photo.bytes for size, photo in zip(sizes, photos, strict=True))
 
     def _record(self, storage_id: str) -> StorageRecord:
-        return StorageRecord(id=storage_id, url=self._url, host=self._host, used_at=utc_now())
+        return StorageRecord(id=storage_id, url=self.url, host=self.host, used_at=utc_now())
 
     def _describe_lost(self, record: StorageRecord | None) -> Problem:
         return Problem(
-            f"{self._url} on {self._host} has none of the latest photos"
+            f"{self.url} on {self.host} has none of the latest photos"
             + (f"; they are in {_describe(record)}" if record else ""),
-            self._purpose.remedy + self._purpose.if_lost,
+            self.purpose.remedy + self.purpose.if_lost,
         )
 
     def _describe_other(self, record: StorageRecord) -> Problem:
         return Problem(
-            f"{self._url} on {self._host} is not the storage that other roles use: "
+            f"{self.url} on {self.host} is not the storage that other roles use: "
             f"{_describe(record)}",
-            self._purpose.remedy,
+            self.purpose.remedy,
         )
 
     def _log_change(self, problem: Problem | None) -> None:
@@ -228,7 +219,7 @@ class StorageIdentity:
         if problem is not None and self._problem is None:
             log.error("storage.wrong", reason=problem.reason, remedy=problem.remedy)
         elif problem is None and self._problem is not None:
-            log.info("storage.right", url=self._url)
+            log.info("storage.right", url=self.url)
 
 
 def _describe(record: StorageRecord) -> str:

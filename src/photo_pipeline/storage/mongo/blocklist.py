@@ -66,11 +66,8 @@ class MongoBlocklist:
         while removed < limit:
             some = min(limit - removed, _BATCH)
             with mongo_errors():
-                found = (
-                    await self._collection.find({"label": label}, {"_id": True})
-                    .limit(some)
-                    .to_list(some)
-                )
+                cursor = self._collection.find({"label": label}, {"_id": True}).limit(some)
+                found = await cursor.to_list(some)
                 ids = {"$in": [each["_id"] for each in found]}
                 result = await self._collection.delete_many({"_id": ids, "label": label})
             removed += result.deleted_count

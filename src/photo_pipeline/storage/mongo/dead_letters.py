@@ -89,12 +89,8 @@ class MongoDeadLetters:
         ]
         with mongo_errors():
             found = await self._collection.aggregate(pipeline).to_list(GROUPS)
-            latest = {
-                document["_id"]: _case(document)
-                async for document in self._collection.find(
-                    {"_id": {"$in": [group["latest"]["id"] for group in found]}}
-                )
-            }
+            ids = {"_id": {"$in": [group["latest"]["id"] for group in found]}}
+            latest = {each["_id"]: _case(each) async for each in self._collection.find(ids)}
         return [
             CaseGroup(
                 fingerprint=group["_id"],

@@ -9,6 +9,7 @@ from typing import Final
 from uuid import uuid4
 
 from photo_pipeline.errors import UnknownPhotoError
+from photo_pipeline.running.lifecycle import cancel_all
 from photo_pipeline.text.typed_text import find_word
 from photo_pipeline.tools.client.errors import RefusedError, UnexpectedAnswerError, UnreachableError
 from photo_pipeline.tools.client.fetching import Fetcher, open_fetcher
@@ -163,9 +164,7 @@ class _Batch:
         try:
             await asyncio.gather(*tasks)
         finally:
-            for task in tasks:
-                task.cancel()
-            await asyncio.gather(*tasks, return_exceptions=True)
+            await cancel_all(*tasks)
 
     async def _upload_all(self) -> None:
         """Upload one source after another; the last uploader to finish stops the followers."""
@@ -283,6 +282,4 @@ async def _run_until(stop: asyncio.Event, work: Coroutine[None, None, None]) -> 
         if working.done():
             await working
     finally:
-        working.cancel()
-        stopping.cancel()
-        await asyncio.gather(working, stopping, return_exceptions=True)
+        await cancel_all(working, stopping)

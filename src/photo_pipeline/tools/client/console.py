@@ -39,10 +39,7 @@ def standard_error() -> Console:
 
 
 def printable(text: str) -> str:
-    """Replace control characters and undecodable bytes.
-
-    They could control a terminal or break a header.
-    """
+    """Replace control characters and undecodable bytes, which could harm terminals or headers."""
     return "".join(c if c.isprintable() else "\N{REPLACEMENT CHARACTER}" for c in text)
 
 

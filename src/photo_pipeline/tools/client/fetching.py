@@ -74,10 +74,7 @@ class Fetcher:
     async def fetched(
         self, source: Source, report: Report = lambda _: None
     ) -> AsyncIterator[LocalFile]:
-        """Yield the file of *source* and its name; for a URL, a temporary file.
-
-        Raises FetchError.
-        """
+        """Yield the file of *source* (temporary for a URL) and its name, or raise FetchError."""
         if isinstance(source.location, Path):
             yield LocalFile(source.location, source.filename or source.location.name)
             return

@@ -37,10 +37,7 @@ _UTF_16: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 
 
 def location_of(text: str, folder: Path = Path()) -> Path | str:
-    """Return *text* as a URL, or as a path relative to *folder*.
-
-    Raises ValueError for an invalid S3 URL.
-    """
+    """Return *text* as a URL or a path relative to *folder*; raise ValueError for a bad S3 URL."""
     scheme = _SCHEME.match(text.strip())
     if scheme is None:
         path = folder / text

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from photo_pipeline.extensions import stage_names
+from photo_pipeline.running.lifecycle import cancel_all
 from photo_pipeline.settings import PREFIX
 from photo_pipeline.tools.embedded.launch import die_with_parent
 
@@ -111,6 +112,4 @@ async def running_fleet(
     try:
         yield fleet
     finally:
-        for task in running:
-            task.cancel()
-        await asyncio.gather(*running, return_exceptions=True)
+        await cancel_all(*running)

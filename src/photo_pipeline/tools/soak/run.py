@@ -9,7 +9,12 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any, Final, Never
 
-from photo_pipeline.running.lifecycle import only_first_error, run_in_background, stop_on_signals
+from photo_pipeline.running.lifecycle import (
+    cancel_all,
+    only_first_error,
+    run_in_background,
+    stop_on_signals,
+)
 from photo_pipeline.tools.client.console import (
     print_json,
     print_message,
@@ -75,9 +80,7 @@ async def soak(
             print_message(err if as_json else standard_output(), result.line)
             status = 0 if result.proven else FAILED
         finally:
-            stopping.cancel()
-            testing.cancel()
-            await asyncio.gather(testing, stopping, return_exceptions=True)
+            await cancel_all(testing, stopping)
             if status and not stop.is_set():
                 print_message(err, f"logs, photos and the servers' data are kept in {folder}")
             else:

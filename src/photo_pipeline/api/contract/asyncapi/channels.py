@@ -34,6 +34,7 @@ API: Final = "api"
 FEED_QUEUE: Final = "queue.feed"
 REPLY_QUEUE: Final = "queue.trial.answer"
 _FRAMES_OF_ALL: Final = (SNAPSHOT_OF_ALL_FRAME, STATUS_FRAME, PHOTO_FRAME)
+_DURABLE: Final = {"durable": True, "exclusive": False, "autoDelete": False}
 _TEMPORARY: Final = {"durable": False, "exclusive": True, "autoDelete": True}
 
 
@@ -120,23 +121,14 @@ def broker_channels(names: Names, topology: Topology) -> list[Channel]:
 
 def _exchange(names: Names, topology: Topology, exchange: Exchange) -> Channel:
     keys = [b.key for q in topology.queues for b in q.bindings if b.exchange == exchange.name]
+    declared = {"name": exchange.name, "type": exchange.kind, "durable": True, "autoDelete": False}
     return _channel(
         exchange_id(names, exchange.name),
         BROKER,
         (message for key in keys or [""] for message in _carried(names, exchange.name, key)),
         title=f"{exchange.kind.capitalize()} exchange {exchange.name}",
         **_address(names, exchange, keys),
-        bindings=amqp(
-            {
-                "is": "routingKey",
-                "exchange": {
-                    "name": exchange.name,
-                    "type": exchange.kind,
-                    "durable": True,
-                    "autoDelete": False,
-                },
-            }
-        ),
+        bindings=amqp({"is": "routingKey", "exchange": declared}),
     )
 
 
@@ -166,12 +158,7 @@ def _queue(names: Names, queue: Queue) -> Channel:
         bindings=amqp(
             {
                 "is": "queue",
-                "queue": {
-                    "name": queue.name,
-                    "durable": True,
-                    "exclusive": False,
-                    "autoDelete": False,
-                },
+                "queue": {"name": queue.name, **_DURABLE},
                 "x-arguments": dict(queue.arguments),
                 "x-bindings": [
                     {"exchange": b.exchange, "routingKey": b.key} for b in queue.bindings

@@ -37,26 +37,19 @@ _Operation = tuple[str, Json]
 
 def operations(names: Names, topology: Topology, streams: list[Channel]) -> Json:
     """Return all operations by id."""
-    return dict(
-        [
-            *_of_api(names, topology, streams),
-            _send(names, _RECONCILE, names.work, WORK),
-            _send(names, _RECONCILE, names.outcomes, OUTCOME),
-            _receive(
-                _RECONCILE,
-                queue_id(names, names.dead_files),
-                DEAD_WORK,
-                *([DEAD_OUTCOME] if topology.subscribers else []),
-                MALFORMED,
-            ),
-            *(each for stage in topology.stages for each in _of_stage(names, topology, stage)),
-            *(
-                each
-                for name in topology.subscribers
-                for each in _of_subscriber(names, topology, name)
-            ),
-        ]
-    )
+    found = [*_of_api(names, topology, streams), *_of_reconcile(names, topology)]
+    for stage in topology.stages:
+        found += _of_stage(names, topology, stage)
+    for name in topology.subscribers:
+        found += _of_subscriber(names, topology, name)
+    return dict(found)
+
+
+def _of_reconcile(names: Names, topology: Topology) -> Iterator[_Operation]:
+    outcomes = [DEAD_OUTCOME] if topology.subscribers else []
+    yield _send(names, _RECONCILE, names.work, WORK)
+    yield _send(names, _RECONCILE, names.outcomes, OUTCOME)
+    yield _receive(_RECONCILE, queue_id(names, names.dead_files), DEAD_WORK, *outcomes, MALFORMED)
 
 
 def _of_api(names: Names, topology: Topology, streams: list[Channel]) -> Iterator[_Operation]:

@@ -111,9 +111,8 @@ def _begin(day: date, zone: ZoneInfo) -> str:
 async def _newest(photos: Photos, selection: Selection | None, before: str | None) -> str | None:
     if selection is None:
         return await photos.newest_id(before)
-    return next(
-        (each.sort_key for each in await photos.page(replace(selection, before=before), 1)), None
-    )
+    found = await photos.page(replace(selection, before=before), 1)
+    return found[0].sort_key if found else None
 
 
 async def _count(photos: Photos, selection: Selection | None, day: date, zone: ZoneInfo) -> Day:

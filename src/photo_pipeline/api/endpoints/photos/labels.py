@@ -107,10 +107,6 @@ async def _recount(
     services: Services, found: Mapping[str, int], selection: Selection
 ) -> Mapping[str, int]:
     names: Sequence[str] = sorted(found, key=lambda name: -found[name])[:MAX_RECOUNTED]
-    counts = await asyncio.gather(
-        *(
-            services.stores.photos.counts.selected(replace(selection, tags=(*selection.tags, name)))
-            for name in names
-        )
-    )
+    narrowed = (replace(selection, tags=(*selection.tags, name)) for name in names)
+    counts = await asyncio.gather(*map(services.stores.photos.counts.selected, narrowed))
     return {name: photos for name, photos in zip(names, counts, strict=True) if photos}

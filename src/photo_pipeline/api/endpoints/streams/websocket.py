@@ -33,6 +33,7 @@ from photo_pipeline.api.streaming.one_photo import (
 )
 from photo_pipeline.api.streaming.open_files import refuse_near_fd_limit
 from photo_pipeline.http.path_prefix import PUBLIC_URL
+from photo_pipeline.running.lifecycle import cancel_all
 
 log = structlog.get_logger()
 
@@ -130,9 +131,7 @@ async def _serve(request: web.Request, frames: AsyncIterator[Frame]) -> web.WebS
         async for _ in socket:
             continue
     finally:
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        await cancel_all(*tasks)
         transport = request.transport
         if transport is not None and socket.close_code == WSCloseCode.ABNORMAL_CLOSURE:
             transport.abort()

@@ -66,10 +66,6 @@ def _checked(metadata: dict[str, Any]) -> dict[str, Any]:
     return metadata
 
 
-def _parsed_batch(text: str | None) -> str | None:
-    return parse_batch(text or "")
-
-
 class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     """What may be uploaded, and for how long."""
 
@@ -77,7 +73,7 @@ class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     metadata: Annotated[dict[str, Any], AfterValidator(_checked)] = Field(
         default_factory=dict, description="Your own data about the photo, as in `/upload/`."
     )
-    batch: Annotated[str | None, AfterValidator(_parsed_batch)] = Field(
+    batch: Annotated[str | None, AfterValidator(lambda text: parse_batch(text or ""))] = Field(
         None, description=f"As in `/upload/`: at most {MAX_BATCH_LENGTH} characters."
     )
     max_bytes: Annotated[Bytes, Field(ge=1)] | None = Field(

@@ -10,9 +10,7 @@ from typing import Final
 from photo_pipeline.domain.blocklist import MAX_BLOCKED, Likeness
 from photo_pipeline.errors import SettingsError
 
-MAX_LINE_LENGTH: Final = (
-    1_000_000  # characters; a longer line cannot be part of a list, and would fill the memory
-)
+MAX_LINE_LENGTH: Final = 1_000_000  # characters; a longer line is no list, and would fill memory
 MAX_LISTED: Final = 5  # invalid lines to report; the rest are only counted
 
 _DELIMITERS: Final = re.compile(r"[\s,;|=:*\"'`\\()\[\]{}<>]+")

@@ -31,6 +31,7 @@ from photo_pipeline.errors import (
     UnknownPhotoError,
 )
 from photo_pipeline.running.backoff import backoff_s
+from photo_pipeline.running.lifecycle import cancel_all
 from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs
 from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.storage.photos import Photos
@@ -150,9 +151,7 @@ class Zip:
             while reading:
                 yield await self._take_turn(await reading.popleft())
         finally:
-            for task in reading:
-                task.cancel()
-            await asyncio.gather(*reading, return_exceptions=True)
+            await cancel_all(*reading)
 
     async def _read_ahead(self, photo_id: str, photo: Photo | None) -> _Prefetched:
         """Find the file, and read it if it is small. Errors are for ``_take_turn`` to report."""
