@@ -41,16 +41,8 @@ def dead_list(
     """
     from photo_pipeline.tools.client.dead_letters.commands import list_dead
 
-    return run_async(
-        list_dead(
-            **service(url),
-            fingerprint=fingerprint,
-            stage=stage,
-            state=state,
-            limit=limit,
-            as_json=json,
-        )
-    )
+    filters = {"fingerprint": fingerprint, "stage": stage, "state": state, "limit": str(limit)}
+    return run_async(list_dead(filters, **service(url), as_json=json))
 
 
 @dead.command(name="show")

@@ -360,13 +360,8 @@ def decision_withdrawn(
     as a decision, and published like one.
     """
     before = photo.moderation or Moderation(gate=Gate.OFF)
-    moderation = judged(
-        Moderation(gate=before.gate),
-        photo.facts(DETECT),
-        at,
-        moves=photo.moves,
-        known=blocklist_label,
-    )
+    undecided, facts = Moderation(gate=before.gate), photo.facts(DETECT)
+    moderation = judged(undecided, facts, at, moves=photo.moves, known=blocklist_label)
     if moderation.released and before.band not in (None, moderation.band):
         # Detection flagged it, and passed it only in a later run, which releases nothing.
         flagged = {"verdict": Verdict.REVIEW, "by": None, "reason": FLAGGED, "at": at}

@@ -59,13 +59,8 @@ def _count(request: web.Request, response: web.StreamResponse, seconds: float) -
     if not isinstance(response, web.WebSocketResponse):
         metrics.http_seconds.labels(request.method, route).observe(seconds)
     write = log.debug if request.path in _QUIET else log.info
-    write(
-        "http.request",
-        method=request.method,
-        path=request.path,
-        status=response.status,
-        ms=round(seconds * 1000, 1),
-    )
+    ms = round(seconds * 1000, 1)
+    write("http.request", method=request.method, path=request.path, status=response.status, ms=ms)
 
 
 async def set_common_headers(request: web.Request, response: web.StreamResponse) -> None:

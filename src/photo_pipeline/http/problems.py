@@ -63,19 +63,12 @@ def problem_of(request: web.Request, error: Exception) -> web.Response:
         case _:
             log.error("http.unforeseen", path=request.path, exc_info=error)
             status, code, detail = 500, "internal", "See the log of the server."
+    title = "Client Closed Request" if status == CLIENT_GONE else http.HTTPStatus(status).phrase
     problem = Problem(
-        title="Client Closed Request" if status == CLIENT_GONE else http.HTTPStatus(status).phrase,
-        status=status,
-        code=code,
-        detail=detail,
-        instance=public_path(request),
+        title=title, status=status, code=code, detail=detail, instance=public_path(request)
     )
-    response = web.Response(
-        status=status,
-        body=_with_line_end(problem.model_dump_json(exclude_none=True)).encode(),
-        content_type=PROBLEM_JSON,
-        headers=headers,
-    )
+    body = _with_line_end(problem.model_dump_json(exclude_none=True)).encode()
+    response = web.Response(status=status, body=body, content_type=PROBLEM_JSON, headers=headers)
     # Otherwise caches may keep serving the problem after the picture exists.
     response.headers[hdrs.CACHE_CONTROL] = "no-store"
     return response

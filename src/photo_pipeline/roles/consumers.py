@@ -37,11 +37,9 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
     publisher, worker, work = resources.publisher, resources.worker, resources.settings.work
     stages = {name: load(name) for name in names}
     recorder = Recorder(photos=resources.stores.photos, publisher=publisher)
+    delays_s = resources.settings.broker.retry_delays_s
     failures = Failures(
-        recorder=recorder,
-        publisher=publisher,
-        worker=worker,
-        retry_delays_s=resources.settings.broker.retry_delays_s,
+        recorder=recorder, publisher=publisher, worker=worker, retry_delays_s=delays_s
     )
     signing = resources.settings.signing
     signer = open_signer(signing.c2pa_chain_file, signing.c2pa_key_file)

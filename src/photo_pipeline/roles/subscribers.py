@@ -121,11 +121,10 @@ async def _consuming_events(
     """Consume the queue of a subscriber, and one for each receiver if it has several."""
     names = resources.names
     queue = names.subscriber_queue(name)
+    consume = partial(consuming_queue, resources, prefetch=prefetch, usable=usable)
     if len(consumers) == 1:
         (consumer,) = consumers.values()
-        async with consuming_queue(
-            resources, name, queue, consumer, prefetch=prefetch, usable=usable
-        ):
+        async with consume(name, queue, consumer):
             yield
         return
     topology = with_receivers(resources.topology, names, name, consumers)
@@ -138,15 +137,7 @@ async def _consuming_events(
     )
     queues = {receiver: names.receiver_queue(name, receiver) for receiver in consumers}
     handling = (
-        consuming_queue(
-            resources,
-            f"{name} {receiver}",
-            queues[receiver],
-            consumer,
-            prefetch=prefetch,
-            usable=usable,
-            topology=topology,
-        )
+        consume(f"{name} {receiver}", queues[receiver], consumer, topology=topology)
         for receiver, consumer in consumers.items()
     )
     uses = MongoSubscriberUses(resources.database)

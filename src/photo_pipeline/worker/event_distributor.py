@@ -40,11 +40,7 @@ class EventDistributor:
         return Settlement.ACK
 
     async def _pass_on(self, delivery: Delivery, receiver: str) -> None:
-        not_before = delivery.headers.get(NOT_BEFORE)
-        properties = repeat_properties(
-            delivery,
-            receiver,
-            attempt=attempt_of(delivery),
-            not_before=not_before if isinstance(not_before, int) else None,
-        )
+        attempt, header = attempt_of(delivery), delivery.headers.get(NOT_BEFORE)
+        not_before = header if isinstance(header, int) else None
+        properties = repeat_properties(delivery, receiver, attempt=attempt, not_before=not_before)
         await self.publisher.resend(delivery.body, key=self.keys[receiver], **properties)

@@ -66,12 +66,8 @@ class KeylessAccess:
 def keyless_access(settings: Settings, defaults: Defaults) -> KeylessAccess:
     """Return the rules for an API with *settings* that has no keys."""
     allowed = settings.access.open_to_everybody
-    return KeylessAccess(
-        host=settings.http.http_host,
-        names=own_host_names(settings.http, local=allowed),
-        allowed=allowed,
-        defaults=defaults,
-    )
+    host, names = settings.http.http_host, own_host_names(settings.http, local=allowed)
+    return KeylessAccess(host=host, names=names, allowed=allowed, defaults=defaults)
 
 
 @asynccontextmanager

@@ -282,9 +282,5 @@ def _job_id(request: web.Request) -> int:
 
 
 def _document(job: Job) -> JobDocument:
-    return JobDocument(
-        **job.model_dump(include=set(JobDocument.model_fields) - {"id"}),
-        id=str(job.id),
-        left=job.left,
-        ends_at=job.ends_at(utc_now()),
-    )
+    stored = job.model_dump(include=set(JobDocument.model_fields) - {"id"})
+    return JobDocument(**stored, id=str(job.id), left=job.left, ends_at=job.ends_at(utc_now()))

@@ -12,6 +12,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_CACHE, PHOTOS
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.domain.presets.long_values import map_texts
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET, Preset, Serve
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.text.typed_text import find_word
@@ -71,7 +72,7 @@ def _document(preset: Preset, default: str | None) -> PresetDocument:
         version=preset.version,
         description=preset.description,
         default=preset.name == default,
-        stages={name: _without_data(parameters) for name, parameters in preset.stages.items()},
+        stages=map_texts(preset.stages, _without_data),
         gate=preset.gate,
         serve=preset.serve,
         withheld=tuple(name for name in preset.withheld if preset.withholds(name)),
@@ -79,12 +80,5 @@ def _document(preset: Preset, default: str | None) -> PresetDocument:
     )
 
 
-def _without_data(value: Any) -> Any:
-    match value:
-        case Mapping():
-            return {key: _without_data(item) for key, item in value.items()}
-        case list() | tuple():
-            return [_without_data(item) for item in value]
-        case str() if len(value) > MAX_TEXT:
-            return f"({len(value)} characters)"
-    return value
+def _without_data(text: str) -> str:
+    return f"({len(text)} characters)" if len(text) > MAX_TEXT else text

@@ -66,13 +66,10 @@ class MultipartReader:
         if headers.get("content-type", "").lower().startswith("multipart/"):
             raise InvalidRequestError("nested multipart is not supported")
         disposition = _parameters(headers.get("content-disposition", ""))
-        return Part(
-            name=disposition.get("name", ""),
-            filename=decode_file_name(
-                disposition.get("filename", ""), disposition.get("filename*", "")
-            ),
-            chunks=self._chunks(),
+        filename = decode_file_name(
+            disposition.get("filename", ""), disposition.get("filename*", "")
         )
+        return Part(name=disposition.get("name", ""), filename=filename, chunks=self._chunks())
 
     async def _read_until(self, end: bytes) -> bytes:
         """Return the text before *end*, and skip *end*."""

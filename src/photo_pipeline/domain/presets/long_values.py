@@ -28,21 +28,21 @@ def detach(value: Any, long_values: dict[str, str]) -> Any:
         long_values[name := _hash(text)] = text
         return name
 
-    return _with_texts(value, shorten)
+    return map_texts(value, shorten)
 
 
 def attach(value: Any, long_values: Mapping[str, str]) -> Any:
     """Replace hashes by their texts in *long_values*."""
-    return _with_texts(value, lambda text: long_values.get(text, text))
+    return map_texts(value, lambda text: long_values.get(text, text))
 
 
-def _with_texts(value: Any, change: Callable[[str], str]) -> Any:
+def map_texts(value: Any, change: Callable[[str], str]) -> Any:
     """Return *value* with *change* applied to every text in it."""
     match value:
         case Mapping():
-            return {key: _with_texts(item, change) for key, item in value.items()}
+            return {key: map_texts(item, change) for key, item in value.items()}
         case list() | tuple():
-            return [_with_texts(item, change) for item in value]
+            return [map_texts(item, change) for item in value]
         case str():
             return change(value)
         case _:

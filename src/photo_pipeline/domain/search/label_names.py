@@ -83,14 +83,8 @@ def _each(names: str | list[str]) -> Iterator[str]:
 
 def _by_word(names: Names) -> _Words:
     """Return each word of each name with its label, sorted."""
-    return sorted(
-        {
-            (word, label)
-            for label, known in names.items()
-            for name in _each(known)
-            for word in split_words(name)
-        }
-    )
+    named = ((name, label) for label, known in names.items() for name in _each(known))
+    return sorted({(word, label) for name, label in named for word in split_words(name)})
 
 
 def _frequent(words: _Words) -> set[str]:

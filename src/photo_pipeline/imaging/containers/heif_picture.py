@@ -108,14 +108,9 @@ def _item(data: Data, meta: Box) -> HeifPicture:
     sizes = [box.start + 4 for box in properties if box.kind == b"ispe"]
     if not sizes:
         raise BrokenContainerError("the picture has no size")
-    exif = next(
-        (
-            _exif(data, locations.get(item.number, ()))
-            for item in read_items(data, boxes[b"iinf"])
-            if item.kind == b"Exif" and main in references.get((b"cdsc", item.number), ())
-        ),
-        b"",
-    )
+    numbers = (item.number for item in read_items(data, boxes[b"iinf"]) if item.kind == b"Exif")
+    of_main = (number for number in numbers if main in references.get((b"cdsc", number), ()))
+    exif = next((_exif(data, locations.get(number, ())) for number in of_main), b"")
     width, height = struct.unpack(">II", data[sizes[-1] : sizes[-1] + 8])
     return _transformed(data, (width, height), properties, exif)
 

@@ -55,10 +55,5 @@ def probe(source: BinaryIO, max_pixels: int) -> Probe:
     name, image = read_header(source, max_pixels, READERS, max_bytes=HEAD_BYTES)
     turn = orientation(image)
     width, height = displayed_size(image, turn)
-    return Probe(
-        format=name,
-        content_type=FORMATS[name].content_type,
-        width=width,
-        height=height,
-        orientation=turn,
-    )
+    media_type = FORMATS[name].content_type
+    return Probe(format=name, content_type=media_type, width=width, height=height, orientation=turn)

@@ -51,7 +51,7 @@ class Problem:
         return f"{self.reason}. To correct it, {self.remedy}."
 
 
-@dataclass(eq=False)
+@dataclass(eq=False, repr=False)
 class StorageIdentity:
     """Compares the storage at *url*, which is ``blobs``, with the record in the database.
 

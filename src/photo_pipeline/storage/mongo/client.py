@@ -13,7 +13,7 @@ from typing import Any, Final, Never
 import pymongo
 import structlog
 from motor.motor_asyncio import AsyncIOMotorClient, AsyncIOMotorCollection, AsyncIOMotorDatabase
-from pymongo import IndexModel, ReadPreference
+from pymongo import IndexModel, ReadPreference, ReturnDocument
 from pymongo.errors import (
     ConfigurationError,
     DocumentTooLarge,
@@ -106,6 +106,14 @@ async def insert(collection: Collection, document: Document) -> bool:
     except DuplicateKeyError:
         return False
     return True
+
+
+async def upsert(collection: Collection, id_: str, update: Document | list[Document]) -> Document:
+    """Apply *update* to the document *id_*, which is created if missing; return the result."""
+    with mongo_errors():
+        return await collection.find_one_and_update(
+            {"_id": id_}, update, upsert=True, return_document=ReturnDocument.AFTER
+        )
 
 
 async def create_indexes(collection: Collection, indexes: Sequence[IndexModel]) -> None:

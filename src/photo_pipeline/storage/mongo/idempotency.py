@@ -7,12 +7,11 @@ a record of its own.
 
 from typing import Final
 
-from pymongo import ReturnDocument
 from pymongo.errors import DuplicateKeyError
 
 from photo_pipeline.errors import KeyReusedError
 from photo_pipeline.storage.interfaces import KEY_LIFETIME
-from photo_pipeline.storage.mongo.client import Database, Document, expire, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, Document, expire, mongo_errors, upsert
 
 _CLAIMED: Final[Document] = {"fingerprint": {"$ne": None}}
 """Release 0.1.0 reserved a key when its upload began, without a fingerprint. A record of such an
@@ -50,21 +49,10 @@ class MongoIdempotencyKeys:
             "created_at": {"$ifNull": ["$created_at", "$$NOW"]},
             "sender": {"$cond": [is_new, {"$literal": sender}, "$sender"]},
         }
-
-        async def upsert() -> Document:
-            with mongo_errors():
-                record: Document = await self._collection.find_one_and_update(
-                    {"_id": id_},
-                    [{"$set": keep_or_set}],
-                    upsert=True,
-                    return_document=ReturnDocument.AFTER,
-                )
-            return record
-
         try:
-            return await upsert()
+            return await upsert(self._collection, id_, [{"$set": keep_or_set}])
         except DuplicateKeyError:  # a concurrent claim inserted the record first, so now it exists
-            return await upsert()
+            return await upsert(self._collection, id_, [{"$set": keep_or_set}])
 
 
 def _own_id(key: str, sender: str) -> str:

@@ -8,10 +8,8 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
-from pymongo import ReturnDocument
-
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.mongo.client import Database, Document, insert, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, Document, insert, mongo_errors, upsert
 from photo_pipeline.storage.mongo.first_defaults import began_strict
 
 PHOTO_STORAGE: Final = "photo storage"
@@ -129,13 +127,7 @@ class MongoTopologyPrefixes:
 
     async def others(self, prefix: str) -> list[str]:
         """Record that *prefix* is in use, and return those that were used before."""
-        with mongo_errors():
-            record = await self._collection.find_one_and_update(
-                {"_id": _PREFIXES},
-                {"$addToSet": {"used": prefix}},
-                upsert=True,
-                return_document=ReturnDocument.AFTER,
-            )
+        record = await upsert(self._collection, _PREFIXES, {"$addToSet": {"used": prefix}})
         return [other for other in record["used"] if other != prefix]
 
 

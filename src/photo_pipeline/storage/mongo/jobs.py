@@ -3,9 +3,9 @@
 import json
 from collections.abc import AsyncIterator, Sequence
 from datetime import timedelta
-from typing import Any, Final
+from typing import Final
 
-from pymongo import ASCENDING, DESCENDING, IndexModel, ReturnDocument
+from pymongo import ASCENDING, DESCENDING, IndexModel
 from pymongo.errors import DuplicateKeyError
 
 from photo_pipeline.domain.photo import utc_now
@@ -13,7 +13,13 @@ from photo_pipeline.domain.runs.job import Job, JobState
 from photo_pipeline.domain.runs.reprocessing import RerunPlan
 from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.interfaces import JOBS_KEPT
-from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, mongo_errors
+from photo_pipeline.storage.mongo.client import (
+    Database,
+    Document,
+    create_indexes,
+    mongo_errors,
+    upsert,
+)
 from photo_pipeline.storage.mongo.long_values import LongValues
 
 PHOTOS_PER_LIST: Final = 5000
@@ -52,13 +58,7 @@ class MongoJobs:
         await create_indexes(self._jobs, _INDEXES)
 
     async def add(self, job: Job, photo_ids: AsyncIterator[Sequence[str]], plan: RerunPlan) -> Job:
-        with mongo_errors():
-            latest: Any = await self._state.find_one_and_update(
-                {"_id": _LATEST},
-                {"$inc": {"job": 1}},
-                upsert=True,
-                return_document=ReturnDocument.AFTER,
-            )
+        latest = await upsert(self._state, _LATEST, {"$inc": {"job": 1}})
         job_id: int = latest["job"]
         field = _PHOTOS_FOR_LATER if job.waiting else _PHOTOS
         total = await self._store_lists(job_id, photo_ids, field)

@@ -113,13 +113,9 @@ class MongoPhotoCounts:
 
     async def of_uploader(self, name: str) -> Mapping[Verdict, int]:
         verdicts = (*WAITING, Verdict.REJECTED)
+        queries = [{"uploaded_by": name, "moderation.verdict": verdict} for verdict in verdicts]
         with mongo_errors():
-            counts = [
-                await self._collection.count_documents(
-                    {"uploaded_by": name, "moderation.verdict": verdict}, limit=MAX_COUNTED
-                )
-                for verdict in verdicts
-            ]
+            counts = [await self._collection.count_documents(q, limit=MAX_COUNTED) for q in queries]
         return dict(zip(verdicts, counts, strict=True))
 
     async def by_tag(self, prefix: str, others: Sequence[str] = ()) -> Mapping[str, int]:

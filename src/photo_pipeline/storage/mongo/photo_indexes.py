@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from typing import Final
 
-from pymongo import ASCENDING, DESCENDING, IndexModel
+from pymongo import DESCENDING, IndexModel
 
 from photo_pipeline.domain.search.index_keys import KEYS_VERSION
 from photo_pipeline.storage.mongo.client import Document
@@ -35,90 +35,69 @@ LATE_PHOTOS: Final = "late_photos"
 """The name of an index that exists as soon as all others of this release do."""
 
 
+def _with(field: str) -> Document:
+    return {field: {"$exists": True}}
+
+
 def _newest_first(*fields: str, only: Document | None = None) -> Iterator[IndexModel]:
     """Yield the indexes for lists of photos with a value of *fields*.
 
     The second is for the few whose sort key is not their id.
     """
-    keys = [(field, ASCENDING) for field in fields]
     partial = {} if only is None else {"partialFilterExpression": only}
-    yield IndexModel([*keys, ("_id", DESCENDING)], **partial)
-    late = {**(only or {}), "listed_as": {"$exists": True}}
-    yield IndexModel([*keys, ("listed_as", DESCENDING)], partialFilterExpression=late)
+    yield IndexModel([*fields, ("_id", DESCENDING)], **partial)
+    late = {**(only or {}), **_with("listed_as")}
+    yield IndexModel([*fields, ("listed_as", DESCENDING)], partialFilterExpression=late)
 
 
-_LATEST_DECISION: Final = (
-    ("moderation.verdict", ASCENDING),
-    ("moderation.at", DESCENDING),
-    ("_id", DESCENDING),
-)
+_LATEST_DECISION: Final = ("moderation.verdict", ("moderation.at", DESCENDING), ("_id", DESCENDING))
 
 INDEXES: Final[Sequence[IndexModel]] = (
-    IndexModel("owed_since", partialFilterExpression={"owed_since": {"$exists": True}}),
-    IndexModel(
-        [("background", ASCENDING), ("_id", ASCENDING)],
-        partialFilterExpression={"background": True},
-    ),
+    IndexModel("owed_since", partialFilterExpression=_with("owed_since")),
+    IndexModel(["background", "_id"], partialFilterExpression={"background": True}),
     IndexModel("updated_at"),
-    IndexModel([("sha256", ASCENDING), ("_id", DESCENDING)]),
+    IndexModel(["sha256", ("_id", DESCENDING)]),
     *_newest_first("status"),
-    *_newest_first("found.tags", only={"found.tags": {"$exists": True}}),
+    *_newest_first("found.tags", only=_with("found.tags")),
     # Also photos without keys, so that they are found and get some.
-    IndexModel([(KEYS, ASCENDING), (SHORT_SORT_KEY, DESCENDING)], name=BY_KEY),
+    IndexModel([KEYS, (SHORT_SORT_KEY, DESCENDING)], name=BY_KEY),
     IndexModel("created_at", name=OLD_KEYS, partialFilterExpression=WITH_OLD_KEYS),  # mostly empty
-    IndexModel(
-        [("batch", ASCENDING), ("status", ASCENDING)],
-        partialFilterExpression={"batch": {"$exists": True}},
-    ),
-    *_newest_first("found.faces", only={"found.faces": {"$exists": True}}),
-    *_newest_first("found.colours", only={"found.colours": {"$exists": True}}),
+    IndexModel(["batch", "status"], partialFilterExpression=_with("batch")),
+    *_newest_first("found.faces", only=_with("found.faces")),
+    *_newest_first("found.colours", only=_with("found.colours")),
     *_newest_first("origin.ai", only=MADE_WITH_AI),
     *_newest_first("alt_text", only=WITHOUT_ALT_TEXT),
     *_newest_first("position.stage", "status", only=_AT_A_STAGE),
-    *_newest_first("error.code", only={"error.code": {"$exists": True}}),
-    *_newest_first("error.fingerprint", only={"error.fingerprint": {"$exists": True}}),
+    *_newest_first("error.code", only=_with("error.code")),
+    *_newest_first("error.fingerprint", only=_with("error.fingerprint")),
     IndexModel(  # covers the counts of recently finished photos
-        [("status", ASCENDING), ("finished_at", DESCENDING), ("run", ASCENDING), ("created_at", 1)],
+        ["status", ("finished_at", DESCENDING), "run", "created_at"],
         name=BY_END,
         partialFilterExpression={"finished_at": {"$gt": datetime.fromtimestamp(0, UTC)}},
     ),
     IndexModel(  # to count the photos that were uploaded on another day than their ids were made
-        [("_id", DESCENDING), ("listed_as", DESCENDING), ("status", ASCENDING)],
+        [("_id", DESCENDING), ("listed_as", DESCENDING), "status"],
         name=LATE_PHOTOS,
-        partialFilterExpression={"listed_as": {"$exists": True}},
+        partialFilterExpression=_with("listed_as"),
     ),
     # Covers the first query of near_duplicates, so that it reads no documents of the many photos
     # that share a part of the hash.
-    IndexModel(
-        [("found.bands", ASCENDING), ("found.hash", ASCENDING), ("_id", ASCENDING)],
-        partialFilterExpression={"found.bands": {"$exists": True}},
-    ),
-    IndexModel(
-        [("moderation.verdict", ASCENDING), ("_id", ASCENDING)],
-        partialFilterExpression={"moderation.verdict": {"$exists": True}},
-    ),
+    IndexModel(["found.bands", "found.hash", "_id"], partialFilterExpression=_with("found.bands")),
+    IndexModel(["moderation.verdict", "_id"], partialFilterExpression=_with("moderation.verdict")),
     *(
         IndexModel(
             [*by, *_LATEST_DECISION],
             name=f"decisions{'_by' if by else ''}",
             partialFilterExpression=DECIDED,
         )
-        for by in ([], [("moderation.by", ASCENDING)])
+        for by in ([], ["moderation.by"])
     ),
     IndexModel(
-        [("uploaded_by", ASCENDING), ("moderation.verdict", ASCENDING)],
-        partialFilterExpression={
-            "uploaded_by": {"$gt": ""},
-            "moderation.verdict": {"$exists": True},
-        },
+        ["uploaded_by", "moderation.verdict"],
+        partialFilterExpression={"uploaded_by": {"$gt": ""}, **_with("moderation.verdict")},
     ),
     IndexModel(
-        [
-            ("position.status", ASCENDING),
-            ("position.stage", ASCENDING),
-            ("status", ASCENDING),
-            ("position.since", ASCENDING),
-        ],
+        ["position.status", "position.stage", "status", "position.since"],
         partialFilterExpression=_AT_A_STAGE,
     ),
 )

@@ -94,10 +94,8 @@ def _computed_keys(document: Document) -> set[str]:
 def _keys_and_version(document: Document) -> dict[str, Any]:
     try:
         preset = Preset.model_validate(document["preset"]).document()
-        return {
-            **search_fields({**document, "preset": preset}),
-            "preset.version": preset["version"],
-        }
+        fields = search_fields({**document, "preset": preset})
+        return {**fields, "preset.version": preset["version"]}
     except _UNREADABLE as error:
         log.error("photo.unreadable", photo_id=document["_id"], error=str(error))
         return {"found_by": [{"keys": [""]}]}  # so that it is not tried for ever

@@ -137,18 +137,11 @@ async def prepare_download(request: web.Request) -> web.Response:
     body = await read_body(request, DownloadBody, limit=SELECTION_BYTES)
     chosen = await _checked(request, body)
     token, _ = make_token()
-    download = Download(
-        id=token,
-        photos=tuple(chosen.photo_ids),
-        picture=body.picture,
-        expires_at=utc_now() + LIFETIME,
-    )
+    photos, expires_at = tuple(chosen.photo_ids), utc_now() + LIFETIME
+    download = Download(id=token, photos=photos, picture=body.picture, expires_at=expires_at)
     await request.app[SERVICES].stores.downloads.add(download)
-    document = DownloadDocument(
-        url=request.app[PUBLIC_URL].http(f"/downloads/{token}"),
-        photos=len(download.photos),
-        expires_at=download.expires_at,
-    )
+    url = request.app[PUBLIC_URL].http(f"/downloads/{token}")
+    document = DownloadDocument(url=url, photos=len(photos), expires_at=expires_at)
     headers = {hdrs.LOCATION: document.url, hdrs.CACHE_CONTROL: "no-store"}
     return json_response(document, status=201, headers=headers)
 
@@ -182,13 +175,8 @@ async def _checked(request: web.Request, body: DownloadBody) -> Zip:
 
 
 def _zip(request: web.Request, photo_ids: Sequence[str], picture: str) -> Zip:
-    services = request.app[SERVICES]
-    return Zip(
-        photos=services.stores.photos,
-        blobs=services.blobs,
-        photo_ids=photo_ids,
-        find=partial(_find, request, picture),
-    )
+    services, find = request.app[SERVICES], partial(_find, request, picture)
+    return Zip(photos=services.stores.photos, blobs=services.blobs, photo_ids=photo_ids, find=find)
 
 
 async def _find(request: web.Request, picture: str, photo: Photo) -> StoredFile:

@@ -15,14 +15,15 @@ from photo_pipeline.domain.uploads.batch import MAX_BATCH_LENGTH
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.storage.interfaces import KEY_LIFETIME
 
+
+def _text(description: str, default: str = "") -> Json:
+    return {"type": "string", "description": description, "default": default}
+
+
 # Defaults, not examples, because Swagger UI fills its form with both and sends them.
 _FIELDS: Final[Json] = {
     "file": {"type": "string", "format": "binary", "description": "The photo."},
-    "preset": {
-        "type": "string",
-        "description": "The name of a preset; see `/presets`.",
-        "default": DEFAULT_PRESET,
-    },
+    "preset": _text("The name of a preset; see `/presets`.", DEFAULT_PRESET),
     "focal_point": {
         "type": "string",
         "pattern": r"^((0(\.\d+)?|1(\.0+)?),(0(\.\d+)?|1(\.0+)?))?$",
@@ -30,19 +31,12 @@ _FIELDS: Final[Json] = {
         "of width and height from the upper left corner, such as `0.5,0.4`.",
         "default": "",
     },
-    "alt_text": {
-        "type": "string",
-        "description": "What the photo shows, for people who do not see it. By default the alt "
-        f"text in the file. At most {MAX_ALT_TEXT_LENGTH} characters.",
-        "default": "",
-    },
+    "alt_text": _text(
+        "What the photo shows, for people who do not see it. By default the alt "
+        f"text in the file. At most {MAX_ALT_TEXT_LENGTH} characters."
+    ),
     **{
-        name: {
-            "type": "string",
-            "description": f"{meaning} Overrides the embedded metadata. At most {MAX_FIELD} "
-            "characters.",
-            "default": "",
-        }
+        name: _text(f"{meaning} Overrides the embedded metadata. At most {MAX_FIELD} characters.")
         for name, meaning in {
             "headline": "The headline of the photo.",
             "caption": "Its caption.",
@@ -53,19 +47,15 @@ _FIELDS: Final[Json] = {
             "usage_terms": "How it may be used.",
         }.items()
     },
-    "folder": {
-        "type": "string",
-        "description": "The path of the file's folder, such as `Iceland/day 1`, relative to the "
-        f"selected folder. At most {MAX_FOLDER_LENGTH} characters.",
-        "default": "",
-    },
-    "batch": {
-        "type": "string",
-        "description": "An id shared by all photos that are uploaded together, such as a UUID: "
+    "folder": _text(
+        "The path of the file's folder, such as `Iceland/day 1`, relative to the "
+        f"selected folder. At most {MAX_FOLDER_LENGTH} characters."
+    ),
+    "batch": _text(
+        "An id shared by all photos that are uploaded together, such as a UUID: "
         "`GET /photos?batch=…` finds them, and `GET /batches` shows their progress and uploaders. "
-        f"At most {MAX_BATCH_LENGTH} characters.",
-        "default": "",
-    },
+        f"At most {MAX_BATCH_LENGTH} characters."
+    ),
     "background": {
         "type": "boolean",
         "description": "Low priority: the photo is processed only when no other photo is queued.",

@@ -56,17 +56,9 @@ class _Output:
 
 
 async def list_dead(
-    *,
-    url: str,
-    fingerprint: str | None,
-    stage: str | None,
-    state: str,
-    limit: int,
-    as_json: bool,
-    headers: Headers = None,
+    filters: Mapping[str, str | None], *, url: str, as_json: bool, headers: Headers = None
 ) -> int:
-    """Print groups and the newest *limit* dead letters; return the exit status."""
-    filters = {"fingerprint": fingerprint, "stage": stage, "state": state, "limit": str(limit)}
+    """Print groups and the newest dead letters that match *filters*; return the exit status."""
     query = {name: value for name, value in filters.items() if value is not None}
     async with open_service(url, headers) as service:
         page = await service.call("GET", "dead", query=query)
