@@ -53,6 +53,7 @@ def service(url: str | None) -> Service:
 
 def set_up(*, quiet: bool = False) -> "Settings":
     """Read all settings, and prepare this process; *quiet*: log only warnings by default."""
+    from photo_pipeline.detectors.inference.model_folder import use_models_folder
     from photo_pipeline.running.lifecycle import raise_open_files_limit
     from photo_pipeline.running.log import set_up_logging
     from photo_pipeline.settings import read_settings
@@ -63,6 +64,7 @@ def set_up(*, quiet: bool = False) -> "Settings":
         process = process.model_copy(update={"log_level": "warning"})
     set_up_logging(process)
     raise_open_files_limit()
+    use_models_folder(settings.work.models_dir)
     return settings
 
 

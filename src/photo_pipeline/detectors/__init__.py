@@ -1,1 +1,1 @@
-"""Detectors: each module runs one trained model on a picture, and returns facts."""
+"""Each detector runs one trained model on a picture, and returns facts."""

@@ -1,4 +1,4 @@
-"""What a detector is: a trained model that finds facts in a picture."""
+"""Define a detector: a trained model that finds facts in a picture."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ Thresholds = Mapping[str, float]
 Facts = Mapping[str, Any]
 
 SCORE_DIGITS: Final = 3
-"""Digits of a score. Further ones differ between processors."""
+"""Scores are rounded to this many digits, because further ones differ between CPUs."""
 
 M = TypeVar("M")
 

@@ -4,6 +4,8 @@ Wu, Peng and Yu, "YuNet: a tiny millisecond-level face detector" (2023). The net
 a score and five landmarks for each cell of three grids.
 """
 
+from contextlib import suppress
+from functools import cache
 from math import ceil
 from typing import Final, NamedTuple
 
@@ -18,10 +20,11 @@ from photo_pipeline.detectors.inference.bounding_boxes import (
     non_max_suppression,
     overlaps,
 )
+from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
 from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
 from photo_pipeline.detectors.models import FACE_MODEL as MODEL
 from photo_pipeline.detectors.models import FACES_VERSION
-from photo_pipeline.imaging.scale import BILINEAR, fit, shrink
+from photo_pipeline.imaging.scale import BICUBIC, BILINEAR, fit, shrink
 from photo_pipeline.moved_names import find_moved_names
 
 __getattr__ = find_moved_names(__name__)
@@ -32,18 +35,22 @@ LANDMARKS: Final = ("left_eye", "right_eye", "nose", "mouth_left", "mouth_right"
 """Left and right as seen in the picture."""
 OVERLAP: Final = 0.4
 """Boxes whose intersection over union is larger belong to one face."""
-SAME: Final = 0.6
-"""Boxes that overlap so much show the same part of it."""
-SMALLEST, LARGEST = 13, 30
-"""In pixels: the sides of faces that count at each size of the picture. The network takes the heads
-of dogs for people if they are large, but hardly if they are small."""
+SAME, TRACE = 0.6, 0.1
+"""A large face in a reduced copy counts only if it has a trace at another size: a box with this
+overlap and this output. Silhouettes, such as blurred heads, resemble a face at one size only."""
+ZOOM: Final = 1.2
+"""The picture is searched this much larger than its size or ``Effort.longest``. In tests, the
+network then found a fifth more faces, without more false positives."""
+SMALLEST, LARGEST, DOUBT = 24, 80, 0.574
+"""The network rates large faces higher than small ones, and large heads of dogs too. Its output
+therefore counts only above a floor, which rises from 0 to DOUBT between these sides in pixels."""
 SMALLEST_PICTURE: Final = 64
-"""In pixels: the shorter side from which on the picture is halved once more."""
-STEEPNESS, MIDDLE = 18.0, 0.378
-"""Of the curve that makes a score of the network's output. By it, 0.9 and 0.6 have the meaning that
-presets rely on: a safe face, and one to blur in case of doubt."""
+"""The picture is halved until its shorter side has fewer pixels than this."""
+STEEPNESS, MIDDLE = 18.0, 0.338
+"""These shape the curve from the network's output to a score. It gives 0.9 and 0.6 the meaning that
+presets rely on: a certain face, and one to blur in case of doubt."""
 LONG: Final = 2.5
-"""From this ratio of the sides on, a picture is searched in pieces."""
+"""A picture with a larger aspect ratio is searched in pieces."""
 MAX_PIECES: Final = 60
 
 
@@ -52,7 +59,7 @@ class Effort(NamedTuple):
 
     ``longest`` is the picture's longest side in pixels, and the cost grows with its square. At most
     ``candidates`` boxes are compared at each size, and ``faces`` returned. With ``in_doubt``, also
-    those that look like faces at one size of the picture only, as heads of dogs do.
+    large ones that the network is less sure of, such as heads of dogs.
     """
 
     longest: int
@@ -62,11 +69,11 @@ class Effort(NamedTuple):
 
 
 USUAL: Final = Effort(longest=704, candidates=1000, faces=100)
-"""Finds most faces from 9 pixels' width on. A status document has room for 100."""
+"""Finds most faces that are 9 pixels wide or more. A status document has room for 100."""
 
 
 class Candidates(NamedTuple):
-    """Boxes, scores and landmarks (N x 5 x 2) of what may be faces, in pixels."""
+    """Boxes, scores and landmarks (N x 5 x 2) of possible faces, in pixels."""
 
     boxes: Boxes
     scores: Array
@@ -82,11 +89,12 @@ def detect(
     """
     pieces = split(picture.size)
     left, top, right, bottom = pieces[0]
-    size = fit((right - left, bottom - top), effort.longest)
+    width, height = fit((right - left, bottom - top), effort.longest)
+    size = round(width * ZOOM), round(height * ZOOM)
     scale = size[0] / (right - left)
     found = []
     for piece in pieces:
-        image = shrink(picture, size, piece, by=BILINEAR)
+        image = shrink(picture, size, piece, by=BICUBIC if scale > 1 else BILINEAR)
         boxes, scores, points = _search(cascade, image, thresholds["score"], effort)
         corner = np.array(piece[:2], np.float32) * scale
         found.append((boxes + np.tile(corner, 2), scores, points + corner))
@@ -117,45 +125,39 @@ def split(size: tuple[int, int]) -> list[tuple[int, int, int, int]]:
         return [(0, 0, *size)]
     length = max(2 * shorter, 2 * longer // MAX_PIECES)
     count = ceil((longer - length) / (0.75 * length)) + 1
-    starts = (round(place * (longer - length) / (count - 1)) for place in range(count))
+    starts = (round(index * (longer - length) / (count - 1)) for index in range(count))
     if size[0] > size[1]:
         return [(start, 0, start + length, shorter) for start in starts]
     return [(0, start, shorter, start + length) for start in starts]
 
 
-def _search(network: Session, image: Image.Image, least: float, effort: Effort) -> Candidates:
-    """Return the faces in *image*, searched at its size, half of it, a quarter, and so on.
-
-    Each face counts at the size at which it has SMALLEST to LARGEST pixels. Its place is taken from
-    the largest size at which it is found, because that is the most exact.
-    """
-    found: list[Candidates] = []
-    counted = []
+def _search(network: Session, image: Image.Image, min_score: float, effort: Effort) -> Candidates:
+    """Return the faces in *image*, searched at its size, half of it, a quarter, and so on."""
+    found, traces = [], []
     width, height = image.size
     while True:
-        boxes, scores, points = _scan(network, image)
-        kept = np.flatnonzero(scores >= least)
-        kept = kept[non_max_suppression(boxes[kept], scores[kept], OVERLAP, most=effort.candidates)]
-        sides = np.sqrt((boxes[kept, 2:] - boxes[kept, :2]).prod(1))
-        is_first, is_last = not found, min(image.size) < SMALLEST_PICTURE
-        counted.append((is_first | (sides >= SMALLEST)) & (is_last | (sides < LARGEST)))
+        boxes, outputs, points = _scan(network, image)
         scale = np.array((width / image.width, height / image.height), np.float32)
-        found.append(
-            Candidates(boxes[kept] * np.tile(scale, 2), scores[kept], points[kept] * scale)
-        )
-        if is_last:
+        boxes *= np.tile(scale, 2)
+        sides = np.sqrt((boxes[:, 2:] - boxes[:, :2]).prod(1))
+        floor = 0 if effort.in_doubt else np.interp(sides, (SMALLEST, LARGEST), (0, DOUBT))
+        scores = 1 / (1 + np.exp(STEEPNESS * (MIDDLE - (outputs - floor) / (1 - floor))))
+        kept = np.flatnonzero(scores >= min_score)
+        kept = kept[non_max_suppression(boxes[kept], scores[kept], OVERLAP, most=effort.candidates)]
+        found.append((boxes[kept], scores[kept], points[kept] * scale, sides[kept] < LARGEST))
+        traces.append(boxes[(outputs >= TRACE) & (sides >= SAME * LARGEST)])
+        if min(image.size) < SMALLEST_PICTURE:
             break
         image = shrink(image, (image.width // 2, image.height // 2), by=BILINEAR)
-    boxes, scores, points = (np.concatenate(parts) for parts in zip(*found, strict=True))
-    if effort.in_doubt or not len(boxes):
-        return Candidates(boxes, scores, points)
-    counts = np.concatenate(counted)
-    places = (overlaps(boxes[counts], boxes) > SAME).argmax(1)  # the first ones
-    return Candidates(boxes[places], scores[counts], points[places])
+    for level, (boxes, _, _, counts) in enumerate(found):
+        others = np.concatenate([boxes[:0], *traces[:level], *traces[level + 1 :]])
+        counts[~counts] = (level == 0) | (overlaps(boxes[~counts], others) > SAME).any(1)
+    boxes, scores, points, counts = (np.concatenate(parts) for parts in zip(*found, strict=True))
+    return Candidates(boxes[counts], scores[counts], points[counts])
 
 
 def _scan(network: Session, image: Image.Image) -> Candidates:
-    """Return what the network proposes for each cell of its grids."""
+    """Return the network's proposal for each cell of its grids, with its raw output as score."""
     width, height = (-(-side // STRIDES[-1]) * STRIDES[-1] for side in image.size)
     pixels = np.zeros((1, 3, height, width), np.float32)
     pixels[0, :, : image.height, : image.width] = np.asarray(image)[:, :, ::-1].transpose(2, 0, 1)
@@ -170,15 +172,28 @@ def _scan(network: Session, image: Image.Image) -> Candidates:
         found.append(
             (
                 np.concatenate([centres - halves, centres + halves], 1),
-                1 / (1 + np.exp(STEEPNESS * (MIDDLE - (faces * cells)[:, 0]))),
+                (faces * cells)[:, 0],
                 corners[:, None] + points.reshape(-1, len(LANDMARKS), 2) * stride,
             )
         )
     return Candidates(*(np.concatenate(parts) for parts in zip(*found, strict=True)))
 
 
+@cache
+def _read() -> tuple[bytes, str]:
+    source = MODEL.source()
+    return source.read(), source.sha256
+
+
+def prefetch() -> None:
+    """Read the model before the sandbox hides its folder, without the cost of onnxruntime."""
+    with suppress(ModelUnavailableError):
+        _read()
+
+
 def _load() -> Loaded[Session]:
-    return Loaded(open_session(MODEL.read(), one_shape=False), MODEL.sha256)
+    data, sha256 = _read()
+    return Loaded(open_session(data, one_shape=False), sha256)
 
 
 FACES: Final = Detector(

@@ -1,4 +1,4 @@
-"""Find the faces to blur. Missing a face is worse here than a false alarm."""
+"""Find the faces to blur. Missing a face is worse here than a false positive."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
@@ -22,7 +22,7 @@ thumbnail of 320 px, this finds faces of some 4 pixels instead of 7. People reco
 know in 7 x 10 pixels: Sinha, Balas, Ostrovsky and Russell, "Face recognition by humans: nineteen
 results" (2006)."""
 LONG_ENLARGED_TO: Final = 8192
-"""The most for the longest side of a long picture, because each piece takes time."""
+"""A long picture is enlarged to this side at most, because each piece takes time."""
 THOROUGH: Final = Effort(longest=2048, candidates=4000, faces=1000, in_doubt=True)
 """A missed face is worse than three times the cost."""
 TURNS: Final = (
@@ -30,11 +30,11 @@ TURNS: Final = (
     Image.Transpose.ROTATE_180,
     Image.Transpose.ROTATE_270,
 )
-"""Of copies that are searched too, with the usual effort: for people who lie or hang head down.
-Each way finds faces that are tilted by up to some 45 degrees."""
+"""Copies with these rotations are searched too, with the usual effort, for people who lie or hang
+head down. Each finds faces that are tilted by up to some 45 degrees."""
 
 CROWN: Final = 0.25
-"""How far boxes of turned faces reach above the forehead, as a share of their height: what is
+"""How far boxes of rotated faces reach above the forehead, as a share of their height: what is
 blurred around a box has room for hair above it, but less below and beside it."""
 
 
@@ -56,7 +56,7 @@ class KnownFaces:
     def missed(self, size: tuple[int, int], found: Sequence[Box]) -> tuple[Box, ...]:
         """Return the known faces that are not among *found* in a rendition of *size*.
 
-        If that rendition is cropped, return none, because their places differ.
+        If that rendition is cropped, return none, because their positions differ.
         """
         (width, height), (other_width, other_height) = self.size, size
         rounding = max(*self.size, *size)
@@ -79,7 +79,7 @@ def faces_to_hide(picture: Image.Image, score: float) -> FacesToHide:
 
     Their width is 12 pixels or more in pictures of up to 2048, else 0.6 % of the longest side or
     more. Raises MemoryError, and BlurUnavailableError if the detector cannot run or reaches its
-    largest number of faces.
+    maximum number of faces.
     """
     left, top, right, bottom = split(picture.size)[0]
     pieces = max(picture.size) / max(right - left, bottom - top)
@@ -96,16 +96,16 @@ def faces_to_hide(picture: Image.Image, score: float) -> FacesToHide:
     return FacesToHide(faces, found.timings_ms[THOROUGH_FACES.name])
 
 
-def _detect_all_ways(network: Session, picture: Image.Image, thresholds: Thresholds) -> Facts:
+def _detect_all_rotations(network: Session, picture: Image.Image, thresholds: Thresholds) -> Facts:
     """Return ``faces`` with box and score.
 
-    A face may be found in several ways. The usual effort tells best which one is right, so its
-    answers replace those of the thorough search.
+    A face may be found in several rotations. The usual effort ranks them best, so its results
+    take precedence over those of the thorough search.
     """
     found = [*detect(network, picture, thresholds)["faces"]]
     for turn in TURNS:
         found += [
-            {"box": _turned_back(face["box"], turn), "score": face["score"]}
+            {"box": _rotate_back(face["box"], turn), "score": face["score"]}
             for face in detect(network, picture.transpose(turn), thresholds)["faces"]
         ]
     usual = len(found)
@@ -118,8 +118,8 @@ def _detect_all_ways(network: Session, picture: Image.Image, thresholds: Thresho
     return {"faces": [{name: found[i][name] for name in ("box", "score")} for i in kept]}
 
 
-def _turned_back(box: Box, turn: Image.Transpose) -> Box:
-    """Return where *box* of a turned picture is in the upright one, with the crown of the head."""
+def _rotate_back(box: Box, turn: Image.Transpose) -> Box:
+    """Return where *box* of a rotated picture is in the upright one, with the crown of the head."""
     left, low, width, height = box
     top = max(0, low - CROWN * height)
     height += low - top
@@ -132,4 +132,4 @@ def _turned_back(box: Box, turn: Image.Transpose) -> Box:
             return 1 - left - width, 1 - top - height, width, height
 
 
-THOROUGH_FACES: Final[Detector[Session]] = replace(FACES, infer=_detect_all_ways)
+THOROUGH_FACES: Final[Detector[Session]] = replace(FACES, infer=_detect_all_rotations)

@@ -22,7 +22,7 @@ NAMES: Final = tuple(
 )
 MAX_LABELS: Final = 5
 """With the default threshold of 0.15, there can be six at most."""
-CENTRE: Final = 0.875
+CENTRE_CROP: Final = 0.875
 """Share of the shorter side that is used, as in training."""
 CONFIDENT: Final = 0.5
 """If no label or group reaches this score, labels must also be found in the mirrored picture with
@@ -52,16 +52,16 @@ GROUPS: Final[Mapping[str, Iterable[int]]] = {
     "spider": range(72, 78),
     "train": (466, 547, 565, 705, 820),
 }
-"""Numbers of classes that people call by one word, such as all breeds of dogs. A group gets a high
+"""Numbers of classes that people call by one name, such as all breeds of dogs. A group gets a high
 score even if the model cannot decide between its classes."""
 
 
 def detect(session: Session, picture: Image.Image, thresholds: Thresholds) -> Facts:
     """Return ``labels`` and ``groups``, highest score first, with name and score (0 to 1)."""
-    scores = _look(session, picture, CENTRE)
+    scores = _classify(session, picture, CENTRE_CROP)
     best = scores.max()
     if thresholds["label"] <= best and max(best, *_groups(scores).values()) < CONFIDENT:
-        scores = np.minimum(scores, _look(session, ImageOps.mirror(picture), 1))
+        scores = np.minimum(scores, _classify(session, ImageOps.mirror(picture), 1))
     return {
         "labels": _above(zip(NAMES, scores, strict=True), thresholds["label"])[:MAX_LABELS],
         "groups": _above(_groups(scores).items(), thresholds["group"]),
@@ -72,7 +72,7 @@ def _groups(scores: Array) -> dict[str, float]:
     return {name: scores[list(classes)].sum() for name, classes in GROUPS.items()}
 
 
-def _look(session: Session, picture: Image.Image, share: float) -> Array:
+def _classify(session: Session, picture: Image.Image, share: float) -> Array:
     """Return the score of each class in the central square, a *share* of the shorter side."""
     side = max(1, round(min(picture.size) * share))
     left, top = (picture.width - side) // 2, (picture.height - side) // 2

@@ -21,10 +21,10 @@ from photo_pipeline.detectors.inference.session import Array, Session, open_sess
 from photo_pipeline.detectors.inference.yolo_layouts import Layout, recognise_layout
 from photo_pipeline.detectors.models import NO_MODEL, object_model_problem
 
-USUAL_SIDE: Final = 640
+DEFAULT_SIDE: Final = 640
 """Side of the input in pixels, for a model that takes any size."""
 MAX_OBJECTS: Final = 100
-"""As many as a status document has room for."""
+"""A status document has room for this many."""
 OVERLAP: Final = 0.5
 """Boxes of a class that overlap by more are one object, as usual for COCO."""
 RGB: Final = 3
@@ -33,7 +33,7 @@ FLOAT: Final = "tensor(float)"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class YoloModel:
-    """A loaded model, and what its inputs and outputs look like."""
+    """A loaded model, and the format of its inputs and outputs."""
 
     session: Session
     layout: Layout
@@ -52,10 +52,14 @@ def detect(model: YoloModel, picture: Image.Image, thresholds: Thresholds) -> Fa
     square.paste(picture.resize((width, height), Image.Resampling.BILINEAR, reducing_gap=2), corner)
     outputs = run(model.session, _input(model, np.asarray(square, np.float32)))
     found = model.layout.decode(outputs, model.side, len(model.names))
-    sure = found.scores >= thresholds["score"]
-    boxes, scores, classes = found.boxes[sure], found.scores[sure], found.classes[sure]
+    confident = found.scores >= thresholds["score"]
+    boxes, scores, classes = (
+        found.boxes[confident],
+        found.scores[confident],
+        found.classes[confident],
+    )
     # Move each class away from the others, so that only boxes of the same class overlap.
-    apart = boxes + classes[:, None].astype(np.float32) * (4 * model.side)
+    shifted = boxes + classes[:, None].astype(np.float32) * (4 * model.side)
     shown = boxes - np.tile(np.asarray(corner, np.float32), 2)
     return {
         "objects": [
@@ -64,7 +68,7 @@ def detect(model: YoloModel, picture: Image.Image, thresholds: Thresholds) -> Fa
                 "score": round(float(scores[i]), SCORE_DIGITS),
                 "box": as_fractions(shown[i], (width, height)),
             }
-            for i in non_max_suppression(apart, scores, OVERLAP, most=MAX_OBJECTS)
+            for i in non_max_suppression(shifted, scores, OVERLAP, most=MAX_OBJECTS)
         ]
     }
 
@@ -90,7 +94,7 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
     shape = inputs[0].shape
     channels_last = shape[3] == RGB
     rows, columns = shape[1:3] if channels_last else shape[2:]
-    side, *others = {each for each in (rows, columns) if isinstance(each, int)} or {USUAL_SIDE}
+    side, *others = {each for each in (rows, columns) if isinstance(each, int)} or {DEFAULT_SIDE}
     if others:
         raise ModelUnavailableError(
             f"the object model takes {columns} x {rows} pixels, not a square"
@@ -114,8 +118,8 @@ def open_objects(path: Path, labels: Path | None) -> Loaded[YoloModel]:
 def _names(session: Session, labels: Path | None) -> tuple[str, ...]:
     if labels is not None:
         return read_class_names(labels)
-    if written := session.get_modelmeta().custom_metadata_map.get("names"):
-        named: Any = literal_eval(written)  # a list, or a dictionary by number in any order
+    if stored := session.get_modelmeta().custom_metadata_map.get("names"):
+        named: Any = literal_eval(stored)  # a list, or a dictionary by number in any order
         if isinstance(named, dict):
             named = [named[number] for number in sorted(named, key=int)]
         return tuple(map(str, named))

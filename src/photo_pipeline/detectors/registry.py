@@ -1,4 +1,4 @@
-"""Run the detectors on a picture, and report how each one did."""
+"""Run the detectors on a picture, and report the status of each."""
 
 import time
 from collections.abc import Mapping
@@ -12,7 +12,7 @@ from photo_pipeline.detectors.detector import Detector, Thresholds
 from photo_pipeline.detectors.faces import FACES
 from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
 from photo_pipeline.detectors.labels import LABELS
-from photo_pipeline.detectors.models import NOT_WANTED, chosen, missing  # noqa: F401  # for others
+from photo_pipeline.detectors.models import NOT_WANTED, chosen, missing  # noqa: F401  # released names
 from photo_pipeline.detectors.objects import OBJECTS
 from photo_pipeline.detectors.unsafe import UNSAFE
 from photo_pipeline.moved_names import find_moved_names

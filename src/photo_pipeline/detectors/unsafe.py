@@ -24,7 +24,7 @@ Band = Literal["ok", "review", "block"]
 
 
 def band(score: float, thresholds: Thresholds) -> Band:
-    """Return the band of *score*: a person decides about ``review``, but not about ``block``."""
+    """Return the band of *score*: a moderator decides about ``review``, but not about ``block``."""
     if score >= thresholds["block"]:
         return "block"
     return "review" if score >= thresholds["review"] else "ok"

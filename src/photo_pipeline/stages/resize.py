@@ -3,7 +3,8 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from photo_pipeline.detectors.models import FACES_VERSION, can_find_faces
+from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED
+from photo_pipeline.detectors.models import FACE_MODEL, FACES_VERSION, can_find_faces, chosen
 from photo_pipeline.domain.presets.metadata import FIELDS, Group, with_implied
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.receipt import Receipt
@@ -33,6 +34,15 @@ def check(
 
 def _warm() -> None:
     import photo_pipeline.transforms.resize  # noqa: F401
+    from photo_pipeline.detectors.faces import prefetch
+
+    prefetch()
+
+
+def _missing() -> dict[str, str]:
+    """Report the face model if a download would bring it; crops also work without the extra."""
+    reason = FACE_MODEL.problem() or ""
+    return {"faces": reason} if reason.startswith(NOT_DOWNLOADED) else {}
 
 
 def _complete(facts: Mapping[str, Any]) -> bool:
@@ -67,7 +77,8 @@ def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:
     animations = {"animations": ANIMATIONS} if moves else {}
     if not parameters.crops or parameters.focal_point is not None:
         return animations
-    searched = {"faces": str(FACES_VERSION)} if parameters.shows_faces and can_find_faces() else {}
+    models = chosen(("faces",) if parameters.shows_faces else ())
+    searched = {name: f"{FACES_VERSION} {sha256}" for name, sha256 in models.items()}
     return {"crops": CROPS, **searched, **animations}
 
 
@@ -82,5 +93,6 @@ STAGE: Final = Stage(
     complete=_complete,
     check=check,
     warm=_warm,
+    missing=_missing,
     confined=True,
 )

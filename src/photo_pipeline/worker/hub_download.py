@@ -1,6 +1,7 @@
 """The process that downloads one model from Hugging Face and converts it.
 
-Its arguments are the name of the model and the progress interval. If it fails, it prints why.
+Its arguments are the name of the model, the progress interval, and the folder of models or nothing.
+If it fails, it prints why.
 The hub's usual variables apply: ``HF_ENDPOINT`` names a mirror, ``HF_HUB_OFFLINE=1`` forbids
 downloads, and ``HF_HUB_DOWNLOAD_TIMEOUT`` extends the interval for a slow mirror.
 """
@@ -14,6 +15,7 @@ from pathlib import Path
 from typing import Final
 
 from photo_pipeline.detectors.inference.hub_models import HubModel
+from photo_pipeline.detectors.inference.model_folder import use_models_folder
 from photo_pipeline.worker.model_download import MODELS, TIMEOUT_S
 
 MIN_PROGRESS_BYTES: Final = 256 * 1024  # in 30 s, about 70 kbit/s
@@ -80,4 +82,5 @@ def _size(folder: Path) -> int:
 
 
 if __name__ == "__main__":
+    use_models_folder(Path(sys.argv[3]) if sys.argv[3] else None)
     sys.exit(main(sys.argv[1], float(sys.argv[2])))

@@ -12,12 +12,21 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED, HubModel
-from photo_pipeline.detectors.models import LABEL_MODEL
+from photo_pipeline.detectors.inference.hub_models import HubModel
+from photo_pipeline.detectors.inference.model_files import NOT_INSTALLED, ModelUnavailableError
+from photo_pipeline.detectors.inference.model_folder import CONFIGURED
+from photo_pipeline.detectors.models import (
+    HUB_FACE_MODEL,
+    LABEL_MODEL,
+    PACKAGED_FACE_MODEL,
+    UNSAFE_MODEL,
+    face_model_sha256,
+    missing,
+)
 
 log = structlog.get_logger()
 
-MODELS: Final = (LABEL_MODEL,)
+MODELS: Final = (LABEL_MODEL, HUB_FACE_MODEL)
 TIMEOUT_S: Final = 10.0  # for the first response
 PROGRESS_INTERVAL_S: Final = 30.0  # a download must make progress in each of these
 MAX_DOWNLOAD_S: Final = 3 * 3600.0  # enough for 1 GB at 1 Mbit/s
@@ -25,14 +34,35 @@ MAX_CLEANUP_S: Final = 2.0  # for a terminated process to delete its partial fil
 
 
 def download_models() -> None:
-    """Run ``download_missing_models`` from synchronous code."""
-    asyncio.run(download_missing_models())
+    """Run ``download_missing_models`` from synchronous code, if a detector lacks its model."""
+    if missing():
+        asyncio.run(download_missing_models())
 
 
 async def download_missing_models() -> None:
-    """Download and convert all missing models; log those that fail."""
-    for model in MODELS:
-        if model.problem() == NOT_DOWNLOADED:
+    """Download and convert all missing or damaged files of the hub; log those that fail.
+
+    A start calls this only if a detector cannot run, so an unreachable hub does not delay every
+    start of a machine that has YuNet from a package.
+    """
+    async with asyncio.TaskGroup() as group:
+        for model in MODELS:
+            group.create_task(_download_if_missing(model))
+    face_model_sha256.cache_clear()
+
+
+def copy_packaged_models() -> None:
+    """Complete ``PHOTO_MODELS_DIR`` with the models of installed packages; may raise OSError."""
+    for model in (UNSAFE_MODEL, PACKAGED_FACE_MODEL) if CONFIGURED.folder else ():
+        with suppress(ModelUnavailableError):  # ``missing`` reports those that are needed
+            model.copy_to_folder()
+
+
+async def _download_if_missing(model: HubModel) -> None:
+    try:
+        model.verify()
+    except ModelUnavailableError as reason:
+        if str(reason) != NOT_INSTALLED:
             log.info("model.downloading", repository=model.repository)
             if error := await _download(model):
                 log.warning("model.download_failed", repository=model.repository, error=error)
@@ -43,7 +73,7 @@ async def _download(model: HubModel) -> str | None:
     try:
         process = await asyncio.create_subprocess_exec(
             *(sys.executable, "-m", "photo_pipeline.worker.hub_download"),
-            *(model.name, str(PROGRESS_INTERVAL_S)),
+            *(model.name, str(PROGRESS_INTERVAL_S), CONFIGURED.folder or ""),
             stdin=DEVNULL,
             stdout=PIPE,
             start_new_session=True,  # Ctrl-C must not look like a failed download

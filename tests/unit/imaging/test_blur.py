@@ -31,10 +31,12 @@ from support.paths import ROOT
 from support.pictures import gaussian_noise, save
 from support.pipeline import make_photo
 
+pytestmark = pytest.mark.slow
+
 FACE: Final[Box] = (0.35, 0.11, 0.18, 0.23)
-"""Of the astronaut, by eye."""
+"""The astronaut's face, estimated from the picture."""
 JPEG_NOISE: Final = 20
-"""Levels by which a second JPEG of quality 82 moves a pixel at most, here."""
+"""Encoding again as JPEG of quality 82 changes a pixel by this many levels at most."""
 
 
 @cache
@@ -56,7 +58,7 @@ def part(image: Image.Image, box: Box) -> Image.Image:
     left, top, width, height = box
     across, down = image.size
     corners = (left * across, top * down, (left + width) * across, (top + height) * down)
-    return image.crop(tuple(map(round, corners)))  # type: ignore[arg-type]  # four
+    return image.crop(tuple(map(round, corners)))
 
 
 def overlap(one: Sequence[float], other: Sequence[float]) -> float:
@@ -82,27 +84,27 @@ def test_no_face_is_found_in_the_blurred_copy(photo: str) -> None:
     for name, picture in zip(names, output.pictures, strict=True):
         before, after = open_upright(given[name]), open_upright(picture.data)
         assert after.size == before.size == (picture.width, picture.height)
-        there = faces_to_hide(before, 0.6).faces
-        assert output.facts["blurred"][name] == len(there) >= 1
+        original = faces_to_hide(before, 0.6).faces
+        assert output.facts["blurred"][name] == len(original) >= 1
         again = [face["box"] for face in FACES.detect(after, {"score": 0.5})["faces"]]
         again += faces_to_hide(after, 0.6).faces
-        assert not [one for one in again for other in there if overlap(one, other) > 0.1], name
+        assert not [one for one in again for other in original if overlap(one, other) > 0.1], name
 
 
 def test_the_face_has_no_detail_left() -> None:
     before = open_upright(renditions("astronaut.jpg")["640"])
     (picture,) = blurred(renditions("astronaut.jpg"), "640").pictures
     after = open_upright(picture.data)
-    face, gone = part(before, FACE), part(after, FACE)
+    face, hidden = part(before, FACE), part(after, FACE)
     edges = [
         float(pixels(image.convert("L").filter(ImageFilter.FIND_EDGES))[2:-2, 2:-2].mean())
-        for image in (face, gone)
+        for image in (face, hidden)
     ]
     assert edges[1] < edges[0] / 5
-    alike = ssim(*(np.asarray(image, np.float32)[None] for image in (face, gone)))
+    alike = ssim(*(np.asarray(image, np.float32)[None] for image in (face, hidden)))
     assert float(alike[0]) < 0.6
-    # Its mean colours stay: the picture is not torn.
-    means = [pixels(image).mean((0, 1)) for image in (face, gone)]
+    # The mean colours stay, so that the region blends in.
+    means = [pixels(image).mean((0, 1)) for image in (face, hidden)]
     assert np.abs(means[0] - means[1]).max() < 15
 
 
@@ -128,14 +130,14 @@ def test_a_lossless_rendition_keeps_every_other_pixel() -> None:
     assert np.array_equal(pixels(picture.data), pixels(expected))
 
 
-@pytest.mark.parametrize("place", [(205, 245), (240, 120)], ids=["the middle", "the soft edge"])
-def test_pixels_depend_only_on_the_mean_of_their_cell(place: tuple[int, int]) -> None:
+@pytest.mark.parametrize("position", [(205, 245), (240, 120)], ids=["the middle", "the soft edge"])
+def test_pixels_depend_only_on_the_mean_of_their_cell(position: tuple[int, int]) -> None:
     """Whatever is shuffled inside of the cells, the result is the same to the byte."""
     box = (0.25, 0.25, 0.25, 0.25)
     # The ellipse begins at row 96 and column 112. Cells have 133 rows and 128 columns.
     one = noise((640, 640))
     levels = np.asarray(one).copy()
-    inside = tuple(slice(start, start + 4) for start in place)
+    inside = tuple(slice(start, start + 4) for start in position)
     levels[inside] = levels[inside].reshape(16, 3)[::-1].reshape(4, 4, 3)
     other = Image.fromarray(levels)
     assert one.tobytes() != other.tobytes()
@@ -204,7 +206,7 @@ def test_a_face_in_a_faint_picture_is_blurred() -> None:
 
 
 def test_a_face_drawn_by_transparency_alone_is_blurred() -> None:
-    """As "colour to alpha" makes it: black ink, and no ground."""
+    """As "colour to alpha" makes it: black ink, and no background."""
     shade = ImageOps.invert(open_upright(renditions("astronaut.jpg")["640"]).convert("L"))
     ink = Image.new("RGBA", shade.size)
     ink.putalpha(shade)
@@ -261,17 +263,17 @@ def test_a_face_below_a_dense_watermark_is_blurred() -> None:
     """The detector misses it there, but finds it in the clean rendition."""
     given = {"1280": renditions("astronaut.jpg")["1280"]}
     dense = {"tile": {"angle": 0, "gap": 0.1}, "scale": 0.1, "opacity": 1}
-    (marked,) = watermark(given, WatermarkParameters(renditions=("1280",), **dense)).pictures
-    there = part(open_upright(marked.data), FACE)
-    inputs = given | {marked.name: marked.data}
-    output = blurred(inputs, marked.name, rendition="1280")
-    gone = part(open_upright(output.pictures[0].data), FACE)
+    (watermarked,) = watermark(given, WatermarkParameters(renditions=("1280",), **dense)).pictures
+    original = part(open_upright(watermarked.data), FACE)
+    inputs = given | {watermarked.name: watermarked.data}
+    output = blurred(inputs, watermarked.name, rendition="1280")
+    hidden = part(open_upright(output.pictures[0].data), FACE)
     edges = [
         float(pixels(image.convert("L").filter(ImageFilter.FIND_EDGES)).mean())
-        for image in (there, gone)
+        for image in (original, hidden)
     ]
     assert edges[1] < edges[0] / 5
-    parameters = DetectParameters(detectors=("faces",), blur_faces=(marked.name,))
+    parameters = DetectParameters(detectors=("faces",), blur_faces=(watermarked.name,))
     assert STAGE.check
     stored = {output.pictures[0].name: output.pictures[0].data}
     (receipt,) = STAGE.check(inputs, stored, parameters).values()
@@ -299,20 +301,20 @@ def test_faces_in_a_large_rendition_are_found() -> None:
 
 @pytest.mark.parametrize("photo", ["astronaut.jpg", "photographer-gray.jpg"])
 @pytest.mark.parametrize(
-    ("turn", "place"),
+    ("turn", "position"),
     [
         (Image.Transpose.ROTATE_90, lambda x, y: (y, 1 - x)),
         (Image.Transpose.ROTATE_180, lambda x, y: (1 - x, 1 - y)),
         (Image.Transpose.ROTATE_270, lambda x, y: (1 - y, x)),
     ],
 )
-def test_faces_of_people_who_lie_or_hang_head_down_are_found(
-    photo: str, turn: Image.Transpose, place: Callable[[float, float], tuple[float, float]]
+def test_rotated_faces_are_found(
+    photo: str, turn: Image.Transpose, position: Callable[[float, float], tuple[float, float]]
 ) -> None:
     upright = open_upright(renditions(photo)["640"]).convert("RGB")
     ((left, top, width, height),) = faces_to_hide(upright, 0.6).faces
     ((x, y, across, down),) = faces_to_hide(upright.transpose(turn), 0.6).faces
-    expected = place(left + width / 2, top + height / 2)
+    expected = position(left + width / 2, top + height / 2)
     assert (x + across / 2, y + down / 2) == pytest.approx(expected, abs=0.05)
 
 
@@ -414,7 +416,7 @@ def test_without_the_model_the_stage_fails(monkeypatch: pytest.MonkeyPatch) -> N
     with pytest.raises(BlurUnavailableError, match="not installed") as raised:
         blurred(renditions("coffee-gps.jpg"), "640")
     assert (raised.value.code, raised.value.retryable) == ("blur_unavailable", True)
-    # Off, the same photo passes.
+    # Without blurring, the same photo passes.
     assert detect(renditions("coffee-gps.jpg"), DetectParameters(detectors=())).facts["colours"]
 
 
@@ -437,7 +439,7 @@ def test_too_many_faces_make_the_stage_fail(monkeypatch: pytest.MonkeyPatch) -> 
 
 
 @pytest.mark.parametrize(
-    ("parameters", "fault"),
+    ("parameters", "message"),
     [
         ({"blur_faces": ["640", "640"]}, "listed only once"),
         ({"blur_faces": ["original"]}, "not the original"),
@@ -446,8 +448,8 @@ def test_too_many_faces_make_the_stage_fail(monkeypatch: pytest.MonkeyPatch) -> 
         ({"blur_faces": ["640"] * 17}, "at most 16"),
     ],
 )
-def test_invalid_parameters_are_refused(parameters: dict[str, Any], fault: str) -> None:
-    with pytest.raises(ValidationError, match=fault):
+def test_invalid_parameters_are_refused(parameters: dict[str, Any], message: str) -> None:
+    with pytest.raises(ValidationError, match=message):
         DetectParameters(**parameters)
 
 
@@ -460,7 +462,7 @@ def test_a_preset_must_make_the_renditions_that_it_blurs() -> None:
         make_presets({"p": {"detect": {"blur_faces": ["999"]}}}, _stages())
 
 
-def test_a_name_must_not_be_taken() -> None:
+def test_name_of_a_blurred_copy_must_be_free() -> None:
     taken = {"resize": {"renditions": [{"name": "640-blurred", "longest_side": 64}]}}
     with pytest.raises(InvalidPresetError, match="'640-blurred', which an earlier stage makes"):
         make_presets({"p": {**taken, "detect": {"blur_faces": ["640"]}}}, _stages())

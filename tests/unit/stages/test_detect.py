@@ -1,4 +1,4 @@
-"""The detect stage: facts from the pixels alone, of pictures whose answers are known."""
+"""The detect stage: facts from the pixels alone, in synthetic pictures."""
 
 import json
 import random
@@ -41,7 +41,7 @@ def scene(seed: int = 1) -> Image.Image:
     return image
 
 
-def test_the_defaults() -> None:
+def test_default_inputs_and_outputs() -> None:
     assert STAGE.reads(DetectParameters()) == ("1280",)
     assert STAGE.writes(DetectParameters()) == ()
     assert STAGE.reads(DetectParameters(rendition="320")) == ("320",)
@@ -203,7 +203,7 @@ def test_objects_of_the_same_outline_on_white_are_no_near_duplicates() -> None:
     assert min(hamming(one, other) for one, other in combinations(hashes, 2)) > 2 * NEAR
 
 
-def test_without_detectors_there_are_no_facts_of_detectors() -> None:
+def test_unwanted_detectors_report_not_run() -> None:
     found = facts(scene())
     assert found["detectors"] == {
         name: {"status": "not_run", "reason": "not wanted"}
@@ -212,7 +212,7 @@ def test_without_detectors_there_are_no_facts_of_detectors() -> None:
     assert not {"labels", "groups", "faces", "unsafe", "objects"} & found.keys()
 
 
-def test_the_parameters_know_every_detector() -> None:
+def test_the_parameters_list_every_detector() -> None:
     assert DetectParameters().detectors == tuple(detector.name for detector in DETECTORS)
     assert DetectParameters().wanted.keys() == set(DetectParameters().detectors)
 
@@ -233,7 +233,7 @@ def test_colours_have_common_names(colour: str, name: str) -> None:
     assert (found["hex"], found["name"]) == (colour, name)
 
 
-def test_every_colour_comes_back_from_lab() -> None:
+def test_lab_conversion_round_trips() -> None:
     steps = np.arange(0, 256, 15).astype(np.uint8)
     colours = np.stack(np.meshgrid(steps, steps, steps), -1).reshape(-1, 3)
     assert np.array_equal(from_lab(to_lab(colours)), colours)
@@ -247,7 +247,7 @@ def test_lab_matches_reference_values() -> None:
 
 
 def test_phash_matches_its_definition() -> None:
-    """The same by the definition, with floating-point cosines."""
+    """Compute it from the definition, with floating-point cosines."""
     luma = scene().resize((32, 32), Image.Resampling.LANCZOS).convert("L")
     at = np.arange(32)
     cosines = np.cos(np.outer(np.arange(8), 2 * at + 1) * np.pi / 64)
@@ -258,11 +258,11 @@ def test_phash_matches_its_definition() -> None:
 
 @pytest.mark.parametrize("seed", range(200))
 def test_near_hashes_share_a_band(seed: int) -> None:
-    chance = random.Random(seed)  # noqa: S311  # not for secrets
-    while not bands(f"{(value := chance.getrandbits(64)):016x}"):
+    rng = random.Random(seed)  # noqa: S311  # not for secrets
+    while not bands(f"{(value := rng.getrandbits(64)):016x}"):
         pass
     near = value
-    for bit in chance.sample(range(64), NEAR):
+    for bit in rng.sample(range(64), NEAR):
         near ^= 1 << bit
     one, other = f"{value:016x}", f"{near:016x}"
     assert hamming(one, other) == NEAR
@@ -278,10 +278,10 @@ def test_bands_hold_every_bit_once() -> None:
 
 
 def test_hashes_of_blank_pictures_match_nothing() -> None:
-    few, telling = (1 << NEAR) - 1, (1 << NEAR + 1) - 1
+    few, enough = (1 << NEAR) - 1, (1 << NEAR + 1) - 1
     for value in (0, few, few ^ (1 << 64) - 1):
         assert bands(f"{value:016x}") == ()
-    assert bands(f"{telling:016x}")
+    assert bands(f"{enough:016x}")
 
 
 @pytest.mark.parametrize("size", [(1, 1), (2, 2), (3, 3), (640, 1), (1, 640), (5, 2)])
@@ -291,6 +291,7 @@ def test_tiny_pictures_have_facts(size: tuple[int, int]) -> None:
     assert found["perceptual_hash"]["value"] == "0" * 16
 
 
+@pytest.mark.slow
 def test_facts_of_pixels_do_not_depend_on_the_detectors() -> None:
     data = save(scene().resize((1280, 853)), "JPEG", quality=82)
     alone, beside = facts(data), facts(data, detectors=("labels",))
@@ -325,7 +326,7 @@ def test_a_large_input_is_shrunk_for_the_detectors() -> None:
         {"review": 0.9, "block": 0.8},
     ],
 )
-def test_wrong_parameters_are_refused(wrong: dict[str, Any]) -> None:
+def test_invalid_parameters_are_refused(wrong: dict[str, Any]) -> None:
     with pytest.raises(ValidationError):
         DetectParameters(**wrong)
 

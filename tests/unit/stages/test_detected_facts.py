@@ -19,10 +19,12 @@ from photo_pipeline.stages.resize import ResizeParameters, resize
 from support.paths import ROOT, SAMPLES
 from support.pictures import gaussian_noise, save
 
+pytestmark = pytest.mark.slow
+
 
 @dataclass(frozen=True)
 class Expected:
-    """The likeliest label with its least score, a group, the number of faces, colours, band."""
+    """The best label with its minimum score, a group, the number of faces, colours, band."""
 
     label: tuple[str, float] | None
     group: str | None
@@ -39,7 +41,7 @@ TABLE: Final = {
     "coffee-gps.jpg": Expected(("espresso", 0.8), None, 0, {"brown", "red"}),
     "dandelion-16mp.jpg": Expected(None, None, 0, {"black", "brown"}),
     "dogs-orientation-6.jpg": Expected(("cocker spaniel", 0.25), "dog", 0, {"grey"}),
-    # Wine in warm light: the false alarm of a model for which "review" means a person's look.
+    # Wine in warm light: a false positive, which "review" leaves to a moderator.
     "drum-orientation-5.jpg": Expected(("drum", 0.3), None, 0, {"brown"}, "review"),
     "fig-cutout-alpha.png": Expected(None, None, 0, {"red"}),
     "galaxies.webp": Expected(None, None, 0, {"black"}),
@@ -51,7 +53,7 @@ TABLE: Final = {
 
 @cache
 def facts(photo: str) -> dict[str, Any]:
-    """Return what ``detect`` says by its defaults of what ``resize`` makes by its own."""
+    """Return the facts of a sample, with the defaults of ``resize`` and ``detect``."""
     return dict(detect({"1280": rendition(photo)}, DetectParameters()).facts)
 
 
@@ -72,9 +74,9 @@ def test_the_models_find_the_expected_facts(photo: str) -> None:
     found, expected = facts(photo), TABLE[photo]
     labels = {label["name"]: label["score"] for label in found["labels"]}
     if expected.label:
-        name, least = expected.label
+        name, min_score = expected.label
         assert next(iter(labels)) == name
-        assert labels[name] >= least
+        assert labels[name] >= min_score
     else:
         assert not labels, "nothing that ImageNet has a class for"
     assert [group["name"] for group in found["groups"]] == [expected.group] * bool(expected.group)
@@ -114,12 +116,12 @@ def test_every_face_of_a_long_picture_is_found(turned: bool) -> None:
     face = Image.open(SAMPLES / "astronaut.jpg").convert("RGB").crop((150, 0, 300, 200))
     canvas = Image.new("RGB", (400, 5000), "grey")
     tops = (0, 1130, 2400, 4800)
-    for place, top in enumerate(tops):
-        canvas.paste(face, (80 * place, top))
+    for index, top in enumerate(tops):
+        canvas.paste(face, (80 * index, top))
     if turned:  # from left to right instead, with upright faces
         canvas = Image.new("RGB", (5000, 400), "grey")
-        for place, left in enumerate(tops):
-            canvas.paste(face, (left, 60 * place))
+        for index, left in enumerate(tops):
+            canvas.paste(face, (left, 60 * index))
     found = detect({"1280": save(canvas)}, DetectParameters(detectors=("faces",))).facts["faces"]
     along = 0 if turned else 1
     starts = sorted(each["box"][along] * 5000 for each in found)
@@ -145,7 +147,7 @@ def test_every_detector_reports_version_model_and_thresholds() -> None:
     assert reports.pop("objects") == {"status": "not_run", "reason": "no model given"}
     for name, report in reports.items():
         assert report["status"] == "run"
-        assert report["version"] == {"labels": 4, "faces": 4, "unsafe": 2}[name]
+        assert report["version"] == {"labels": 4, "faces": 5, "unsafe": 2}[name]
         assert len(report["model_sha256"]) == 64, name
     assert {name: report["thresholds"] for name, report in reports.items()} == {
         "labels": {"label": 0.15, "group": 0.4},
@@ -191,7 +193,7 @@ def test_unwanted_detectors_add_no_facts() -> None:
     assert found.timings_ms.keys() == {"faces"}
 
 
-def test_thresholds_decide_what_counts_as_found() -> None:
+def test_thresholds_filter_the_facts() -> None:
     photo = {"1280": (ROOT / "samples/drum-orientation-5.jpg").read_bytes()}
     bands = [
         detect(photo, DetectParameters(detectors=("unsafe",), review=review, block=block)).facts[
@@ -222,18 +224,18 @@ def test_detectors_accept_pictures_of_any_shape(size: tuple[int, int]) -> None:
 
 
 def test_noise_costs_no_more_than_a_crowd() -> None:
-    """Thousands of candidates for faces are cut down before the costly networks see them."""
+    """The number of candidates is limited before they are compared."""
     noise = gaussian_noise((1024, 1024), 200).convert("RGB")
     found = detect({"1280": save(noise)}, DetectParameters(detectors=("faces",)))
     assert found.facts["detectors"]["faces"]["status"] == "run"
     assert found.timings_ms["faces"] < 20_000
 
 
-def shape(told: Any) -> Any:
-    """Return what JSON values are made of: names and types, of a list its first entry."""
-    if isinstance(told, dict):
-        return {name: shape(value) for name, value in told.items()}
-    return [shape(each) for each in told[:1]] if isinstance(told, list) else type(told)
+def shape(value: Any) -> Any:
+    """Return the keys and types of a JSON value; a list is reduced to its first item."""
+    if isinstance(value, dict):
+        return {name: shape(item) for name, item in value.items()}
+    return [shape(each) for each in value[:1]] if isinstance(value, list) else type(value)
 
 
 def test_the_example_in_the_api_contract_has_the_shape_of_real_facts() -> None:

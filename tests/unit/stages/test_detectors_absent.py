@@ -10,17 +10,15 @@ from typing import Any
 import pytest
 from PIL import Image
 
-from photo_pipeline.detectors import faces, models, unsafe
+from photo_pipeline.detectors import models, unsafe
 from photo_pipeline.detectors.detector import Detector, Loaded
-from photo_pipeline.detectors.inference import model_files as packages
+from photo_pipeline.detectors.inference import model_files
 from photo_pipeline.detectors.inference.object_model import GIVEN
 from photo_pipeline.detectors.models import missing
 from photo_pipeline.detectors.registry import DETECTORS, run_detectors
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.settings import WorkSettings
-from photo_pipeline.stages import resize
 from photo_pipeline.stages.detect import STAGE
-from photo_pipeline.stages.resize import ResizeParameters
 from photo_pipeline.worker.recipe import recipe_hash
 from photo_pipeline.worker.sandbox.executor import Step, sandbox
 from support import onnx_files
@@ -28,6 +26,8 @@ from support.fakes.executor import run_one
 from support.onnx_files import always
 from support.paths import ROOT
 from support.pipeline import make_photo
+
+pytestmark = pytest.mark.slow
 
 PHOTO = {"1280": (ROOT / "samples/cat-small.jpg").read_bytes()}
 PICTURE = Image.new("RGB", (64, 48), "teal")
@@ -101,44 +101,22 @@ def test_a_damaged_model_of_a_package_does_not_run(
     }  # fmt: skip
 
 
-def test_a_damaged_face_model_does_not_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The recipe of a crop says so too: once the model is mended, the crop is made again."""
-    path = tmp_path / "m.onnx"
-    path.write_bytes(faces.MODEL.read()[:-1] + b"?")
-    model = replace(faces.MODEL, path=path)
-    monkeypatch.setattr(faces, "MODEL", model)
-    reason = "model has another sha256"
-    assert _report(faces.FACES, faces._load) == {"status": "not_run", "reason": reason}
-    crops = ResizeParameters.model_validate(
-        {"renditions": [{"name": "card", "width": 10, "height": 10, "fit": "fill"}]}
-    )
-    assert "faces" in resize.STAGE.ingredients(crops)
-    monkeypatch.setattr(models, "FACE_MODEL", model)
-    models.can_find_faces.cache_clear()
-    try:
-        assert "faces" not in resize.STAGE.ingredients(crops)
-    finally:
-        models.can_find_faces.cache_clear()
-    path.unlink()
-    assert model.problem() == "model file missing"
-
-
 def _fake(name: str, outcome: Exception | dict[str, Any]) -> Detector[None]:
-    def see(_: None, __: Image.Image, ___: Mapping[str, float]) -> Mapping[str, Any]:
+    def infer(_: None, __: Image.Image, ___: Mapping[str, float]) -> Mapping[str, Any]:
         if isinstance(outcome, Exception):
             raise outcome
         return outcome
 
     return Detector(
-        name=name, version=3, available=lambda: None, load=lambda: Loaded(None, "abc"), infer=see
+        name=name, version=3, available=lambda: None, load=lambda: Loaded(None, "abc"), infer=infer
     )
 
 
 def test_a_failed_detector_is_reported_and_the_others_run() -> None:
     found = run_detectors(
         PICTURE,
-        {"broken": {"score": 0.5}, "well": {}},
-        (_fake("broken", RuntimeError("no such node" * 100)), _fake("well", {"things": []})),
+        {"broken": {"score": 0.5}, "working": {}},
+        (_fake("broken", RuntimeError("no such node" * 100)), _fake("working", {"things": []})),
     )
     assert found.facts == {"things": []}
     report = found.reports["broken"]
@@ -146,8 +124,8 @@ def test_a_failed_detector_is_reported_and_the_others_run() -> None:
     assert report["reason"].startswith("RuntimeError: no such node")
     assert len(report["reason"]) <= 300
     assert (report["version"], report["thresholds"]) == (3, {"score": 0.5})
-    assert found.reports["well"]["status"] == "run"
-    assert found.timings_ms.keys() == {"well"}
+    assert found.reports["working"]["status"] == "run"
+    assert found.timings_ms.keys() == {"working"}
 
 
 def test_memory_errors_are_raised() -> None:
@@ -174,8 +152,8 @@ def test_a_model_that_cannot_be_loaded_is_read_once() -> None:
 
 def test_available_does_not_load_models() -> None:
     assert tuple(models.PROBLEMS) == tuple(detector.name for detector in DETECTORS)
-    told = {detector.name: detector.available() for detector in DETECTORS}
-    assert told == {"labels": None, "faces": None, "unsafe": None, "objects": "no model given"}
+    reasons = {detector.name: detector.available() for detector in DETECTORS}
+    assert reasons == {"labels": None, "faces": None, "unsafe": None, "objects": "no model given"}
 
 
 def test_missing_detectors_are_reported_with_the_command_to_install_them(
@@ -184,9 +162,9 @@ def test_missing_detectors_are_reported_with_the_command_to_install_them(
     assert missing() == {}, "no object model is the operator's choice"
     monkeypatch.setattr(GIVEN, "model", tmp_path / "m.onnx")
     assert missing() == {"objects": "model file missing"}
-    monkeypatch.setattr(packages, "find_spec", lambda _: None)
-    help_ = "not installed: pip install 'photo-pipeline[detect]'"
-    assert missing() == dict.fromkeys(("labels", "faces", "unsafe", "objects"), help_)
+    monkeypatch.setattr(model_files, "find_spec", lambda _: None)
+    reason = "not installed: pip install 'photo-pipeline[detect]'"
+    assert missing() == dict.fromkeys(("labels", "faces", "unsafe", "objects"), reason)
 
 
 def test_the_recipe_hash_depends_on_the_object_model(
@@ -206,6 +184,6 @@ def test_the_recipe_hash_depends_on_the_object_model(
         recipes.append((recipe(), recipe(detectors=["faces"])))
     assert recipes[0] == recipes[1]
     assert len({full for full, _ in recipes}) == 3
-    assert len({faces for _, faces in recipes}) == 1, "objects are not looked for"
+    assert len({faces for _, faces in recipes}) == 1, "objects are not detected"
     monkeypatch.setattr(GIVEN, "model", one)
     assert recipe() == recipes[2][0]

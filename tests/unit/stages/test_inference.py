@@ -15,14 +15,16 @@ from huggingface_hub import hf_hub_download
 from huggingface_hub.constants import HF_HOME
 
 from photo_pipeline.detectors import labels, unsafe
-from photo_pipeline.detectors.inference import model_files, session
+from photo_pipeline.detectors.inference import model_files, model_folder, session
 from photo_pipeline.detectors.inference.bounding_boxes import as_fractions, non_max_suppression
-from photo_pipeline.detectors.inference.conversion import cache, efficientnet, onnx
+from photo_pipeline.detectors.inference.conversion import efficientnet, onnx
 from photo_pipeline.detectors.inference.model_files import Model, ModelUnavailableError
 from photo_pipeline.detectors.inference.session import open_session, run
 from photo_pipeline.running.cache_folder import cache_folder
 from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.paths import ROOT
+
+pytestmark = pytest.mark.slow
 
 # -- finding and verifying
 
@@ -58,29 +60,29 @@ SMALL = Model(
 )
 
 
-def refusal(model: Model) -> str:
+def _reason(model: Model) -> str:
     with pytest.raises(ModelUnavailableError) as raised:
         model.read()
     return str(raised.value)
 
 
 def test_a_model_is_found_and_verified(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert refusal(SMALL) == "not installed"
+    assert _reason(SMALL) == "not installed"
     _package(monkeypatch, tmp_path, "weights/b.onnx")
-    assert refusal(SMALL) == "model file missing"
+    assert _reason(SMALL) == "model file missing"
     _package(monkeypatch, tmp_path, "weights/a.onnx")
-    assert refusal(SMALL) == SMALL.problem() == "model file missing"
+    assert _reason(SMALL) == SMALL.problem() == "model file missing"
     (tmp_path / "weights").mkdir()
     (tmp_path / "weights/a.onnx").write_bytes(b"abc")
     assert SMALL.read() == b"abc"
     assert SMALL.problem() is None
     (tmp_path / "weights/a.onnx").write_bytes(b"abd")
-    assert refusal(SMALL) == "model has another sha256"
+    assert _reason(SMALL) == "model has another sha256"
 
 
 def test_without_onnxruntime_no_model_is_available(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(model_files, "find_spec", lambda _: None)
-    assert refusal(unsafe.MODEL) == "not installed"
+    assert _reason(unsafe.MODEL) == "not installed"
     assert HUB_MODEL.problem() == "not installed"
 
 
@@ -112,7 +114,7 @@ def test_the_conversion_gives_the_expected_bytes(downloaded: bytes) -> None:
 
 
 def test_the_first_layer_matches_its_definition(downloaded: bytes) -> None:
-    """The stem by hand, from the weights: convolution, normalisation, ReLU6."""
+    """Compute the stem by hand, from the weights: convolution, normalisation, ReLU6."""
     weights = safetensors.numpy.load(downloaded)
     network = efficientnet._Network(weights)
     last = network.convolution("x", "conv_stem", "bn1", stride=2)
@@ -147,7 +149,7 @@ def test_four_processes_that_convert_at_once_leave_one_valid_file(tmp_path: Path
         subprocess.Popen([sys.executable, "-c", INSTALL], env=environment) for _ in range(4)
     ]
     assert [process.wait(timeout=120) for process in processes] == [0] * 4
-    (path,) = (tmp_path / "photo-pipeline").iterdir()
+    (path,) = (tmp_path / "photo-pipeline").glob(f"*{HUB_MODEL.name}*")
     assert model_files.read_file(path)[1] == HUB_MODEL.converted_sha256
 
 
@@ -160,59 +162,62 @@ warm()
 me = psutil.Process()
 print(me.num_threads(), len(me.net_connections()))
 """
-    # Not the environment of the tests: telemetry spares continuous integration.
-    told = subprocess.run(
+    # Not the environment of the tests: telemetry is off in CI anyway.
+    result = subprocess.run(
         [sys.executable, "-c", code],
         env=_environment(tmp_path) | {"HOME": str(tmp_path)} | CHILD_ENVIRONMENT,
         check=True,
         capture_output=True,
         text=True,
     )
-    assert (told.stdout.split(), told.stderr) == (["1", "0"], "")
+    assert (result.stdout.split(), result.stderr) == (["1", "0"], "")
     assert not [*tmp_path.iterdir()]
 
 
-# -- the cache
+# -- the folder of models
 
 ABC = SMALL.sha256
-
-
-def _forbidden() -> bytes:
-    raise AssertionError("there is one already")
 
 
 def test_warnings_of_the_import_are_dropped(
     monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    """Also by the Python of conda-forge, which has no os.memfd_create."""
+    """This also works with the Python of conda-forge, which has no os.memfd_create."""
     monkeypatch.delattr(os, "memfd_create", raising=False)
-    with session._silent():
+    with session._discard_stderr():
         os.write(2, b"no card found" * 10_000)
-    os.write(2, b"heard")
-    assert capfd.readouterr().err == "heard"
+    os.write(2, b"logged")
+    assert capfd.readouterr().err == "logged"
 
 
-def test_a_cached_file_is_not_made_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    assert cache.cached("model", ABC, lambda: b"abc") == b"abc"
-    assert cache.cached("model", ABC, _forbidden) == b"abc"
-
-
-def test_a_damaged_cached_file_is_replaced(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    cache.cached("model", ABC, lambda: b"abc")
-    (path,) = (tmp_path / "photo-pipeline").iterdir()
-    path.write_bytes(b"ab")
-    assert cache.cached("model", ABC, lambda: b"abc") == b"abc"
-    assert path.read_bytes() == b"abc"
-
-
-@pytest.mark.parametrize("home", ["/proc/no-such-folder", "/dev/null"])
-def test_without_write_access_the_file_is_made_each_time(
-    home: str, monkeypatch: pytest.MonkeyPatch
+def test_damaged_stored_file_is_ignored_and_replaced(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv("XDG_CACHE_HOME", home)
-    assert cache.cached("model", ABC, lambda: b"abc") == b"abc"
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    model_folder.store("model", b"ab")
+    assert model_folder.read_stored("model", ABC) is None
+    model_folder.store("model", b"abc")
+    assert model_folder.read_stored("model", ABC) == b"abc"
+    assert [path.name for path in (tmp_path / "photo-pipeline").iterdir()] == ["model"]
+
+
+def test_configured_folder_replaces_the_cache_and_others_can_read_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    model_folder.store("model", b"abc")
+    monkeypatch.setattr(model_folder.CONFIGURED, "folder", tmp_path / "models")
+    assert model_folder.read_stored("model", ABC) is None
+    model_folder.store("model", b"abc")
+    assert (tmp_path / "models/model").stat().st_mode & 0o777 == 0o644
+
+
+def test_unusable_folder_raises_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "file").touch()
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "file"))
+    assert model_folder.read_stored("model", ABC) is None
+    with pytest.raises(NotADirectoryError):
+        model_folder.store("model", b"abc")
 
 
 def test_a_relative_cache_folder_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -227,7 +232,9 @@ def test_a_user_without_a_home_has_no_cache(monkeypatch: pytest.MonkeyPatch) -> 
 
     monkeypatch.delenv("XDG_CACHE_HOME", raising=False)
     monkeypatch.setattr(Path, "home", homeless)
-    assert cache.cached("model", ABC, lambda: b"abc") == b"abc"
+    assert model_folder.read_stored("model", ABC) is None
+    with pytest.raises(OSError, match="PHOTO_MODELS_DIR"):
+        model_folder.store("model", b"abc")
 
 
 def test_a_failed_write_leaves_no_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -236,7 +243,8 @@ def test_a_failed_write_leaves_no_file(tmp_path: Path, monkeypatch: pytest.Monke
 
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setattr(os, "fsync", full)
-    assert cache.cached("model", ABC, lambda: b"abc") == b"abc"
+    with pytest.raises(OSError, match="no space"):
+        model_folder.store("model", b"abc")
     assert list((tmp_path / "photo-pipeline").iterdir()) == []
 
 

@@ -11,7 +11,7 @@ from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
 from photo_pipeline.detectors.inference.object_model import GIVEN, read_class_names
 from photo_pipeline.detectors.inference.yolo_layouts import recognise_layout
 from photo_pipeline.detectors.objects import OBJECTS, YoloModel, detect, open_objects
-from photo_pipeline.detectors.registry import run_detectors as look_with
+from photo_pipeline.detectors.registry import run_detectors
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.settings import read_settings
 from photo_pipeline.stages import load
@@ -19,7 +19,7 @@ from support import onnx_files
 from support.onnx_files import BOX, CLASSES, LAYOUTS, SIDE, always
 
 WIDE = Image.new("RGB", (128, 64), (200, 100, 50))
-LEVEL = {"score": 0.5}
+THRESHOLDS = {"score": 0.5}
 
 
 def yolo(path: Path, model: bytes, labels: Path | None = None) -> YoloModel:
@@ -42,13 +42,13 @@ def test_every_layout_is_recognised_and_decoded(layout: str, tmp_path: Path) -> 
     # The square has 16 px above and below the picture; what lies there is cut off.
     left, top, right, _ = BOX
     box = [left / SIDE, (top - 16) / 32, (right - left) / SIDE, 1 - (top - 16) / 32]
-    (found,) = detect(opened, WIDE, LEVEL)["objects"]
+    (found,) = detect(opened, WIDE, THRESHOLDS)["objects"]
     assert found == {"label": "bee", "score": 0.75, "box": pytest.approx(box, abs=1e-3)}
     assert detect(opened, WIDE, {"score": 0.8}) == {"objects": []}
 
 
 def test_published_models_are_recognised() -> None:
-    """Shapes that published models have, at their input sizes, with the 80 classes of COCO."""
+    """These are the shapes of published models, at their input sizes, with the 80 classes of COCO."""
     coco = 80
     known = {
         "yolov8": (((1, 84, 8400),), 640),
@@ -91,7 +91,7 @@ def test_errors_describe_the_unsupported_model(tmp_path: Path) -> None:
     )
     assert refusal(path, b"no model").startswith("the model cannot be loaded: ")
     with pytest.raises(ModelUnavailableError) as raised:
-        open_objects(tmp_path / "gone.onnx", None)
+        open_objects(tmp_path / "missing.onnx", None)
     assert str(raised.value) == "model file missing: No such file or directory"
 
 
@@ -120,7 +120,7 @@ def test_names_come_from_the_file_then_the_model_then_coco(tmp_path: Path) -> No
 def test_inputs_may_have_channels_last_or_a_variable_size(tmp_path: Path) -> None:
     rows = yolo(tmp_path / "m.onnx", always(*onnx_files.yolov10(), shape=(1, SIDE, SIDE, 3)))
     assert rows.channels_last
-    assert len(detect(rows, WIDE, LEVEL)["objects"]) == 1
+    assert len(detect(rows, WIDE, THRESHOLDS)["objects"]) == 1
     free = yolo(
         tmp_path / "m.onnx", always(*onnx_files.yolov10(), shape=("n", 3, "height", "width"))
     )
@@ -150,17 +150,17 @@ def test_only_boxes_of_the_same_class_suppress_each_other(tmp_path: Path) -> Non
     out = onnx_files.yolov10()[0]
     out[0, 3] = [21, 21, 53, 53, 0.6, 1]  # the same bee again
     out[0, 4] = [21, 21, 53, 53, 0.7, 0]  # an ant in the same place
-    found = detect(yolo(tmp_path / "m.onnx", always(out)), WIDE, LEVEL)["objects"]
+    found = detect(yolo(tmp_path / "m.onnx", always(out)), WIDE, THRESHOLDS)["objects"]
     assert [(each["label"], each["score"]) for each in found] == [("bee", 0.75), ("ant", 0.7)]
 
 
 def test_the_report_has_the_hash_of_the_model(tmp_path: Path) -> None:
     path = tmp_path / "m.onnx"
     path.write_bytes(always(*onnx_files.yolov8()))
-    mine = replace(OBJECTS, load=lambda: open_objects(path, None))
-    found = look_with(WIDE, {"objects": LEVEL}, (mine,))
+    detector = replace(OBJECTS, load=lambda: open_objects(path, None))
+    found = run_detectors(WIDE, {"objects": THRESHOLDS}, (detector,))
     report = found.reports["objects"]
-    assert (report["status"], report["thresholds"]) == ("run", LEVEL)
+    assert (report["status"], report["thresholds"]) == ("run", THRESHOLDS)
     assert len(report["model_sha256"]) == 64
     assert len(found.facts["objects"]) == 1
 
@@ -204,5 +204,5 @@ def test_unreadable_labels_stop_the_stage_at_its_start(
     monkeypatch.setattr(GIVEN, "model", tmp_path / "m.onnx")
     monkeypatch.setattr(GIVEN, "labels", path)
     with pytest.raises(SettingsError) as caught:
-        load("detect").missing()  # as every stage is asked before it takes photos
+        load("detect").missing()  # the worker calls this before it consumes photos
     assert caught.value.message == f"PHOTO_OBJECT_LABELS: {expected.format(path)}"

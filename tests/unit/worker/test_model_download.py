@@ -1,4 +1,4 @@
-"""A download ends when it makes no progress, and goes on while it does."""
+"""A download ends when it makes no progress, and continues while it does."""
 
 import asyncio
 from collections.abc import Callable
@@ -8,10 +8,12 @@ import psutil
 import pytest
 import structlog
 
-from photo_pipeline.detectors.models import missing
+from photo_pipeline.detectors.models import LABEL_MODEL, missing
 from photo_pipeline.worker import model_download
 from photo_pipeline.worker.model_download import download_missing_models
-from support.mock_hub import Fault, MockHub, mock_hub
+from support.mock_hub import LABELS, Fault, MockHub, mock_hub
+
+pytestmark = pytest.mark.slow
 
 UseHub = Callable[[MockHub, int], None]
 
@@ -24,6 +26,7 @@ def use_hub(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> UseHub:
         for name, value in hub.environment(tmp_path).items():
             monkeypatch.setenv(name, value)
         monkeypatch.setenv("HF_HUB_DOWNLOAD_TIMEOUT", str(interval_s))
+        monkeypatch.setattr(model_download, "MODELS", (LABEL_MODEL,))
         monkeypatch.setattr(model_download, "PROGRESS_INTERVAL_S", 0.1)
 
     return use
@@ -36,7 +39,7 @@ async def _failure() -> str:
         await download_missing_models()
     assert set(psutil.Process().children()) <= set(before)
     assert [line["event"] for line in logs] == ["model.downloading", "model.download_failed"]
-    assert missing() == {"labels": "not downloaded: photo-pipeline download-models"}
+    assert missing()["labels"] == "not downloaded: photo-pipeline download-models"
     return str(logs[1]["error"])
 
 
@@ -57,7 +60,7 @@ async def test_whole_download_has_a_limit(use_hub: UseHub, monkeypatch: pytest.M
 async def test_wrong_file_is_reported(use_hub: UseHub) -> None:
     async with mock_hub() as hub:
         use_hub(hub, 600)
-        hub.data = b"something else"
+        hub.files[LABELS] = b"something else"
         assert await _failure() == "model has another sha256"
 
 
@@ -70,4 +73,4 @@ async def test_slow_download_succeeds_also_for_a_process_that_waits_for_it(use_h
         with structlog.testing.capture_logs() as logs:
             await asyncio.gather(download_missing_models(), download_missing_models())
     assert [line["event"] for line in logs] == ["model.downloading"] * 2
-    assert missing() == {}
+    assert "labels" not in missing()

@@ -8,11 +8,11 @@ from numpy.typing import NDArray
 Boxes = NDArray[np.float32]
 
 FRACTION_DIGITS: Final = 4
-"""A tenth of a pixel of 1280. Such small models are not more exact."""
+"""This resolves a tenth of a pixel of 1280. Such small models are not more precise."""
 COMPARED: Final = 10
 """Boxes to compare for each one to keep. Noise has tens of thousands, which would take long."""
 BLOCK: Final = 128
-"""Boxes to compare with each other at once. Their table fits into the processor's cache."""
+"""Boxes to compare with each other at once. Their table fits into the CPU cache."""
 TINY: Final = np.finfo(np.float32).tiny
 
 
@@ -30,11 +30,11 @@ def non_max_suppression(boxes: Boxes, scores: Boxes, overlap: float, *, most: in
         block = block[~covered.any(0)]
         # For each box, the worse ones that it covers.
         covered = np.triu(overlaps(boxes[block], boxes[block]) > overlap, 1)
-        alone = np.ones(len(block), bool)
+        is_kept = np.ones(len(block), bool)
         for i in np.flatnonzero(covered.any(1)):
-            if alone[i]:
-                alone &= ~covered[i]
-        kept = np.concatenate([kept, block[alone]])
+            if is_kept[i]:
+                is_kept &= ~covered[i]
+        kept = np.concatenate([kept, block[is_kept]])
         if len(kept) >= most:
             break
     return [int(row) for row in kept[:most]]
@@ -48,8 +48,8 @@ def overlaps(boxes: Boxes, others: Boxes) -> Boxes:
     height = np.minimum(bottom, sides[3]) - np.maximum(top, sides[1])
     common = np.maximum(width, 0) * np.maximum(height, 0)
     area, other = (right - left) * (bottom - top), (sides[2] - sides[0]) * (sides[3] - sides[1])
-    shares: Boxes = common / np.maximum(area + other - common, TINY)
-    return shares
+    iou: Boxes = common / np.maximum(area + other - common, TINY)
+    return iou
 
 
 def as_fractions(box: Boxes, size: tuple[float, float]) -> list[float]:

@@ -1,4 +1,4 @@
-"""Models on Hugging Face, which are converted to ONNX once and kept in the cache folder.
+"""Models on Hugging Face, which are converted once and then kept in the folder of models.
 
 Nothing is downloaded here, because a child process that decodes untrusted files has no connection:
 ``model_download`` installs the models before it starts.
@@ -9,19 +9,22 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
-from photo_pipeline.detectors.inference.conversion.cache import cached, cached_path, read_cached
 from photo_pipeline.detectors.inference.model_files import (
     OTHER_HASH,
     ModelUnavailableError,
     missing_runtime,
 )
+from photo_pipeline.detectors.inference.model_folder import read_stored, store, stored_path
 
 NOT_DOWNLOADED: Final = "not downloaded"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HubModel:
-    """One file of a repository, and what ``convert`` makes of it: an ONNX file called ``name``."""
+    """One file of a repository, and the ONNX file ``name`` that ``convert`` makes of it.
+
+    An operator may also put the unconverted ``file`` into the folder of models by hand.
+    """
 
     repository: str
     revision: str
@@ -33,25 +36,38 @@ class HubModel:
 
     def read(self) -> bytes:
         """Return the converted model, or raise ModelUnavailableError."""
-        if reason := missing_runtime():
-            raise ModelUnavailableError(reason)
-        data = read_cached(self.name, self.converted_sha256)
-        if data is None:
-            raise ModelUnavailableError(NOT_DOWNLOADED)
-        return data
+        return self._converted() or self.convert(self._original())
+
+    def verify(self) -> None:
+        """Raise what ``read`` would raise, without converting anything."""
+        if not self._converted():
+            self._original()
 
     def problem(self) -> str | None:
         """Return why the model cannot be used, without reading its file, or None."""
-        if reason := missing_runtime():
-            return reason
-        path = cached_path(self.name, self.converted_sha256)
-        return None if path and path.is_file() else NOT_DOWNLOADED
+        paths = map(stored_path, (self._stored, self.file))
+        exists = any(path and path.is_file() for path in paths)
+        return missing_runtime() or (None if exists else NOT_DOWNLOADED)
 
     def install(self, data: bytes) -> None:
-        """Convert the downloaded file, and keep the result.
+        """Convert the downloaded file, and store the result.
 
-        Raises ModelUnavailableError if the file has another SHA-256.
+        Raises OSError, and ModelUnavailableError if the file has another SHA-256.
         """
         if hashlib.sha256(data).hexdigest() != self.sha256:
             raise ModelUnavailableError(OTHER_HASH)
-        cached(self.name, self.converted_sha256, lambda: self.convert(data))
+        store(self._stored, self.convert(data))
+
+    @property
+    def _stored(self) -> str:
+        return f"{self.converted_sha256[:16]}-{self.name}"
+
+    def _converted(self) -> bytes | None:
+        if reason := missing_runtime():
+            raise ModelUnavailableError(reason)
+        return read_stored(self._stored, self.converted_sha256)
+
+    def _original(self) -> bytes:
+        if data := read_stored(self.file, self.sha256):
+            return data
+        raise ModelUnavailableError(self.problem() or OTHER_HASH)

@@ -1,11 +1,14 @@
 """Find and verify the model files of installed packages."""
 
 import hashlib
+from collections.abc import Callable
 from dataclasses import dataclass
 from importlib import metadata
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
+
+from photo_pipeline.detectors.inference.model_folder import CONFIGURED, read_stored, store
 
 NOT_INSTALLED: Final = "not installed"
 FILE_MISSING: Final = "model file missing"
@@ -18,18 +21,37 @@ class ModelUnavailableError(Exception):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Model:
-    """A model file in an installed package, and its SHA-256."""
+    """A model file in an installed package, its SHA-256, and what makes ONNX of it.
+
+    A file of that name in ``PHOTO_MODELS_DIR`` takes precedence.
+    """
 
     distribution: str
     file: str
     sha256: str
+    convert: Callable[[bytes], bytes] = bytes
 
     def read(self) -> bytes:
-        """Read and verify the file, or raise ModelUnavailableError.
+        """Return the model as ONNX, or raise ModelUnavailableError."""
+        return self.convert(self.verify())
+
+    def verify(self) -> bytes:
+        """Return the verified file, or raise ModelUnavailableError.
 
         The package is not imported, because that would run its code and need its dependencies.
         """
-        return _verified(self._locate(), self.sha256)
+        try:
+            data = self._locate().read_bytes()
+        except OSError as error:
+            raise ModelUnavailableError(FILE_MISSING) from error
+        if hashlib.sha256(data).hexdigest() != self.sha256:
+            raise ModelUnavailableError(OTHER_HASH)
+        return data
+
+    def copy_to_folder(self) -> None:
+        """Copy the file into the folder of models; raise OSError or ModelUnavailableError."""
+        if not read_stored(self.file, self.sha256):
+            store(self.file, self.verify())
 
     def problem(self) -> str | None:
         """Return why the model cannot be used, without reading its file, or None."""
@@ -41,6 +63,8 @@ class Model:
     def _locate(self) -> Path:
         if reason := missing_runtime():
             raise ModelUnavailableError(reason)
+        if CONFIGURED.folder and (path := CONFIGURED.folder / self.file).is_file():
+            return path
         try:
             distribution = metadata.distribution(self.distribution)
         except metadata.PackageNotFoundError as error:
@@ -49,39 +73,6 @@ class Model:
             if file.name == self.file:
                 return Path(str(distribution.locate_file(file)))
         raise ModelUnavailableError(FILE_MISSING)
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class IncludedModel:
-    """A model file that is a part of this package, and its SHA-256."""
-
-    path: Path
-    sha256: str
-
-    def read(self) -> bytes:
-        """Read and verify the file, or raise ModelUnavailableError."""
-        if reason := missing_runtime():
-            raise ModelUnavailableError(reason)
-        return _verified(self.path, self.sha256)
-
-    def problem(self) -> str | None:
-        """Return why the model cannot be used, or None. The file is small enough to read it."""
-        try:
-            self.read()
-        except ModelUnavailableError as error:
-            return str(error)
-        return None
-
-
-def _verified(path: Path, sha256: str) -> bytes:
-    """Read the file once only, so that the verified bytes are those that are used."""
-    try:
-        data = path.read_bytes()
-    except OSError as error:
-        raise ModelUnavailableError(FILE_MISSING) from error
-    if hashlib.sha256(data).hexdigest() != sha256:
-        raise ModelUnavailableError(OTHER_HASH)
-    return data
 
 
 def read_file(path: Path) -> tuple[bytes, str]:

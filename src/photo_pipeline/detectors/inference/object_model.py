@@ -13,7 +13,7 @@ from photo_pipeline.text.typed_text import read_text, split_lines
 
 @dataclass(slots=True)
 class ObjectModel:
-    """Paths of an ONNX file, and of a text file with the names of its classes, one a line."""
+    """Paths of an ONNX file, and of a text file with the names of its classes, one per line."""
 
     model: Path | None = None
     labels: Path | None = None
@@ -27,7 +27,7 @@ def use_object_model(model: Path | None, labels: Path | None) -> None:
     GIVEN.model, GIVEN.labels = model, labels
 
 
-def given_sha256() -> str | None:
+def object_model_sha256() -> str | None:
     """Return the SHA-256 of the object model, or None if there is none or it cannot be read."""
     try:
         return None if GIVEN.model is None else _sha256(GIVEN.model)
@@ -38,7 +38,7 @@ def given_sha256() -> str | None:
 def read_class_names(path: Path) -> tuple[str, ...]:
     """Return the names of the classes in a text file.
 
-    Accents are one character each, whatever macOS has made of them, so that a search finds them.
+    They are normalised to NFC, because macOS may decompose accents, which a search would miss.
     Raises ValueError that names the file, and the line if one is invalid.
     """
     names = tuple(normalize("NFC", name) for name in split_lines(read_text(path)))

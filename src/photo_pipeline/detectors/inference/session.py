@@ -32,7 +32,7 @@ def open_session(model: bytes, *, one_shape: bool = True) -> Session:
     would keep a plan of the memory for each. It always keeps the memory of the largest.
     """
     os.environ.update(NO_TELEMETRY)
-    with _silent():
+    with _discard_stderr():
         import onnxruntime  # noqa: PLC0415  # optional: the stage runs without it
 
     options = onnxruntime.SessionOptions()
@@ -45,10 +45,10 @@ def open_session(model: bytes, *, one_shape: bool = True) -> Session:
 
 
 @contextmanager
-def _silent() -> Iterator[None]:
-    """Drop what C code writes to the log.
+def _discard_stderr() -> Iterator[None]:
+    """Discard what C code writes to standard error.
 
-    At its import, onnxruntime warns of graphics cards that it cannot examine, whatever the log
+    At its import, onnxruntime warns of GPUs that it cannot examine, whatever the log
     level is. A confined process may examine none.
     """
     log, (unread, dropped) = os.dup(STDERR), os.pipe()
@@ -67,7 +67,7 @@ def run(session: Session, inputs: NDArray[Any]) -> list[Array]:
     try:
         outputs: list[Array] = session.run(None, {session.get_inputs()[0].name: inputs})
     except RuntimeError as error:
-        if any(words in str(error) for words in NO_MEMORY):
+        if any(text in str(error) for text in NO_MEMORY):
             raise MemoryError from error
         raise
     return outputs

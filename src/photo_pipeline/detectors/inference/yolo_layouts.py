@@ -14,19 +14,19 @@ from photo_pipeline.detectors.inference.bounding_boxes import Boxes
 from photo_pipeline.detectors.inference.session import Array
 
 BLACK, GREY = 0, 114
-"""Fills the rest of the square input, as in training."""
+"""Padding of the square input, as in training."""
 MEAN: Final = np.array([103.53, 116.28, 123.675], np.float32)
 STD: Final = np.array([57.375, 57.12, 58.395], np.float32)
-"""Of NanoDet, for blue, green and red."""
+"""NanoDet normalises blue, green and red with these."""
 STRIDES, MORE_STRIDES = (8, 16, 32), (8, 16, 32, 64)
 ANCHORS: Final = 3
-"""Boxes of YOLOv5 and v7 for each cell."""
+"""YOLOv5 and v7 have this many boxes per cell."""
 MAX_END_TO_END: Final = 1000
-"""Most rows of a model that suppresses overlapping boxes itself; 100 to 300 are usual."""
-LARGEST_FRACTION: Final = 2.0
+"""Maximum rows of a model with built-in non-maximum suppression; 100 to 300 are usual."""
+MAX_FRACTION: Final = 2.0
 """Values up to this are fractions of the picture, even of a box beyond its edges; larger ones are
 pixels."""
-LARGEST_LOGARITHM: Final = 20.0
+MAX_LOGARITHM: Final = 20.0
 """Sizes below this are logarithms, which some exports of YOLOX return; others return pixels."""
 SIDES: Final = 4
 """Values that describe a box."""
@@ -117,7 +117,7 @@ def _best(boxes: Array, scores: Array) -> Objects:
 
 def _from_centres(boxes: Array, side: int) -> Boxes:
     """Convert centres and sizes to corners; some exports return them in fractions."""
-    if len(boxes) and boxes.max() <= LARGEST_FRACTION:
+    if len(boxes) and boxes.max() <= MAX_FRACTION:
         boxes = boxes * np.float32(side)
     half = boxes[:, 2:4] / 2
     return np.concatenate([boxes[:, :2] - half, boxes[:, :2] + half], 1)
@@ -136,7 +136,7 @@ def _yolov5(outputs: Sequence[Array], side: int, _: int) -> Objects:
 def _yolox(outputs: Sequence[Array], side: int, _: int) -> Objects:
     rows = outputs[0][0]
     centres, sizes = rows[:, :2], rows[:, 2:4]
-    if np.abs(sizes).max() < LARGEST_LOGARITHM:
+    if np.abs(sizes).max() < MAX_LOGARITHM:
         cells = _cells(side, STRIDES)
         centres = (centres + cells[:, :2]) * cells[:, 2:]
         sizes = np.exp(sizes) * cells[:, 2:]
@@ -147,7 +147,7 @@ def _yolox(outputs: Sequence[Array], side: int, _: int) -> Objects:
 def _yolov10(outputs: Sequence[Array], side: int, classes: int) -> Objects:
     rows = outputs[0][0]
     boxes, numbers = rows[:, :SIDES], np.rint(rows[:, 5]).astype(np.int64)
-    if len(boxes) and boxes.max() <= LARGEST_FRACTION:
+    if len(boxes) and boxes.max() <= MAX_FRACTION:
         boxes = boxes * np.float32(side)
     known = (numbers >= 0) & (numbers < classes)  # a row without an object may have -1
     return Objects(boxes[known], rows[known, 4], numbers[known])
@@ -181,13 +181,13 @@ def _normalised(pixels: Array) -> Array:
     return (pixels[..., ::-1] - MEAN) / STD
 
 
-def _to_one(pixels: Array) -> Array:
+def _unit_range(pixels: Array) -> Array:
     return pixels / np.float32(255)
 
 
 NANODET: Final = Layout(name="nanodet", padding=BLACK, feed=_normalised, decode=_nanodet)
 NANODET_PLUS: Final = Layout(name="nanodet+", padding=BLACK, feed=_normalised, decode=_nanodet_plus)
-YOLOV5: Final = Layout(name="yolov5", padding=GREY, feed=_to_one, decode=_yolov5)
-YOLOV8: Final = Layout(name="yolov8", padding=GREY, feed=_to_one, decode=_yolov8)
-YOLOV10: Final = Layout(name="yolov10", padding=GREY, feed=_to_one, decode=_yolov10)
+YOLOV5: Final = Layout(name="yolov5", padding=GREY, feed=_unit_range, decode=_yolov5)
+YOLOV8: Final = Layout(name="yolov8", padding=GREY, feed=_unit_range, decode=_yolov8)
+YOLOV10: Final = Layout(name="yolov10", padding=GREY, feed=_unit_range, decode=_yolov10)
 YOLOX: Final = Layout(name="yolox", padding=GREY, feed=lambda rgb: rgb[..., ::-1], decode=_yolox)

@@ -19,10 +19,10 @@ CLASSES: Final = 1000
 INPUT, OUTPUT = "input", "probabilities"
 
 EPSILON: Final = 1e-5
-"""Of batch normalisation, as in training."""
+"""Batch normalisation uses this epsilon, as in training."""
 STEM_STRIDE: Final = 2
 STAGE_STRIDES: Final = (1, 2, 2, 2, 1, 2, 1)
-"""Of the first block of each stage. The others have stride 1, and add their input."""
+"""The first block of each stage has this stride. The others have stride 1, and add their input."""
 
 Weights = Mapping[str, NDArray[Any]]
 
@@ -37,7 +37,7 @@ def convert(data: bytes) -> bytes:
 def to_onnx(weights: Weights) -> bytes:
     """Return the network, from N x 3 x 224 x 224 to N x 1000 probabilities.
 
-    The input is RGB, normalised by the mean and deviation of ImageNet. Batch normalisation is
+    The input is RGB, normalised by ImageNet's mean and standard deviation. Batch normalisation is
     folded into the convolutions. The result has the same bytes on every machine, because IEEE 754
     defines exactly how single sums, products, quotients and roots are rounded.
     """
@@ -79,7 +79,7 @@ def _block(network: "_Network", last: str, name: str, stride: int) -> str:
         last = network.convolution(last, f"{name}.conv_pw", next(norms))
     last = network.convolution(last, f"{name}.conv_dw", next(norms), stride=stride, depthwise=True)
     project = f"{name}.conv_pwl" if expands else f"{name}.conv_pw"
-    return network.convolution(last, project, next(norms), active=False)
+    return network.convolution(last, project, next(norms), relu=False)
 
 
 class _Network:
@@ -98,10 +98,10 @@ class _Network:
         *,
         stride: int = 1,
         depthwise: bool = False,
-        active: bool = True,
+        relu: bool = True,
     ) -> str:
         values = self.weights[f"{kernel}.weight"]
-        edge = values.shape[2] // 2
+        pad = values.shape[2] // 2
         gain, shift, mean, variance = (
             self.weights[f"{norm}.{part}"]
             for part in ("weight", "bias", "running_mean", "running_var")
@@ -117,6 +117,6 @@ class _Network:
             kernel_shape=values.shape[2:],
             strides=(stride, stride),
             group=values.shape[0] if depthwise else 1,
-            pads=(edge, edge, edge, edge),
+            pads=(pad, pad, pad, pad),
         )
-        return self.graph.add("Clip", [output, *self._relu6]) if active else output
+        return self.graph.add("Clip", [output, *self._relu6]) if relu else output

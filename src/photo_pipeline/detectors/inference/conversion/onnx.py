@@ -1,9 +1,11 @@
 """Write ONNX files, with as much of Protocol Buffers as that needs.
 
-Field numbers and types are those of ``onnx.proto3`` (ONNX IR version 8).
+Field numbers and types are those of ``onnx.proto3`` (ONNX IR version 8). The package ``onnx`` is
+not used, because converted models are verified by their hash: their bytes must not change with the
+version of a library.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 import numpy as np
@@ -82,6 +84,21 @@ def model(
     )
 
 
+def with_input_shape(data: bytes, shape: Sequence[Dimension]) -> bytes:
+    """Return a model with one input, with *shape* for it and no declared shapes for the rest.
+
+    onnxruntime enforces declared shapes, also if the operators would accept any size.
+    """
+    graph = b""
+    for field, content, encoded in _fields(_first(data, 7)):
+        if field in {11, 12}:  # inputs and outputs
+            name = _first(content, 1).decode()
+            graph += _bytes(field, value(name, shape) if field == 11 else _text(1, name))  # noqa: PLR2004
+        elif field != 13:  # noqa: PLR2004  # shapes of intermediate values
+            graph += encoded
+    return b"".join(_bytes(7, graph) if n == 7 else rest for n, _, rest in _fields(data))  # noqa: PLR2004
+
+
 class Graph:
     """A graph under construction, which gives each node and tensor a unique name."""
 
@@ -100,6 +117,26 @@ class Graph:
         name = f"t{len(self.nodes)}"
         self.nodes.append(node(kind, inputs, name, **attributes))
         return name
+
+
+def _fields(message: bytes) -> Iterator[tuple[int, bytes, bytes]]:
+    """Yield number, content and complete encoding of each field; only varints and bytes occur."""
+    end = 0
+    while (start := end) < len(message):
+        key, end = _read_varint(message, start)
+        number, content = _read_varint(message, end)
+        end = content + (number if key & 7 == _BYTES else 0)
+        yield key >> 3, message[content:end], message[start:end]
+
+
+def _first(message: bytes, field: int) -> bytes:
+    return next(content for number, content, _ in _fields(message) if number == field)
+
+
+def _read_varint(data: bytes, start: int) -> tuple[int, int]:
+    """Return the number at *start*, and the position after it."""
+    end = next(i for i in range(start, len(data)) if data[i] < _MORE) + 1
+    return sum((byte & _SEVEN_BITS) << 7 * i for i, byte in enumerate(data[start:end])), end
 
 
 def _attribute(name: str, value: Attribute) -> bytes:

@@ -1,0 +1,83 @@
+"""Build YuNet as ONNX from the weights inside libfacedetection, its authors' C++ library.
+
+They are those of OpenCV's ``face_detection_yunet_2023mar.onnx``, rounded to three digits. The
+library is read as data and never run, because its code needs AVX2, rounds scores to percent, and
+is slower than onnxruntime.
+"""
+
+import struct
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from photo_pipeline.detectors.inference.conversion import onnx
+
+HEADS: Final = {"cls": 1, "obj": 1, "bbox": 4, "kps": 10}
+"""Values per cell, in the order of the outputs. Each head has one output for each grid."""
+_SHT_DYNSYM, _GLOBAL_OBJECT = 11, 0x11  # elf(5)
+
+
+def convert(library: bytes) -> bytes:
+    """Return the network, from 1 x 3 x height x width (BGR, 0 to 255) to 1 x cells x values."""
+    arrays, graph = _exported_arrays(library), onnx.Graph()
+
+    def conv(last: str, name: str, kernel: NDArray[np.float32], **more: onnx.Attribute) -> str:
+        constants = map(graph.tensor, (kernel, arrays[f"{name}_bias"]))
+        return graph.add("Conv", [last, *constants], pads=(kernel.shape[2] // 2,) * 4, **more)
+
+    def unit(last: str, name: str, *, relu: bool = True) -> str:
+        """Append a pointwise and a depthwise convolution."""
+        count = len(arrays[f"{name}_pw_bias"])
+        last = conv(last, f"{name}_pw", arrays[f"{name}_pw_weight"].reshape(count, -1, 1, 1))
+        kernel = arrays[f"{name}_dw_weight"].reshape(9, count).T.reshape(count, 1, 3, 3)
+        last = conv(last, f"{name}_dw", kernel, group=count)
+        return graph.add("Relu", [last]) if relu else last
+
+    # Each filter of the stem has 3 x 3 x BGR values, padded to 32.
+    stem = arrays["backbone__model0_pw_weight"].reshape(-1, 32)[:, :27].reshape(-1, 3, 3, 3)
+    last = conv("input", "backbone__model0_pw", stem.transpose(0, 3, 1, 2), strides=(2, 2))
+    last = unit(graph.add("Relu", [last]), "backbone__model0_dp")
+    stages = []
+    for number in range(1, 6):
+        if number != 2:  # noqa: PLR2004  # it keeps the resolution
+            last = graph.add("MaxPool", [last], kernel_shape=(2, 2), strides=(2, 2))
+        last = unit(unit(last, f"backbone__model{number}_dp1"), f"backbone__model{number}_dp2")
+        stages.append(last)
+    grids = [unit(last, "neck__lateral_convs__2")]
+    twice = graph.tensor(np.array([1, 1, 2, 2]))
+    for level in (1, 0):
+        nearest = {"coordinate_transformation_mode": "asymmetric", "nearest_mode": "floor"}
+        coarser = graph.add("Resize", [grids[0], "", twice], **nearest)
+        merged = graph.add("Add", [stages[2 + level], coarser])
+        grids.insert(0, unit(merged, f"neck__lateral_convs__{level}"))
+    outputs = []
+    for head, count in HEADS.items():
+        graph.tensors.append(onnx.tensor(head, np.array([1, -1, count], np.int64)))
+        for level, grid in enumerate(grids):
+            last = unit(grid, f"bbox_head__multi_level_{head}__{level}", relu=False)
+            last = graph.add("Reshape", [graph.add("Transpose", [last], perm=(0, 2, 3, 1)), head])
+            last = graph.add("Sigmoid", [last]) if count == 1 else last
+            outputs.append(onnx.value(last, [1, f"cells_{level}", count]))
+    inputs = [onnx.value("input", [1, 3, "height", "width"])]
+    return onnx.model(
+        name="yunet", nodes=graph.nodes, tensors=graph.tensors, inputs=inputs, outputs=outputs
+    )
+
+
+def _exported_arrays(library: bytes) -> dict[str, NDArray[np.float32]]:
+    """Return the exported variables of a 64-bit ELF file as floats, by name.
+
+    This needs no ELF parser, because the file has been verified by its hash.
+    """
+    start, count = struct.unpack_from("<40xQ12xH", library)
+    sections = [struct.unpack_from("<4xI8xQQQI", library, start + 64 * i) for i in range(count)]
+    _, _, start, size, strings = next(each for each in sections if each[0] == _SHT_DYNSYM)
+    names, arrays = library[sections[strings][2] :], {}
+    symbols = struct.iter_unpack("<IBxHQQ", library[start : start + size])
+    for name, kind, section, address, length in symbols:
+        if kind == _GLOBAL_OBJECT and section:
+            _, base, offset, _, _ = sections[section]
+            values = np.frombuffer(library, "<f4", length // 4, offset + address - base)
+            arrays[names[name : names.index(0, name)].decode()] = values
+    return arrays
