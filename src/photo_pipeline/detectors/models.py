@@ -173,5 +173,6 @@ def chosen(wanted: Collection[str]) -> dict[str, str]:
 
     The other models change only with their detector's version.
     """
+    sources: dict[str, Callable[[], str | None]]
     sources = {OBJECTS: object_model_sha256, "faces": face_model_sha256}
     return {name: found for name, get in sources.items() if name in wanted and (found := get())}

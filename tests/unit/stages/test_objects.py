@@ -48,7 +48,7 @@ def test_every_layout_is_recognised_and_decoded(layout: str, tmp_path: Path) -> 
 
 
 def test_published_models_are_recognised() -> None:
-    """These are the shapes of published models, at their input sizes, with the 80 classes of COCO."""
+    """Published models have these shapes, at their input sizes, with the 80 classes of COCO."""
     coco = 80
     known = {
         "yolov8": (((1, 84, 8400),), 640),
