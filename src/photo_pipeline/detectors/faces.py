@@ -141,8 +141,8 @@ def _search(network: Session, image: Image.Image, min_score: float, effort: Effo
         boxes *= np.tile(scale, 2)
         sides = np.sqrt((boxes[:, 2:] - boxes[:, :2]).prod(1))
         floor = 0 if effort.in_doubt else np.interp(sides, (SMALLEST, LARGEST), (0, DOUBT))
-        scores = 1 / (1 + np.exp(STEEPNESS * (MIDDLE - (outputs - floor) / (1 - floor))))
-        scores = scores.astype(np.float32)
+        above = ((outputs - floor) / (1 - floor)).astype(np.float32)
+        scores: Array = 1 / (1 + np.exp(STEEPNESS * (MIDDLE - above)))
         kept = np.flatnonzero(scores >= min_score)
         kept = kept[non_max_suppression(boxes[kept], scores[kept], OVERLAP, most=effort.candidates)]
         found.append((boxes[kept], scores[kept], points[kept] * scale, sides[kept] < LARGEST))

@@ -211,6 +211,7 @@ def test_a_crop_contains_the_focal_point() -> None:
 def test_subject_is_added_only_for_cropped_renditions(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
+    monkeypatch.setattr(stage, "can_find_faces", lambda: True)
     subject = Subject(focal_point=(0.2, 0.3), faces=((0.1, 0.1, 0.2, 0.2),))
     whole = ResizeParameters()
     assert STAGE.for_photo(whole, subject) == whole, "the recipe without crops is unchanged"
