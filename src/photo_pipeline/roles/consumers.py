@@ -49,12 +49,13 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
         expiry.set(signer.expires.timestamp())
     pauses = Pauses(MongoStagePauses(resources.database), resources.metrics)
     # Before the sandbox starts: a model that another process installs meanwhile is not in it.
-    pauses.downloading = frozenset(name for name in stages if _needs_download(stages[name]))
+    incomplete = {name: stage for name, stage in stages.items() if _needs_download(stage)}
+    pauses.downloading = frozenset(incomplete) - {RESIZE}  # it crops without faces meanwhile
     async with sandbox(names, work) as executor, AsyncExitStack() as stack:
         runner = StageRunner(stages=stages, blobs=resources.blobs, executor=executor, signer=signer)
         for name, stage in stages.items():
             missing = stage.missing()  # raises if a setting for a model is invalid
-            if missing and name not in pauses.downloading:
+            if missing and name not in incomplete:
                 log.warning("stage.incomplete", stage=name, missing=dict(missing))
             consumer = StageConsumer(
                 name=name,
@@ -77,8 +78,8 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             await stack.enter_async_context(
                 consuming_queue(resources, SIZES, resources.names.sizes, sizes, prefetch=1)
             )
-        if pauses.downloading:  # last, so that a shutdown cancels it before the consumers drain
-            download = _download_and_resume(stages, executor, pauses)
+        if incomplete:  # last, so that a shutdown cancels it before the consumers drain
+            download = _download_and_resume(incomplete, executor, pauses)
             await stack.enter_async_context(run_in_background(download))
         yield
 
@@ -90,11 +91,11 @@ def _needs_download(stage: Stage[Any]) -> bool:
 async def _download_and_resume(
     stages: Mapping[str, Stage[Any]], executor: Sandbox, pauses: Pauses
 ) -> None:
-    """Download the models that stages wait for; resume those stages even if that fails."""
+    """Download the models that *stages* lack; resume them even if that fails."""
     await download_missing_models()
-    for name in pauses.downloading:
+    for name, stage in stages.items():
         executor.pools[name].renew()  # a child process loads models only at its start
-        if missing := stages[name].missing():
+        if missing := stage.missing():
             log.warning("stage.incomplete", stage=name, missing=dict(missing))
     pauses.downloading = frozenset()
 

@@ -137,7 +137,7 @@ def test_without_a_model_faces_do_not_run_and_blurring_fails(
 
 
 @pytest.mark.usefixtures("without_package")
-def test_resize_waits_for_the_download_if_there_is_no_model(folder: Path) -> None:
+def test_resize_asks_for_the_download_if_there_is_no_model(folder: Path) -> None:
     assert resize.STAGE.missing() == {"faces": NOT_DOWNLOADED}
     HUB_FACE_MODEL.install(hub_face_file())
     assert resize.STAGE.missing() == {}

@@ -34,6 +34,7 @@ def refusal(path: Path, model: bytes, labels: Path | None = None) -> str:
     return str(raised.value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_every_layout_is_recognised_and_decoded(layout: str, tmp_path: Path) -> None:
     name, outputs = LAYOUTS[layout]
@@ -81,6 +82,7 @@ def test_unknown_layouts_are_refused(shapes: list[tuple[int, ...]], classes: int
     assert recognise_layout(shapes, classes, 640) is None
 
 
+@pytest.mark.slow
 def test_errors_describe_the_unsupported_model(tmp_path: Path) -> None:
     path = tmp_path / "m.onnx"
     assert refusal(path, always(np.zeros((1, 1000), np.float32))) == (
@@ -100,6 +102,7 @@ def test_a_model_for_pictures_that_are_not_square_is_refused(tmp_path: Path) -> 
     assert refusal(tmp_path / "m", wide) == "the object model takes 96 x 64 pixels, not a square"
 
 
+@pytest.mark.slow
 def test_names_come_from_the_file_then_the_model_then_coco(tmp_path: Path) -> None:
     path, labels = tmp_path / "m.onnx", tmp_path / "labels.txt"
     labels.write_text("apple\nbanana\n\ncherry\n")
@@ -117,6 +120,7 @@ def test_names_come_from_the_file_then_the_model_then_coco(tmp_path: Path) -> No
     assert "No such file" in refusal(path, model, tmp_path / "no-labels.txt")
 
 
+@pytest.mark.slow
 def test_inputs_may_have_channels_last_or_a_variable_size(tmp_path: Path) -> None:
     rows = yolo(tmp_path / "m.onnx", always(*onnx_files.yolov10(), shape=(1, SIDE, SIDE, 3)))
     assert rows.channels_last
@@ -127,6 +131,7 @@ def test_inputs_may_have_channels_last_or_a_variable_size(tmp_path: Path) -> Non
     assert (free.channels_last, free.side) == (False, 640)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("layout", "pixel"),
     [
@@ -146,6 +151,7 @@ def test_each_layout_gets_pixels_as_in_training(
     assert np.allclose(found[0, 0], pixel, atol=1e-5)
 
 
+@pytest.mark.slow
 def test_only_boxes_of_the_same_class_suppress_each_other(tmp_path: Path) -> None:
     out = onnx_files.yolov10()[0]
     out[0, 3] = [21, 21, 53, 53, 0.6, 1]  # the same bee again
@@ -154,6 +160,7 @@ def test_only_boxes_of_the_same_class_suppress_each_other(tmp_path: Path) -> Non
     assert [(each["label"], each["score"]) for each in found] == [("bee", 0.75), ("ant", 0.7)]
 
 
+@pytest.mark.slow
 def test_the_report_has_the_hash_of_the_model(tmp_path: Path) -> None:
     path = tmp_path / "m.onnx"
     path.write_bytes(always(*onnx_files.yolov8()))
