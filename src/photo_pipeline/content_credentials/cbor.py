@@ -7,14 +7,12 @@ decode to a cyclic list. This decoder ignores tags and limits the depth.
 import struct
 from typing import Any, Final
 
-MAX_DEPTH: Final = 32
-"""Manifests are some ten levels deep."""
+MAX_DEPTH: Final = 32  # Manifests are some ten levels deep.
 BYTES, TEXT, ARRAY, MAP, _TAG, SIMPLE = range(2, 8)
 """Major types (RFC 8949, 3.1), after those of positive and negative integers."""
 FLOATS: Final = {25: ">e", 26: ">f", 27: ">d"}
 FALSE: Final = 20
-CONSTANTS: Final = (False, True, None)
-"""The simple values, starting at FALSE."""
+CONSTANTS: Final = (False, True, None)  # The simple values, starting at FALSE.
 ONE_BYTE, EIGHT_BYTES = 24, 27
 """Smaller numbers are part of the head; the others follow it in 1, 2, 4 or 8 bytes."""
 

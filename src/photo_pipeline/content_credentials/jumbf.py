@@ -21,13 +21,11 @@ REQUESTABLE: Final = 0b0001
 PRIVATE: Final = 0b10000  # a salt follows
 TOGGLES_AT: Final = 16  # after the UUID
 MAX_DEPTH: Final = 16
-MAX_BOXES: Final = 10_000
-"""Some cameras and editors write a hundred."""
+MAX_BOXES: Final = 10_000  # Some cameras and editors write a hundred.
 MAX_STORE_BYTES: Final = 16 << 20
 """Several generations of edits with their thumbnails take about 2 MB."""
 VALUES: Final = frozenset({b"cbor", b"json"})
-MAX_VALUE_BYTES: Final = 1 << 20
-"""Decoding this much takes half a second at worst."""
+MAX_VALUE_BYTES: Final = 1 << 20  # Decoding this much takes half a second at worst.
 
 
 class Content(NamedTuple):

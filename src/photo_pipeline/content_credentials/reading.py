@@ -18,8 +18,7 @@ from photo_pipeline.domain.pictures.formats import FORMATS, recognise
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.text.typed_text import read_text
 
-MAX_SECONDS: Final = 3.0
-"""Reading takes 5 ms, and up to 500 ms for an upload of 100 MB."""
+MAX_SECONDS: Final = 3.0  # Reading takes 5 ms, and up to 500 ms for an upload of 100 MB.
 MAX_TEXT: Final = 200
 MAX_FAILURES: Final = 10
 NO_LIBRARY: Final = "library_missing"

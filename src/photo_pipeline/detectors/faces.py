@@ -33,8 +33,7 @@ STRIDES: Final = (8, 16, 32)
 """Pixels from one cell to the next in each grid. Sides of the input are multiples of the last."""
 LANDMARKS: Final = ("left_eye", "right_eye", "nose", "mouth_left", "mouth_right")
 """Left and right as seen in the picture."""
-OVERLAP: Final = 0.4
-"""Boxes whose intersection over union is larger belong to one face."""
+OVERLAP: Final = 0.4  # Boxes whose intersection over union is larger belong to one face.
 SAME, TRACE = 0.6, 0.1
 """A large face in a reduced copy counts only if it has a trace at another size: a box with this
 overlap and this output. Silhouettes, such as blurred heads, resemble a face at one size only."""
@@ -49,8 +48,7 @@ SMALLEST_PICTURE: Final = 64
 STEEPNESS, MIDDLE = 18.0, 0.338
 """These shape the curve from the network's output to a score. It gives 0.9 and 0.6 the meaning that
 presets rely on: a certain face, and one to blur in case of doubt."""
-LONG: Final = 2.5
-"""A picture with a larger aspect ratio is searched in pieces."""
+LONG: Final = 2.5  # A picture with a larger aspect ratio is searched in pieces.
 MAX_PIECES: Final = 60
 
 

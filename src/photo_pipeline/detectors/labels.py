@@ -20,10 +20,8 @@ from photo_pipeline.imaging.scale import BICUBIC, shrink
 NAMES: Final = tuple(
     files(__package__).joinpath("imagenet.txt").read_text(encoding="utf-8").splitlines()
 )
-MAX_LABELS: Final = 5
-"""With the default threshold of 0.15, there can be six at most."""
-CENTRE_CROP: Final = 0.875
-"""Share of the shorter side that is used, as in training."""
+MAX_LABELS: Final = 5  # With the default threshold of 0.15, there can be six at most.
+CENTRE_CROP: Final = 0.875  # Share of the shorter side that is used, as in training.
 CONFIDENT: Final = 0.5
 """If no label or group reaches this score, labels must also be found in the mirrored picture with
 its edges: things that ImageNet has no class for often resemble one in a single view only."""

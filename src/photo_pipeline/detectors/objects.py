@@ -21,12 +21,9 @@ from photo_pipeline.detectors.inference.session import Array, Session, open_sess
 from photo_pipeline.detectors.inference.yolo_layouts import Layout, recognise_layout
 from photo_pipeline.detectors.models import NO_MODEL, object_model_problem
 
-DEFAULT_SIDE: Final = 640
-"""Side of the input in pixels, for a model that takes any size."""
-MAX_OBJECTS: Final = 100
-"""A status document has room for this many."""
-OVERLAP: Final = 0.5
-"""Boxes of a class that overlap by more are one object, as usual for COCO."""
+DEFAULT_SIDE: Final = 640  # Side of the input in pixels, for a model that takes any size.
+MAX_OBJECTS: Final = 100  # A status document has room for this many.
+OVERLAP: Final = 0.5  # Boxes of a class that overlap by more are one object, as usual for COCO.
 RGB: Final = 3
 FLOAT: Final = "tensor(float)"
 

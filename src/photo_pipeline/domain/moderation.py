@@ -14,8 +14,7 @@ from typing import Any, Final
 
 from pydantic import BaseModel
 
-UNSAFE: Final = "unsafe"
-"""The detector for moderation, and its fact with ``score`` and ``band``."""
+UNSAFE: Final = "unsafe"  # The detector for moderation, and its fact with ``score`` and ``band``.
 
 
 class Gate(StrEnum):
@@ -39,8 +38,7 @@ class Verdict(StrEnum):
 
 RELEASED: Final = frozenset({Verdict.PASSED, Verdict.APPROVED})
 """Verdicts under which the photo is served; otherwise only its status is."""
-WAITING: Final = (Verdict.REVIEW, Verdict.BLOCKED)
-"""Verdicts that put a photo in the review list."""
+WAITING: Final = (Verdict.REVIEW, Verdict.BLOCKED)  # Verdicts that put a photo in the review list.
 BY_A_PERSON: Final = (Verdict.APPROVED, Verdict.REJECTED)
 
 FLAGGED: Final = "flagged for review by detection"

@@ -39,14 +39,11 @@ OPTIMIZED_JPEG: Final = 5
 """Effort from which Huffman tables are optimized: 4 % fewer bytes in twice the time."""
 PNG_LEVEL: Final = 2
 """Compared with zlib's default 6: a fifth of the time, a fifth more bytes (photo with alpha)."""
-WEBP_METHOD: Final = 2
-"""Compared with libwebp's default 4: 40 % of the time, 3 % more bytes."""
+WEBP_METHOD: Final = 2  # Compared with libwebp's default 4: 40 % of the time, 3 % more bytes.
 MAX_WEBP_METHOD: Final = 6
-AVIF_SPEED: Final = 9
-"""Compared with libavif's default 6: a sixth of the time, a tenth more bytes."""
+AVIF_SPEED: Final = 9  # Compared with libavif's default 6: a sixth of the time, a tenth more bytes.
 MAX_AVIF_SPEED: Final = 10
-LOSSLESS_EFFORT: Final = 20
-"""Compared with the default 75: a third of the time, 2 % more bytes."""
+LOSSLESS_EFFORT: Final = 20  # Compared with the default 75: a third of the time, 2 % more bytes.
 JPEG_BYTES: Final = 6
 """Bytes per pixel of the largest JPEG (noise at the highest quality), with a margin."""
 
@@ -283,5 +280,4 @@ _OPTIONS: Final[dict[str, Callable[[Encoding], dict[str, Any]]]] = {
     "webp": _webp,
     "avif": _avif,
 }
-WRITTEN: Final = tuple(_OPTIONS)
-"""The formats that can be encoded."""
+WRITTEN: Final = tuple(_OPTIONS)  # The formats that can be encoded.

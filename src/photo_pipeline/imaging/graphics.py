@@ -15,16 +15,12 @@ from photo_pipeline.domain.stage import Picture
 from photo_pipeline.imaging.encode import NO_FIELDS, ExactEncoding, Fields, encode
 from photo_pipeline.imaging.modes import is_transparent, without_hidden_colours
 
-ROWS: Final = 32
-"""Number of rows to measure: enough to meet some lines of text on any page."""
-COLUMNS: Final = 512
-"""Pixels of each row to measure. With 32 rows, this takes half a millisecond."""
+ROWS: Final = 32  # Number of rows to measure: enough to meet some lines of text on any page.
+COLUMNS: Final = 512  # Pixels of each row to measure. With 32 rows, this takes half a millisecond.
 NEAR: Final = 8
 """Difference in levels up to which neighbours count as equal, because of JPEG's noise."""
-EDGE: Final = 32
-"""Difference in levels that counts as an edge."""
-FLAT: Final = 0.5
-"""Share of equal neighbours from which a picture may be a graphic."""
+EDGE: Final = 32  # Difference in levels that counts as an edge.
+FLAT: Final = 0.5  # Share of equal neighbours from which a picture may be a graphic.
 SHARP: Final = 0.45
 """Share of edges among all differences from which it is one. Graphics have 0.5 to 1, because areas
 are flat up to their edges. Photographs have 0 to 0.35, or hardly any equal neighbours."""
@@ -36,8 +32,7 @@ MAX_SHADING: Final = 10
 blurred photograph has far more, even if its only edges are those of a frame or a cut-out."""
 FEW: Final = 32
 """Colours up to which any picture is a graphic, such as a line pattern or a dithered scan."""
-WORTH: Final = 2
-"""A lossless file may have this many times the bytes of a lossy one."""
+WORTH: Final = 2  # A lossless file may have this many times the bytes of a lossy one.
 SMALL_BYTES: Final = 16_384
 """Transparent logos up to this size stay PNG, which every program can open."""
 LARGE_BYTES, MAX_LARGE_RATIO = 65_536, 3

@@ -13,10 +13,8 @@ WHITES: Final[dict[str, tuple[float, ...]]] = {"I": (255.0, 65_535.0), "F": (1.0
 """Possible values of white in a TIFF of integers or floats, which does not name it. White is the
 lowest one that no pixel exceeds, or else the brightest pixel."""
 
-PALETTE: Final = 256
-"""Colours that the palette of a PNG can hold."""
-OPAQUE: Final = 128
-"""Alpha from which a pixel counts as visible."""
+PALETTE: Final = 256  # Colours that the palette of a PNG can hold.
+OPAQUE: Final = 128  # Alpha from which a pixel counts as visible.
 GREY: Final = (128, 128, 128)
 
 

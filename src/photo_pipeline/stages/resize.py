@@ -12,8 +12,6 @@ from photo_pipeline.domain.stage import CREDENTIALS, ORIGINAL, Output, Stage, Su
 
 CROPS: Final = "5"
 """Bump this, instead of the stage's version, if only crops change: other results stay valid."""
-ANIMATIONS: Final = "1"
-"""The same for renditions that keep all frames."""
 
 
 def resize(inputs: Mapping[str, bytes], parameters: ResizeParameters) -> Output:
@@ -73,13 +71,11 @@ def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParamete
 
 
 def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:
-    moves = any(rendition.animation == "all" for rendition in parameters.wanted)
-    animations = {"animations": ANIMATIONS} if moves else {}
     if not parameters.crops or parameters.focal_point is not None:
-        return animations
+        return {}
     models = chosen(("faces",) if parameters.shows_faces else ())
     searched = {name: f"{FACES_VERSION} {sha256}" for name, sha256 in models.items()}
-    return {"crops": CROPS, **searched, **animations}
+    return {"crops": CROPS, **searched}
 
 
 STAGE: Final = Stage(

@@ -15,8 +15,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage.blobs import IDENTITIES, ORIGINALS, SHARDS, Blobs
 from photo_pipeline.storage.photos import Photos, Selection
 
-MIN_AGE: Final = timedelta(minutes=1)
-"""An upload stores its file just before its status document."""
+MIN_AGE: Final = timedelta(minutes=1)  # An upload stores its file just before its status document.
 PAGE: Final = 50  # documents in memory, about 10 kB each
 
 

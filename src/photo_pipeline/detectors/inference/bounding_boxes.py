@@ -11,8 +11,7 @@ FRACTION_DIGITS: Final = 4
 """This resolves a tenth of a pixel of 1280. Such small models are not more precise."""
 COMPARED: Final = 10
 """Boxes to compare for each one to keep. Noise has tens of thousands, which would take long."""
-BLOCK: Final = 128
-"""Boxes to compare with each other at once. Their table fits into the CPU cache."""
+BLOCK: Final = 128  # Boxes to compare with each other at once. Their table fits into the CPU cache.
 TINY: Final = np.finfo(np.float32).tiny
 
 

@@ -11,8 +11,7 @@ from typing import Final
 from photo_pipeline.running.cache_folder import cache_folder
 
 PRIVATE, SHARED = 0o700, 0o777
-READABLE: Final = 0o644
-"""One user may fill the folder of models for another."""
+READABLE: Final = 0o644  # One user may fill the folder of models for another.
 
 
 @dataclass(slots=True)

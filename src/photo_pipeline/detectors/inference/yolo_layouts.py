@@ -19,8 +19,7 @@ MEAN: Final = np.array([103.53, 116.28, 123.675], np.float32)
 STD: Final = np.array([57.375, 57.12, 58.395], np.float32)
 """NanoDet normalises blue, green and red with these."""
 STRIDES, MORE_STRIDES = (8, 16, 32), (8, 16, 32, 64)
-ANCHORS: Final = 3
-"""YOLOv5 and v7 have this many boxes per cell."""
+ANCHORS: Final = 3  # YOLOv5 and v7 have this many boxes per cell.
 MAX_END_TO_END: Final = 1000
 """Maximum rows of a model with built-in non-maximum suppression; 100 to 300 are usual."""
 MAX_FRACTION: Final = 2.0
@@ -28,8 +27,7 @@ MAX_FRACTION: Final = 2.0
 pixels."""
 MAX_LOGARITHM: Final = 20.0
 """Sizes below this are logarithms, which some exports of YOLOX return; others return pixels."""
-SIDES: Final = 4
-"""Values that describe a box."""
+SIDES: Final = 4  # Values that describe a box.
 
 Shapes = Sequence[tuple[int, ...]]
 

@@ -11,10 +11,8 @@ from photo_pipeline.domain.search.terms import NAMED
 from photo_pipeline.imaging.cielab import Lab, Levels, from_lab, to_lab
 from photo_pipeline.imaging.scale import fit
 
-COLOUR_SIDE: Final = 64
-"""4096 pixels: enough for 1 % precision."""
-SETTLED: Final = 8
-"""k-means stops when at most this many pixels change their cluster."""
+COLOUR_SIDE: Final = 64  # 4096 pixels: enough for 1 % precision.
+SETTLED: Final = 8  # k-means stops when at most this many pixels change their cluster.
 SAME_COLOUR: Final = 10.0
 """Distance in CIELAB below which two colours count as one: about the difference that JPEG and grain
 make on a flat background."""

@@ -13,8 +13,7 @@ from PIL import Image
 from photo_pipeline.imaging.scale import shrink
 
 DCT_SIDE: Final = 32
-LOW: Final = 8
-"""The lowest 8 x 8 of 32 x 32 frequencies make 64 bits."""
+LOW: Final = 8  # The lowest 8 x 8 of 32 x 32 frequencies make 64 bits.
 COSINE_SCALE: Final = 1 << 14
 """Cosines are integers: sums are exact, and the bits equal on every machine."""
 

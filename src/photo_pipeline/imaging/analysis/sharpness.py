@@ -5,8 +5,7 @@ from typing import Any, Final
 import numpy as np
 from PIL import Image
 
-SATURATED: Final = 255
-"""The Laplacian is clipped here: beyond it, an edge is sharp anyway."""
+SATURATED: Final = 255  # The Laplacian is clipped here: beyond it, an edge is sharp anyway.
 BLURRED_BELOW: Final = 12.0
 SOFT_BELOW: Final = 50.0
 """Variances at 640 px, measured with 40 wallpaper photographs: 85 % of the sharp ones are above

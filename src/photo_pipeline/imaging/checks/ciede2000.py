@@ -10,10 +10,8 @@ from photo_pipeline.imaging.cielab import Lab, to_lab
 
 Metric = NDArray[np.float32]
 
-CELLS: Final = 16
-"""Cells of the metric along each channel."""
-STEP: Final = 4
-"""Difference in levels of the colours by which the metric of a cell is computed."""
+CELLS: Final = 16  # Cells of the metric along each channel.
+STEP: Final = 4  # Difference in levels of the colours by which the metric of a cell is computed.
 
 
 def ciede2000(one: Lab, other: Lab) -> NDArray[np.float64]:

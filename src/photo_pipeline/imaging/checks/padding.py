@@ -13,10 +13,8 @@ from photo_pipeline.imaging.checks.fidelity import WHOLE, Made
 from photo_pipeline.imaging.decode.header import only_our_errors, open_header
 from photo_pipeline.imaging.modes import on_background
 
-BLOCK: Final = 16
-"""Pixels beside the photo that lossy formats encode together with it."""
-NOISE: Final = 8.0
-"""Standard deviation up to which padding counts as uniform, in levels."""
+BLOCK: Final = 16  # Pixels beside the photo that lossy formats encode together with it.
+NOISE: Final = 8.0  # Standard deviation up to which padding counts as uniform, in levels.
 NEAR: Final = 32
 """Difference in levels up to which a colour matches one of the photo's, at the lowest quality."""
 

@@ -17,8 +17,7 @@ from photo_pipeline.imaging.metadata.exif import has_hidden_bytes
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, block_items, file_blocks
 from photo_pipeline.imaging.metadata.items import Item
 
-STANDARDS: Final = frozenset({Kind.EXIF, Kind.XMP})
-"""Kept fields are allowed in EXIF and XMP only."""
+STANDARDS: Final = frozenset({Kind.EXIF, Kind.XMP})  # Kept fields are allowed in EXIF and XMP only.
 
 
 def privacy(

@@ -15,8 +15,7 @@ RESTARTS: Final = frozenset(range(0xD0, 0xD8))
 STANDALONE: Final = RESTARTS | {0x01}
 MAX_SEGMENTS: Final = 100_000
 """Segments to search for scans: a picture has a few between two scans."""
-WINDOW_BYTES: Final = 1 << 20
-"""How much of a file is searched at a time."""
+WINDOW_BYTES: Final = 1 << 20  # How much of a file is searched at a time.
 _MARKER: Final = re.compile(rb"\xff[\x02-\xcf\xd8-\xfe]")  # neither a restart nor a stuffed 0xFF
 
 

@@ -14,15 +14,13 @@ from PIL.TiffImagePlugin import TiffImageFile
 
 from photo_pipeline.imaging.decode.orientation import SIDEWAYS
 
-MIN_RATIO: Final = 1.02
-"""Smaller ratios are rounding errors in the file."""
+MIN_RATIO: Final = 1.02  # Smaller ratios are rounding errors in the file.
 MAX_RATIO: Final = 4.0
 """Larger ratios are errors of the writing program: no device has such pixels."""
 
 FAXES: Final = ((204, 98), (204, 196), (204, 391), (200, 100), (300, 600), (400, 800), (600, 1200))
 """The non-square resolutions of ITU-T T.30, in pixels per inch, across and down."""
-TOLERANCE: Final = 0.02
-"""JFIF rounds to whole pixels per centimetre."""
+TOLERANCE: Final = 0.02  # JFIF rounds to whole pixels per centimetre.
 CENTIMETRES: Final = 3  # a unit in EXIF
 CENTIMETRES_PER_INCH: Final = 2.54
 

@@ -15,8 +15,7 @@ from photo_pipeline.imaging.containers.jpeg_segments import head
 from photo_pipeline.imaging.scale import Region
 
 BLOCK: Final = 8
-SCALES: Final = (8, 4, 2)
-"""The scales, 1/8 to 1/2, that Pillow can ask of libjpeg."""
+SCALES: Final = (8, 4, 2)  # The scales, 1/8 to 1/2, that Pillow can ask of libjpeg.
 MIN_SIDE: Final = 100
 """From this many pixels, the last block, which may be incomplete, is less than 1 %."""
 

@@ -14,8 +14,7 @@ from photo_pipeline.imaging.metadata.xmp import read_packet
 
 HEADROOM: Final = ("http://ns.apple.com/HDRGainMap/1.0/", "HDRGainMapHeadroom")
 MAKER_NOTE: Final = b"Apple iOS\0\0\1MM"
-FRACTION: Final = 10
-"""The EXIF type SRATIONAL: two signed integers."""
+FRACTION: Final = 10  # The EXIF type SRATIONAL: two signed integers.
 BRIGHTNESS, GAIN = 33, 48
 """Tags in the maker note that determine the headroom."""
 

@@ -10,10 +10,8 @@ from photo_pipeline.imaging.gain_map.metadata import Gain, GainMapMetadata
 from photo_pipeline.imaging.gain_map.picture import GainMap
 from photo_pipeline.imaging.scale import BILINEAR, shrink
 
-OFFSET: Final = 1 / 64
-"""Added to both luminances, so that noise in the blacks produces no gain."""
-MIN_GAIN: Final = 0.25
-"""Stops above white from which highlights are worth a gain map."""
+OFFSET: Final = 1 / 64  # Added to both luminances, so that noise in the blacks produces no gain.
+MIN_GAIN: Final = 0.25  # Stops above white from which highlights are worth a gain map.
 LUMINANCE: Final = (0.2126, 0.7152, 0.0722)
 """The luminance weights of red, green and blue in sRGB (IEC 61966-2-1)."""
 

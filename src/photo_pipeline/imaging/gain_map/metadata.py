@@ -8,10 +8,8 @@ from typing import Final, NamedTuple, Self
 from photo_pipeline.imaging.metadata.xmp import read_packet
 
 HDRGM: Final = "http://ns.adobe.com/hdr-gain-map/1.0/"
-UNIT: Final = 1 << 16
-"""Denominator of all numbers that are written."""
-MAX_NUMBER: Final = 64
-"""No map has so many stops: 20 of them lead from starlight to sunlight."""
+UNIT: Final = 1 << 16  # Denominator of all numbers that are written.
+MAX_NUMBER: Final = 64  # No map has so many stops: 20 of them lead from starlight to sunlight.
 HEAD: Final = struct.Struct(">HHB")
 """Minimum reader version, writer version, flags (ISO 21496-1, annex C)."""
 THREE_CHANNELS, BASE_COLOURS, ONE_DENOMINATOR = 0x80, 0x40, 0x08

@@ -12,8 +12,7 @@ from photo_pipeline.imaging.metadata.items import Item
 from photo_pipeline.imaging.metadata.xmp import PATTERNS
 
 MAX_ITEMS: Final = 10_000
-MAX_NAMES: Final = 200
-"""Limit on the characters of the labels and keys that lead to a value."""
+MAX_NAMES: Final = 200  # Limit on the characters of the labels and keys that lead to a value.
 SIGNATURE: Final = "c2pa.signature"
 ID: Final = "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 HARMLESS: Final = re.compile(

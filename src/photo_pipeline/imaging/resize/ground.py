@@ -12,8 +12,7 @@ from photo_pipeline.moved_names import find_moved_names
 
 __getattr__ = find_moved_names(__name__)
 
-SIDE: Final = 256
-"""Longest side in pixels to measure at: thin lines still count."""
+SIDE: Final = 256  # Longest side in pixels to measure at: thin lines still count.
 MIN_DIFFERENCE: Final = 16.0
 """Mean distance of the visible pixels from the background, of 255. Below it, nothing is seen."""
 OTHERS: Final = ("#ffffff", "#222222")

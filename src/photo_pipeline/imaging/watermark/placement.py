@@ -16,8 +16,7 @@ FREE_SPACE_BEFORE: Final[dict[Position, tuple[float, float]]] = {
 }  # fmt: skip
 """The share of the free width left of the watermark, and of the free height above it."""
 
-MAX_TILES: Final = 4096
-"""Limits the time for a tiny watermark on a large picture."""
+MAX_TILES: Final = 4096  # Limits the time for a tiny watermark on a large picture.
 
 Point = tuple[int, int]
 

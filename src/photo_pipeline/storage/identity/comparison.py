@@ -30,14 +30,12 @@ CHECK_INTERVAL_S: Final = 5.0  # one query and one file lookup, whatever the num
 
 FIRST_S: Final = 2.0  # far more than a comparison takes while all servers respond
 
-RENEW: Final = timedelta(seconds=10)
-"""How often the roles renew the record, together."""
+RENEW: Final = timedelta(seconds=10)  # How often the roles renew the record, together.
 
 UNUSED: Final = timedelta(seconds=30)
 """A record that was not renewed for this long has no running role."""
 
-COMPARED: Final = 20
-"""How many photos are looked for. A few may have been deleted by hand."""
+COMPARED: Final = 20  # How many photos are looked for. A few may have been deleted by hand.
 
 
 @dataclass(frozen=True, slots=True)

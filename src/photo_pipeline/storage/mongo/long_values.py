@@ -9,8 +9,7 @@ from photo_pipeline.storage.mongo.client import Database, Document, insert, mong
 HASHES: Final = "long_values"
 """The field of a stored preset that lists the hashes in it. Release 0.1.0 stored no such field, but
 the values themselves."""
-CACHED: Final = 32
-"""Enough for a few presets with logos, of 1.4 MB at most each."""
+CACHED: Final = 32  # Enough for a few presets with logos, of 1.4 MB at most each.
 
 
 class LongValues:

@@ -43,8 +43,7 @@ from photo_pipeline.storage.photos import RECENT, Applied, DecisionSelection, Se
 
 log = structlog.get_logger()
 
-_BATCH: Final = 1000
-"""Decoding a batch blocks the event loop, so it must be small."""
+_BATCH: Final = 1000  # Decoding a batch blocks the event loop, so it must be small.
 
 _STANDINGS: Final[Sequence[Document]] = (
     # {"$gt": ""} instead of {"$exists": True}: only then does the index cover the query.

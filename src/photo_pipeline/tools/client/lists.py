@@ -21,13 +21,11 @@ from photo_pipeline.tools.client.sources import Source, normalize_s3_url
 
 SUFFIXES: Final = frozenset({".csv", ".json", ".jsonl", ".ndjson", ".tsv"})
 
-_LOCATIONS: Final = ("url", "path", "file")
-"""Columns with the URL or path of a photo."""
+_LOCATIONS: Final = ("url", "path", "file")  # Columns with the URL or path of a photo.
 _FIELDS: Final = ("preset", "focal_point", "metadata", "alt_text", *SENT, "folder")
 """Columns with fields of the upload form."""
 _COLUMNS: Final = (*_LOCATIONS, "filename", *_FIELDS)
-_METADATA: Final = "metadata."
-"""The prefix of columns that each hold one metadata value."""
+_METADATA: Final = "metadata."  # The prefix of columns that each hold one metadata value.
 
 _SCHEME: Final = re.compile(r"(?:https?|s3)://", re.IGNORECASE)
 _SEPARATORS: Final = (";", "\t", ",")  # spreadsheets of many countries write semicolons

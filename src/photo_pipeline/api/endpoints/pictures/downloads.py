@@ -34,8 +34,7 @@ from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body
 from photo_pipeline.storage.interfaces import Download
 
-LIFETIME: Final = timedelta(hours=1)
-"""This is long enough to retry an interrupted download."""
+LIFETIME: Final = timedelta(hours=1)  # This is long enough to retry an interrupted download.
 MAX_STALL_S: Final = 120.0
 """A client must accept each chunk (up to 1 MiB) in time, or it would hold buffers and a file."""
 

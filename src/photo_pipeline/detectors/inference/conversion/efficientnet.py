@@ -13,13 +13,11 @@ from numpy.typing import NDArray
 from photo_pipeline.detectors.inference.conversion import onnx
 from photo_pipeline.detectors.inference.conversion.onnx import Graph
 
-SIDE: Final = 224
-"""Width and height of the input in pixels."""
+SIDE: Final = 224  # Width and height of the input in pixels.
 CLASSES: Final = 1000
 INPUT, OUTPUT = "input", "probabilities"
 
-EPSILON: Final = 1e-5
-"""Batch normalisation uses this epsilon, as in training."""
+EPSILON: Final = 1e-5  # Batch normalisation uses this epsilon, as in training.
 STEM_STRIDE: Final = 2
 STAGE_STRIDES: Final = (1, 2, 2, 2, 1, 2, 1)
 """The first block of each stage has this stride. The others have stride 1, and add their input."""

@@ -16,8 +16,7 @@ OPSET: Final = 13
 """An operator set that IR version 8 allows, and that has all operators needed here."""
 PRODUCER: Final = "photo-pipeline"
 
-TYPES: Final = {"float32": 1, "uint8": 2, "int64": 7}
-"""Numbers of TensorProto.DataType."""
+TYPES: Final = {"float32": 1, "uint8": 2, "int64": 7}  # Numbers of TensorProto.DataType.
 _INT, _STRING, _INTS = 2, 3, 7  # AttributeProto.AttributeType
 _VARINT, _BYTES = 0, 2  # wire types of Protocol Buffers
 _SEVEN_BITS, _MORE = 0x7F, 0x80

@@ -9,10 +9,8 @@ from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.containers.file_bytes import Data, FileBytes
 from photo_pipeline.imaging.containers.jpeg_segments import count_scans
 
-MAX_SCANS: Final = 500
-"""Encoders write ten or twenty scans; a forged file can repeat an empty one."""
-MAX_SCANNED_PIXELS: Final = 8_000_000_000
-"""Pixels times scans: a few seconds of decoding."""
+MAX_SCANS: Final = 500  # Encoders write ten or twenty scans; a forged file can repeat an empty one.
+MAX_SCANNED_PIXELS: Final = 8_000_000_000  # Pixels times scans: a few seconds of decoding.
 
 
 def open_jpeg(source: IO[bytes]) -> JpegImageFile:

@@ -16,8 +16,7 @@ from photo_pipeline.imaging.decode.readers.profiles import HEAD_BYTES, add_profi
 
 GREY_STEPS: Final = {"L;2": 85, "L;4": 17}
 """The step between 2-bit or 4-bit greys once they have 8 bits, by Pillow's raw mode."""
-USUAL_GAMMA: Final = 0.45455
-"""The gamma in a PNG whose colours have the curve of sRGB, or nearly."""
+USUAL_GAMMA: Final = 0.45455  # The gamma in a PNG whose colours have the curve of sRGB, or nearly.
 MAX_EXIF_BYTES: Final = 1 << 20  # the same limit as Pillow has for text chunks
 
 
