@@ -48,14 +48,14 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
             missing = {k: v for name in stages for k, v in load(name).missing().items()}
     except RetryableError as error:
         return failed(error.message, "give the process more memory, or lower PHOTO_CONCURRENCY")
-    if missing:
-        reasons = ", ".join(f"{name} ({reason})" for name, reason in missing.items())
-        return _incomplete(f"without some detectors: {reasons}")
     if pool.missing_barriers:
         barriers = " and ".join(sorted(pool.missing_barriers))
         return warning(
             f"decoders are not fully confined, without {barriers}", "see docs/operation.md"
         )
+    if missing:
+        reasons = ", ".join(f"{name} ({reason})" for name, reason in missing.items())
+        return _incomplete(f"without some detectors: {reasons}")
     return ok("a child process starts, and its models load")
 
 
