@@ -81,8 +81,8 @@ async def test_photos_wait_while_s3_may_only_be_read(s3_fleet: Fleet, s3: S3Serv
     worker = await fleet.start("workers")
     accepted = await asyncio.gather(*(fleet.upload(api, PHOTO) for _ in range(PHOTOS)))
     await s3.restart_with(actions="Read,List")
-    reason = "paused: S3: AccessDenied on the bucket"
-    await until(lambda: _reports(fleet, worker, reason, check="resize consumer"))
+    await until(lambda: _reports(fleet, worker, "S3: AccessDenied on the bucket"))
+    await until(lambda: _reports(fleet, worker, "paused: see storage", check="resize consumer"))
     late = asyncio.create_task(_upload_stubbornly(fleet, api))
     await until(lambda: _reports(fleet, api, "S3: AccessDenied on the bucket"))
     await s3.restart_with()

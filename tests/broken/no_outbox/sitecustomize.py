@@ -11,20 +11,21 @@ from datetime import datetime
 
 if "--role" in sys.orig_argv:
     from photo_pipeline import outbox as dispatching
-    from photo_pipeline.api.services import runs
     from photo_pipeline.broker.publisher import Publisher
     from photo_pipeline.domain.photo import Photo
     from photo_pipeline.storage.mongo.photos import MongoPhotos
     from photo_pipeline.storage.photos import Photos
 
+    dispatch = dispatching.dispatch
+
     async def dispatch_later(photo: Photo, photos: Photos, publisher: Publisher) -> None:
         await asyncio.sleep(2)  # turns a rare loss into a certain one
-        await dispatching.dispatch(photo, photos, publisher)
+        await dispatch(photo, photos, publisher)
 
     async def empty_outbox(self: MongoPhotos, before: datetime) -> AsyncIterator[Photo]:
         photos: tuple[Photo, ...] = ()
         for photo in photos:
             yield photo
 
-    vars(runs)["dispatch"] = dispatch_later
+    dispatching.dispatch = dispatch_later
     MongoPhotos.pending_outbox = empty_outbox
