@@ -67,7 +67,7 @@ async def erase_deleted(
     photos: Photos,
     blobs: Blobs,
     publisher: Publisher,
-    dead_letters: DeadLetters | None = None,
+    dead_letters: DeadLetters,
 ) -> None:
     """Publish that *photo* was marked as deleted, then erase it; raises what ``erase`` does."""
     await publisher.status(latest_event(photo), trace=photo.trace)
@@ -79,15 +79,14 @@ async def erase(
     photos: Photos,
     blobs: Blobs,
     publisher: Publisher,
-    dead_letters: DeadLetters | None = None,
+    dead_letters: DeadLetters,
 ) -> None:
     """Erase the dead letters and blobs of a deleted photo, publish that, then clear the outbox.
 
     Raises BlobUnavailableError, BrokerUnavailableError or StoreUnavailableError; the outbox then
     stays pending.
     """
-    if dead_letters is not None:
-        await dead_letters.erase([photo.id], utc_now())
+    await dead_letters.erase([photo.id], utc_now())
     await erase_bytes(photo.id, blobs)
     await publisher.outcome(deletion_event(photo, publisher.public_url), trace=photo.trace)
     await photos.clear_outbox(photo.id, photo.run)

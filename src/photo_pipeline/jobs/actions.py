@@ -112,7 +112,7 @@ def _end_of_run(photo: Photo, run: int) -> Ended:
 
 
 def delete_photos(
-    photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: DeadLetters | None = None
+    photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: DeadLetters
 ) -> Action:
     """Return the action that deletes photos."""
 

@@ -45,7 +45,7 @@ async def flush_outbox(
     metrics: Metrics,
     stop: asyncio.Event,
     *,
-    dead_letters: DeadLetters | None = None,
+    dead_letters: DeadLetters,
 ) -> int:
     """Flush every outbox older than MIN_AGE_S until *stop*; return how many.
 
@@ -87,7 +87,7 @@ async def _flush(
     photos: Photos,
     blobs: Blobs,
     publisher: Publisher,
-    dead_letters: DeadLetters | None,
+    dead_letters: DeadLetters,
 ) -> str:
     if photo.status is PhotoStatus.DELETED:
         await erase(photo, photos, blobs, publisher, dead_letters)

@@ -25,7 +25,7 @@ from photo_pipeline.outbox import dispatch, start_background
 from photo_pipeline.reconcile.outbox import flush_outbox
 from photo_pipeline.storage.blocklist import label_to_hold
 from support.api import Client
-from support.fakes.dead_letters import make_case
+from support.fakes.dead_letters import FakeDeadLetters, make_case
 from support.fakes.faults import FaultInjector, Meanwhile
 from support.pipeline import WAYS, Tiny, World, make_photo, tiny_stage
 
@@ -96,7 +96,14 @@ def _reject(world: World, photo_id: str) -> None:
 async def _flush(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("photo_pipeline.reconcile.outbox.MIN_AGE_S", -1)
     publisher = world.publisher
-    await flush_outbox(world.photos, world.blobs, publisher, world.metrics, asyncio.Event())
+    await flush_outbox(
+        world.photos,
+        world.blobs,
+        publisher,
+        world.metrics,
+        asyncio.Event(),
+        dead_letters=FakeDeadLetters(),
+    )
 
 
 @pytest.mark.parametrize("gate", [Gate.HOLD, Gate.OFF])

@@ -17,6 +17,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
 from support.api import PHOTO, api_over, multipart
+from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import Death, FaultInjector, ProcessKilled
 from support.fakes.stores import FakeIdempotencyKeys
 from support.pipeline import World
@@ -65,7 +66,9 @@ class Service:
                 document["owed_since"] -= timedelta(seconds=MIN_AGE_S + 1)
         publisher = self.world.publisher
         stores = (self.world.photos, self.world.blobs, publisher)
-        await flush_outbox(*stores, self.world.metrics, asyncio.Event())
+        await flush_outbox(
+            *stores, self.world.metrics, asyncio.Event(), dead_letters=FakeDeadLetters()
+        )
         await self.world.run()
 
     async def check_one_photo(self, photo_id: str, where: object) -> None:

@@ -26,6 +26,7 @@ from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
 from photo_pipeline.stages import detect, resize
 from support.api import partial_app
 from support.fakes.blobs import FakeBlobs
+from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, ProcessKilled
 from support.fakes.photos import FakePhotos
 from support.fakes.publisher import FakePublisher
@@ -191,7 +192,9 @@ class Service:
             entry["at"] -= timedelta(seconds=2 * MIN_AGE_S)
         stop = cast("Any", type("Never", (), {"is_set": lambda _: False})())
         publisher = self.publisher
-        await flush_outbox(self.photos, FakeBlobs(), publisher, Metrics(), stop)
+        await flush_outbox(
+            self.photos, FakeBlobs(), publisher, Metrics(), stop, dead_letters=FakeDeadLetters()
+        )
 
     def published(self) -> list[tuple[str, EventType]]:
         return [(event.event_id, event.type) for event in self.publisher.outcomes]

@@ -10,6 +10,7 @@ from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.jobs.actions import MAX_PLANS, SKIPPED, Reprocess, delete_photos
+from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.jobs import FakeJobs
 from support.pipeline import World, make_photo
 
@@ -115,6 +116,6 @@ async def test_jobs_keep_their_own_plan_when_the_cache_overflows(
 
 
 async def test_deletion_skips_an_unknown_photo(world: World, jobs: FakeJobs) -> None:
-    delete = delete_photos(world.photos, world.blobs, world.publisher)
+    delete = delete_photos(world.photos, world.blobs, world.publisher, FakeDeadLetters())
     assert await delete(*await _job(jobs, make_photo(), JobAction.DELETE), None) == SKIPPED
     assert world.publisher.outcomes == []

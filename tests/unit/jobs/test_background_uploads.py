@@ -15,6 +15,7 @@ from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.outbox import start_background
 from photo_pipeline.reconcile.lost_messages import LostMessageSearch, republish_lost
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
+from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, ProcessKilled
 from support.pipeline import STAGES, World, make_photo
 
@@ -32,7 +33,9 @@ async def _reconcile(world: World) -> int:
     async def count(queues: Iterable[str]) -> dict[str, QueueCount]:
         return {name: QueueCount(len(world.publisher.queues[name]), 1) for name in queues}
 
-    flushed = await flush_outbox(world.photos, world.blobs, publisher, world.metrics, stop)
+    flushed = await flush_outbox(
+        world.photos, world.blobs, publisher, world.metrics, stop, dead_letters=FakeDeadLetters()
+    )
     return flushed + await republish_lost(
         search, world.photos, publisher, count, world.metrics, stop
     )

@@ -20,6 +20,7 @@ from photo_pipeline.jobs.actions import Reprocess, delete_photos
 from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.reconcile.outbox import flush_outbox
+from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import Death, FaultInjector, ProcessKilled
 from support.fakes.jobs import FakeJobs
 from support.pipeline import STAGES, World, make_photo
@@ -39,7 +40,9 @@ def _runner(world: World, jobs: FakeJobs, process: str = "one") -> JobRunner:
         photos=world.photos,
         actions={
             JobAction.REPROCESS: Reprocess(jobs, world.photos, world.blocklist, publisher),
-            JobAction.DELETE: delete_photos(world.photos, world.blobs, publisher),
+            JobAction.DELETE: delete_photos(
+                world.photos, world.blobs, publisher, FakeDeadLetters()
+            ),
         },
         throttle=Throttle(tuple(STAGES), count),
         process=process,
@@ -139,7 +142,14 @@ async def _flush(world: World) -> None:
         if "owed_since" in document:
             document["owed_since"] -= timedelta(hours=1)
     publisher = world.publisher
-    await flush_outbox(world.photos, world.blobs, publisher, world.metrics, asyncio.Event())
+    await flush_outbox(
+        world.photos,
+        world.blobs,
+        publisher,
+        world.metrics,
+        asyncio.Event(),
+        dead_letters=FakeDeadLetters(),
+    )
     await world.run()
 
 

@@ -24,6 +24,7 @@ from photo_pipeline.reconcile.lost_messages import (
 from photo_pipeline.reconcile.outbox import flush_outbox
 from photo_pipeline.storage.photos import Selection
 from support.fakes.blobs import FakeBlobs
+from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector
 from support.pipeline import STAGES, World, make_photo
 
@@ -203,6 +204,7 @@ async def test_a_message_from_the_outbox_waits_since_it_was_published() -> None:
         world.publisher,
         world.metrics,
         asyncio.Event(),
+        dead_letters=FakeDeadLetters(),
     )
     world.publisher.queues["first"].clear()
     assert await Broker(world).republish(REAL) == 0, "it may be with a worker"

@@ -19,6 +19,7 @@ from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import dispatch
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
 from support.fakes.blobs import FakeBlobs
+from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, ProcessKilled
 from support.fakes.photos import FakePhotos
 from support.fakes.publisher import FakePublisher
@@ -30,7 +31,14 @@ LONG_AGO = timedelta(seconds=MIN_AGE_S + 1)
 async def _flush(
     photos: FakePhotos, publisher: FakePublisher, blobs: FakeBlobs | None = None
 ) -> int:
-    return await flush_outbox(photos, blobs or FakeBlobs(), publisher, Metrics(), asyncio.Event())
+    return await flush_outbox(
+        photos,
+        blobs or FakeBlobs(),
+        publisher,
+        Metrics(),
+        asyncio.Event(),
+        dead_letters=FakeDeadLetters(),
+    )
 
 
 async def test_only_old_outboxes_are_flushed() -> None:
@@ -142,5 +150,10 @@ async def test_stop_leaves_outboxes_pending() -> None:
     photos, stop = FakePhotos(), asyncio.Event()
     ids = await _two_pending(photos)
     stop.set()
-    assert await flush_outbox(photos, FakeBlobs(), FakePublisher(), Metrics(), stop) == 0
+    assert (
+        await flush_outbox(
+            photos, FakeBlobs(), FakePublisher(), Metrics(), stop, dead_letters=FakeDeadLetters()
+        )
+        == 0
+    )
     assert await _pending(photos) == ids

@@ -17,6 +17,7 @@ from photo_pipeline.outbox import erase
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
 from photo_pipeline.storage.blobs import rendition_key
 from support.fakes.blobs import FakeBlobs
+from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, Meanwhile, ProcessKilled
 from support.fakes.photos import FakePhotos
 from support.fakes.publisher import FakePublisher
@@ -182,7 +183,9 @@ async def _tombstone(photos: FakePhotos, blobs: FakeBlobs) -> Photo:
 
 
 async def _flush(photos: FakePhotos, blobs: FakeBlobs, publisher: FakePublisher) -> int:
-    return await flush_outbox(photos, blobs, publisher, Metrics(), asyncio.Event())
+    return await flush_outbox(
+        photos, blobs, publisher, Metrics(), asyncio.Event(), dead_letters=FakeDeadLetters()
+    )
 
 
 async def test_reconcile_finishes_a_deletion() -> None:
@@ -224,7 +227,7 @@ async def test_an_interrupted_erasure_is_finished_and_published(after: bool) -> 
         injector = FaultInjector(n, after=after)
         photos._injector = blobs._injector = publisher.injector = injector
         with pytest.raises(ProcessKilled):
-            await erase(photo, photos, blobs, publisher)
+            await erase(photo, photos, blobs, publisher, FakeDeadLetters())
         assert len(injector.names) == n
         photos._injector = blobs._injector = publisher.injector = FaultInjector()
         await _flush(photos, blobs, publisher)
