@@ -15,8 +15,8 @@ from photo_pipeline.domain.search.index_keys import (
     folder_key,
     metadata_key,
     preset_key,
-    split_words,
 )
+from photo_pipeline.domain.search.words import split_words
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photo_selection import MAX_LABELS
@@ -103,6 +103,24 @@ async def test_prefix_with_more_words_than_the_lookup_limit(photos: Photos) -> N
     for name in names:
         await insert(photos, name)
     assert await find(photos, "a") == names[::-1]
+
+
+async def test_singular_and_plural_find_each_other(photos: Photos) -> None:
+    for name in ("cat", "cats", "cattle", "cities", *(f"cats{chr(97 + n)}" for n in range(26))):
+        await insert(photos, name)
+        if name == "cities":
+            assert await find(photos, "cats") == ["cats", "cat"]
+            assert await find(photos, "city") == ["cities"]
+    beyond_the_lookup_limit = await find(photos, "cats")
+    assert beyond_the_lookup_limit[26:] == ["cats", "cat"]
+
+
+async def test_scripts_without_spaces_match_adjacent_characters(photos: Photos) -> None:
+    await insert(photos, "1.jpg", caption="北海道から東京へ")
+    await insert(photos, "2.jpg", caption="พระอาทิตย์ตกที่ทะเลภูเก็ต")
+    assert await find(photos, "北京") == []
+    assert await find(photos, "東京") == ["1.jpg"]
+    assert await find(photos, "ภูเก็ต") == ["2.jpg"]
 
 
 async def test_words_of_other_languages_match_labels(photos: Photos) -> None:

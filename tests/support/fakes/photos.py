@@ -14,6 +14,7 @@ from photo_pipeline.domain.moderation import WAITING, Verdict
 from photo_pipeline.domain.photo import Photo, Position, utc_now
 from photo_pipeline.domain.search.index_keys import keys_of
 from photo_pipeline.domain.search.terms import NEAR, SearchTerms, hamming
+from photo_pipeline.domain.search.words import has_word
 from photo_pipeline.domain.status import (
     NOT_DELETED,
     UNFINISHED,
@@ -376,7 +377,7 @@ def _has_keys(photo: Photo, selection: Selection) -> bool:
     name = photo.preset.name
     return (
         all(
-            any(key.startswith(word) for key in keys) or tags & set(selection.labels.get(word, ()))
+            has_word(word, keys) or tags & set(selection.labels.get(word, ()))
             for word in selection.words
         )
         and all(keys & set(values) for values in selection.keys)

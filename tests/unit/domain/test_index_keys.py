@@ -1,4 +1,4 @@
-"""Splitting texts into words, and values into index keys."""
+"""The index keys of texts and exact values."""
 
 from typing import Any
 
@@ -11,29 +11,7 @@ from photo_pipeline.domain.search.index_keys import (
     folder_key,
     metadata_key,
     search_keys,
-    split_words,
 )
-
-
-@pytest.mark.parametrize(
-    ("text", "words"),
-    [
-        ("Harbour_IMG-2041.jpg", ["harbour", "img", "2041", "jpg"]),
-        ("DSC02041.JPG", ["dsc", "02041", "jpg"]),
-        ("Été à Łódź, Ærø: Straße", ["ete", "a", "lodz", "aero", "strasse"]),
-        ("Cafe\u0301 café CAFÉ", ["cafe"]),
-        ("東京 2026 ひがし", ["東", "京", "2026", "ひ", "が", "し"]),
-        ("Москва Αθήνα", ["москва", "αθηνα"]),
-        ("नमस्ते", ["नमस्ते"]),
-        ("कमल कोमल कमला", ["कमल", "कोमल", "कमला"]),
-        ("ขาว ข้าว", ["ขาว", "ข้าว"]),
-        ("МОЙ мои\u0306 мои Київ ёж ды\u0301ши", ["мой", "мои", "київ", "еж", "дыши"]),
-        ("שָׁלוֹם كَتَبَ", ["שלום", "كتب"]),
-        ("-_.,!", []),
-    ],
-)
-def test_words(text: str, words: list[str]) -> None:
-    assert split_words(text) == words
 
 
 @pytest.mark.parametrize(
@@ -60,7 +38,7 @@ def test_source_without_words_has_the_empty_key(caption: str | None) -> None:
 
 def test_keys_are_limited_in_number_and_length() -> None:
     assert len(search_keys("caption", " ".join(map(str, range(1000))))) == 1 + MAX_KEYS
-    assert len(split_words("a" * 1000)[0]) == MAX_KEY_LENGTH
+    assert search_keys("caption", "a" * 1000)[1] == "a" * MAX_KEY_LENGTH
     long = "a" * 1000
     for key in (folder_key, lambda text: metadata_key("note", text)):
         assert key(long) != key(f"{long}b")

@@ -13,9 +13,9 @@ from photo_pipeline.domain.search.index_keys import (
     folder_key,
     metadata_key,
     preset_key,
-    split_words,
 )
 from photo_pipeline.domain.search.terms import COLOUR_NAMES, Tag
+from photo_pipeline.domain.search.words import count_words, split_words
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.uploads.batch import parse_batch
 from photo_pipeline.domain.uploads.file_names import plain_folder
@@ -61,10 +61,11 @@ def parse_batch_term(text: str) -> str:
 
 
 def _parse_words(texts: Sequence[str]) -> tuple[str, ...]:
-    words = split_words(" ".join(texts))
+    text = " ".join(texts)
+    words = split_words(text)
     if not words:  # a script that deletes what it finds must not delete all
         raise ValueError("must have a letter or a digit")
-    if len(words) > MAX_WORDS:
+    if count_words(text) > MAX_WORDS:
         raise ValueError(f"must have at most {MAX_WORDS} words")
     return tuple(words)
 
@@ -104,8 +105,8 @@ class PhotoTerms(BaseModel, extra="forbid"):
         default_factory=tuple,
         description="Words. Each must be the prefix of a word in the photo's file name, folder, "
         "headline, caption, keywords, alt text, a label, or a value of its `metadata`. Labels are "
-        "also found in other languages: `gato` finds cats. Letter case, accents and separators "
-        "make no difference.",
+        "also found in other languages: `gato` finds cats. Letter case, accents, separators "
+        "and English plurals make no difference.",
         examples=["harbour 2041"],
     )
     preset: Several[str] = Field(

@@ -4,12 +4,12 @@ Each status document has them by source, in the order of SOURCES. So an update o
 its keys only, and needs to know none of the others.
 """
 
-import re
-import unicodedata
 from collections.abc import Iterable, Iterator, Mapping
-from functools import cache
 from hashlib import sha256
 from typing import Any, Final
+
+from photo_pipeline.domain.search.folding import fold
+from photo_pipeline.domain.search.words import index_words
 
 SOURCES: Final = (
     *("filename", "folder", "preset", "headline", "caption", "keywords"),
@@ -23,7 +23,7 @@ UNCHANGED_SOURCES: Final = frozenset({PRESET, "batch"})
 """Every release with keys has made the same keys from these."""
 _SOURCE_BY_PREFIX: Final = {"/": "folder", "@": "batch", "#": PRESET, "=": "metadata"}
 
-KEYS_VERSION: Final = "!99"
+KEYS_VERSION: Final = "!98"
 """The first key of each source that has any. Decrement it whenever keys change.
 
 It sorts before all other keys, so a source that begins with a greater key is outdated. It is stored
@@ -33,58 +33,6 @@ among the keys because older processes replace exactly these lists during a roll
 MAX_KEYS: Final = 200
 """Limits words per source (a caption has 50), but not exact values, or jobs would miss photos."""
 MAX_KEY_LENGTH: Final = 64  # characters
-
-_LETTERS: Final = str.maketrans(
-    {
-        "ø": "o",
-        "đ": "d",
-        "ð": "d",
-        "ł": "l",
-        "ħ": "h",
-        "\u0131": "i",
-        "æ": "ae",
-        "œ": "oe",
-        "þ": "th",
-    }
-)
-"""Letters that Unicode does not decompose, with their usual ASCII replacements."""
-_WITHOUT_SPACES: Final = r"\u3040-\u30ff\u3400-\u9fff\U00020000-\U0003ffff"
-_ACCENT: Final = re.compile(
-    # Latin, Greek and Cyrillic accents, except those that form distinct letters, such as й and ї.
-    r"(?!(?<=[ИиУу])\u0306|(?<=[Іі])\u0308|(?<=[ГгКк])\u0301)"  # noqa: RUF001
-    r"[\u0300-\u036f\u0483-\u0489\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff\ufe20-\ufe2f]"
-    # The optional vowel points of Hebrew, Arabic and Syriac.
-    r"|[\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u0610-\u061a\u064b-\u065f\u0670"
-    r"\u06d6-\u06dc\u06df-\u06e4\u06e7\u06e8\u06ea-\u06ed\u0730-\u074a]"
-    r"|[\ufe00-\ufe0f\U000e0100-\U000e01ef]"  # variation selectors
-)
-
-
-def fold(text: str) -> str:
-    """Return *text* in lower case and without accents.
-
-    Combining marks that change the word are kept, such as the vowel signs of Indian scripts, Thai
-    tone marks and the voicing marks of kana.
-    """
-    if text.isascii():
-        return text.lower()
-    plain = _ACCENT.sub("", unicodedata.normalize("NFKD", text))
-    return unicodedata.normalize("NFC", plain).casefold().translate(_LETTERS)
-
-
-def split_words(text: str) -> list[str]:
-    """Return the words of *text*: ``Été-IMG2041.jpg`` has ete, img, 2041 and jpg."""
-    return list(dict.fromkeys(word[:MAX_KEY_LENGTH] for word in _word().findall(fold(text))))
-
-
-@cache
-def _word() -> re.Pattern[str]:
-    """Return the pattern of a word. In Chinese and Japanese, each character is one."""
-    # ``re`` has no class for combining marks, and does not count them as letters.
-    characters = map(chr, range(0x20000))
-    marks = "".join(each for each in characters if unicodedata.category(each).startswith("M"))
-    letter = rf"[^\W\d_{_WITHOUT_SPACES}]"
-    return re.compile(rf"[{_WITHOUT_SPACES}]|\d+|{letter}+(?:(?![\0-\x7f])[{marks}]+{letter}*)*")
 
 
 def keys_of(document: Mapping[str, Any]) -> list[list[str]]:
@@ -119,7 +67,7 @@ def search_keys(source: str, value: Any) -> list[str]:
             text = " ".join(value)
         case _:
             text = value
-    keys = [*dict.fromkeys(exact), *split_words(text)[:MAX_KEYS]]
+    keys = [*dict.fromkeys(exact), *index_words(text, MAX_KEYS)]
     return [KEYS_VERSION, *keys] if keys else [""]
 
 

@@ -5,7 +5,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from photo_pipeline.domain.search.index_keys import fold, split_words
+from photo_pipeline.domain.search.folding import fold
+from photo_pipeline.domain.search.words import split_words
 
 Names = Mapping[str, str | list[str]]
 """Maps a label to its translation, or to a list of the translation and its synonyms."""

@@ -13,6 +13,7 @@ from photo_pipeline.domain.search.index_keys import (
     preset_key,
     source_of,
 )
+from photo_pipeline.domain.search.words import has_word
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.paging import PAGE_SIZE, read_pages
@@ -87,12 +88,12 @@ def _sources(selection: Selection) -> set[str]:
 def _matches(selection: Selection, keys: set[str], tags: Sequence[str]) -> bool:
     """Return whether a photo with these *keys* and *tags* has the words and exact values."""
 
-    def has_word(word: str) -> bool:
+    def found(word: str) -> bool:
         labels = selection.labels.get(word, ())
-        return any(key.startswith(word) for key in keys) or any(tag in labels for tag in tags)
+        return has_word(word, keys) or any(tag in labels for tag in tags)
 
     return (
-        all(map(has_word, selection.words))
+        all(map(found, selection.words))
         and all(not keys.isdisjoint(values) for values in selection.keys)
         and (
             selection.outdated is None

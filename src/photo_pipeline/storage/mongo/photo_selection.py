@@ -3,7 +3,11 @@
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from photo_pipeline.domain.search.index_keys import preset_key, split_words
+from bson import Regex
+
+from photo_pipeline.domain.search.index_keys import preset_key
+from photo_pipeline.domain.search.plurals import other_numbers
+from photo_pipeline.domain.search.words import split_words
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors, one_or_any
 from photo_pipeline.storage.mongo.photo_indexes import KEYS, MADE_WITH_AI, WITHOUT_ALT_TEXT
 from photo_pipeline.storage.photos import Selection
@@ -67,7 +71,7 @@ def _in_folders(folders: Sequence[str]) -> Document:
     return {"$or": [{"folder": paths} for paths in (one_or_any(tuple(folders)), *below)]}
 
 
-def _any_of(keys: Sequence[str]) -> object:
+def _any_of(keys: Sequence[object]) -> object:
     return one_or_any(keys[0] if len(keys) == 1 else tuple(keys))
 
 
@@ -75,7 +79,8 @@ async def _having(word: str, labels: Sequence[str], photos: Collection) -> list[
     """Return the conditions for photos with a text that has *word*, or with one of *labels*."""
     words = await distinct_keys(photos, KEYS, word, MAX_COMPLETIONS + 1, at_once=KEYS_PER_READ)
     few = len(words) <= MAX_COMPLETIONS
-    text = {KEYS: _any_of(words) if few else {"$regex": f"^{word}"}}
+    words += other_numbers(word)
+    text = {KEYS: _any_of(words if few else [Regex(f"^{word}"), *other_numbers(word)])}
     if not labels:
         return [text]
     label = {TAGS: one_or_any(tuple(labels))}

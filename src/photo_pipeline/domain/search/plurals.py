@@ -1,0 +1,41 @@
+"""Singular and plural of English nouns.
+
+A stemmer would also unite "universe" with "university", and jobs delete what a search finds.
+"""
+
+import re
+from typing import Final
+
+_IRREGULAR: Final = """
+    man:men woman:women child:children person:people foot:feet tooth:teeth goose:geese mouse:mice
+    ox:oxen leaf:leaves loaf:loaves knife:knives wife:wives calf:calves wolf:wolves shelf:shelves
+    scarf:scarves hoof:hooves cactus:cacti fungus:fungi bus:buses lens:lenses sky:skies ski:skis
+    taxi:taxis kiwi:kiwis bikini:bikinis menu:menus
+"""
+_PAIRS: Final = [pair.split(":") for pair in _IRREGULAR.split()]
+_OTHER: Final = {pair[n]: pair[1 - n] for pair in _PAIRS for n in (0, 1)}
+
+_NO_PLURALS: Final = frozenset({"news", "mars", "wales", "shorts", "jeans", "goods", "does"})
+"""These words mean something else without their s."""
+
+_RULES: Final = tuple(
+    (re.compile(pattern), replacement)
+    for pattern, replacement in (
+        (r"([a-z]{2,}[^siu])s", r"\1"),  # dogs, houses, movies; not glass, Paris, campus
+        (r"([a-z]+(?:ch|sh|ss|x|[a-z]{2}us|[a-z]{2}o))es", r"\1"),  # beaches, tomatoes
+        (r"([a-z]+[^aeiou])ies", r"\1y"),  # cities
+        (r"([a-z]+[^aeiou])y", r"\1ies"),  # city
+    )
+)
+
+
+def other_numbers(word: str) -> tuple[str, ...]:
+    """Return what the singular or plural of *word* may be, unless it begins with *word*.
+
+    These match whole words only: ``cars`` finds a car, but no carpet.
+    """
+    if word in _NO_PLURALS:
+        return ()
+    if word in _OTHER:
+        return () if _OTHER[word].startswith(word) else (_OTHER[word],)
+    return tuple(match.expand(other) for rule, other in _RULES if (match := rule.fullmatch(word)))

@@ -1,0 +1,139 @@
+"""Split texts into the keys that are indexed, and queries into the words that are looked up.
+
+A word of a query matches a key that begins with it. In scripts without spaces, a key is the text
+from the start of a word onwards, so that a query only matches adjacent characters. ICU's
+dictionaries find these starts. Every Chinese character is a start too, because it has a meaning of
+its own and the dictionary makes mistakes: it splits 上海外滩 (Shanghai, the Bund)
+into 上, 海外 and 滩.
+"""
+
+import re
+import unicodedata
+from collections.abc import Iterable, Iterator
+from functools import cache
+from itertools import islice
+from typing import Final, TypeVar
+
+from photo_pipeline.domain.search.folding import fold_spelling
+from photo_pipeline.domain.search.plurals import other_numbers
+
+_T = TypeVar("_T")
+
+MAX_WORD_LENGTH: Final = 64  # characters
+MAX_UNSPACED_LENGTH: Final = 12
+"""Keys and words in scripts without spaces are cut to this length, which few words exceed."""
+
+_HAN: Final = r"\u3005-\u3007\u3400-\u9fff\U00020000-\U0003ffff"
+_KANA: Final = r"\u3041-\u309f\u30a1-\u30fa\u30fc-\u30ff"
+# Thai, Lao, Myanmar and Khmer, without their digits, punctuation and currency signs.
+_SOUTHEAST_ASIAN: Final = (
+    r"\u0e01-\u0e3a\u0e40-\u0e4e\u0e81-\u0ece\u0edc-\u0edf\u1000-\u103f\u1050-\u108f\u1780-\u17d3"
+)
+_UNSPACED: Final = re.compile(rf"([{_HAN}{_KANA}]+|[{_SOUTHEAST_ASIAN}]+)")
+_AT_HAN: Final = re.compile(rf"(?=[{_HAN}])|(?<=[{_HAN}])(?!$)")
+
+_NON_JOINER: Final = "\u200c"
+_INVISIBLE: Final = re.compile(r"[\u00ad\u200c-\u200f\u2060\ufe00-\ufe0f\U000e0100-\U000e01ef]")
+_ARABIC_ARTICLE: Final = re.compile(r"(?:[\u0648\u0628\u0643\u0641]?\u0627|\u0644)\u0644(?=..)")
+"""Matches al-, also after "and", "with", "like", "so" and "for"."""
+
+
+def index_words(text: str, limit: int) -> list[str]:
+    """Return the keys of the first *limit* different words of *text*."""
+    words = _unique(_words_with_keys(text))
+    if _NON_JOINER in text:  # Persian compounds are also typed with a space
+        words = _unique((*words, *_words_with_keys(text.replace(_NON_JOINER, " "))))
+    return _unique(key for keys in islice(words, limit) for key in keys)
+
+
+def split_words(text: str) -> list[str]:
+    """Return the words of a query: ``Été-IMG2041.jpg`` has ete, img, 2041 and jpg."""
+    words = list[str]()
+    for run, unspaced in _runs(text):
+        if unspaced:
+            words += map(_unspaced_key, _phrases(run[:MAX_WORD_LENGTH]))
+        else:
+            stem = _without_article(run)
+            words.append(stem if len(stem) > 2 else run)  # noqa: PLR2004  # begins too many words
+    return _unique(words)
+
+
+def count_words(text: str) -> int:
+    """Return the number of different words in *text*; a sentence without spaces counts as one."""
+    return len(set(_runs(text)))
+
+
+def has_word(word: str, keys: Iterable[str]) -> bool:
+    """Return whether a *word* of a query matches one of *keys*."""
+    others = other_numbers(word)
+    return any(key.startswith(word) or key in others for key in keys)
+
+
+def _runs(text: str) -> Iterator[tuple[str, bool]]:
+    """Yield folded words, and unfolded runs of a script without spaces, marked with True."""
+    text = unicodedata.normalize("NFKC", _INVISIBLE.sub("", text))
+    # NFKC takes the Thai and Lao vowel "am" apart, but the dictionaries have it whole.
+    text = text.replace("\u0e4d\u0e32", "\u0e33").replace("\u0ecd\u0eb2", "\u0eb3")
+    for index, part in enumerate(_UNSPACED.split(text)):
+        if index % 2:
+            yield part, True
+        else:
+            yield from ((word[:MAX_WORD_LENGTH], False) for word in _spaced_words(part))
+
+
+def _spaced_words(text: str) -> list[str]:
+    folded = fold_spelling(text)
+    return re.findall(r"\d+|[a-z]+", folded) if folded.isascii() else _word().findall(folded)
+
+
+@cache
+def _word() -> re.Pattern[str]:
+    # ``re`` has no class for combining marks, and does not count them as letters.
+    characters = map(chr, range(0x20000))
+    marks = "".join(each for each in characters if unicodedata.category(each).startswith("M"))
+    return re.compile(rf"\d+|[^\W\d_]+(?:(?![\0-\x7f])[{marks}]+[^\W\d_]*)*")
+
+
+def _words_with_keys(text: str) -> Iterator[tuple[str, ...]]:
+    for run, unspaced in _runs(text):
+        if not unspaced:
+            yield run, _without_article(run)
+            continue
+        start = 0
+        for word in _dictionary_words(run):
+            offsets = (0, *(match.start() for match in _AT_HAN.finditer(word)))
+            texts = (run[start + n : start + n + MAX_UNSPACED_LENGTH] for n in offsets)
+            yield tuple(map(_unspaced_key, texts))
+            start += len(word)
+
+
+def _phrases(run: str) -> list[str]:
+    """Split a query between words. Short ones stay attached: they are parts of unknown names."""
+    shortest = 3 if run[0] < "\u3000" else 2  # Thai and its neighbours spell out their sounds
+    phrases, previous = list[str](), ""
+    for word in _dictionary_words(run):
+        if phrases and min(len(previous), len(word)) < shortest:
+            phrases[-1] += word
+        else:
+            phrases.append(word)
+        previous = word
+    return phrases
+
+
+def _dictionary_words(run: str) -> Iterable[str]:
+    from icu4py.breakers import WordBreaker  # noqa: PLC0415  # maps 40 MB, which few processes need
+
+    return WordBreaker(run, "und")
+
+
+def _unspaced_key(text: str) -> str:
+    return fold_spelling(text)[:MAX_UNSPACED_LENGTH]
+
+
+def _without_article(word: str) -> str:
+    article = _ARABIC_ARTICLE.match(word)
+    return word[article.end() :] if article else word
+
+
+def _unique(values: Iterable[_T]) -> list[_T]:
+    return list(dict.fromkeys(values))
