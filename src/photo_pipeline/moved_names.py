@@ -19,7 +19,6 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 MOVED: Final = {
-    "client": "tools.client",
     "client.batch": "tools.client.batch",
     "client.progress": "tools.client.progress",
     "client.result": "tools.client.result",

@@ -12,7 +12,7 @@ import pytest
 
 from photo_pipeline import cli
 from photo_pipeline.cli.environment import service
-from photo_pipeline.tools.client.service import shown_url
+from photo_pipeline.tools.client.connection import shown_url
 from photo_pipeline.tools.demo import SAMPLES
 from support.paths import SAMPLES as ALL_SAMPLES
 

@@ -46,8 +46,8 @@ class Signer:
         if not self.secrets:
             return f"{path}?{query}"
         expiry = str(self.expiry())
-        signature = _signature(self.secrets[0], path, expiry)
-        return f"{path}?{query}&{EXPIRY}={expiry}&{SIGNATURE}={signature}"
+        signed = signature(self.secrets[0], path, expiry)
+        return f"{path}?{query}&{EXPIRY}={expiry}&{SIGNATURE}={signed}"
 
     def seconds_left(self, path: str, query: Mapping[str, str]) -> int:
         """Return how long the URL of *path* with this *query* is valid.
@@ -57,7 +57,7 @@ class Signer:
         expiry, sent = query.get(EXPIRY, ""), query.get(SIGNATURE, "")
         if not (_TIME.fullmatch(expiry) and sent.isascii()):
             raise InvalidSignatureError
-        if not any(compare_digest(_signature(each, path, expiry), sent) for each in self.secrets):
+        if not any(compare_digest(signature(each, path, expiry), sent) for each in self.secrets):
             raise InvalidSignatureError
         left = int(expiry) - time.time()
         if left <= 0:
@@ -76,5 +76,6 @@ def without_signatures(text: str) -> str:
     return _SIGNED.sub(r"\g<path>?\g<query>", text)
 
 
-def _signature(secret: bytes, path: str, expiry: str) -> str:
+def signature(secret: bytes, path: str, expiry: str) -> str:
+    """Return the signature of *path* until *expiry*, in Unix seconds."""
     return hmac_digest(secret, f"{path}?{EXPIRY}={expiry}".encode(), sha256).hex()

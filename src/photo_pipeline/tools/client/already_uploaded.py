@@ -6,11 +6,10 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from photo_pipeline.api.uploading.file_names import decode_file_name, plain_name
+from photo_pipeline.client import BusyError, Client, RefusedError, UnexpectedAnswerError
 from photo_pipeline.domain.uploads.file_names import plain_folder
 from photo_pipeline.text.typed_text import find_word, split_list
 from photo_pipeline.tools.client.console import printable
-from photo_pipeline.tools.client.errors import BusyError, RefusedError, UnexpectedAnswerError
-from photo_pipeline.tools.client.service import Service
 from photo_pipeline.tools.client.sources import Source, short_hash
 
 _MAX_ITEMS: Final = "200"  # photos with the same bytes; the API's maximum page size
@@ -33,7 +32,7 @@ class UploadedPhotos:
 
     async def find(
         self,
-        service: Service,
+        service: Client,
         source: Source,
         names: Sequence[str],
         sha256: str,
@@ -77,7 +76,7 @@ def _overlap(one: str | None, other: str | None) -> bool:
     return short == "/" or long.endswith(short)
 
 
-async def _has(service: Service, photo_id: str, given: Mapping[str, str]) -> bool:
+async def _has(service: Client, photo_id: str, given: Mapping[str, str]) -> bool:
     """Return whether the photo has the values in *given* that lists do not show."""
     if not given.keys() & {"metadata", "alt_text", "focal_point"}:
         return True

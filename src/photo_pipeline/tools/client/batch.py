@@ -8,15 +8,21 @@ from pathlib import Path
 from typing import Final
 from uuid import uuid4
 
+from photo_pipeline.client import (
+    Client,
+    RefusedError,
+    UnexpectedAnswerError,
+    UnreachableError,
+    Uploaded,
+)
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.running.lifecycle import cancel_all
 from photo_pipeline.text.typed_text import find_word
-from photo_pipeline.tools.client.errors import RefusedError, UnexpectedAnswerError, UnreachableError
+from photo_pipeline.tools.client.connection import connected
 from photo_pipeline.tools.client.fetching import Fetcher, open_fetcher
 from photo_pipeline.tools.client.progress import Phase, Progress
 from photo_pipeline.tools.client.result import Ending, SubmitResult
 from photo_pipeline.tools.client.saved import SaveFolder
-from photo_pipeline.tools.client.service import Service, Uploaded, connected
 from photo_pipeline.tools.client.sources import Source
 from photo_pipeline.tools.client.upload import (
     Order,
@@ -143,7 +149,7 @@ class _Started:
 
 @dataclass(slots=True, kw_only=True)
 class _Batch:
-    service: Service
+    service: Client
     fetcher: Fetcher
     order: Order
     started: _Started
@@ -215,7 +221,7 @@ class _Batch:
                 report(Progress(notice=_LOST))
             elif self.order.journal is not None:  # a photo that was deleted since stays deleted
                 return replace(result, status=Ending.KNOWN, error=None)
-            again = await self._upload(index, source, deleted=uploaded.photo_id)
+            again = await self._upload(index, source, deleted=uploaded.id)
             if isinstance(again, SubmitResult):
                 return again
             uploaded = again
@@ -236,7 +242,7 @@ class _Batch:
                 self.service, self.fetcher, source, self.order, report, deleted=deleted
             )
             if isinstance(uploaded, Uploaded):
-                accepted = SubmitResult(file=source.shown, photo_id=uploaded.photo_id)
+                accepted = SubmitResult(file=source.shown, photo_id=uploaded.id)
                 self.started.results[index] = accepted
             else:
                 await self._detect_outage(uploaded)
@@ -251,7 +257,7 @@ class _Batch:
                 self.outage = error
 
 
-async def _with_preset(service: Service, order: Order) -> Order:
+async def _with_preset(service: Client, order: Order) -> Order:
     """Add the preset's version to *order*, and spell its name as the service does.
 
     The default preset is left unnamed, so that a repeated command finds its photos however it names

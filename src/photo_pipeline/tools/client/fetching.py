@@ -17,15 +17,16 @@ from aiohttp import hdrs
 from yarl import URL
 
 from photo_pipeline import __version__
+from photo_pipeline.client.client import CHUNK_BYTES
+from photo_pipeline.client.errors import REDIRECTS, TRY_AGAIN, connection_error
+from photo_pipeline.client.transport import CONNECT_S, RESPONSE_S
 from photo_pipeline.errors import MissingBlobError, PermanentError, PhotoPipelineError
 from photo_pipeline.http.request_urls import basic_credentials, request_url
 from photo_pipeline.http.retry_after import retry_after_s
 from photo_pipeline.settings import MIB
 from photo_pipeline.settings.s3_url import S3Url
-from photo_pipeline.tools.client.errors import REDIRECTS, TRY_AGAIN, connection_error
 from photo_pipeline.tools.client.host_pauses import MAX_PAUSE_S, HostPauses
 from photo_pipeline.tools.client.progress import Phase, Progress, Report
-from photo_pipeline.tools.client.service import CHUNK_BYTES, CONNECT_S, RESPONSE_S
 from photo_pipeline.tools.client.sources import Source
 
 if TYPE_CHECKING:

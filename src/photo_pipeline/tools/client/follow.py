@@ -4,20 +4,19 @@ import asyncio
 from dataclasses import replace
 from typing import Final
 
+from photo_pipeline.client import BusyError, Client, UnreachableError
+from photo_pipeline.client.client import MAX_WAIT_S
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.tools.client.errors import BusyError, UnreachableError
 from photo_pipeline.tools.client.progress import Phase, Progress, Report, progress_of
-from photo_pipeline.tools.client.service import Service
 
 TRIES: Final = 12  # failures in a row: about 40 s with the pauses, longer than a restart
 FIRST_WAIT_S: Final = 0.5  # and after each change, so that longer stages are reported
-MAX_WAIT_S: Final = 20.0  # shorter than the idle timeouts of usual proxies
 POLL_PAUSE_S: Final = 0.5  # between requests, in case the service responds at once
 
 
-async def follow(service: Service, photo_id: str, report: Report) -> StatusDocument:
+async def follow(service: Client, photo_id: str, report: Report) -> StatusDocument:
     """Return the status document with the outcome; report the progress until then.
 
     Raises UnreachableError or BusyError when TRIES requests in a row fail, RefusedError or

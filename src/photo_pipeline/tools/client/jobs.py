@@ -9,9 +9,11 @@ from typing import Any, Final
 from rich.console import Console
 from rich.progress import BarColumn, Progress, TextColumn
 
+from photo_pipeline.client import BusyError, Client, RefusedError, UnreachableError
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.running.backoff import backoff_s
+from photo_pipeline.tools.client.connection import open_service
 from photo_pipeline.tools.client.console import (
     minute,
     print_json,
@@ -20,10 +22,8 @@ from photo_pipeline.tools.client.console import (
     standard_error,
     standard_output,
 )
-from photo_pipeline.tools.client.errors import BusyError, RefusedError, UnreachableError
 from photo_pipeline.tools.client.follow import TRIES
 from photo_pipeline.tools.client.search_terms import parse_terms
-from photo_pipeline.tools.client.service import Service, open_service
 
 POLL_INTERVAL_S: Final = 1.0
 FAILED: Final = 1
@@ -124,7 +124,7 @@ async def _follow(url: str, headers: Headers, job: Json, console: Console) -> Js
     return job
 
 
-async def _get_job(service: Service, job_id: str) -> Json:
+async def _get_job(service: Client, job_id: str) -> Json:
     """Return the job; retry while the service restarts."""
     for failures in range(1, TRIES + 1):
         try:

@@ -6,12 +6,17 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from photo_pipeline.domain.photo import PhotoError
-from photo_pipeline.errors import SettingsError
+from photo_pipeline.errors import PermanentError, SettingsError
 from photo_pipeline.tools.client.already_uploaded import UploadedPhotos
-from photo_pipeline.tools.client.errors import JournalError
+from photo_pipeline.tools.client.checksum import checksum
 from photo_pipeline.tools.client.records import SOURCE, Record, Records
-from photo_pipeline.tools.client.service import checksum
 from photo_pipeline.tools.client.sources import Source
+
+
+class JournalError(PermanentError):
+    """The journal cannot be written, so a later command could not resume."""
+
+    code = "unwritable_journal"
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,13 +12,13 @@ from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
+from photo_pipeline.client import BusyError, Client, UnreachableError
 from photo_pipeline.domain.document import RenditionDocument, StatusDocument
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.tools.client.errors import BusyError, UnreachableError
+from photo_pipeline.tools.client.checksum import checksum
 from photo_pipeline.tools.client.records import SOURCE, Records, read_records
-from photo_pipeline.tools.client.service import Service, checksum
 from photo_pipeline.tools.client.sources import Source, short_hash
 
 RECORD: Final = ".photo-pipeline.jsonl"
@@ -61,7 +61,7 @@ class SaveFolder:
         )
 
     async def save(
-        self, service: Service, source: Source, key: str, document: StatusDocument
+        self, service: Client, source: Source, key: str, document: StatusDocument
     ) -> None:
         """Download the renditions of *source* that are not here yet.
 
@@ -168,12 +168,12 @@ def _make_parents(file: Path) -> None:
         folder.mkdir(exist_ok=True)
 
 
-async def _download(service: Service, rendition: RenditionDocument, target: Path) -> None:
+async def _download(service: Client, rendition: RenditionDocument, target: Path) -> None:
     await asyncio.to_thread(_make_parents, target)
     tries = 0
     while True:
         try:
-            return await service.download(rendition.url, rendition.sha256, target)
+            return await service.save(rendition, target)
         except (UnreachableError, BusyError):
             tries += 1
             if tries == DOWNLOAD_TRIES:

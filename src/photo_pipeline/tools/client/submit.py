@@ -14,12 +14,13 @@ from typing import Final
 
 from rich.console import Console
 
+from photo_pipeline.client import UnreachableError
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.text.typed_text import split_list
 from photo_pipeline.tools.client.already_uploaded import UploadedPhotos
 from photo_pipeline.tools.client.batch import CONCURRENCY, Watch, new_series, submit_each
+from photo_pipeline.tools.client.connection import shown_url
 from photo_pipeline.tools.client.console import print_message, standard_error, standard_output
-from photo_pipeline.tools.client.errors import UnreachableError
 from photo_pipeline.tools.client.files import PhotoFiles
 from photo_pipeline.tools.client.journal import open_journal
 from photo_pipeline.tools.client.json_list import JsonList
@@ -29,7 +30,6 @@ from photo_pipeline.tools.client.progress_bar import showing_progress
 from photo_pipeline.tools.client.result import SubmitResult, result_object
 from photo_pipeline.tools.client.result_table import print_table
 from photo_pipeline.tools.client.saved import open_save_folder
-from photo_pipeline.tools.client.service import shown_url
 from photo_pipeline.tools.client.sources import Source
 from photo_pipeline.tools.client.tally import Tally
 from photo_pipeline.tools.client.upload import Order, unreachable

@@ -14,26 +14,28 @@ from pathlib import Path
 from typing import Final, TypeVar
 from uuid import uuid4
 
+from photo_pipeline.client import (
+    BusyError,
+    Client,
+    RefusedError,
+    UnexpectedAnswerError,
+    UnreachableError,
+    Uploaded,
+)
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingScopeError
 from photo_pipeline.running.backoff import backoff_s, with_jitter_s
 from photo_pipeline.tools.client.already_uploaded import UploadedPhotos
-from photo_pipeline.tools.client.errors import (
-    BusyError,
-    JournalError,
-    RefusedError,
-    UnexpectedAnswerError,
-    UnreachableError,
-)
+from photo_pipeline.tools.client.checksum import checksum
+from photo_pipeline.tools.client.console import printable
 from photo_pipeline.tools.client.fetching import Fetcher, FetchError, LocalFile
 from photo_pipeline.tools.client.follow import follow
-from photo_pipeline.tools.client.journal import Journal, file_state
+from photo_pipeline.tools.client.journal import Journal, JournalError, file_state
 from photo_pipeline.tools.client.progress import Phase, Progress, Report
 from photo_pipeline.tools.client.result import Ending, SubmitResult, final_result
 from photo_pipeline.tools.client.saved import SaveFolder
-from photo_pipeline.tools.client.service import Service, Uploaded, checksum
 from photo_pipeline.tools.client.sidecars import sidecar_texts
 from photo_pipeline.tools.client.sources import Source
 
@@ -96,7 +98,7 @@ def upload_key(
 
 
 async def upload(
-    service: Service,
+    service: Client,
     fetcher: Fetcher,
     source: Source,
     order: Order,
@@ -145,7 +147,7 @@ def _explain(error: Exception) -> tuple[Ending, str, str]:
 
 
 async def _upload_file(
-    service: Service, source: Source, file: LocalFile, order: Order, report: Report, deleted: str
+    service: Client, source: Source, file: LocalFile, order: Order, report: Report, deleted: str
 ) -> Uploaded:
     """Upload *file*, the content of *source*, and remember its photo."""
     state = file_state(file.path)  # before the bytes are read, in case they change meanwhile
@@ -160,7 +162,8 @@ async def _upload_file(
             if known is not None:
                 return Uploaded(known, key, repeated=True)
         sent = {"batch": order.batch, **fields}  # not in the key: the next command has another one
-        return await service.upload(file.path, fields=sent, idempotency_key=key, name=file.name)
+        name = printable(file.name)
+        return await service.upload(file.path, name=name, idempotency_key=key, form=sent)
 
     while True:
         key = upload_key(source, sha256, fields, order, deleted)
@@ -168,15 +171,15 @@ async def _upload_file(
             return Uploaded(photo_id, key, repeated=True)
         tries = UPLOAD_TRIES if order.waits else BACKGROUND_TRIES
         uploaded, seconds = await _with_retries(find_or_send, report, tries)
-        if order.known.assign(uploaded.photo_id, source.name):
+        if order.known.assign(uploaded.id, source.name):
             break
-        deleted = uploaded.photo_id  # it belongs to another source with the same bytes
+        deleted = uploaded.id  # it belongs to another source with the same bytes
     for name, reason in uploaded.ignored:
         report(Progress(phase=Phase.ACCEPTED, notice=f"the service ignored {name!r}: {reason}"))
     if order.journal:
-        order.journal.add_photo(source, uploaded.photo_id, sha256, state)
+        order.journal.add_photo(source, uploaded.id, sha256, state)
     if order.save:
-        order.save.remember(source, key, uploaded.photo_id)
+        order.save.remember(source, key, uploaded.id)
     return replace(uploaded, seconds=seconds)
 
 
@@ -210,17 +213,17 @@ async def _with_retries(
 
 
 async def confirm(
-    service: Service, source: Source, uploaded: Uploaded, order: Order, report: Report
+    service: Client, source: Source, uploaded: Uploaded, order: Order, report: Report
 ) -> SubmitResult:
     """Return the result of an upload without waiting for its outcome.
 
     Ask the service about a photo of an earlier command: the journal may come from another
     installation, or be newer than a restored backup.
     """
-    result = partial(SubmitResult, file=source.shown, photo_id=uploaded.photo_id)
+    result = partial(SubmitResult, file=source.shown, photo_id=uploaded.id)
     if not uploaded.repeated:
         return result(status=Ending.UPLOADED)
-    status = partial(service.status, uploaded.photo_id)
+    status = partial(service.status, uploaded.id)
     try:
         document, _ = await _with_retries(status, report, BACKGROUND_TRIES)
     except RefusedError as error:
@@ -241,12 +244,12 @@ async def confirm(
 
 
 async def await_outcome(
-    service: Service, source: Source, uploaded: Uploaded, order: Order, report: Report
+    service: Client, source: Source, uploaded: Uploaded, order: Order, report: Report
 ) -> SubmitResult:
     """Follow the photo and return its outcome, or why that is unknown."""
     file, began = source.shown, time.monotonic()
     try:
-        document = await follow(service, uploaded.photo_id, report)
+        document = await follow(service, uploaded.id, report)
         if uploaded.repeated and (_may_succeed_now(document) or _is_outdated(document, order)):
             document = await _process_again(service, document, report)
     except RefusedError as error:
@@ -256,15 +259,15 @@ async def await_outcome(
     else:
         waited_s = time.monotonic() - began
         return final_result(file, document, upload_s=uploaded.seconds, waited_s=waited_s)
-    return replace(result, photo_id=uploaded.photo_id)
+    return replace(result, photo_id=uploaded.id)
 
 
 async def _process_again(
-    service: Service, document: StatusDocument, report: Report
+    service: Client, document: StatusDocument, report: Report
 ) -> StatusDocument:
     """Start another run and return its outcome; without the scope for it, *document*."""
     try:
-        await service.call("POST", "photos", document.id, "reprocess", body={})
+        await service.reprocess(document.id)
     except RefusedError as error:
         if error.problem_code == MissingScopeError.code:
             return document
@@ -289,7 +292,7 @@ def _is_outdated(document: StatusDocument, order: Order) -> bool:
 
 
 async def save(
-    service: Service,
+    service: Client,
     folder: SaveFolder,
     source: Source,
     uploaded: Uploaded,

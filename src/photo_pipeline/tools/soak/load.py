@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Final
 from uuid import NAMESPACE_OID, uuid5
 
+from photo_pipeline.client import Client, RefusedError, UnexpectedAnswerError, UnreachableError
 from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.tools.client.errors import RefusedError, UnexpectedAnswerError, UnreachableError
-from photo_pipeline.tools.client.service import Service, connected
+from photo_pipeline.tools.client.connection import connected
 from photo_pipeline.tools.soak.plan import Plan
 from photo_pipeline.tools.soak.synthetic_photos import synthetic_jpeg
 
@@ -37,13 +37,13 @@ class Load:
     given_up: list[str] = field(default_factory=list)
 
 
-async def connect_all(urls: Sequence[str], stack: AsyncExitStack) -> list[Service]:
+async def connect_all(urls: Sequence[str], stack: AsyncExitStack) -> list[Client]:
     """Wait until all *urls* respond and return their clients; *stack* closes them.
 
     Raises UnreachableError if one does not respond in time.
     """
     deadline = asyncio.get_running_loop().time() + START_TIMEOUT_S
-    services: list[Service] = []
+    services: list[Client] = []
     while len(services) < len(urls):
         try:
             services.append(await stack.enter_async_context(connected(urls[len(services)])))
@@ -54,7 +54,7 @@ async def connect_all(urls: Sequence[str], stack: AsyncExitStack) -> list[Servic
     return services
 
 
-async def upload_all(plan: Plan, folder: Path, services: Sequence[Service], load: Load) -> None:
+async def upload_all(plan: Plan, folder: Path, services: Sequence[Client], load: Load) -> None:
     """Create the photos of *plan* and upload each when it is due."""
     began = asyncio.get_running_loop().time()
     async with asyncio.TaskGroup() as group:
@@ -71,7 +71,7 @@ async def upload_all(plan: Plan, folder: Path, services: Sequence[Service], load
             group.create_task(_upload(file, checksum, key, replicas, load))
 
 
-async def reprocess_all(plan: Plan, services: Sequence[Service]) -> None:
+async def reprocess_all(plan: Plan, services: Sequence[Client]) -> None:
     """Start a job that reprocesses all existing photos once half of them are uploaded."""
     await asyncio.sleep(plan.duration_s / 2)
     body = {"action": "reprocess", "photos": {}}
@@ -90,7 +90,7 @@ def _create(seed: int, number: int, file: Path) -> str:
 
 
 async def _upload(
-    file: Path, checksum: str, key: str, services: Sequence[Service], load: Load
+    file: Path, checksum: str, key: str, services: Sequence[Client], load: Load
 ) -> None:
     deadline = asyncio.get_running_loop().time() + UPLOAD_TIMEOUT_S
     for tries, service in enumerate(cycle(services), 1):
@@ -105,6 +105,6 @@ async def _upload(
                 load.given_up.append(f"{file.name}: {error.message}")
                 return
         else:
-            load.accepted[accepted.photo_id] = checksum
+            load.accepted[accepted.id] = checksum
             return
         await asyncio.sleep(backoff_s(tries))

@@ -11,6 +11,7 @@ from typing import Final
 from photo_pipeline.broker.connection import Link
 from photo_pipeline.broker.queue_counts import count_messages
 from photo_pipeline.broker.topology import Names, Topology
+from photo_pipeline.client import Client
 from photo_pipeline.errors import EmbeddedServerError, RetryableError
 from photo_pipeline.extensions import stage_names
 from photo_pipeline.settings import read_settings
@@ -20,7 +21,6 @@ from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.tools.client.service import Service
 from photo_pipeline.tools.embedded.ports import free_ports
 from photo_pipeline.tools.embedded.process import Server
 from photo_pipeline.tools.embedded.seaweedfs import CREDENTIALS, start_seaweedfs
@@ -52,7 +52,7 @@ class RunningPipeline:
 
     servers: Mapping[str, Server]
     fleet: Mapping[str, RoleProcess]
-    services: Sequence[Service]
+    services: Sequence[Client]
     photos: Photos
     jobs: MongoJobs
     blobs: Blobs

@@ -12,12 +12,13 @@ import pytest
 from multidict import CIMultiDict, CIMultiDictProxy
 
 from photo_pipeline.api.uploading.idempotency import idempotency_key
+from photo_pipeline.client.transport import base_url
 from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.tools.client import follow, upload
 from photo_pipeline.tools.client.batch import submit_all
+from photo_pipeline.tools.client.connection import shown_url
 from photo_pipeline.tools.client.progress import Phase, Progress
 from photo_pipeline.tools.client.result import Ending
-from photo_pipeline.tools.client.service import base_url, shown_url
 from support.fake_service import FIRST_ID, UNENDED, Fake, files_in, problem, run, serving
 
 

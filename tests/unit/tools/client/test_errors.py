@@ -5,14 +5,9 @@ from pathlib import Path
 
 from aiohttp import web
 
+from photo_pipeline.client import BusyError, RefusedError, UnexpectedAnswerError
+from photo_pipeline.client.errors import refusal, retry_after_s
 from photo_pipeline.tools.client.batch import submit_all
-from photo_pipeline.tools.client.errors import (
-    BusyError,
-    RefusedError,
-    UnexpectedAnswerError,
-    refusal,
-    retry_after_s,
-)
 from photo_pipeline.tools.client.result import Ending
 from support.fake_service import Fake, files_in, serving
 

@@ -11,7 +11,7 @@ import pytest
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.tools.client import records, upload
 from photo_pipeline.tools.client.batch import submit_all
-from photo_pipeline.tools.client.errors import JournalError
+from photo_pipeline.tools.client.journal import JournalError
 from photo_pipeline.tools.client.submit import submit
 from support.fake_service import DELETED, Fake, files_in, problem, serving
 

@@ -5,10 +5,12 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, Final
 
+from photo_pipeline.client import RefusedError
 from photo_pipeline.domain.pictures.formats import recognise
 from photo_pipeline.errors import PhotoPipelineError, SettingsError
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.tools.client.blocklist.hash_list import Hashes, read_hash_list
+from photo_pipeline.tools.client.connection import open_service
 from photo_pipeline.tools.client.console import (
     minute,
     print_json,
@@ -17,8 +19,6 @@ from photo_pipeline.tools.client.console import (
     standard_error,
     standard_output,
 )
-from photo_pipeline.tools.client.errors import RefusedError
-from photo_pipeline.tools.client.service import open_service
 
 FAILED: Final = 1
 MAX_PICTURES_PER_REQUEST: Final = 5000  # the API's limit

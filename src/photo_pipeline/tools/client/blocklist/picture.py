@@ -12,7 +12,7 @@ from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.settings import WorkSettings
 from photo_pipeline.stages import load
-from photo_pipeline.tools.client.service import checksum
+from photo_pipeline.tools.client.checksum import checksum
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
 
 _STAGES: Final = (RESIZE, DETECT)

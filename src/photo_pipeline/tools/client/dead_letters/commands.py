@@ -6,14 +6,14 @@ from typing import Any, Final
 
 from rich.console import Console
 
+from photo_pipeline.client import Client, RefusedError
+from photo_pipeline.tools.client.connection import open_service
 from photo_pipeline.tools.client.console import print_json, print_message, standard_output
 from photo_pipeline.tools.client.dead_letters.tables import (
     print_case_file,
     print_dry_run,
     print_list,
 )
-from photo_pipeline.tools.client.errors import RefusedError
-from photo_pipeline.tools.client.service import Service, open_service
 
 FAILED: Final = 1
 WRONG_USE: Final = 2
@@ -94,7 +94,7 @@ async def replay_dead(
         return await _replay_group(service, output, body)
 
 
-async def _dry_run(service: Service, output: _Output, body: Json) -> int:
+async def _dry_run(service: Client, output: _Output, body: Json) -> int:
     response = await service.call("POST", "dead", "replay", body={**body, "dry_run": True})
     dry_run: Json = response["trial"]
     if output.as_json:
@@ -104,7 +104,7 @@ async def _dry_run(service: Service, output: _Output, body: Json) -> int:
     return FAILED if dry_run["error"] else 0
 
 
-async def _replay_group(service: Service, output: _Output, body: Json) -> int:
+async def _replay_group(service: Client, output: _Output, body: Json) -> int:
     replayed: list[str] = []
     refused: dict[str, Json] = {}
     more = True
@@ -135,7 +135,7 @@ async def discard_dead(
         return await _call_each(service, output, ids, "discarded", "DELETE")
 
 
-async def _open_ids(service: Service, fingerprint: str | None) -> list[str]:
+async def _open_ids(service: Client, fingerprint: str | None) -> list[str]:
     ids: list[str] = []
     query = {"limit": str(_PAGE_SIZE)} | ({"fingerprint": fingerprint} if fingerprint else {})
     while True:
@@ -147,7 +147,7 @@ async def _open_ids(service: Service, fingerprint: str | None) -> list[str]:
 
 
 async def _call_each(
-    service: Service, output: _Output, ids: Sequence[str], state: str, method: str, *path: str
+    service: Client, output: _Output, ids: Sequence[str], state: str, method: str, *path: str
 ) -> int:
     """Send one request per dead letter to bring it into *state*; report failures and continue."""
     files: list[Json] = []

@@ -1,4 +1,4 @@
-"""Turn unsuccessful responses and failed connections into errors."""
+"""The errors of the client, made from unsuccessful responses and failed connections."""
 
 import json
 import os
@@ -44,10 +44,10 @@ class InvalidUrlError(UnreachableError):
         return f"cannot reach {url}: {self.message}; check --url or PHOTO_URL"
 
 
-class JournalError(PermanentError):
-    """The journal cannot be written, so a later command could not resume."""
+class InvalidWebhookError(PermanentError):
+    """The request is not a webhook of the service."""
 
-    code = "unwritable_journal"
+    code = "invalid_webhook"
 
 
 class UnexpectedAnswerError(PermanentError):

@@ -1,0 +1,22 @@
+"""Call the service from a Python application: see docs/build-an-app.md."""
+
+from photo_pipeline.client.client import Client
+from photo_pipeline.client.errors import (
+    BusyError,
+    InvalidWebhookError,
+    RefusedError,
+    UnexpectedAnswerError,
+    UnreachableError,
+)
+from photo_pipeline.client.responses import Job, Owner, Page, Token, Uploaded, UploadUrl
+from photo_pipeline.client.signatures import sign_url, verify_webhook
+from photo_pipeline.domain.document import StatusDocument
+from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.views.summary import PhotoSummary
+
+__all__ = [  # noqa: RUF022  # grouped: calls, results, errors
+    "Client", "sign_url", "verify_webhook",
+    "Job", "OutcomeEvent", "Owner", "Page", "PhotoSummary", "StatusDocument", "Token", "Uploaded",
+    "UploadUrl",
+    "BusyError", "InvalidWebhookError", "RefusedError", "UnexpectedAnswerError", "UnreachableError",
+]  # fmt: skip

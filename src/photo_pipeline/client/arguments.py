@@ -1,0 +1,149 @@
+"""The keyword arguments of the client's calls, and their form in a request."""
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import date, datetime
+from typing import Any, Literal, TypedDict
+from uuid import UUID
+
+Values = str | Sequence[str]
+"""One value, or several of which a photo must have any."""
+
+
+class Terms(TypedDict, total=False):
+    """The search terms of ``GET /photos``: see docs/search.md. ``from_`` is ``from``."""
+
+    owner: Values
+    q: str
+    about: str
+    metadata: Mapping[str, Any]
+    label: Values
+    color: Values
+    match: Literal["any", "all"]
+    faces: int | Sequence[int]
+    creator: Values
+    folder: Values
+    batch: Values
+    preset: Values
+    outdated: bool
+    status: Values
+    stage: Values
+    error: Values
+    fingerprint: Values
+    source: Literal["ai"]
+    alt_text: Literal["missing"]
+    sha256: Values
+    id: Values
+    from_: date | str
+    to: date | str
+    taken_from: date | str
+    taken_to: date | str
+    order: Literal["newest", "oldest", "taken"]
+
+
+class _Attribution(TypedDict, total=False):
+    owner: str
+    preset: str
+    metadata: Mapping[str, Any]
+    batch: str
+    creator: str
+    credit: str
+    copyright: str
+    usage_terms: str
+
+
+class UploadFields(_Attribution, total=False):
+    """The form fields of ``POST /upload/``: see docs/http-api.md."""
+
+    focal_point: tuple[float, float]
+    alt_text: str
+    headline: str
+    caption: str
+    keywords: Sequence[str]
+    taken_at: datetime | str
+    folder: str
+    background: bool
+
+
+class UploadUrlFields(_Attribution, total=False):
+    """The fields of ``POST /uploads``."""
+
+    max_bytes: int
+    lifetime_s: float
+
+
+class Edit(TypedDict, total=False):
+    """Mirror, then turn clockwise, then crop: left, top, width and height as fractions."""
+
+    flip: bool
+    rotate: Literal[90, 180, 270]
+    crop: tuple[float, float, float, float]
+
+
+class Changes(TypedDict, total=False):
+    """The fields of ``PATCH /photos/{id}``; None removes a value."""
+
+    edit: Edit | None
+    focal_point: tuple[float, float] | None
+    owner: str | None
+    metadata: Mapping[str, Any] | None
+    alt_text: str | None
+    title: str | None
+    headline: str | None
+    caption: str | None
+    keywords: Sequence[str] | None
+    creator: str | None
+    copyright: str | None
+    taken_at: datetime | str | None
+
+
+def query_of(terms: Mapping[str, object], prefix: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the query parameters for *terms*.
+
+    Raises ValueError for a term without a value: without it, the search would find the photos of
+    all owners, for example.
+    """
+    for key, value in terms.items():
+        name = prefix + key if prefix else key.removesuffix("_")
+        match value:
+            case Mapping() if value:
+                yield from query_of(value, f"{name}.")
+            case str() | int() | float() | date() | UUID():
+                yield name, _text(value)
+            case Sequence() if value:
+                yield from ((name, _text(each)) for each in value)
+            case _:
+                raise ValueError(f"the search term {name} needs a value, not {value!r}")
+
+
+def form_of(fields: Mapping[str, object]) -> Iterator[tuple[str, str]]:
+    """Yield the form fields for those of *fields* that are not None."""
+    for name, value in fields.items():
+        if name == "keywords" and isinstance(value, list | tuple):
+            yield name, "".join(f"{each};" for each in value)  # a keyword may contain a comma
+        elif isinstance(value, list | tuple):
+            yield name, ",".join(map(_text, value))
+        elif value is not None:
+            yield name, _text(value)
+
+
+def to_json(value: object) -> str:
+    """Serialize *value*, which may contain dates, times and UUIDs."""
+    return json.dumps(value, ensure_ascii=False, default=_plain)
+
+
+def _plain(value: object) -> object:
+    match value:
+        case date():
+            return value.isoformat()
+        case UUID():
+            return str(value)
+        case Mapping():
+            return dict(value)
+        case _:
+            raise TypeError(f"{type(value).__name__} cannot be sent as JSON")
+
+
+def _text(value: object) -> str:
+    text = to_json(value)
+    return str(json.loads(text)) if text.startswith('"') else text

@@ -1,0 +1,280 @@
+"""The client: one method for each call that an application needs."""
+
+import asyncio
+import errno
+import hashlib
+import io
+import os
+import re
+import stat
+from base64 import b64encode
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from http import HTTPStatus
+from pathlib import Path
+from typing import Any, Final, Literal, Self, Unpack
+
+import aiohttp
+
+from photo_pipeline.client.arguments import (
+    Changes,
+    Terms,
+    UploadFields,
+    UploadUrlFields,
+    form_of,
+    query_of,
+)
+from photo_pipeline.client.errors import UnexpectedAnswerError
+from photo_pipeline.client.responses import Job, Owner, Page, Token, Uploaded, UploadUrl, parse
+from photo_pipeline.client.transport import CONNECT_S, RESPONSE_S, Transport, read_object, require
+from photo_pipeline.domain.document import RenditionDocument, StatusDocument
+from photo_pipeline.domain.status import TERMINAL
+from photo_pipeline.domain.views.summary import PhotoSummary
+
+MIN_BYTES_PER_S: Final = 16 * 1024  # a slower upload counts as stuck
+MAX_CALL_S: Final = 120.0  # the replay of hundreds of photos, or the dry run of a slow stage
+MAX_WAIT_S: Final = 20.0  # shorter than the idle timeouts of usual proxies
+POLL_INTERVAL_S: Final = 0.25
+MAX_PAGE_SIZE: Final = 200
+CHUNK_BYTES: Final = 1024 * 1024
+REPLAYED: Final = "Idempotency-Replayed"
+
+_NOT_IN_HEADERS: Final = re.compile("[\x00-\x1f\x7f\ud800-\udfff]")
+
+
+class Client:
+    """Calls the service at *url* with an API *key* or an owner's token.
+
+    Inside ``async with``, calls share a pool of connections. Outside, each call opens its own, so
+    a global client works in any event loop.
+
+    Every method raises UnreachableError when the service does not respond, RefusedError when it
+    refuses the request, and UnexpectedAnswerError when the response makes no sense. BusyError is
+    the RefusedError after which a retry may succeed; the client itself does not retry.
+    """
+
+    def __init__(
+        self, url: str, key: str | None = None, *, headers: Mapping[str, str] | None = None
+    ) -> None:
+        authorization = {"Authorization": f"Bearer {key.strip()}"} if key else {}
+        self._http = Transport(url, {**authorization, **(headers or {})})
+
+    async def __aenter__(self) -> Self:
+        self._http.open()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self._http.close()
+
+    async def upload(
+        self,
+        file: str | os.PathLike[str] | bytes,
+        *,
+        name: str | None = None,
+        idempotency_key: str = "",
+        form: Mapping[str, str] | None = None,
+        **fields: Unpack[UploadFields],
+    ) -> Uploaded:
+        """Upload the path or the bytes *file* as *name*; may also raise OSError.
+
+        *form* has further fields, already as text. With an *idempotency_key*, a repeated call
+        creates no second photo.
+        """
+        if name is None:
+            name = "photo" if isinstance(file, bytes) else Path(file).name
+        # Browsers do not percent-encode names (RFC 7578, 5.1.3), and servers do not decode them.
+        data = aiohttp.FormData(quote_fields=False)
+        for field, value in {**(form or {}), **dict(form_of(fields))}.items():
+            data.add_field(field, value)
+        # Not in a thread: a cancelled call would leave the file open.
+        with io.BytesIO(file) if isinstance(file, bytes) else open_file(Path(file)) as content:
+            size = len(file) if isinstance(file, bytes) else os.fstat(content.fileno()).st_size
+            data.add_field("file", content, filename=_NOT_IN_HEADERS.sub("\ufffd", name))
+            async with self._http.request(
+                "POST",
+                self._http.url("upload", ""),
+                limit_s=RESPONSE_S + size / MIN_BYTES_PER_S,
+                data=data,
+                # The draft requires a quoted string.
+                headers={"Idempotency-Key": f'"{idempotency_key}"'} if idempotency_key else None,
+                allow_redirects=False,  # most redirects would turn the POST into a GET
+            ) as response:
+                accepted = await read_object(response, HTTPStatus.ACCEPTED)
+        if not isinstance(photo_id := accepted.get("id"), str):
+            raise UnexpectedAnswerError("the response to the upload has no photo id")
+        ignored = tuple((each["field"], each["reason"]) for each in accepted.get("ignored", ()))
+        repeated = REPLAYED in response.headers
+        return Uploaded(photo_id, idempotency_key, repeated=repeated, ignored=ignored)
+
+    async def create_upload_url(self, **fields: Unpack[UploadUrlFields]) -> UploadUrl:
+        """Return a URL to which a browser can upload one photo without a key."""
+        return parse(UploadUrl, await self.call("POST", "uploads", body=fields))
+
+    async def status(self, photo_id: str, *, wait_s: float = 0) -> StatusDocument:
+        """Return the status document; wait up to *wait_s*, at most 45, for the outcome."""
+        url = self._http.url("status", photo_id, query={"wait": f"{wait_s:g}"})
+        async with self._http.request("GET", url, limit_s=wait_s + CONNECT_S) as response:
+            return parse(StatusDocument, await read_object(response, HTTPStatus.OK))
+
+    async def wait(self, photo_id: str, *, timeout_s: float | None = 300) -> StatusDocument:
+        """Return the status document once it is done, failed or deleted, or raise TimeoutError."""
+        async with asyncio.timeout(timeout_s):
+            while (photo := await self.status(photo_id, wait_s=MAX_WAIT_S)).status not in TERMINAL:  # noqa: ASYNC110
+                await asyncio.sleep(POLL_INTERVAL_S)  # in case the service responds at once
+            return photo
+
+    async def search(
+        self,
+        *,
+        limit: int | None = None,
+        cursor: str | None = None,
+        count: bool = False,
+        **terms: Unpack[Terms],
+    ) -> Page[PhotoSummary]:
+        """Return a page of the photos that match all *terms*; with *count*, also their total."""
+        query = query_of({**terms, **_given(limit=limit, cursor=cursor, count=count or None)})
+        return parse(Page[PhotoSummary], await self.call("GET", "photos", query=query))
+
+    async def photos(self, **terms: Unpack[Terms]) -> AsyncIterator[PhotoSummary]:
+        """Yield every photo that matches all *terms*."""
+        async for item in self._items("photos", terms):
+            yield parse(PhotoSummary, item)
+
+    async def similar(self, photo_id: str, *, limit: int | None = None) -> list[PhotoSummary]:
+        """Return the photos that look most like this one, best first."""
+        query = query_of(_given(limit=limit))
+        page = await self.call("GET", "photos", photo_id, "similar", query=query)
+        return parse(Page[PhotoSummary], page).items
+
+    async def picture(self, photo_id: str, name: str) -> bytes:
+        """Return a rendition, an on-demand size such as ``w800.webp``, or the ``original``."""
+        url = self._http.url("photos", photo_id, name)
+        async with self._http.request("GET", url, limit_s=None) as response:
+            await require(response, HTTPStatus.OK)
+            return await response.read()
+
+    async def save(self, rendition: RenditionDocument, target: str | os.PathLike[str]) -> None:
+        """Write *rendition* to *target*, verified or not at all; may also raise OSError."""
+        part = Path(target).with_name(f".{Path(target).name}.part")
+        url, received = self._http.reachable(rendition.url), hashlib.sha256()
+        try:
+            async with self._http.request("GET", url, limit_s=None) as response:
+                await require(response, HTTPStatus.OK)
+                with part.open("wb") as file:
+                    async for chunk in response.content.iter_chunked(CHUNK_BYTES):
+                        received.update(chunk)
+                        await asyncio.to_thread(file.write, chunk)
+            if received.hexdigest() != rendition.sha256:
+                raise UnexpectedAnswerError(f"{rendition.url} does not match its SHA-256")
+            part.replace(target)
+        finally:
+            part.unlink(missing_ok=True)
+
+    async def update(self, photo_id: str, **changes: Unpack[Changes]) -> StatusDocument:
+        """Change a photo. ``edit`` and ``focal_point`` start another run: ``wait`` for it."""
+        return parse(StatusDocument, await self.call("PATCH", "photos", photo_id, body=changes))
+
+    async def reprocess(
+        self, photo_id: str, *, preset: str | None = None, from_stage: str | None = None
+    ) -> None:
+        """Start another run of a photo that is done or failed."""
+        body = _given(preset=preset, from_stage=from_stage)
+        await self.call("POST", "photos", photo_id, "reprocess", body=body)
+
+    async def delete(self, photo_id: str, *, erase: bool = False) -> None:
+        """Delete a photo's files; with *erase*, also its texts and its copy in the archive."""
+        await self.call("DELETE", "photos", photo_id, query={"erase": "true"} if erase else ())
+
+    async def create_token(
+        self,
+        owner: str,
+        scopes: Sequence[Literal["upload", "read", "edit"]] = ("upload", "read", "edit"),
+        *,
+        preset: str | None = None,
+        lifetime_s: float | None = None,
+    ) -> Token:
+        """Return a token that reaches only the photos of *owner*; by default for an hour."""
+        body = {"owner": owner, "scopes": scopes, **_given(preset=preset, lifetime_s=lifetime_s)}
+        return parse(Token, await self.call("POST", "tokens", body=body))
+
+    async def set_owner(
+        self,
+        owner: str,
+        *,
+        name: str | None = None,
+        logo: bytes | None = None,
+        max_photos: int | None = None,
+        max_bytes: int | None = None,
+    ) -> Owner:
+        """Set the name, the PNG *logo* and the quotas of *owner*."""
+        encoded = None if logo is None else b64encode(logo).decode()
+        body = _given(name=name, logo=encoded, max_photos=max_photos, max_bytes=max_bytes)
+        return parse(Owner, await self.call("PUT", "owners", owner, body=body))
+
+    async def owner(self, owner: str) -> Owner:
+        """Return the settings and the usage of *owner*."""
+        return parse(Owner, await self.call("GET", "owners", owner))
+
+    async def owners(self) -> AsyncIterator[Owner]:
+        """Yield every owner."""
+        async for item in self._items("owners", {}):
+            yield parse(Owner, item)
+
+    async def erase_owner(self, owner: str) -> Job:
+        """End the tokens of *owner*, and start the job that erases all their data."""
+        return parse(Job, await self.call("DELETE", "owners", owner))
+
+    async def job(self, job_id: str) -> Job:
+        """Return a job with its progress."""
+        return parse(Job, await self.call("GET", "jobs", job_id))
+
+    async def wait_for_job(self, job_id: str, *, timeout_s: float | None = 300) -> Job:
+        """Return a job once it is done or stopped, or raise TimeoutError."""
+        async with asyncio.timeout(timeout_s):
+            while (job := await self.job(job_id)).finished_at is None:  # noqa: ASYNC110
+                await asyncio.sleep(POLL_INTERVAL_S)
+            return job
+
+    async def ping(self) -> None:
+        """Check that the service responds, with whatever status."""
+        url = self._http.url("healthz")
+        async with self._http.request("GET", url, limit_s=CONNECT_S, allow_redirects=False):
+            pass
+
+    async def call(
+        self,
+        method: str,
+        *path: str,
+        query: Mapping[str, str] | Iterable[tuple[str, str]] = (),
+        body: Mapping[str, object] | None = None,
+    ) -> dict[str, Any]:
+        """Send any other request, such as ``call("GET", "days")``, and return its JSON object."""
+        url = self._http.url(*path, query=query)
+        async with self._http.request(
+            method, url, limit_s=MAX_CALL_S, json=body, allow_redirects=False
+        ) as response:
+            return await read_object(
+                response, HTTPStatus.OK, HTTPStatus.CREATED, HTTPStatus.ACCEPTED
+            )
+
+    async def _items(self, path: str, terms: Mapping[str, object]) -> AsyncIterator[object]:
+        cursor = None
+        while True:
+            query = query_of({**terms, **_given(limit=MAX_PAGE_SIZE, cursor=cursor)})
+            page = parse(Page[object], await self.call("GET", path, query=query))
+            for item in page.items:
+                yield item
+            if (cursor := page.next_cursor) is None:
+                return
+
+
+def open_file(path: Path) -> io.BufferedReader:
+    """Open a file to upload; raise OSError if it is a pipe or a device, which may block."""
+    mode = path.stat().st_mode
+    if not (stat.S_ISREG(mode) or stat.S_ISDIR(mode)):
+        raise OSError(errno.EINVAL, "not a regular file")
+    # From a descriptor, because aiohttp would send the file's name, and cannot encode every name.
+    return os.fdopen(os.open(path, os.O_RDONLY | os.O_CLOEXEC), "rb")
+
+
+def _given(**values: object) -> dict[str, object]:
+    return {name: value for name, value in values.items() if value is not None}

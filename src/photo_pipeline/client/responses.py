@@ -1,0 +1,95 @@
+"""The results of the client's calls, other than photos.
+
+The API's own models are not used, because their modules load the drivers. Unknown fields are
+ignored, so the service may be newer than the client.
+"""
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Generic, TypeVar
+
+from pydantic import BaseModel, Field, ValidationError
+
+from photo_pipeline.client.errors import UnexpectedAnswerError
+
+T = TypeVar("T")
+M = TypeVar("M", bound=BaseModel)
+
+
+@dataclass(frozen=True, slots=True)
+class Uploaded:
+    """An accepted upload: the ``id`` of its photo, and its idempotency ``key``.
+
+    ``repeated``: an earlier upload with the same key has created the photo. ``ignored``: the
+    form fields that the service could not use, each with the reason.
+    """
+
+    id: str
+    key: str
+    seconds: float = 0
+    repeated: bool = False
+    ignored: tuple[tuple[str, str], ...] = ()
+
+
+class Page(BaseModel, Generic[T], frozen=True):
+    """A page of a list; pass ``next_cursor`` as ``cursor`` for the next one."""
+
+    items: list[T]
+    next_cursor: str | None = None
+    total: int | None = None
+
+
+class UploadUrl(BaseModel, frozen=True):
+    """A ``url`` that accepts one photo without a key; the photo will have this ``id``."""
+
+    id: str
+    url: str = Field(repr=False)
+    expires_at: datetime
+    max_bytes: int
+    links: dict[str, str] = Field(repr=False)
+
+
+class Token(BaseModel, frozen=True):
+    """A credential for one owner's photos, to hand to a browser or an app."""
+
+    token: str = Field(repr=False)
+    expires_at: datetime
+
+
+class Owner(BaseModel, frozen=True):
+    """A user of the platform, with quotas and the ``photos`` and ``bytes`` in use."""
+
+    owner: str
+    name: str | None = None
+    logo: bool = False
+    max_photos: int | None = None
+    max_bytes: int | None = None
+    photos: int
+    bytes: int
+
+
+class Job(BaseModel, frozen=True):
+    """A background job; ``done``, ``failed``, ``skipped`` and ``left`` add up to ``total``."""
+
+    id: str
+    action: str
+    state: str
+    total: int
+    done: int
+    failed: int
+    skipped: int
+    left: int
+    created_at: datetime
+    finished_at: datetime | None
+    reason: str | None
+    last_error: str | None
+
+
+def parse(model: type[M], content: object) -> M:
+    """Validate the *content* of a response, or raise UnexpectedAnswerError."""
+    try:
+        return model.model_validate(content)
+    except ValidationError as error:
+        first = error.errors(include_url=False)[0]
+        location = ".".join(map(str, first["loc"]))
+        raise UnexpectedAnswerError(f"{model.__name__}, {location}: {first['msg']}") from error

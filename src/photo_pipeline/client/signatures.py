@@ -1,0 +1,66 @@
+"""Verify webhooks and sign picture URLs, without calling the service."""
+
+import hmac
+import re
+import time
+from collections.abc import Mapping
+from typing import Final
+
+from yarl import URL
+
+from photo_pipeline.client.errors import InvalidWebhookError
+from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.errors import MalformedMessageError
+from photo_pipeline.text.typed_text import split_list
+from photo_pipeline.urls.signed_urls import EXPIRY, SIGNATURE, signature
+from photo_pipeline.webhooks.signing import signed_headers, signing_keys
+
+TOLERANCE_S: Final = 300  # as in the libraries of Standard Webhooks
+
+_HEADERS: Final = ("webhook-id", "webhook-timestamp", "webhook-signature")
+_PICTURE: Final = re.compile(r"/photos/[^/]+/[^/]+$")  # a proxy's prefix is not signed
+
+
+def verify_webhook(
+    body: bytes, headers: Mapping[str, str], secret: str, *, tolerance_s: float = TOLERANCE_S
+) -> OutcomeEvent:
+    """Return the event of a webhook, or raise InvalidWebhookError.
+
+    *body* is the raw request body, and *secret* the value of PHOTO_WEBHOOK_SECRET.
+    """
+    keys = signing_keys(secret)
+    received = {name.lower(): value for name, value in headers.items()}
+    if missing := [name for name in _HEADERS if not received.get(name, "\xff").isascii()]:
+        raise InvalidWebhookError(f"the header {missing[0]} is missing or invalid")
+    webhook_id, sent_at, signatures = (received[name] for name in _HEADERS)
+    if not re.fullmatch("[0-9]{1,11}", sent_at) or abs(time.time() - int(sent_at)) > tolerance_s:
+        raise InvalidWebhookError(
+            f"webhook-timestamp is not within {tolerance_s:g} s of now; compare the clocks"
+        )
+    expected = signed_headers(*keys, webhook_id=webhook_id, timestamp=int(sent_at), body=body)
+    if not any(
+        hmac.compare_digest(ours, theirs)
+        for ours in expected["webhook-signature"].split()
+        for theirs in signatures.split()
+    ):
+        raise InvalidWebhookError("wrong signature; check the secret, and pass the raw body")
+    try:
+        return OutcomeEvent.decode(body)
+    except MalformedMessageError as error:
+        raise InvalidWebhookError(error.message) from error
+
+
+def sign_url(url: str, secret: str, *, lifetime_s: float = 3600) -> str:
+    """Return the *url* of a picture with a signature that is valid for *lifetime_s*.
+
+    *url* may be a path, and may already be signed. *secret* is the value of PHOTO_SIGNING_SECRETS.
+    """
+    parsed, secrets = URL(url), split_list(secret)
+    picture = _PICTURE.search(parsed.path)
+    if picture is None:
+        raise ValueError(f"{url} is not the URL of a picture, such as /photos/{{id}}/640")
+    if not secrets:
+        raise ValueError("the secret is empty")
+    expiry = str(int(time.time() + lifetime_s))
+    signed = {EXPIRY: expiry, SIGNATURE: signature(secrets[0].encode(), picture[0], expiry)}
+    return str(parsed.update_query(signed))

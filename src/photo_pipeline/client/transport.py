@@ -1,0 +1,115 @@
+"""Send HTTP requests to the service, without retries."""
+
+import asyncio
+import json
+from collections.abc import AsyncIterator, Iterable, Mapping
+from contextlib import asynccontextmanager, nullcontext
+from http import HTTPStatus
+from typing import Any, Final
+from urllib.parse import quote
+
+import aiohttp
+from aiohttp import hdrs
+from yarl import URL
+
+from photo_pipeline.client.arguments import to_json
+from photo_pipeline.client.errors import (
+    InvalidUrlError,
+    UnexpectedAnswerError,
+    connection_error,
+    refusal,
+)
+
+CONNECT_S: Final = 10.0
+RESPONSE_S: Final = 60.0  # after the whole request is sent
+
+
+class Transport:
+    """The connections to the service at *url*: a pool while open, else one for each request."""
+
+    def __init__(self, url: str, headers: Mapping[str, str]) -> None:
+        self.base = base_url(url)
+        self._headers = headers
+        self._pool: aiohttp.ClientSession | None = None
+        self._users = 0
+
+    def open(self) -> None:
+        """Keep connections open until ``close`` has been called as often as this."""
+        self._pool = self._pool or self._new_session()
+        self._users += 1
+
+    async def close(self) -> None:
+        """Close the pool, unless others still use it."""
+        self._users -= 1
+        if self._pool and not self._users:
+            pool, self._pool = self._pool, None
+            await pool.close()
+
+    def url(self, *path: str, query: Mapping[str, str] | Iterable[tuple[str, str]] = ()) -> URL:
+        """Return the URL of *path*, whose segments may contain any character."""
+        segments = (quote(part, safe="") if part.strip(".") else "%2E" * len(part) for part in path)
+        url = URL("/".join((str(self.base).rstrip("/"), *segments)), encoded=True)
+        return url.with_query(query if isinstance(query, Mapping) else list(query))
+
+    def reachable(self, url: str) -> URL:
+        """Return *url* on the host of this service; its public one may be out of reach."""
+        parsed = URL(url)
+        if parsed.absolute:
+            return self.base.join(parsed.relative())
+        return URL(f"{self.base}".rstrip("/") + url)
+
+    @asynccontextmanager
+    async def request(
+        self, method: str, url: URL, *, limit_s: float | None, **options: Any
+    ) -> AsyncIterator[aiohttp.ClientResponse]:
+        """Yield the response; raise UnreachableError if it is not complete within *limit_s*."""
+        try:
+            async with (
+                nullcontext(self._pool) if self._pool else self._new_session() as session,
+                asyncio.timeout(limit_s),
+                session.request(method, url, **options) as response,
+            ):
+                yield response
+        except (aiohttp.ClientError, TimeoutError) as error:
+            raise connection_error(error) from error
+
+    def _new_session(self) -> aiohttp.ClientSession:
+        return aiohttp.ClientSession(
+            timeout=aiohttp.ClientTimeout(total=None, sock_connect=CONNECT_S, sock_read=RESPONSE_S),
+            # No limit here, because a long poll must never block an upload.
+            connector=aiohttp.TCPConnector(limit=0),
+            headers=self._headers,
+            json_serialize=to_json,
+            requote_redirect_url=False,  # a redirect to S3 is signed
+        )
+
+
+def base_url(url: str) -> URL:
+    """Parse the URL of a service; the scheme defaults to http."""
+    text = url if "://" in url else f"http://{url}"
+    try:
+        parsed = URL(text.rstrip("/"))
+    except ValueError as error:
+        raise InvalidUrlError(f"not an HTTP URL ({error})") from error
+    if parsed.scheme not in {"http", "https"} or not parsed.host:
+        raise InvalidUrlError("not an HTTP URL")
+    return parsed.with_query(None).with_fragment(None)
+
+
+async def require(response: aiohttp.ClientResponse, *expected: HTTPStatus) -> None:
+    """Raise the error of *response*, unless its status is *expected*."""
+    if response.status not in expected:
+        raise refusal(response.status, response.headers, await response.read())
+
+
+async def read_object(response: aiohttp.ClientResponse, *expected: HTTPStatus) -> dict[str, Any]:
+    """Return the JSON object of an *expected* response, or raise its error."""
+    await require(response, *expected)
+    try:
+        content = json.loads(await response.read())
+    except ValueError as error:
+        kind = response.headers.get(hdrs.CONTENT_TYPE, "no content type")
+        raise UnexpectedAnswerError(f"JSON expected, got {kind}") from error
+    if not isinstance(content, dict):
+        raise UnexpectedAnswerError("JSON object expected")
+    return content

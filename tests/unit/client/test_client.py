@@ -1,0 +1,106 @@
+"""The client against the API with fake stores."""
+
+import asyncio
+import subprocess
+import sys
+from datetime import date
+from pathlib import Path
+
+import pytest
+from aiohttp import web
+
+from photo_pipeline.client import Client, RefusedError, UnreachableError
+from photo_pipeline.client.arguments import query_of
+from support.api import PHOTO, api_over
+from support.pipeline import World
+
+
+@pytest.fixture
+async def client(aiohttp_server) -> Client:
+    server = await aiohttp_server(api_over(World()))
+    return Client(str(server.make_url("")))
+
+
+@pytest.mark.slow
+def test_import_loads_neither_pillow_nor_a_driver() -> None:
+    program = "import sys, photo_pipeline.client; print(*sys.modules)"
+    loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
+    heavy = {"PIL", "numpy", "motor", "pymongo", "bson", "aio_pika", "aiormq", "obstore", "rich"}
+    assert "aiohttp" in loaded
+    assert not heavy.intersection(loaded)
+
+
+async def test_upload_sends_python_values(client: Client) -> None:
+    uploaded = await client.upload(
+        PHOTO,
+        name="at 1.00\u202fPM\r\n.jpg",
+        focal_point=(0.5, 0.25),
+        keywords=["Paris, France"],
+        metadata={"day": date(2026, 1, 2), "n": 7},
+        background=False,
+    )
+    photo = await client.status(uploaded.id)
+    assert not uploaded.ignored
+    assert photo.filename.split() == ["at", "1.00", "PM\ufffd\ufffd.jpg"]
+    assert photo.focal_point == (0.5, 0.25)
+    assert photo.keywords == ["Paris, France"]
+    assert photo.metadata == {"day": "2026-01-02", "n": 7}
+    assert await client.picture(photo.id, "original") == PHOTO
+
+
+async def test_idempotency_key_repeats_no_upload(client: Client, tmp_path: Path) -> None:
+    (file := tmp_path / "cat.jpg").write_bytes(PHOTO)
+    first = await client.upload(file, idempotency_key="a")
+    second = await client.upload(str(file), idempotency_key="a")
+    assert (second.id, first.repeated, second.repeated) == (first.id, False, True)
+
+
+async def test_photos_follows_the_pages(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("photo_pipeline.client.client.MAX_PAGE_SIZE", 2)
+    async with client:
+        ids = [(await client.upload(PHOTO, metadata={"a": {"b": n < 3}})).id for n in range(4)]
+        found = [each.id async for each in client.photos(metadata={"a": {"b": True}})]
+        page = await client.search(limit=1, count=True, from_=date(2020, 1, 1))
+    assert found == ids[2::-1]
+    assert (len(page.items), page.total) == (1, 4)
+
+
+@pytest.mark.parametrize("terms", [{"owner": None}, {"id": []}, {"metadata": {"user": None}}])
+def test_term_without_a_value_does_not_select_all(terms: dict) -> None:
+    with pytest.raises(ValueError, match="needs a value"):
+        list(query_of(terms))
+
+
+async def test_update_and_delete(client: Client) -> None:
+    photo_id = (await client.upload(PHOTO, caption="old")).id
+    changed = await client.update(photo_id, caption=None, alt_text="A cat")
+    assert (changed.caption, changed.alt_text) == (None, "A cat")
+    with pytest.raises(TimeoutError):
+        await client.wait(photo_id, timeout_s=0)
+    await client.delete(photo_id)
+    assert (await client.wait(photo_id)).status == "deleted"
+    with pytest.raises(RefusedError) as refused:
+        await client.picture(photo_id, "original")
+    assert refused.value.problem_code == "photo_deleted"
+
+
+@pytest.mark.parametrize("owner", ["a/b?c#d", "..", "zoë, 100%"])
+async def test_owner_stays_one_path_segment(aiohttp_server, owner: str) -> None:
+    async def echo(request: web.Request) -> web.Response:
+        assert request.headers["Authorization"] == "Bearer secret"
+        return web.json_response({"owner": request.match_info["owner"], "photos": 0, "bytes": 0})
+
+    app = web.Application()
+    app.router.add_get("/prefix/owners/{owner}", echo)
+    client = Client(str((await aiohttp_server(app)).make_url("/prefix/")), "secret\n")
+    assert (await client.owner(owner)).owner == owner
+
+
+async def test_global_client_works_in_any_event_loop(client: Client) -> None:
+    for _ in range(2):
+        assert (await asyncio.to_thread(asyncio.run, client.search())).items == []
+
+
+async def test_stopped_service_is_unreachable(unused_tcp_port: int) -> None:
+    with pytest.raises(UnreachableError, match="connection refused"):
+        await Client(f"127.0.0.1:{unused_tcp_port}").search()
