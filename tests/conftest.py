@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 import structlog
 
+from photo_pipeline.detectors.models import use_understanding
 from photo_pipeline.worker.model_download import download_models
 
 pytest_plugins = ["support.cost"]
@@ -30,6 +31,18 @@ def pytest_collection_modifyitems(items):
 def models() -> None:
     """Download the detection models once, as the stage does when it starts."""
     download_models()
+
+
+@pytest.fixture(autouse=True)
+def no_understanding() -> None:
+    """Turn SigLIP off in this process, because it doubles the CPU time of ``detect``."""
+    use_understanding("off")
+
+
+@pytest.fixture
+def understanding(no_understanding: None) -> None:
+    """Turn SigLIP on in this process."""
+    use_understanding("search")
 
 
 @pytest.fixture

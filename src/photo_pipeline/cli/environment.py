@@ -54,6 +54,7 @@ def service(url: str | None) -> Service:
 def set_up(*, quiet: bool = False) -> "Settings":
     """Read all settings, and prepare this process; *quiet*: log only warnings by default."""
     from photo_pipeline.detectors.inference.model_folder import use_models_folder
+    from photo_pipeline.detectors.models import use_understanding
     from photo_pipeline.running.lifecycle import raise_open_files_limit
     from photo_pipeline.running.log import set_up_logging
     from photo_pipeline.settings import read_settings
@@ -65,6 +66,7 @@ def set_up(*, quiet: bool = False) -> "Settings":
     set_up_logging(process)
     raise_open_files_limit()
     use_models_folder(settings.work.models_dir)
+    use_understanding(settings.work.understanding)
     return settings
 
 

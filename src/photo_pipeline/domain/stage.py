@@ -98,11 +98,15 @@ class Output:
 
     ``timings_ms`` is the CPU time of each step. It differs from run to run, so it is kept apart
     from the facts and ignored when outputs are compared.
+
+    ``vector`` is the photo's embedding for search, as little-endian float16. It is no fact, because
+    facts are shown to clients.
     """
 
     pictures: tuple[Picture, ...] = ()
     facts: Mapping[str, Any] = field(default_factory=dict)
     timings_ms: Mapping[str, float] = field(default_factory=dict, compare=False)
+    vector: bytes | None = field(default=None, repr=False)
 
     @property
     def recorded(self) -> Mapping[str, Any]:

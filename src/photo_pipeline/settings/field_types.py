@@ -59,6 +59,10 @@ TopologyPrefix = Annotated[
 _Delivery = Literal["api", "redirect"]
 _Format = Literal["console", "json"]
 _Level = Literal["debug", "info", "warning", "error"]
+_Understanding = Literal["off", "tags", "search"]
+Understanding = Annotated[
+    _Understanding, _typed(partial(parse_word, words=get_args(_Understanding)))
+]
 Delivery = Annotated[_Delivery, _typed(partial(parse_word, words=get_args(_Delivery)))]
 LogFormat = Annotated[_Format, _typed(partial(parse_word, words=get_args(_Format)))]
 LogLevel = Annotated[_Level, _typed(partial(parse_word, words=get_args(_Level)))]

@@ -28,6 +28,7 @@ from photo_pipeline.settings.field_types import (
     Secrets,
     Sentences,
     TopologyPrefix,
+    Understanding,
     WebhookUrls,
     WebPage,
     WebUrl,
@@ -146,6 +147,7 @@ class WorkSettings(Section):
     stage_timeout_s: Seconds = Field(60, gt=0, le=86_400)
     stage_memory_bytes: Bytes = Field(2048 * MIB, ge=256 * MIB)
     consumer_timeout_s: Seconds = Field(1800, ge=600, le=7 * 86_400)
+    understanding: Understanding = "tags"
     models_dir: FilePath | None = None
     object_model: FilePath | None = None
     object_labels: FilePath | None = None

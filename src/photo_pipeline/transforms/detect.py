@@ -9,6 +9,7 @@ from PIL import Image
 from photo_pipeline.detectors.detector import Facts
 from photo_pipeline.detectors.faces import FACES
 from photo_pipeline.detectors.faces_to_blur import KnownFaces, faces_to_hide
+from photo_pipeline.detectors.inference.siglip import picture_vector
 from photo_pipeline.detectors.registry import run_detectors
 from photo_pipeline.detectors.views import judge_views
 from photo_pipeline.domain.presets.detect import DetectParameters, blurred_name
@@ -79,7 +80,9 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     data = inputs[parameters.rendition]
     image = open_upright(data, WORK_SIDE, ROUNDING)
     large = open_upright(data, DETECTOR_SIDE) if parameters.wanted else image
-    found = run_detectors(on_grey(large), parameters.wanted)
+    opaque = on_grey(large)
+    found = run_detectors(opaque, parameters.wanted)
+    vector = picture_vector(opaque).astype("<f2").tobytes() if "tags" in found.facts else None
     judge_views(other_views(inputs.get(ORIGINAL, data), data, image), found)
     known = _known_faces(large, found.facts)
     copies = _blur_all({name: inputs[name] for name in parameters.blur_faces}, known, parameters)
@@ -105,6 +108,7 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
         pictures=pictures,
         facts=facts,
         timings_ms={**found.timings_ms, **{blurred_name(n): copy.ms for n, copy in copies.items()}},
+        vector=vector,
     )
 
 

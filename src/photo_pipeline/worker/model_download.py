@@ -7,6 +7,7 @@ in a thread, and waits for as long as the hub asks it to.
 import asyncio
 import sys
 from asyncio.subprocess import DEVNULL, PIPE, Process
+from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
@@ -39,14 +40,14 @@ def download_models() -> None:
         asyncio.run(download_missing_models())
 
 
-async def download_missing_models() -> None:
+async def download_missing_models(models: Iterable[HubModel] | None = None) -> None:
     """Download and convert all missing or damaged files of the hub; log those that fail.
 
     A start calls this only if a detector cannot run, so an unreachable hub does not delay every
     start of a machine that has YuNet from a package.
     """
     async with asyncio.TaskGroup() as group:
-        for model in MODELS:
+        for model in models or MODELS:
             group.create_task(_download_if_missing(model))
     face_model_sha256.cache_clear()
 

@@ -158,6 +158,8 @@ class Fleet:
             **{k: v for k, v in os.environ.items() if not k.startswith("PHOTO_")},
             "PYTHONPATH": str(source),
             "PHOTO_HEALTH_PORT": str(port),
+            # It doubles the CPU time of a photo. Releases refuse settings that they do not know.
+            **({"PHOTO_UNDERSTANDING": "off"} if source == ROOT / "src" else {}),
             **({"HOME": str(folder), "TMPDIR": str(folder)} if folder else {}),
             **changes,
         }

@@ -7,6 +7,7 @@ Nothing is downloaded here, because a child process that decodes untrusted files
 import hashlib
 from collections.abc import Callable
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Final
 
 from photo_pipeline.detectors.inference.model_files import (
@@ -14,29 +15,50 @@ from photo_pipeline.detectors.inference.model_files import (
     ModelUnavailableError,
     missing_runtime,
 )
-from photo_pipeline.detectors.inference.model_folder import read_stored, store, stored_path
+from photo_pipeline.detectors.inference.model_folder import (
+    find_stored,
+    read_stored,
+    store,
+    stored_path,
+)
 
 NOT_DOWNLOADED: Final = "not downloaded"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HubModel:
-    """One file of a repository, and the ONNX file ``name`` that ``convert`` makes of it.
+    """A file of a repository, and the file ``name`` that ``convert`` makes of it.
 
-    An operator may also put the unconverted ``file`` into the folder of models by hand.
+    If ``start`` is not 0, only ``size`` bytes of the file are needed, and ``sha256`` is theirs.
     """
 
     repository: str
     revision: str
     file: str
+    start: int = 0
+    size: int
     sha256: str
-    convert: Callable[[bytes], bytes]
+    convert: Callable[[memoryview], bytes] = bytes
     name: str
     converted_sha256: str
+    accepts_original: bool = False
+    """Whether an operator may put the unconverted ``file`` into the folder of models by hand."""
+
+    @property
+    def stored_name(self) -> str:
+        """The name of the converted file. Releases with other converters can share a folder."""
+        return f"{self.converted_sha256[:16]}-{self.name}"
+
+    def path(self) -> Path:
+        """Return the path of the verified, converted file, or raise ModelUnavailableError."""
+        if path := self._converted():
+            return path
+        raise ModelUnavailableError(self.problem() or OTHER_HASH)
 
     def read(self) -> bytes:
         """Return the converted model, or raise ModelUnavailableError."""
-        return self._converted() or self.convert(self._original())
+        path = self._converted()
+        return path.read_bytes() if path else self.convert(memoryview(self._original()))
 
     def verify(self) -> None:
         """Raise what ``read`` would raise, without converting anything."""
@@ -45,29 +67,25 @@ class HubModel:
 
     def problem(self) -> str | None:
         """Return why the model cannot be used, without reading its file, or None."""
-        paths = map(stored_path, (self._stored, self.file))
-        exists = any(path and path.is_file() for path in paths)
+        names = (self.stored_name, self.file) if self.accepts_original else (self.stored_name,)
+        exists = any(path and path.is_file() for path in map(stored_path, names))
         return missing_runtime() or (None if exists else NOT_DOWNLOADED)
 
-    def install(self, data: bytes) -> None:
-        """Convert the downloaded file, and store the result.
+    def install(self, data: bytes | memoryview) -> None:
+        """Convert the downloaded bytes, and store the result.
 
-        Raises OSError, and ModelUnavailableError if the file has another SHA-256.
+        Raises OSError, and ModelUnavailableError if they have another SHA-256.
         """
         if hashlib.sha256(data).hexdigest() != self.sha256:
             raise ModelUnavailableError(OTHER_HASH)
-        store(self._stored, self.convert(data))
+        store(self.stored_name, self.convert(memoryview(data)))
 
-    @property
-    def _stored(self) -> str:
-        return f"{self.converted_sha256[:16]}-{self.name}"
-
-    def _converted(self) -> bytes | None:
+    def _converted(self) -> Path | None:
         if reason := missing_runtime():
             raise ModelUnavailableError(reason)
-        return read_stored(self._stored, self.converted_sha256)
+        return find_stored(self.stored_name, self.converted_sha256)
 
     def _original(self) -> bytes:
-        if data := read_stored(self.file, self.sha256):
+        if self.accepts_original and (data := read_stored(self.file, self.sha256)):
             return data
         raise ModelUnavailableError(self.problem() or OTHER_HASH)

@@ -33,17 +33,30 @@ def stored_path(name: str) -> Path | None:
     return folder / name if folder else None
 
 
-def read_stored(name: str, sha256: str) -> bytes | None:
-    """Return the stored file, or None if there is none with this *sha256*.
+def find_stored(name: str, sha256: str) -> Path | None:
+    """Return the path of the stored file, or None if there is none with this *sha256*.
 
     The content is always verified, because the folder may be shared or damaged.
     """
     if path := stored_path(name):
-        with suppress(OSError):
-            data = path.read_bytes()
-            if hashlib.sha256(data).hexdigest() == sha256:
-                return data
+        with suppress(OSError), path.open("rb") as file:
+            if hashlib.file_digest(file, "sha256").hexdigest() == sha256:
+                return path
     return None
+
+
+def read_stored(name: str, sha256: str) -> bytes | None:
+    """Return the content of the file that ``find_stored`` finds."""
+    path = find_stored(name, sha256)
+    return path.read_bytes() if path else None
+
+
+def prepare_path(name: str) -> Path:
+    """Create the folder of models, and return the path of *name* in it; may raise OSError."""
+    if (path := stored_path(name)) is None:
+        raise OSError("no folder for models: set PHOTO_MODELS_DIR, XDG_CACHE_HOME or HOME")
+    path.parent.mkdir(mode=SHARED if CONFIGURED.folder else PRIVATE, parents=True, exist_ok=True)
+    return path
 
 
 def store(name: str, data: bytes) -> None:
@@ -52,9 +65,7 @@ def store(name: str, data: bytes) -> None:
     Several processes may do this at once: each writes its own temporary file, flushes it to disk,
     and renames it.
     """
-    if (path := stored_path(name)) is None:
-        raise OSError("no folder for models: set PHOTO_MODELS_DIR, XDG_CACHE_HOME or HOME")
-    path.parent.mkdir(mode=SHARED if CONFIGURED.folder else PRIVATE, parents=True, exist_ok=True)
+    path = prepare_path(name)
     handle, temporary = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
     try:
         with os.fdopen(handle, "wb") as file:

@@ -3,6 +3,7 @@
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Any, Final
 
 import numpy as np
@@ -24,8 +25,8 @@ NO_MEMORY: Final = ("bad_alloc", "bad allocation", "Failed to allocate memory")
 """Parts of onnxruntime's messages when it reaches the limit of the address space."""
 
 
-def open_session(model: bytes, *, one_shape: bool = True) -> Session:
-    """Load *model* (ONNX).
+def open_session(model: bytes | Path, *, one_shape: bool = True) -> Session:
+    """Load *model* (ONNX). Pass a large one as a path, because the session keeps bytes.
 
     It runs in one thread: a second one doubles the CPU time of small models, and other processes
     use the other cores. Set *one_shape* to False if the input has many shapes, because onnxruntime

@@ -22,6 +22,7 @@ from photo_pipeline.content_credentials.embedding import removed
 from photo_pipeline.content_credentials.reading import use_trust_list
 from photo_pipeline.detectors.inference.model_folder import use_models_folder
 from photo_pipeline.detectors.inference.object_model import use_object_model
+from photo_pipeline.detectors.models import use_understanding
 from photo_pipeline.domain.dead_letters.error_origin import origin_of
 from photo_pipeline.domain.pictures.detection_inputs import input_names
 from photo_pipeline.domain.stage import ORIGINAL, Stage
@@ -45,6 +46,7 @@ def main() -> None:
     parser.add_argument("--confined", action="store_true")
     parser.add_argument("--memory-bytes", type=int, required=True)
     parser.add_argument("--max-pixels", type=int, required=True)
+    parser.add_argument("--understanding", default="off")
     parser.add_argument("--models-dir", type=Path)
     parser.add_argument("--object-model", type=Path)
     parser.add_argument("--object-labels", type=Path)
@@ -58,6 +60,7 @@ def main() -> None:
     _set_limits(arguments.memory_bytes)
     limit_pixels(arguments.max_pixels)
     use_models_folder(arguments.models_dir)
+    use_understanding(arguments.understanding)
     use_object_model(arguments.object_model, arguments.object_labels)
     use_trust_list(arguments.trust_list)
     stages = {name: load(name) for name in arguments.stage}

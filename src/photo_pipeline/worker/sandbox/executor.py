@@ -20,6 +20,7 @@ import structlog
 from photo_pipeline.content_credentials.reading import use_trust_list
 from photo_pipeline.detectors.inference.model_folder import use_models_folder
 from photo_pipeline.detectors.inference.object_model import use_object_model
+from photo_pipeline.detectors.models import use_understanding
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import Output
 from photo_pipeline.settings import WorkSettings
@@ -98,6 +99,7 @@ async def sandbox(stages: Sequence[str], settings: WorkSettings) -> AsyncIterato
     """
     # The worker runs no model, but must know whether another run could detect more.
     use_models_folder(settings.models_dir)
+    use_understanding(settings.understanding)
     use_object_model(settings.object_model, settings.object_labels)
     use_trust_list(settings.c2pa_trust_file)  # only the children need it, but errors belong here
     confined = {name: load(name).confined for name in stages}

@@ -19,7 +19,12 @@ def encode_output(output: Output) -> Packet:
         _PICTURE.dump_python(picture, mode="json", exclude={"data"}, warnings=False)
         for picture in output.pictures
     ]
-    header = {"pictures": described, "facts": output.facts, "timings_ms": output.timings_ms}
+    header = {
+        "pictures": described,
+        "facts": output.facts,
+        "timings_ms": output.timings_ms,
+        "vector": output.vector.hex() if output.vector else None,
+    }
     return Packet(header, [picture.data for picture in output.pictures])
 
 
@@ -30,7 +35,12 @@ def decode_output(packet: Packet) -> Output:
         _PICTURE.validate_python({**picture, "data": data})
         for picture, data in zip(header["pictures"], blobs, strict=True)
     )
-    return Output(pictures=pictures, facts=header["facts"], timings_ms=header["timings_ms"])
+    return Output(
+        pictures=pictures,
+        facts=header["facts"],
+        timings_ms=header["timings_ms"],
+        vector=bytes.fromhex(vector) if (vector := header.get("vector")) else None,
+    )
 
 
 def encode_receipts(

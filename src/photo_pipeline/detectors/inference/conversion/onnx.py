@@ -5,6 +5,7 @@ not used, because converted models are verified by their hash: their bytes must 
 version of a library.
 """
 
+import struct
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
@@ -12,22 +13,22 @@ import numpy as np
 from numpy.typing import NDArray
 
 IR_VERSION: Final = 8
-OPSET: Final = 13
-"""An operator set that IR version 8 allows, and that has all operators needed here."""
+OPSETS: Final = {"": 13}
+"""The default version of the operators, by domain. IR version 8 allows up to 18."""
 PRODUCER: Final = "photo-pipeline"
 
-TYPES: Final = {"float32": 1, "uint8": 2, "int64": 7}  # Numbers of TensorProto.DataType.
-_INT, _STRING, _INTS = 2, 3, 7  # AttributeProto.AttributeType
-_VARINT, _BYTES = 0, 2  # wire types of Protocol Buffers
+TYPES: Final = {"float32": 1, "uint8": 2, "int8": 3, "int64": 7}  # Numbers of TensorProto.DataType.
+_FLOAT, _INT, _STRING, _INTS = 1, 2, 3, 7  # AttributeProto.AttributeType
+_VARINT, _BYTES, _FIXED32 = 0, 2, 5  # wire types of Protocol Buffers
 _SEVEN_BITS, _MORE = 0x7F, 0x80
 
-Attribute = int | str | Sequence[int]
+Attribute = int | float | str | Sequence[int]
 Dimension = int | str
 """A fixed size, or the name of a variable one."""
 
 
 def tensor(name: str, values: NDArray[Any]) -> bytes:
-    """Return a TensorProto; *values* are float32, uint8 or int64."""
+    """Return a TensorProto; *values* have one of the TYPES."""
     little = values.astype(values.dtype.newbyteorder("<"), copy=False)
     return (
         b"".join(_number(1, size) for size in values.shape)
@@ -37,13 +38,15 @@ def tensor(name: str, values: NDArray[Any]) -> bytes:
     )
 
 
-def node(kind: str, inputs: Iterable[str], output: str, **attributes: Attribute) -> bytes:
-    """Return a NodeProto of the operator *kind* with one output."""
+def node(kind: str, inputs: Iterable[str], *outputs: str, **attributes: Attribute) -> bytes:
+    """Return a NodeProto of the operator *kind*, which may begin with its domain and a dot."""
+    domain, _, operator = kind.rpartition(".")
     return (
         b"".join(_text(1, name) for name in inputs)
-        + _text(2, output)
-        + _text(4, kind)
+        + b"".join(_text(2, name) for name in outputs)
+        + _text(4, operator)
         + b"".join(_bytes(5, _attribute(name, value)) for name, value in attributes.items())
+        + (_text(7, domain) if domain else b"")
     )
 
 
@@ -63,6 +66,7 @@ def model(
     inputs: Iterable[bytes],
     outputs: Iterable[bytes],
     metadata: Mapping[str, str] | None = None,
+    opsets: Mapping[str, int] = OPSETS,
 ) -> bytes:
     """Return a ModelProto with one graph, which is a complete ONNX file."""
     graph = (
@@ -76,7 +80,7 @@ def model(
         _number(1, IR_VERSION)
         + _text(2, PRODUCER)
         + _bytes(7, graph)
-        + _bytes(8, _text(1, "") + _number(2, OPSET))
+        + b"".join(_bytes(8, _text(1, key) + _number(2, n)) for key, n in opsets.items())
         + b"".join(
             _bytes(14, _text(1, key) + _text(2, text)) for key, text in (metadata or {}).items()
         )
@@ -107,8 +111,12 @@ class Graph:
 
     def tensor(self, values: NDArray[Any]) -> str:
         """Add a constant of float32, and return its name."""
+        return self.constant(values.astype(np.float32))
+
+    def constant(self, values: NDArray[Any]) -> str:
+        """Add a constant of any of the TYPES, and return its name."""
         name = f"w{len(self.tensors)}"
-        self.tensors.append(tensor(name, values.astype(np.float32)))
+        self.tensors.append(tensor(name, values))
         return name
 
     def add(self, kind: str, inputs: Sequence[str], **attributes: Attribute) -> str:
@@ -116,6 +124,14 @@ class Graph:
         name = f"t{len(self.nodes)}"
         self.nodes.append(node(kind, inputs, name, **attributes))
         return name
+
+    def add_many(
+        self, kind: str, inputs: Sequence[str], count: int, **attributes: Attribute
+    ) -> list[str]:
+        """Add a node with *count* outputs, and return their names."""
+        names = [f"t{len(self.nodes)}.{index}" for index in range(count)]
+        self.nodes.append(node(kind, inputs, *names, **attributes))
+        return names
 
 
 def _fields(message: bytes) -> Iterator[tuple[int, bytes, bytes]]:
@@ -142,6 +158,9 @@ def _attribute(name: str, value: Attribute) -> bytes:
     match value:
         case int():
             return _text(1, name) + _number(3, value) + _number(20, _INT)
+        case float():
+            number = _varint(2 << 3 | _FIXED32) + struct.pack("<f", value)
+            return _text(1, name) + number + _number(20, _FLOAT)
         case str():
             return _text(1, name) + _text(4, value) + _number(20, _STRING)
         case _:

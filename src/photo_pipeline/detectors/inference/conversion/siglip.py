@@ -1,0 +1,263 @@
+"""Convert the weights of SigLIP 2 (base, patch 16, 224 px) to ONNX models with int8 arithmetic.
+
+Each function takes a byte range of ``model.safetensors``, in which float32 tensors follow each
+other in the order of their names. The conversion uses only exactly rounded arithmetic, so its
+result is the same on every processor.
+
+onnxruntime's own quantizer ruins this model. A few tokens reach values above 1000 where the others
+stay near 2, so one scale for all tokens erases the others. Those layers get a scale per token.
+"""
+
+import math
+from collections.abc import Mapping
+from typing import Any, Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from photo_pipeline.detectors.inference.conversion import onnx
+from photo_pipeline.detectors.inference.session import Array
+
+WIDTH, HIDDEN, HEADS, HEAD_WIDTH, LAYERS = 768, 3072, 12, 64, 12
+SIDE, PATCH = 224, 16  # pixels
+PATCHES: Final = (SIDE // PATCH) ** 2
+TEXT_TOKENS: Final = 64
+MERGED_TOKENS: Final = 8
+"""Each layer of the image model averages this many pairs of similar tokens (Token Merging, Bolya
+et al. 2023). That saves a fifth of the time; with more, search gets measurably worse."""
+MAX_WEIGHT: Final = 63
+"""Weights have 7 bits: without VNNI, x86 adds two products in 16 bits, which 8 would overflow."""
+MAX_ACTIVATION, ZERO_POINT = 127, np.uint8(128)
+MAX_NEGATIVE_GELU: Final = np.float32(0.17)
+OPSETS: Final = {"": 18, "com.microsoft": 1}
+TOKEN_ROW: Final = np.dtype([("step", "<f4"), ("values", "i1", WIDTH)])
+"""A row of the token table. The embedding is ``step * values``."""
+POSITIONS_BYTES: Final = TEXT_TOKENS * WIDTH * 4
+TABLE_BATCH: Final = 1000  # rows that are converted at once
+
+Shapes = dict[str, tuple[int, ...]]
+Operand = str | NDArray[Any] | np.generic | list[int]
+"""The name of a node's output, or a constant."""
+
+
+def convert_image_model(data: memoryview) -> bytes:
+    """Return a model that turns RGB bytes (SIDE x SIDE x 3) into a unit vector."""
+    shapes = {
+        **_layer("embeddings.patch_embedding", WIDTH, 3, PATCH, PATCH),
+        "embeddings.position_embedding.weight": (PATCHES, WIDTH),
+        **_encoder_shapes(),
+        "head.attention.in_proj_bias": (3 * WIDTH,),
+        "head.attention.in_proj_weight": (3 * WIDTH, WIDTH),
+        **_layer("head.attention.out_proj", WIDTH, WIDTH),
+        **_layer("head.layernorm", WIDTH),
+        **_mlp_shapes("head.mlp"),
+        "head.probe": (1, WIDTH),
+        **_layer("post_layernorm", WIDTH),
+    }
+    net = _Network(_unpack(data, shapes))
+    x = net.embed_patches("pixels")
+    sizes: Operand = np.ones((PATCHES, 1), np.float32)
+    for layer in range(LAYERS):
+        name = f"encoder.layers.{layer}"
+        x, keys = net.attention(x, name, sizes)
+        x, sizes = net.merge(x, sizes, keys, PATCHES - layer * MERGED_TOKENS)
+        x = net.feed_forward(x, name)
+    x = net.pool(net.norm(x, "post_layernorm"), sizes)
+    return net.model("siglip2-image", onnx.value("pixels", [SIDE, SIDE, 3], "uint8"), x)
+
+
+def convert_text_model(data: memoryview) -> bytes:
+    """Return a model that turns the embeddings of TEXT_TOKENS tokens into a unit vector."""
+    shapes = _encoder_shapes() | _layer("final_layer_norm", WIDTH) | _layer("head", WIDTH, WIDTH)
+    net = _Network(_unpack(data, shapes), always_per_token=True)
+    x = "embeddings"
+    for layer in range(LAYERS):
+        name = f"encoder.layers.{layer}"
+        x = net.feed_forward(net.attention(x, name)[0], name)
+    last = net.norm(net.op("Gather", x, [TEXT_TOKENS - 1]), "final_layer_norm")
+    inputs = onnx.value("embeddings", [TEXT_TOKENS, WIDTH])
+    return net.model("siglip2-text", inputs, net.exact(last, *net.parameters("head")))
+
+
+def convert_token_table(data: memoryview) -> bytes:
+    """Return the position embeddings as they are, followed by a TOKEN_ROW for each token.
+
+    The table is not part of the text model, so that it can be memory-mapped: a process uses few of
+    its 256,000 rows.
+    """
+    embeddings = np.frombuffer(data, "<f4", offset=POSITIONS_BYTES).reshape(-1, WIDTH)
+    table = np.empty(len(embeddings), TOKEN_ROW)
+    for start in range(0, len(table), TABLE_BATCH):
+        rows = table[start : start + TABLE_BATCH]
+        rows["values"], rows["step"] = _quantize(embeddings[start : start + TABLE_BATCH], 127)
+    return b"".join((data[:POSITIONS_BYTES], table.data))
+
+
+def _layer(name: str, *shape: int) -> Shapes:
+    return {f"{name}.weight": shape, f"{name}.bias": shape[:1]}
+
+
+def _mlp_shapes(name: str) -> Shapes:
+    return _layer(f"{name}.fc1", HIDDEN, WIDTH) | _layer(f"{name}.fc2", WIDTH, HIDDEN)
+
+
+def _encoder_shapes() -> Shapes:
+    shapes: Shapes = {}
+    for name in (f"encoder.layers.{layer}" for layer in range(LAYERS)):
+        shapes |= _layer(f"{name}.layer_norm1", WIDTH) | _layer(f"{name}.layer_norm2", WIDTH)
+        shapes |= _mlp_shapes(f"{name}.mlp")
+        for part in ("q", "k", "v", "out"):
+            shapes |= _layer(f"{name}.self_attn.{part}_proj", WIDTH, WIDTH)
+    return shapes
+
+
+def _unpack(data: memoryview, shapes: Shapes) -> dict[str, Array]:
+    names = sorted(shapes)
+    ends = np.cumsum([math.prod(shapes[name]) for name in names])
+    parts = np.split(np.frombuffer(data, "<f4"), ends[:-1])
+    return {name: part.reshape(shapes[name]) for name, part in zip(names, parts, strict=True)}
+
+
+def _quantize(rows: Array, limit: int) -> tuple[NDArray[np.int8], Array]:
+    """Return *rows* as integers up to *limit*, and the step of each row."""
+    steps = np.maximum(np.abs(rows).max(axis=1), np.float32(1e-12)) / np.float32(limit)
+    return np.rint(rows / steps[:, None]).astype(np.int8), steps
+
+
+class _Network:
+    """The layers of both models. Activations have one row per token, and no batch dimension."""
+
+    def __init__(self, weights: Mapping[str, Array], *, always_per_token: bool = False) -> None:
+        self._weights = weights
+        self._graph = onnx.Graph()
+        self._project = self._int8_per_token if always_per_token else self._int8
+
+    def op(self, kind: str, *operands: Operand, **attributes: onnx.Attribute) -> str:
+        return self._graph.add(kind, self._names(operands), **attributes)
+
+    def parameters(self, name: str) -> tuple[Array, Array]:
+        return self._weights[f"{name}.weight"], self._weights[f"{name}.bias"]
+
+    def model(self, name: str, inputs: bytes, result: str) -> bytes:
+        unit = self.op("LpNormalization", result)
+        return onnx.model(
+            name=name,
+            nodes=self._graph.nodes,
+            tensors=self._graph.tensors,
+            inputs=[inputs],
+            outputs=[onnx.value(unit, [1, WIDTH])],
+            opsets=OPSETS,
+        )
+
+    def norm(self, x: str, name: str) -> str:
+        return self.op("LayerNormalization", x, *self.parameters(name), epsilon=1e-6)
+
+    def exact(self, x: Operand, weight: Array, bias: Array) -> str:
+        """Add a linear layer in float32."""
+        return self.op("Gemm", x, weight, bias, transB=1)
+
+    def embed_patches(self, pixels: str) -> str:
+        op, across = self.op, SIDE // PATCH
+        grid = op("Reshape", pixels, [across, PATCH, across, PATCH * 3])
+        patches = op("Reshape", op("Transpose", grid, perm=[0, 2, 1, 3]), [PATCHES, -1])
+        levels = op("Cast", patches, to=onnx.TYPES["float32"])
+        x = op("Sub", op("Div", levels, np.float32(127.5)), np.float32(1))
+        kernel, bias = self.parameters("embeddings.patch_embedding")
+        positions = self._weights["embeddings.position_embedding.weight"]
+        return self.exact(x, kernel.transpose(0, 2, 3, 1).reshape(WIDTH, -1), positions + bias)
+
+    def attention(self, x: str, layer: str, sizes: Operand | None = None) -> tuple[str, str]:
+        """Return *x* after self-attention, and the keys of each head."""
+        op, name = self.op, f"{layer}.self_attn"
+        weight, bias = (
+            np.concatenate([q / np.float32(math.sqrt(HEAD_WIDTH)), k, v])
+            for q, k, v in zip(*(self.parameters(f"{name}.{p}_proj") for p in "qkv"), strict=True)
+        )
+        together = self._project(self.norm(x, f"{layer}.layer_norm1"), weight, bias)
+        heads = op("Reshape", together, [-1, 3 * HEADS, HEAD_WIDTH])
+        heads = op("Transpose", heads, perm=[1, 0, 2])
+        queries, keys, values = self._graph.add_many("Split", [heads], 3, num_outputs=3)
+        scores = op("MatMul", queries, op("Transpose", keys, perm=[0, 2, 1]))
+        mixed = op("MatMul", self._softmax(scores, sizes), values)
+        mixed = op("Reshape", op("Transpose", mixed, perm=[1, 0, 2]), [-1, WIDTH])
+        return op("Add", x, self._project(mixed, *self.parameters(f"{name}.out_proj"))), keys
+
+    def feed_forward(self, x: str, layer: str) -> str:
+        normal = self.norm(x, f"{layer}.layer_norm2")
+        hidden = self._gelu(self._project(normal, *self.parameters(f"{layer}.mlp.fc1")))
+        weight, bias = self.parameters(f"{layer}.mlp.fc2")
+        return self.op("Add", x, self._int8_per_token(hidden, weight, bias, after_gelu=True))
+
+    def merge(self, x: str, sizes: Operand, keys: str, tokens: int) -> tuple[str, str]:
+        """Merge the even tokens that have the most similar odd ones into those.
+
+        *sizes* counts the patches that each token stands for. Returns the new *x* and *sizes*.
+        """
+        op, half = self.op, tokens // 2
+        even, odd = list(range(0, tokens, 2)), list(range(1, tokens, 2))
+        unit = op("LpNormalization", op("ReduceMean", keys, [0], keepdims=0))
+        cosines = op("Gemm", op("Gather", unit, even), op("Gather", unit, odd), transB=1)
+        best = op("ReduceMax", cosines, [1], keepdims=0)
+        _, order = self._graph.add_many("TopK", self._names((best, [half])), 2)
+        merged, kept = (
+            op("Slice", order, [0], [MERGED_TOKENS]),
+            op("Slice", order, [MERGED_TOKENS], [half]),
+        )
+        targets = op("Gather", op("ArgMax", cosines, axis=1), merged)
+
+        def add_up(rows: Operand) -> str:
+            sources = op("Gather", rows, even)
+            moved = op("Gather", sources, merged)
+            sums = op("ScatterND", op("Gather", rows, odd), targets, moved, reduction="add")
+            return op("Concat", op("Gather", sources, kept), sums, axis=0)
+
+        new_sizes = add_up(sizes)
+        return op("Div", add_up(op("Mul", x, sizes)), new_sizes), new_sizes
+
+    def pool(self, x: str, sizes: Operand) -> str:
+        """Add the head, in which one learned query attends to all tokens.
+
+        With a single query it is cheaper to project the query and the result than every token.
+        The bias of the keys adds the same to all scores, so it has no effect.
+        """
+        op, name, by_head = self.op, "head.attention", (HEADS, HEAD_WIDTH, WIDTH)
+        to_query, to_key, to_value = np.split(self._weights[f"{name}.in_proj_weight"], 3)
+        query_bias, _, value_bias = np.split(self._weights[f"{name}.in_proj_bias"], 3)
+        query = self.exact(self._weights["head.probe"], to_query, query_bias)
+        query = op("Reshape", op("Div", query, np.float32(math.sqrt(HEAD_WIDTH))), [HEADS, 1, -1])
+        probes = op("Reshape", op("MatMul", query, to_key.reshape(by_head)), [HEADS, WIDTH])
+        mixed = op("MatMul", self._softmax(op("Gemm", probes, x, transB=1), sizes), x)
+        values = op("MatMul", to_value.reshape(by_head), op("Reshape", mixed, [HEADS, WIDTH, 1]))
+        x = op("Add", op("Reshape", values, [1, WIDTH]), value_bias)
+        x = self.exact(x, *self.parameters(f"{name}.out_proj"))
+        hidden = self.exact(self.norm(x, "head.layernorm"), *self.parameters("head.mlp.fc1"))
+        return op("Add", x, self.exact(self._gelu(hidden), *self.parameters("head.mlp.fc2")))
+
+    def _names(self, operands: tuple[Operand, ...]) -> list[str]:
+        return [x if isinstance(x, str) else self._graph.constant(np.asarray(x)) for x in operands]
+
+    def _gelu(self, x: str) -> str:
+        return self.op("com.microsoft.FastGelu", x)
+
+    def _softmax(self, scores: str, sizes: Operand | None) -> str:
+        """Add a softmax in which a merged token counts as often as it has patches."""
+        if sizes is not None:
+            scores = self.op("Add", scores, self.op("Reshape", self.op("Log", sizes), [-1]))
+        return self.op("Softmax", scores)
+
+    def _int8(self, x: str, weight: Array, bias: Array) -> str:
+        """Add a linear layer with one scale for all activations."""
+        values, steps = _quantize(weight, MAX_WEIGHT)
+        return self.op("com.microsoft.DynamicQuantizeMatMul", x, values.T, steps, "", bias)
+
+    def _int8_per_token(
+        self, x: str, weight: Array, bias: Array, *, after_gelu: bool = False
+    ) -> str:
+        """Add a linear layer with a scale for each token."""
+        op, one = self.op, np.float32(1)
+        values, steps = _quantize(weight, MAX_WEIGHT)
+        peaks = op("ReduceMax", x if after_gelu else op("Abs", x), [1])
+        scales = op("Div", op("Max", peaks, MAX_NEGATIVE_GELU), np.float32(MAX_ACTIVATION))
+        levels = op("QuantizeLinear", op("Mul", x, op("Reciprocal", scales)), one, ZERO_POINT)
+        sums = op("com.microsoft.MatMulIntegerToFloat", levels, values.T, one, steps, ZERO_POINT)
+        return op("Add", op("Mul", sums, scales), bias)

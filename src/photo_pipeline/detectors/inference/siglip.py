@@ -1,0 +1,117 @@
+"""Turn pictures and texts into vectors with SigLIP 2, and score how well they match.
+
+All vectors have length 1, so the dot product of two is their cosine.
+"""
+
+import weakref
+from dataclasses import dataclass
+from functools import cache
+from typing import Any, Final, NamedTuple, TypeVar
+
+import numpy as np
+from numpy.typing import NDArray
+from PIL import Image
+
+from photo_pipeline.detectors.inference.conversion.siglip import (
+    POSITIONS_BYTES,
+    SIDE,
+    TEXT_TOKENS,
+    TOKEN_ROW,
+    WIDTH,
+)
+from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
+from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
+from photo_pipeline.detectors.models import (
+    IMAGE_MODEL,
+    TEXT_MODEL,
+    TOKEN_TABLE,
+    TOKENIZER,
+    image_model_problem,
+)
+from photo_pipeline.imaging.scale import BILINEAR, shrink
+
+DIMENSIONS: Final = WIDTH
+LOGIT_SCALE, LOGIT_BIAS = 112.6689, -16.771725  # learned with the model
+PADDING, END_OF_TEXT = 0, 1  # token ids
+
+Scores = TypeVar("Scores", float, Array)
+
+
+class TextModel(NamedTuple):
+    """The loaded parts of the text model."""
+
+    tokenizer: Any
+    positions: Array
+    table: NDArray[np.void]
+    session: Session
+
+
+@dataclass(slots=True)
+class _Latest:
+    picture: weakref.ref[Image.Image] | None = None
+    vector: Array | None = None
+
+
+_LATEST: Final = _Latest()
+
+
+def logit(cosine: Scores) -> Scores:
+    """Return the model's score for the *cosine* of a picture and a text; -5 is a good match."""
+    return cosine * LOGIT_SCALE + LOGIT_BIAS
+
+
+def probability(score: float) -> float:
+    """Return the sigmoid of a ``logit``, from 0 to 1."""
+    return float(1 / (1 + np.exp(-float(score))))
+
+
+def picture_vector(picture: Image.Image) -> Array:
+    """Return the vector of an upright RGB picture; may raise ModelUnavailableError.
+
+    The model runs once for consecutive calls with the same object, so tags, rules and search share
+    one run. Do not change the picture between them.
+    """
+    if _LATEST.vector is None or _LATEST.picture is None or _LATEST.picture() is not picture:
+        # As in training: the whole picture, squeezed, with this filter.
+        pixels = np.asarray(shrink(picture, (SIDE, SIDE), by=BILINEAR))
+        ((vector,),) = run(_image_session(), pixels)
+        vector.flags.writeable = False
+        _LATEST.picture, _LATEST.vector = weakref.ref(picture), vector
+        return np.asarray(vector)
+    return _LATEST.vector
+
+
+def text_vector(text: str) -> Array:
+    """Return the vector of the first 63 tokens of *text*; may raise ModelUnavailableError."""
+    model = load_text_model()
+    # The model was trained on lower case, padded to a fixed length, and without an attention mask.
+    tokens = [*model.tokenizer.encode(text.lower())[: TEXT_TOKENS - 1], END_OF_TEXT]
+    rows = model.table[tokens + [PADDING] * (TEXT_TOKENS - len(tokens))]
+    ((vector,),) = run(model.session, rows["values"] * rows["step"][:, None] + model.positions)
+    return np.asarray(vector)
+
+
+def load_image_model() -> None:
+    """Load the image model once; raise ModelUnavailableError if it is missing or turned off."""
+    if reason := image_model_problem():
+        raise ModelUnavailableError(reason)
+    _image_session()
+
+
+@cache
+def load_text_model() -> TextModel:
+    """Load the text model once, or raise ModelUnavailableError."""
+    table, tokenizer, model = (each.path() for each in (TOKEN_TABLE, TOKENIZER, TEXT_MODEL))
+    from sentencepiece import SentencePieceProcessor  # noqa: PLC0415  # optional
+
+    return TextModel(
+        SentencePieceProcessor(model_file=str(tokenizer)),
+        np.fromfile(table, "<f4", TEXT_TOKENS * WIDTH).reshape(TEXT_TOKENS, WIDTH),
+        np.memmap(table, TOKEN_ROW, "r", offset=POSITIONS_BYTES),
+        open_session(model),
+    )
+
+
+@cache
+def _image_session() -> Session:
+    return open_session(IMAGE_MODEL.path())
