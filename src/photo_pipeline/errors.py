@@ -156,6 +156,10 @@ class TrialUnansweredError(RetryableError):
     """No worker responded to the dry run of the dead letter in time."""
 
 
+class SearchUnavailableError(RetryableError):
+    """The role search is not running, or lacks its model."""
+
+
 class UnexpectedError(RetryableError, code="unexpected_error", http_status=500):
     """An unexpected error occurred."""
 

@@ -103,6 +103,18 @@ class Metrics:
             "stale (file).",
             ["kind"],
         )
+        self.search_seconds = histogram(
+            "photo_search_seconds",
+            "Seconds that the role search takes for a request (about, similar, phrases), by "
+            "result: ok, unavailable.",
+            ["kind", "result"],
+            buckets=_REQUEST_BUCKETS,
+        )
+        self.search_vectors = gauge(
+            "photo_search_vectors",
+            "Vectors by state: indexed, or evicted from an index that is full.",
+            ["state"],
+        )
         self.http_requests = counter(
             "photo_http_requests", "HTTP requests.", ["method", "route", "status"]
         )

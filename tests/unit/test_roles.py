@@ -14,7 +14,7 @@ from photo_pipeline.settings import read_settings
 
 
 def test_every_registered_name_is_a_role() -> None:
-    assert set(ROLES) == {"api", "reconcile", *PIPELINE, *SUBSCRIBERS}
+    assert set(ROLES) == {"api", "reconcile", "search", *PIPELINE, *SUBSCRIBERS}
 
 
 @pytest.mark.parametrize(
@@ -41,7 +41,7 @@ def test_the_error_about_an_unknown_role_lists_the_known_ones(wanted: str) -> No
 
 def test_groups_leave_out_subscribers_that_are_not_installed() -> None:
     assert expand_roles("subscribers", ("notify",)) == ("notify",)
-    assert expand_roles("all", ()) == ("api", *PIPELINE, "reconcile")
+    assert expand_roles("all", ()) == ("api", *PIPELINE, "reconcile", "search")
     for wanted in ("archive", "api,archive"):
         with pytest.raises(SettingsError, match="PHOTO_SUBSCRIBERS leaves out archive"):
             expand_roles(wanted, ("notify",))

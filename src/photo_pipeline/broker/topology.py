@@ -41,6 +41,9 @@ SIZE_TIMEOUT_S: Final = 2.0
 """How long a client waits for an on-demand size; then the request expires."""
 _MAX_SIZES: Final = 1000  # requests that wait; the oldest are dropped
 
+SEARCH_TIMEOUT_S: Final = 10.0
+"""How long a client waits for the role ``search``; then the request expires."""
+
 _DECLARE_TIMEOUT_S: Final = 20.0  # a loaded RabbitMQ takes seconds for the first quorum queue
 
 _QUORUM: Final[Mapping[str, Any]] = {"x-queue-type": "quorum"}
@@ -59,10 +62,18 @@ _SIZES_ARGUMENTS: Final[Mapping[str, Any]] = {
     "x-overflow": "drop-head",
 }
 
+_SEARCH_ARGUMENTS: Final[Mapping[str, Any]] = {
+    **_SIZES_ARGUMENTS,
+    "x-delivery-limit": 2,  # another replica takes over from one that dies
+    "x-message-ttl": round(SEARCH_TIMEOUT_S * 1000),
+}
+
 _MAX_RECEIVER_BYTES: Final = 100  # names of queues and routing keys have at most 255 bytes
 
 SIZES: Final = "photos.sizes"
 """Routing key of requests for on-demand sizes."""
+SEARCH: Final = "photos.search"
+"""Routing key of requests to the role ``search``."""
 
 Kind = Literal["direct", "fanout", "topic"]
 
@@ -168,6 +179,11 @@ class Names:
         """Queue of requests for on-demand sizes."""
         return f"{self.prefix}{SIZES}"
 
+    @property
+    def search(self) -> str:
+        """Queue of requests to the role ``search``."""
+        return f"{self.prefix}{SEARCH}"
+
     def dead_queue(self, key: str) -> str:
         """Dead-letter queue for messages with routing key *key*."""
         return f"{self.prefix}{key}.dead"
@@ -204,7 +220,8 @@ def build_topology(
     outcome = (_subscriber_queue(names, s) for s in subscribers)
     delayed = (_delay_queue(names, delay) for delay in delays_s)
     sizes = Queue(names.sizes, (Binding(names.work, SIZES),), _SIZES_ARGUMENTS)
-    queues = (*dead, files, *work, *outcome, *delayed, sizes)
+    search = Queue(names.search, (Binding(names.work, SEARCH),), _SEARCH_ARGUMENTS)
+    queues = (*dead, files, *work, *outcome, *delayed, sizes, search)
     return Topology(exchanges, queues, stages, subscribers, delays_s)
 
 

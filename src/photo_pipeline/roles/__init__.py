@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Sequence
-from contextlib import AbstractAsyncContextManager
+from contextlib import AbstractAsyncContextManager, nullcontext
 from typing import Final
 
 import structlog
@@ -20,11 +20,17 @@ from photo_pipeline.text.typed_text import find_word, split_list
 
 log = structlog.get_logger()
 
-ROLES: Final = ("api", *PIPELINE, *SUBSCRIBERS, "reconcile")
+ROLES: Final = ("api", *PIPELINE, *SUBSCRIBERS, "reconcile", "search")
 """The built-in roles. Each stage and subscriber of an installed package is a role too."""
 GROUPS: Final = ("workers", "subscribers", "all")
 
 ApiUrl = str | None
+
+
+def _search_role_name() -> str:
+    """Return the name of the role ``search``: a package's stage or subscriber may have it."""
+    others = (*extensions.stage_names(), *extensions.subscriber_names())
+    return "built-in-search" if find_word("search", others) else "search"
 
 
 def _open_part(roles: Sequence[str], resources: Resources) -> AbstractAsyncContextManager[ApiUrl]:
@@ -41,6 +47,12 @@ def _open_part(roles: Sequence[str], resources: Resources) -> AbstractAsyncConte
             from photo_pipeline.roles.reconcile import reconcile_role
 
             return reconcile_role(resources)
+        case name if name == _search_role_name():
+            if resources.settings.work.understanding == "off":
+                return nullcontext()
+            from photo_pipeline.roles.search import search_role
+
+            return search_role(resources)
         case name if name in extensions.subscriber_names():
             from photo_pipeline.roles.subscribers import subscriber_role
 
@@ -58,7 +70,7 @@ def expand_roles(wanted: str, subscribers: Collection[str] | None = None) -> tup
     not chosen.
     """
     stages, all_subscribers = extensions.stage_names(), extensions.subscriber_names()
-    every = ("api", *stages, *all_subscribers, "reconcile")
+    every = ("api", *stages, *all_subscribers, "reconcile", _search_role_name())
     groups = dict(zip(GROUPS, (stages, all_subscribers, every), strict=True))
     known = {role: (role,) for role in every} | groups
     names = [find_word(name, known) or name for name in split_list(wanted)]

@@ -10,6 +10,7 @@ from itertools import chain
 
 from photo_pipeline import extensions
 from photo_pipeline.broker.publisher import Publisher, open_publisher
+from photo_pipeline.broker.search_client import SearchClient, open_search_client
 from photo_pipeline.broker.topology import Names, Topology, build_topology
 from photo_pipeline.domain.pictures.formats import parse_formats
 from photo_pipeline.errors import reading_setting
@@ -50,6 +51,7 @@ class Resources:
     stores: Stores
     blobs: ConfirmedBlobs
     publisher: Publisher
+    search: SearchClient
     public_url: PublicUrl
     names: Names
     topology: Topology
@@ -120,6 +122,9 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
         publisher = await stack.enter_async_context(
             open_publisher(url, name=worker, names=names, topology=topology, public_url=public_url)
         )
+        search = await stack.enter_async_context(
+            open_search_client(url, name=worker, names=names, topology=topology)
+        )
         stack.enter_context(health.watching("rabbitmq", publisher.check, needs_broker=True))
         metrics.broker_connected.set_function(lambda: publisher.is_connected)
         await stack.enter_async_context(_probes(settings.http, defaults, health, metrics))
@@ -142,6 +147,7 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
             ),
             blobs=blobs,
             publisher=publisher,
+            search=search,
             public_url=public_url,
             names=names,
             topology=topology,

@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final, Self, get_type_hints
 
@@ -175,6 +175,14 @@ class WorkSettings(Section):
         return self
 
 
+class SearchSettings(Section):
+    """The role ``search``; ``min_match`` is a logit of the model, ``min_similar`` a cosine."""
+
+    search_max_photos: int = Field(1_000_000, ge=1)
+    min_match: float = Field(-7, ge=-16, le=10)
+    min_similar: float = Field(0.75, ge=0, le=1)
+
+
 class SigningSettings(Section):
     """The certificate that signs renditions, and its key, which never enters the sandbox."""
 
@@ -243,6 +251,7 @@ class Settings:
     notify: NotifySettings
     archive: ArchiveSettings
     process: ProcessSettings
+    search: SearchSettings = field(default_factory=SearchSettings)
 
     def retry_delays_s(self, subscriber: str) -> tuple[float, ...]:
         """Return the delays before further attempts of a subscriber; webhooks have their own.

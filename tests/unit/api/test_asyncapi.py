@@ -136,7 +136,10 @@ def test_prefix_changes_addresses_but_not_ids() -> None:
 
 def test_channels_list_their_messages(document: dict[str, Any]) -> None:
     carried = {name: sorted(c["messages"]) for name, c in document["channels"].items()}
-    assert carried["exchange.photos"] == ["repeatedOutcome", "size", "trial", "work"]
+    assert carried["exchange.photos"] == [
+        *("repeatedOutcome", "searchRequest", "size", "trial", "work")
+    ]
+    assert carried["queue.search.response"] == ["searchResponse"]
     assert carried["exchange.photos.dead"] == ["deadOutcome", "deadWork", "malformed"]
     assert carried["queue.photos.dead.files"] == carried["exchange.photos.dead"]
     assert carried["queue.trial.answer"] == ["trialAnswer"]

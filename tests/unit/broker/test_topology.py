@@ -49,6 +49,13 @@ def test_queues() -> None:
         **{key: _work(key) for key in SUBSCRIBER_KEYS},
         **{f"{key}.dead": dead for key in (*PIPELINE, *SUBSCRIBER_KEYS)},
         "photos.dead.files": dead,
+        "photos.search": {
+            "x-queue-type": "quorum",
+            "x-delivery-limit": 2,
+            "x-message-ttl": 10_000,
+            "x-max-length": 1000,
+            "x-overflow": "drop-head",
+        },
         "photos.sizes": {
             "x-queue-type": "quorum",
             "x-delivery-limit": 1,
@@ -84,6 +91,7 @@ def test_bindings() -> None:
         **{f"{key}.dead": [("photos.dead", key)] for key in SUBSCRIBER_KEYS},
         "photos.dead.files": [("photos.dead", key) for key in (*PIPELINE, *SUBSCRIBER_KEYS)],
         "photos.sizes": [("photos", "photos.sizes")],
+        "photos.search": [("photos", "photos.search")],
     }
 
 

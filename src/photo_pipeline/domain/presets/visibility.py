@@ -84,6 +84,14 @@ def stored_restriction(
     return Restriction.WITHHELD if name in withheld else Restriction.NONE
 
 
+def allows_vector(parameters: Mapping[str, Mapping[str, Any]]) -> bool:
+    """Return whether a photo with these stage *parameters* may have a vector.
+
+    The vector is made of the picture with visible faces, so queries could probe a blurred one.
+    """
+    return not parameters.get("detect", {}).get("blur_faces")
+
+
 def inherited_by_name(
     picture: str, stage: str | None, parameters: Mapping[str, Mapping[str, Any]]
 ) -> Restriction:

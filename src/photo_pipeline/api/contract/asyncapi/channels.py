@@ -16,6 +16,8 @@ from photo_pipeline.api.contract.asyncapi.messages import (
     OUTCOME,
     PHOTO_FRAME,
     REPEATED_OUTCOME,
+    SEARCH_REPLY,
+    SEARCH_REQUEST,
     SIZE,
     SNAPSHOT_FRAME,
     SNAPSHOT_OF_ALL_FRAME,
@@ -27,12 +29,13 @@ from photo_pipeline.api.contract.asyncapi.messages import (
 )
 from photo_pipeline.api.contract.endpoint import SWITCHING_PROTOCOLS, Endpoint
 from photo_pipeline.api.contract.schemas import Json
-from photo_pipeline.broker.topology import SIZES, Exchange, Names, Queue, Topology
+from photo_pipeline.broker.topology import SEARCH, SIZES, Exchange, Names, Queue, Topology
 
 BROKER: Final = "rabbitmq"
 API: Final = "api"
 FEED_QUEUE: Final = "queue.feed"
 REPLY_QUEUE: Final = "queue.trial.answer"
+SEARCH_REPLY_QUEUE: Final = "queue.search.response"
 _FRAMES_OF_ALL: Final = (SNAPSHOT_OF_ALL_FRAME, STATUS_FRAME, PHOTO_FRAME)
 _DURABLE: Final = {"durable": True, "exclusive": False, "autoDelete": False}
 _TEMPORARY: Final = {"durable": False, "exclusive": True, "autoDelete": True}
@@ -59,8 +62,8 @@ def _channel(id_: str, server: str, messages: Iterable[Message], **described: ob
 def _carried(names: Names, exchange: str, key: str) -> tuple[Message, ...]:
     """Return the messages that *exchange* routes to a queue with this binding key."""
     to_subscriber = key.startswith(names.subscriber_key(""))
-    if exchange == names.work and key == SIZES:
-        return (SIZE,)
+    if exchange == names.work and key in {SIZES, SEARCH}:
+        return (SIZE if key == SIZES else SEARCH_REQUEST,)
     if exchange == names.work:
         return (REPEATED_OUTCOME,) if to_subscriber else (WORK, DRY_RUN)
     if exchange == names.dead:
@@ -113,6 +116,16 @@ def broker_channels(names: Names, topology: Topology) -> list[Channel]:
             description="RabbitMQ names the queue and deletes it with the connection of the API. "
             "The property `reply_to` of the request has the name; publish the reply to the "
             "default exchange.",
+            address=None,
+            bindings=amqp({"is": "queue", "queue": _TEMPORARY}),
+        ),
+        _channel(
+            SEARCH_REPLY_QUEUE,
+            BROKER,
+            (SEARCH_REPLY,),
+            title="The responses of the role search to one process",
+            description="RabbitMQ names the queue and deletes it with the connection. A response "
+            "has the `request_id` of its request.",
             address=None,
             bindings=amqp({"is": "queue", "queue": _TEMPORARY}),
         ),

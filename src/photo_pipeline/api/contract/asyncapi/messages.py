@@ -24,6 +24,7 @@ from photo_pipeline.domain.messages import (
     StatusHint,
     WorkMessage,
 )
+from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
 from photo_pipeline.errors import MalformedMessageError
 
 PROPERTIES: Final = "AmqpProperties"
@@ -37,7 +38,7 @@ def amqp(binding: Json) -> Json:
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """A message; without *headers*, a frame of a WebSocket or the reply to a dry run."""
+    """A message; without *headers*, a frame of a WebSocket or a reply."""
 
     name: str
     summary: str
@@ -55,6 +56,13 @@ DRY_RUN_REPLY: Final = Message("trialAnswer", "The result of a dry run.", DryRun
 SIZE: Final = Message(
     "size", "A request for an on-demand size. It expires after 2 s.", SizeMessage, (Headers,)
 )
+SEARCH_REQUEST: Final = Message(
+    "searchRequest",
+    "A request to the role `search`; `reply_to` names the reply queue. It expires after 10 s.",
+    SearchRequest,
+    (Headers,),
+)
+SEARCH_REPLY: Final = Message("searchResponse", "Hits, or vectors of phrases.", SearchResponse)
 OUTCOME: Final = Message(
     "outcome",
     "A photo is done, has failed or was deleted, or its verdict has changed. May be repeated with "
@@ -104,6 +112,7 @@ PHOTO_FRAME: Final = Message(
 
 MESSAGES: Final = (
     *(WORK, DRY_RUN, DRY_RUN_REPLY, SIZE, OUTCOME, REPEATED_OUTCOME, STATUS),
+    *(SEARCH_REQUEST, SEARCH_REPLY),
     *(DEAD_WORK, DEAD_OUTCOME, MALFORMED),
     *(SNAPSHOT_FRAME, SNAPSHOT_OF_ALL_FRAME, STATUS_FRAME, PHOTO_FRAME),
 )

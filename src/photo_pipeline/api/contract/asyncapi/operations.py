@@ -6,6 +6,7 @@ from typing import Final
 from photo_pipeline.api.contract.asyncapi.channels import (
     FEED_QUEUE,
     REPLY_QUEUE,
+    SEARCH_REPLY_QUEUE,
     Channel,
     exchange_id,
     queue_id,
@@ -18,6 +19,8 @@ from photo_pipeline.api.contract.asyncapi.messages import (
     MALFORMED,
     OUTCOME,
     REPEATED_OUTCOME,
+    SEARCH_REPLY,
+    SEARCH_REQUEST,
     SIZE,
     STATUS,
     WORK,
@@ -27,10 +30,11 @@ from photo_pipeline.api.contract.asyncapi.messages import (
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.broker.publisher import DELIVERY_MODE
 from photo_pipeline.broker.topology import Names, Topology
-from photo_pipeline.domain.photo import RESIZE
+from photo_pipeline.domain.photo import DETECT, RESIZE
 
 _API: Final = "api"
 _RECONCILE: Final = "reconcile"
+_SEARCH: Final = "search"
 
 _Operation = tuple[str, Json]
 
@@ -38,6 +42,7 @@ _Operation = tuple[str, Json]
 def operations(names: Names, topology: Topology, streams: list[Channel]) -> Json:
     """Return all operations by id."""
     found = [*_of_api(names, topology, streams), *_of_reconcile(names, topology)]
+    found += _of_search(names)
     for stage in topology.stages:
         found += _of_stage(names, topology, stage)
     for name in topology.subscribers:
@@ -52,9 +57,16 @@ def _of_reconcile(names: Names, topology: Topology) -> Iterator[_Operation]:
     yield _receive(_RECONCILE, queue_id(names, names.dead_files), DEAD_WORK, *outcomes, MALFORMED)
 
 
+def _of_search(names: Names) -> Iterator[_Operation]:
+    yield _receive(_SEARCH, queue_id(names, names.search), SEARCH_REQUEST)
+    yield _operation(_SEARCH, "send", SEARCH_REPLY_QUEUE, (SEARCH_REPLY,), {})
+    for client in (_API, DETECT):
+        yield _receive(client, SEARCH_REPLY_QUEUE, SEARCH_REPLY, ack=False)
+
+
 def _of_api(names: Names, topology: Topology, streams: list[Channel]) -> Iterator[_Operation]:
     repeated = [REPEATED_OUTCOME] if topology.subscribers else []
-    yield _send(names, _API, names.work, WORK, DRY_RUN, SIZE, *repeated)
+    yield _send(names, _API, names.work, WORK, DRY_RUN, SIZE, SEARCH_REQUEST, *repeated)
     yield _send(names, _API, names.outcomes, OUTCOME)
     yield _receive(_API, REPLY_QUEUE, DRY_RUN_REPLY, ack=False)
     yield _send(names, _API, names.status, STATUS)
@@ -69,8 +81,9 @@ def _of_stage(names: Names, topology: Topology, stage: str) -> Iterator[_Operati
     yield _operation(stage, "send", REPLY_QUEUE, (DRY_RUN_REPLY,), {})
     if stage == RESIZE:
         yield _receive(stage, queue_id(names, names.sizes), SIZE)
-    if stage != topology.stages[-1]:
-        yield _send(names, stage, names.work, WORK)
+    forwarded = [WORK] if stage != topology.stages[-1] else []
+    if sent := forwarded + ([SEARCH_REQUEST] if stage == DETECT else []):
+        yield _send(names, stage, names.work, *sent)
     yield _send(names, stage, names.outcomes, OUTCOME)
     yield _send(names, stage, names.status, STATUS)
     for delay in _delays(names, topology):

@@ -1,0 +1,114 @@
+"""Send requests to the role ``search`` and wait for its responses."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
+from typing import Final
+
+from aio_pika.abc import AbstractChannel, AbstractIncomingMessage
+
+from photo_pipeline.broker.connection import Link, amqp_errors
+from photo_pipeline.broker.publisher import CONFIRM_TIMEOUT_S, as_message
+from photo_pipeline.broker.queue_counts import count_messages
+from photo_pipeline.broker.topology import SEARCH, SEARCH_TIMEOUT_S, Names, Topology
+from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
+from photo_pipeline.domain.trace_context import trace_of
+from photo_pipeline.errors import (
+    BrokerUnavailableError,
+    MalformedMessageError,
+    SearchUnavailableError,
+)
+from photo_pipeline.running.lifecycle import run_in_background
+
+CONNECT_TIMEOUT_S: Final = 3.0
+CHECK_INTERVAL_S: Final = 0.25  # how soon a request notices that no process consumes the queue
+MAX_TRIES: Final = 3  # another replica may have the text model that one still downloads
+
+NOT_RUNNING: Final = (
+    "no process with the role search is ready; start one with photo-pipeline --role search "
+    "and PHOTO_UNDERSTANDING=search, or wait until it has loaded its index"
+)
+
+
+class SearchClient:
+    """One connection and one reply queue for all requests of a process.
+
+    It connects at the first request, because most workers never send one.
+    """
+
+    def __init__(self, url: str, name: str, names: Names, topology: Topology) -> None:
+        own = tuple(queue for queue in topology.queues if queue.name == names.search)
+        declared = Topology(topology.exchanges, own)
+        self._link = Link(url, f"{name} search", declared, self._on_up, confirms=True)
+        self._names = names
+        self._needed = asyncio.Event()
+        self._reply_queue = ""
+        self._pending: dict[str, asyncio.Future[SearchResponse]] = {}
+
+    async def ask(self, request: SearchRequest) -> SearchResponse:
+        """Return the response to *request*; raise SearchUnavailableError with cause and remedy."""
+        self._needed.set()
+        for _ in range(MAX_TRIES):
+            try:
+                response = await self._ask_once(request)
+            except BrokerUnavailableError as error:
+                raise SearchUnavailableError(f"search needs RabbitMQ: {error.message}") from error
+            if response.unavailable is None:
+                return response
+        raise SearchUnavailableError(response.unavailable)
+
+    async def _ask_once(self, request: SearchRequest) -> SearchResponse:
+        loop = asyncio.get_running_loop()
+        channel = await self._link.unblocked_channel(CONNECT_TIMEOUT_S)
+        message = as_message(
+            request.encode(), headers=trace_of({}).headers(), reply_to=self._reply_queue
+        )
+        response = self._pending[request.request_id] = loop.create_future()
+        deadline, queue = loop.time() + SEARCH_TIMEOUT_S, self._names.search
+        try:
+            with amqp_errors():
+                exchange = await channel.get_exchange(self._names.work, ensure=False)
+                await exchange.publish(message, SEARCH, timeout=CONFIRM_TIMEOUT_S)
+            # No timeout around this loop: aiormq closes the channel when a call is cancelled.
+            while loop.time() < deadline:
+                await asyncio.wait([response], timeout=CHECK_INTERVAL_S)
+                if response.done():
+                    return response.result()
+                if channel.is_closed:
+                    raise BrokerUnavailableError("the connection was dropped")
+                counts = await asyncio.shield(count_messages(self._link, [queue]))
+                if not counts[queue].consumers and not response.done():
+                    raise SearchUnavailableError(NOT_RUNNING)
+        finally:
+            del self._pending[request.request_id]
+        raise SearchUnavailableError(
+            f"the role search did not respond within {SEARCH_TIMEOUT_S:g} s; if it is overloaded, "
+            "add a replica"
+        )
+
+    async def keep_up(self) -> None:
+        """Stay connected from the first request on, until cancelled."""
+        await self._needed.wait()
+        await self._link.keep_up()
+
+    async def _on_up(self, _: Link, channel: AbstractChannel) -> None:
+        replies = await channel.declare_queue(exclusive=True, auto_delete=True)
+        await replies.consume(self._on_response, no_ack=True)
+        self._reply_queue = replies.name
+
+    async def _on_response(self, message: AbstractIncomingMessage) -> None:
+        with suppress(MalformedMessageError):
+            response = SearchResponse.decode(message.body)
+            # It may be late, or the second one after a redelivery.
+            if (waiting := self._pending.get(response.request_id)) and not waiting.done():
+                waiting.set_result(response)
+
+
+@asynccontextmanager
+async def open_search_client(
+    url: str, *, name: str, names: Names, topology: Topology
+) -> AsyncIterator[SearchClient]:
+    """Yield a client of the role ``search``."""
+    client = SearchClient(url, name, names, topology)
+    async with run_in_background(client.keep_up()):
+        yield client

@@ -1,0 +1,27 @@
+"""Vectors: what a photo shows, as an embedding that texts and other photos are compared with.
+
+Outside NumPy code a vector is ``bytes``: DIMENSIONS little-endian float16 values, of length 1. It
+is no fact, because facts are shown to clients.
+"""
+
+from typing import Final
+
+from photo_pipeline.domain.photo import DETECT, Photo
+from photo_pipeline.domain.presets.visibility import allows_vector
+from photo_pipeline.domain.status import PhotoStatus
+
+MODEL: Final = "siglip2-base-patch16-224"
+"""Stored with each vector, because those of different models cannot be compared."""
+DIMENSIONS: Final = 768
+VECTOR_BYTES: Final = 2 * DIMENSIONS
+
+
+def expects_vector(photo: Photo) -> bool:
+    """Return whether the photo's results of detection came with a vector that it may keep."""
+    tags = photo.facts(DETECT).get("detectors", {}).get("tags", {})
+    return tags.get("status") == "run" and allows_vector(photo.preset.stages)
+
+
+def is_searchable(photo: Photo) -> bool:
+    """Return whether a search by vectors may return the photo, or start from it."""
+    return expects_vector(photo) and not photo.held and photo.status is not PhotoStatus.DELETED

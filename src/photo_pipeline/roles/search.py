@@ -1,0 +1,60 @@
+"""The role that searches photos by their vectors."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import AsyncExitStack, asynccontextmanager
+from functools import partial
+
+from photo_pipeline.broker.topology import SEARCH
+from photo_pipeline.detectors.models import TEXT_MODELS
+from photo_pipeline.roles.consumers import consuming_queue
+from photo_pipeline.roles.resources import Resources
+from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.search.index import VectorIndex, mean_vector
+from photo_pipeline.search.live_index import LiveIndex
+from photo_pipeline.search.server import PREFETCH, SearchServer
+from photo_pipeline.search.text_model import TextModel
+from photo_pipeline.storage.mongo.vectors import MongoVectors
+from photo_pipeline.worker.model_download import download_missing_models
+
+
+@asynccontextmanager
+async def search_role(resources: Resources) -> AsyncIterator[None]:
+    """Load the index and the text model in the background, and respond to requests.
+
+    The process is ready once the index is loaded, or at once if it also serves the API.
+    """
+    settings, health, metrics = resources.settings, resources.health, resources.metrics
+    vectors = MongoVectors(resources.database)
+    text_model = TextModel(settings.work.models_dir)
+    index = VectorIndex(mean_vector(), settings.search.search_max_photos)
+    metrics.search_vectors.labels("indexed").set_function(lambda: len(index))
+    metrics.search_vectors.labels("evicted").set_function(lambda: index.evicted)
+    async with AsyncExitStack() as stack:
+        live = LiveIndex(index, vectors, stack.enter_context(ThreadPoolExecutor(1, "index")))
+        stack.enter_context(health.watching("search index", live.check_loaded, needs_broker=True))
+        stack.enter_context(health.watching("search capacity", live.check_capacity, optional=True))
+        await stack.enter_async_context(run_in_background(live.follow()))
+        if settings.work.understanding == "search":
+            download = partial(download_missing_models, TEXT_MODELS)
+            await stack.enter_async_context(run_in_background(text_model.keep_running(download)))
+            stack.enter_context(health.watching("text model", text_model.check, optional=True))
+        server = SearchServer(
+            index=live,
+            vectors=vectors,
+            embed=text_model.embed,
+            publisher=resources.publisher,
+            settings=settings.search,
+            metrics=metrics,
+        )
+        await stack.enter_async_context(run_in_background(_consume(server, resources)))
+        yield
+
+
+async def _consume(server: SearchServer, resources: Resources) -> None:
+    """Take requests until cancelled; while the index loads, leave them to other replicas."""
+    await server.index.loaded.wait()
+    queue = resources.names.search
+    async with consuming_queue(resources, SEARCH, queue, server, prefetch=PREFETCH):
+        await asyncio.Future()

@@ -1,0 +1,1 @@
+"""The role ``search``: an index of all vectors in memory, and the text model."""

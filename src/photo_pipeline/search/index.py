@@ -1,0 +1,122 @@
+"""An exact nearest-neighbour index in memory: a query is compared with every vector.
+
+At a million vectors that takes a fraction of a second. A graph index would take minutes to build at
+each start, miss a tenth of the best hits, and be slow to filter.
+"""
+
+from collections.abc import Collection, Iterable, Mapping
+from importlib.resources import files
+from itertools import islice
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from photo_pipeline.domain.search.messages import SCORE_DIGITS, Hit
+from photo_pipeline.domain.search.vectors import DIMENSIONS
+
+Vector = NDArray[np.float32]
+
+BLOCK_ROWS: Final = 16_384  # 12 MB: the index grows and shrinks by blocks, and is never copied
+_ROW: Final = np.dtype([("step", np.float32), ("values", np.int8, DIMENSIONS)])
+_MAX_INT8: Final = 127
+
+
+def as_array(vector: bytes) -> Vector:
+    """Return the values of one stored vector, or of several."""
+    return np.frombuffer(vector, "<f2").astype(np.float32)
+
+
+def mean_vector() -> Vector:
+    """Return the mean of the vectors of a few hundred everyday photos."""
+    return as_array((files(__package__) / "mean_vector.f16").read_bytes())
+
+
+class VectorIndex:
+    """The vectors of at most *capacity* photos, one byte for each value. Not thread-safe.
+
+    A row holds the difference to *mean*, the vector of an average photo: all photos share much of
+    it, so the difference loses less in int8. ``evicted`` counts the oldest vectors, which have made
+    room for newer ones.
+    """
+
+    def __init__(self, mean: Vector, capacity: int) -> None:
+        self.mean = mean
+        self.capacity = capacity
+        self.evicted = 0
+        self._blocks: list[NDArray[np.void]] = []
+        self._ids: list[str] = []
+        self._rows: dict[str, int] = {}  # in the order of insertion
+
+    def __len__(self) -> int:
+        return len(self._ids)
+
+    def update(self, photo_ids: Iterable[str], vectors: Mapping[str, bytes]) -> None:
+        """Remove the vectors of *photo_ids*, then add *vectors*, which must be among them."""
+        for photo_id in photo_ids:
+            self._remove(photo_id)
+        for photo_id, row in zip(vectors, self._quantize(vectors.values()), strict=True):
+            block, offset = divmod(len(self._ids), BLOCK_ROWS)
+            if block == len(self._blocks):
+                self._blocks.append(np.zeros(BLOCK_ROWS, _ROW))
+            self._blocks[block][offset] = row
+            self._rows[photo_id] = len(self._ids)
+            self._ids.append(photo_id)
+        for photo_id in list(islice(self._rows, max(0, len(self) - self.capacity))):
+            self._remove(photo_id)
+            self.evicted += 1
+        del self._blocks[len(self) // BLOCK_ROWS + 1 :]
+
+    def nearest(
+        self,
+        query: Vector,
+        *,
+        min_score: float,
+        limit: int,
+        among: Collection[str] | None = None,
+        after: Hit | None = None,
+    ) -> list[Hit]:
+        """Return the best hits that are worse than *after*, of all photos or of those *among*."""
+        if among is None:
+            ids, blocks = self._ids, self._blocks
+        else:
+            ids = [photo_id for photo_id in dict.fromkeys(among) if photo_id in self._rows]
+            blocks = [np.array([self._row(self._rows[photo_id]) for photo_id in ids], _ROW)]
+        if not ids:
+            return []
+        # Unlike a matrix product, einsum needs no float copy and no threads, and gives a vector
+        # the same score in any row: cursors rely on that.
+        parts = [np.einsum("ij,j->i", block["values"], query) * block["step"] for block in blocks]
+        cosines = np.concatenate(parts)[: len(ids)] + float(self.mean @ query)
+        scores = np.minimum(cosines, 1, dtype=np.float64).round(SCORE_DIGITS)
+        rows = np.flatnonzero(scores >= min_score)
+        if after is not None:
+            tied = [row for row in rows[scores[rows] == after[0]] if ids[row] < after[1]]
+            rows = np.concatenate([rows[scores[rows] < after[0]], np.array(tied, np.intp)])
+        if len(rows) > limit:  # keep all ties of the last one: their ids decide
+            rows = rows[scores[rows] >= np.partition(scores[rows], -limit)[-limit]]
+        hits = zip(scores[rows].tolist(), (ids[row] for row in rows), strict=True)
+        return sorted(hits, reverse=True)[:limit]
+
+    def _quantize(self, vectors: Iterable[bytes]) -> NDArray[np.void]:
+        # A decoder's process has made them, so they may hold anything.
+        values = np.nan_to_num(as_array(b"".join(vectors)), posinf=0, neginf=0)
+        differences = values.reshape(-1, DIMENSIONS) - self.mean
+        rows = np.empty(len(differences), _ROW)
+        rows["step"] = np.abs(differences).max(axis=1, initial=1e-6) / _MAX_INT8
+        rows["values"] = np.rint(differences / rows["step"][:, None])
+        return rows
+
+    def _row(self, row: int) -> np.void:
+        found: np.void = self._blocks[row // BLOCK_ROWS][row % BLOCK_ROWS]
+        return found
+
+    def _remove(self, photo_id: str) -> None:
+        """Move the last row into the place of the photo's."""
+        if (row := self._rows.pop(photo_id, None)) is None:
+            return
+        last_id = self._ids.pop()
+        last = len(self._ids)
+        if row != last:
+            self._blocks[row // BLOCK_ROWS][row % BLOCK_ROWS] = self._row(last)
+            self._ids[row], self._rows[last_id] = last_id, row

@@ -1,0 +1,82 @@
+"""Respond to the requests in the queue ``photos.search``."""
+
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from functools import partial
+from typing import Final
+
+import structlog
+
+from photo_pipeline.broker.deliveries import Delivery, Settlement
+from photo_pipeline.broker.publisher import Publisher
+from photo_pipeline.detectors.inference.siglip import LOGIT_BIAS, LOGIT_SCALE
+from photo_pipeline.domain.search.messages import Hit, SearchRequest, SearchResponse
+from photo_pipeline.errors import MalformedMessageError, RetryableError
+from photo_pipeline.metrics import Metrics
+from photo_pipeline.search.index import Vector, VectorIndex, as_array
+from photo_pipeline.search.live_index import LiveIndex
+from photo_pipeline.settings.sections import SearchSettings
+from photo_pipeline.storage.vectors import Vectors
+
+log = structlog.get_logger()
+
+PREFETCH: Final = 2  # one request in the text model while another is in the index
+MIN_LEAD: Final = 4.0
+"""By how much a hit must beat an average photo, on the model's logit scale. File names and other
+nonsense fit every photo a little."""
+
+
+def min_cosine(text: Vector, mean: Vector, min_match: float) -> float:
+    """Return the lowest cosine at which a photo matches *text*; *min_match* is a logit."""
+    return max((min_match - LOGIT_BIAS) / LOGIT_SCALE, float(mean @ text) + MIN_LEAD / LOGIT_SCALE)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SearchServer:
+    """Handle each request once; *embed* returns the vector of a text."""
+
+    index: LiveIndex
+    vectors: Vectors
+    embed: Callable[[str], Awaitable[bytes]]
+    publisher: Publisher
+    settings: SearchSettings
+    metrics: Metrics
+
+    async def __call__(self, delivery: Delivery) -> Settlement:
+        """Handle one delivery; it is always acknowledged."""
+        try:
+            request = SearchRequest.decode(delivery.body)
+        except MalformedMessageError as error:
+            log.warning("search.malformed", error=error.message)
+            return Settlement.ACK
+        if delivery.reply_to is not None:
+            response = await self.respond(request)
+            await self.publisher.reply(response, to=delivery.reply_to, trace=delivery.trace)
+        return Settlement.ACK
+
+    async def respond(self, request: SearchRequest) -> SearchResponse:
+        """Return the response to *request*."""
+        started, reply = time.monotonic(), partial(SearchResponse, request_id=request.request_id)
+        try:
+            vectors = tuple([await self.embed(phrase) for phrase in request.phrases])
+            response = reply(hits=tuple(await self._hits(request)), vectors=vectors)
+        except RetryableError as error:
+            response = reply(unavailable=error.message)
+        kind = "phrases" if request.phrases else "similar" if request.about is None else "about"
+        result = "ok" if response.unavailable is None else "unavailable"
+        self.metrics.search_seconds.labels(kind, result).observe(time.monotonic() - started)
+        return response
+
+    async def _hits(self, request: SearchRequest) -> list[Hit]:
+        if request.about is not None:
+            query = as_array(await self.embed(request.about))
+            min_score = min_cosine(query, self.index.index.mean, self.settings.min_match)
+        elif request.similar_to and (found := await self.vectors.get_all([request.similar_to])):
+            query, min_score = as_array(found[request.similar_to]), self.settings.min_similar
+        else:
+            return []
+        bounds = {"limit": request.limit, "among": request.among, "after": request.after}
+        return await self.index.read(
+            partial(VectorIndex.nearest, query=query, min_score=min_score, **bounds)
+        )

@@ -1,0 +1,104 @@
+"""Run the text model in a child process (``text_model_child.py``), and restart it when it ends.
+
+In a thread it would block the event loop while it loads, and a crash would end the other roles of
+the process.
+"""
+
+import asyncio
+import json
+import sys
+from asyncio.subprocess import PIPE
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import Final, Never
+
+import structlog
+
+from photo_pipeline.domain.search.vectors import VECTOR_BYTES
+from photo_pipeline.errors import SearchUnavailableError
+from photo_pipeline.running.backoff import backoff_s
+
+log = structlog.get_logger()
+
+TIMEOUT_S: Final = 10.0  # a text takes less than 0.1 s
+FIRST_PAUSE_S: Final = 1.0
+MAX_PAUSE_S: Final = 600.0
+
+_NOT_WANTED: Final = "is not loaded; set PHOTO_UNDERSTANDING=search for the role search"
+_LOADING: Final = "is still loading; try again in a moment"
+_DOWNLOADING: Final = "is still downloading (1.1 GB); try again in a few minutes"
+
+
+class TextModel:
+    """Turn texts into vectors, while ``keep_running`` runs."""
+
+    def __init__(self, models_dir: Path | None) -> None:
+        self._models_dir = models_dir
+        self._problem: str | None = _NOT_WANTED
+        self._process: asyncio.subprocess.Process
+        self._lock = asyncio.Lock()
+
+    async def check(self) -> None:
+        """Raise SearchUnavailableError, with the remedy, unless the model is loaded."""
+        if self._problem is not None:
+            raise SearchUnavailableError(f"the text model {self._problem}")
+
+    async def embed(self, text: str) -> bytes:
+        """Return the vector of *text*, or raise SearchUnavailableError."""
+        async with self._lock:
+            await self.check()
+            process = self._process
+            assert process.stdin and process.stdout  # noqa: PT018, S101  # both are pipes
+            try:
+                async with asyncio.timeout(TIMEOUT_S):
+                    process.stdin.write(f"{json.dumps(text)}\n".encode())
+                    return await process.stdout.readexactly(VECTOR_BYTES)
+            except BaseException as error:
+                # Its late response would be taken for that of the next text.
+                self._problem = _LOADING
+                with suppress(ProcessLookupError):
+                    process.kill()
+                if isinstance(error, Exception):
+                    await self.check()
+                raise
+
+    async def keep_running(self, download: Callable[[], Awaitable[None]]) -> Never:
+        """Load the model; call *download* if its files are missing or damaged."""
+        self._problem, failures = _LOADING, 0
+        while True:
+            if await self._serve() is not None:
+                self._problem = _DOWNLOADING
+                await download()
+                if (reason := await self._serve()) is not None:
+                    log.warning("search.no_text_model", reason=reason)
+                    self._problem, failures = f"is unavailable: {reason}", failures + 1
+            await asyncio.sleep(
+                backoff_s(failures + 1, first_s=FIRST_PAUSE_S, longest_s=MAX_PAUSE_S)
+            )
+
+    async def _serve(self) -> str | None:
+        """Run a child until it ends; return the reason if it could not load the model."""
+        try:
+            process = self._process = await asyncio.create_subprocess_exec(
+                *(sys.executable, "-P", "-m", "photo_pipeline.search.text_model_child"),
+                *([str(self._models_dir)] if self._models_dir else []),
+                stdin=PIPE,
+                stdout=PIPE,
+            )
+        except OSError as error:
+            return str(error)
+        try:
+            assert process.stdout  # noqa: S101  # a pipe
+            if (line := await process.stdout.readline()) != b"\n":
+                return line.decode().strip() or f"exit status {await process.wait()}"
+            log.info("search.text_model_loaded")
+            self._problem = None
+            status = await process.wait()
+            self._problem = _LOADING
+            log.warning("search.text_model_ended", exit_status=status)
+            return None
+        finally:
+            with suppress(ProcessLookupError):
+                process.kill()
+            await process.wait()

@@ -1,0 +1,47 @@
+"""The process of the text model: it reads one JSON string a line, and writes the text's vector.
+
+Its first line is empty, or says why the model cannot be loaded. It ends with its standard input, so
+also when its parent is killed.
+"""
+
+import json
+import signal
+import sys
+from functools import lru_cache
+from pathlib import Path
+from typing import Final
+
+from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
+from photo_pipeline.detectors.inference.model_folder import use_models_folder
+from photo_pipeline.detectors.inference.siglip import load_text_model, text_vector
+
+MAX_CACHED: Final = 1000  # each page of a search asks for the same text
+
+
+def main() -> None:
+    """Serve texts; the only argument is PHOTO_MODELS_DIR, if that is set."""
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, signal.SIG_IGN)  # the parent finishes its requests first
+    use_models_folder(Path(sys.argv[1]) if sys.argv[1:] else None)
+    try:
+        load_text_model()
+    except (ModelUnavailableError, ImportError) as reason:
+        _write(f"{reason}\n".encode())
+        return
+    _write(b"\n")
+    for line in sys.stdin.buffer:
+        _write(_embed(json.loads(line)))
+
+
+@lru_cache(MAX_CACHED)
+def _embed(text: str) -> bytes:
+    return text_vector(text).astype("<f2").tobytes()
+
+
+def _write(data: bytes) -> None:
+    sys.stdout.buffer.write(data)
+    sys.stdout.buffer.flush()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,32 @@
+"""Get the vectors of a preset's phrases from the role ``search``, which has the text model."""
+
+from collections import OrderedDict
+from collections.abc import Iterable
+from typing import Final
+
+from photo_pipeline.domain.search.messages import MAX_PHRASES, AskSearch, SearchRequest
+
+MAX_CACHED: Final = 10_000  # 15 MB
+
+
+class PhraseVectors:
+    """A cache of vectors, so that a process asks once for each phrase."""
+
+    def __init__(self, ask: AskSearch) -> None:
+        self._ask = ask
+        self._cached = OrderedDict[str, bytes]()
+
+    async def __call__(self, phrases: Iterable[str]) -> dict[str, bytes]:
+        """Return the vector of each phrase; raise SearchUnavailableError with the reason."""
+        wanted = tuple(dict.fromkeys(phrases))
+        vectors = {phrase: self._cached[phrase] for phrase in wanted if phrase in self._cached}
+        missing = tuple(phrase for phrase in wanted if phrase not in vectors)
+        for start in range(0, len(missing), MAX_PHRASES):
+            some = missing[start : start + MAX_PHRASES]
+            response = await self._ask(SearchRequest(phrases=some))
+            received = dict(zip(some, response.vectors, strict=True))
+            vectors |= received
+            self._cached.update(received)
+        while len(self._cached) > MAX_CACHED:
+            self._cached.popitem(last=False)
+        return {phrase: vectors[phrase] for phrase in wanted}
