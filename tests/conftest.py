@@ -29,7 +29,8 @@ def pytest_collection_modifyitems(items):
 
 @pytest.fixture(scope="session")
 def models() -> None:
-    """Download the detection models once, as the stage does when it starts."""
+    """Download all models, unless this machine has them."""
+    use_understanding("search")
     download_models()
 
 

@@ -38,13 +38,13 @@ async def test_sigterm_ends_the_download(fleet: Fleet, tmp_path: Path) -> None:
         role = await fleet.start("detect", environment=hub.environment(tmp_path) | NO_TIMEOUTS)
 
         async def partial_files() -> list[Path]:
-            return list(tmp_path.rglob("*.incomplete"))
+            return [path for path in tmp_path.rglob("*.incomplete") if path.stat().st_size]
 
         await until(partial_files)
         children = psutil.Process(role.pid).children()
         assert await role.terminate() == 0
     assert not [child for child in children if child.is_running()]
-    assert not await partial_files()
+    assert await partial_files()  # the next start resumes them
     assert "model.download_failed" not in role.log.read_text()
 
 

@@ -1,4 +1,4 @@
-"""A stand-in for Hugging Face on 127.0.0.1, which may refuse, stall or trickle."""
+"""A stand-in for Hugging Face on 127.0.0.1, which may refuse, stall, trickle or disconnect."""
 
 import asyncio
 import hashlib
@@ -17,7 +17,7 @@ from photo_pipeline.detectors.models import HUB_FACE_MODEL, LABEL_MODEL
 
 CHUNK_INTERVAL_S: Final = 0.05
 
-Fault = Literal["429", "no response", "no body", "trickle"]
+Fault = Literal["429", "no response", "no body", "trickle", "no ranges", "cut"]
 
 LABELS, FACES = (
     f"/{model.repository}/resolve/{model.revision}/{model.file}"
@@ -33,13 +33,17 @@ def hub_face_file() -> bytes:
 
 @dataclass
 class MockHub:
-    """Serve *files* by path, *chunk_bytes* at a time; ``released`` ends a stall."""
+    """Serve *files* by path, *chunk_bytes* at a time; ``released`` ends a stall.
+
+    With the fault ``cut``, each connection ends after one chunk.
+    """
 
     files: dict[str, bytes]
     fault: Fault | None = None
     chunk_bytes: int = 2**30
     url: str = ""
     requested: set[str] = field(default_factory=set)
+    ranges: list[str] = field(default_factory=list)
     released: asyncio.Event = field(default_factory=asyncio.Event)
 
     def environment(self, folder: Path) -> dict[str, str]:
@@ -65,10 +69,17 @@ class MockHub:
             return web.Response(status=404)
         etag, commit = f'"{hashlib.sha256(data).hexdigest()}"', request.match_info["revision"]
         response = web.StreamResponse(headers={"ETag": etag, "X-Repo-Commit": commit})
+        self.ranges.append(request.headers.get("Range", ""))
+        if self.ranges[-1] and self.fault != "no ranges":
+            response.set_status(206)
+            data = data[request.http_range]
         response.content_length = len(data)
         with suppress(ConnectionError):  # the client has given up
             await response.prepare(request)
-            if request.method == "GET":
+            if self.fault == "cut" and len(data) > self.chunk_bytes and request.transport:
+                await response.write(data[: self.chunk_bytes])
+                request.transport.close()
+            else:
                 await self._send(response, data)
         return response
 

@@ -12,6 +12,7 @@ from photo_pipeline.broker.deliveries import ConsumerLimits, Handler
 from photo_pipeline.broker.topology import SIZES, Topology
 from photo_pipeline.content_credentials.opening import open_signer
 from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED
+from photo_pipeline.detectors.models import HUB_FACE_MODEL
 from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.stage import Stage
 from photo_pipeline.roles.resources import Resources
@@ -92,7 +93,7 @@ async def _download_and_resume(
     stages: Mapping[str, Stage[Any]], executor: Sandbox, pauses: Pauses
 ) -> None:
     """Download the models that *stages* lack; resume them even if that fails."""
-    await download_missing_models()
+    await download_missing_models([HUB_FACE_MODEL] if set(stages) == {RESIZE} else None)
     for name, stage in stages.items():
         executor.pools[name].renew()  # a child process loads models only at its start
         if missing := stage.missing():

@@ -3,12 +3,14 @@
 import asyncio
 import shlex
 import sys
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED, HubModel
+from photo_pipeline.detectors.models import TEXT_MODELS, missing, text_model_problem
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles import expand_roles, run_roles
 from photo_pipeline.roles.resources import installed_subscribers
@@ -17,6 +19,7 @@ from photo_pipeline.settings import Settings
 from photo_pipeline.tools.client.files import PhotoFiles
 from photo_pipeline.tools.client.submit import submit
 from photo_pipeline.tools.embedded.servers import embedded_servers
+from photo_pipeline.worker.model_download import detector_models, download_missing_models
 
 SAMPLES: Final = Path(__file__).parents[1] / "samples"
 ENV_FILE: Final = "servers.env"
@@ -48,6 +51,7 @@ async def run_demo(
     # "photo-pipeline submit" recognizes.
     again = (data / "photos/originals").exists()
     roles = expand_roles("all", installed_subscribers(settings.broker))
+    await _download_first(settings)
     print("starting RabbitMQ, MongoDB and the pipeline", file=sys.stderr)  # noqa: T201
     with stop_on_signals() as stop:
         async with _with_embedded_servers(settings, data) as embedded:
@@ -74,11 +78,27 @@ async def run_demo(
     return status
 
 
+async def _download_first(settings: Settings) -> None:
+    """Download the models that the photos would wait for, and announce the text model."""
+    if any(reason.startswith(NOT_DOWNLOADED) for reason in missing().values()):
+        size = _megabytes(model for model in detector_models() if model.problem())
+        print(f"downloading detection models, once: {size} MB", file=sys.stderr)  # noqa: T201
+        await download_missing_models(show_bars=True)
+    if settings.work.understanding == "search" and text_model_problem() == NOT_DOWNLOADED:
+        size = _megabytes(TEXT_MODELS)
+        text = f"search by description needs {size} MB more, which download in the background"
+        print(text, file=sys.stderr)  # noqa: T201
+
+
+def _megabytes(models: Iterable[HubModel]) -> int:
+    return round(sum(model.size for model in models) / 1e6)
+
+
 def _check_paths(paths: Sequence[Path]) -> None:
     """Raise SettingsError if a path is missing, or if there is no photo at all."""
-    missing = [path for path in paths if not path.exists()]
-    if missing or not any(True for _ in PhotoFiles(paths)):
-        raise SettingsError(f"no photos found at {', '.join(map(str, missing or paths))}")
+    absent = [path for path in paths if not path.exists()]
+    if absent or not any(True for _ in PhotoFiles(paths)):
+        raise SettingsError(f"no photos found at {', '.join(map(str, absent or paths))}")
 
 
 @asynccontextmanager

@@ -1,15 +1,16 @@
 """Download the detection models that are on Hugging Face, unless this user has them already.
 
 Each download runs in a process (``hub_download.py``), because huggingface_hub cannot be cancelled
-in a thread, and waits for as long as the hub asks it to.
+in a thread, and waits for as long as the hub asks it to. The memory of the conversion is freed with
+that process.
 """
 
 import asyncio
 import sys
 from asyncio.subprocess import DEVNULL, PIPE, Process
 from collections.abc import Iterable
-from contextlib import suppress
-from typing import Final
+from contextlib import nullcontext, suppress
+from typing import TYPE_CHECKING, Final
 
 import structlog
 
@@ -18,37 +19,66 @@ from photo_pipeline.detectors.inference.model_files import NOT_INSTALLED, ModelU
 from photo_pipeline.detectors.inference.model_folder import CONFIGURED
 from photo_pipeline.detectors.models import (
     HUB_FACE_MODEL,
+    IMAGE_MODEL,
     LABEL_MODEL,
     PACKAGED_FACE_MODEL,
+    REMEDIES,
+    TEXT_MODELS,
     UNSAFE_MODEL,
     face_model_sha256,
     missing,
+    text_model_problem,
+    understanding,
 )
+from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.worker.download_progress import progress_bars, report_progress
+
+if TYPE_CHECKING:
+    from rich.progress import Progress
 
 log = structlog.get_logger()
 
-MODELS: Final = (LABEL_MODEL, HUB_FACE_MODEL)
-TIMEOUT_S: Final = 10.0  # for the first response
+MODELS: Final = (LABEL_MODEL, HUB_FACE_MODEL, IMAGE_MODEL, *TEXT_MODELS)
 PROGRESS_INTERVAL_S: Final = 30.0  # a download must make progress in each of these
 MAX_DOWNLOAD_S: Final = 3 * 3600.0  # enough for 1 GB at 1 Mbit/s
-MAX_CLEANUP_S: Final = 2.0  # for a terminated process to delete its partial file
+MAX_CLEANUP_S: Final = 2.0  # for a terminated process to delete its temporary file
+
+
+def detector_models() -> tuple[HubModel, ...]:
+    """Return the files of the hub that the stage ``detect`` needs with PHOTO_UNDERSTANDING."""
+    return LABEL_MODEL, HUB_FACE_MODEL, *(() if understanding() == "off" else (IMAGE_MODEL,))
+
+
+def all_models() -> tuple[HubModel, ...]:
+    """Return the files of the hub that any role needs with PHOTO_UNDERSTANDING."""
+    return *detector_models(), *(TEXT_MODELS if understanding() == "search" else ())
+
+
+def all_missing() -> dict[str, str]:
+    """Return ``missing``, and under ``search`` why the text model is, if it is needed."""
+    reason = text_model_problem() if understanding() == "search" else None
+    return missing() | ({"search": f"{reason}: {REMEDIES[reason]}"} if reason else {})
 
 
 def download_models() -> None:
-    """Run ``download_missing_models`` from synchronous code, if a detector lacks its model."""
-    if missing():
-        asyncio.run(download_missing_models())
+    """Download ``all_models`` from synchronous code, if one that is needed is missing."""
+    if all_missing():
+        asyncio.run(download_missing_models(all_models()))
 
 
-async def download_missing_models(models: Iterable[HubModel] | None = None) -> None:
-    """Download and convert all missing or damaged files of the hub; log those that fail.
+async def download_missing_models(
+    models: Iterable[HubModel] | None = None, *, show_bars: bool = False
+) -> None:
+    """Download and convert those of *models* that are missing or damaged; log those that fail.
 
-    A start calls this only if a detector cannot run, so an unreachable hub does not delay every
-    start of a machine that has YuNet from a package.
+    The default is ``detector_models``. With *show_bars*, a terminal gets progress bars instead of
+    log lines. A start calls this only if a detector cannot run, so an unreachable hub does not
+    delay every start of a machine that has YuNet from a package.
     """
-    async with asyncio.TaskGroup() as group:
-        for model in models or MODELS:
-            group.create_task(_download_if_missing(model))
+    with progress_bars() if show_bars else nullcontext() as bars:
+        async with asyncio.TaskGroup() as group:
+            for model in detector_models() if models is None else models:
+                group.create_task(_download_if_missing(model, bars))
     face_model_sha256.cache_clear()
 
 
@@ -59,14 +89,19 @@ def copy_packaged_models() -> None:
             model.copy_to_folder()
 
 
-async def _download_if_missing(model: HubModel) -> None:
+async def _download_if_missing(model: HubModel, bars: "Progress | None") -> None:
     try:
-        model.verify()
+        await asyncio.to_thread(model.verify)
     except ModelUnavailableError as reason:
-        if str(reason) != NOT_INSTALLED:
-            log.info("model.downloading", repository=model.repository)
-            if error := await _download(model):
-                log.warning("model.download_failed", repository=model.repository, error=error)
+        if str(reason) == NOT_INSTALLED:
+            return
+        names = {"repository": model.repository, "model": model.name}
+        if bars is None:
+            log.info("model.downloading", **names, size=model.size)
+        async with run_in_background(report_progress(model, bars)):
+            error = await _download(model)
+        if error:
+            log.warning("model.download_failed", **names, error=error)
 
 
 async def _download(model: HubModel) -> str | None:

@@ -71,7 +71,7 @@ def _ingredients() -> tuple[str | None, str | None]:
 async def _download_models(environment: dict[str, str]) -> tuple[int | None, str]:
     process = await asyncio.create_subprocess_exec(
         *(sys.executable, "-m", "photo_pipeline", "download-models"),
-        env=os.environ | environment,
+        env=os.environ | {"PHOTO_UNDERSTANDING": "off"} | environment,
         stdout=asyncio.subprocess.PIPE,
         stderr=asyncio.subprocess.STDOUT,
     )

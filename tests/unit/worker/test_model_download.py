@@ -26,7 +26,7 @@ def use_hub(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> UseHub:
         for name, value in hub.environment(tmp_path).items():
             monkeypatch.setenv(name, value)
         monkeypatch.setenv("HF_HUB_DOWNLOAD_TIMEOUT", str(interval_s))
-        monkeypatch.setattr(model_download, "MODELS", (LABEL_MODEL,))
+        monkeypatch.setattr(model_download, "detector_models", lambda: (LABEL_MODEL,))
         monkeypatch.setattr(model_download, "PROGRESS_INTERVAL_S", 0.1)
 
     return use
@@ -38,6 +38,7 @@ async def _failure() -> str:
     with structlog.testing.capture_logs() as logs:
         await download_missing_models()
     assert set(psutil.Process().children()) <= set(before)
+    logs = [line for line in logs if line["event"] != "model.progress"]
     assert [line["event"] for line in logs] == ["model.downloading", "model.download_failed"]
     assert missing()["labels"] == "not downloaded: photo-pipeline download-models"
     return str(logs[1]["error"])
@@ -66,11 +67,12 @@ async def test_wrong_file_is_reported(use_hub: UseHub) -> None:
 
 @pytest.mark.long
 async def test_slow_download_succeeds_also_for_a_process_that_waits_for_it(use_hub: UseHub) -> None:
-    """It takes three intervals or more, and no interval brings one of the library's own chunks."""
+    """It takes three intervals or more."""
     async with mock_hub() as hub:
         use_hub(hub, 10)
         hub.chunk_bytes = 32 * 1024
         with structlog.testing.capture_logs() as logs:
             await asyncio.gather(download_missing_models(), download_missing_models())
-    assert [line["event"] for line in logs] == ["model.downloading"] * 2
+    assert {line["event"] for line in logs} == {"model.downloading", "model.progress"}
+    assert len(hub.ranges) == 1
     assert "labels" not in missing()

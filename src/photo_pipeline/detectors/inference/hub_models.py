@@ -49,6 +49,11 @@ class HubModel:
         """The name of the converted file. Releases with other converters can share a folder."""
         return f"{self.converted_sha256[:16]}-{self.name}"
 
+    @property
+    def partial_name(self) -> str:
+        """The name of the file that holds the download until it is converted."""
+        return f"{self.sha256[:16]}-{self.name}.incomplete"
+
     def path(self) -> Path:
         """Return the path of the verified, converted file, or raise ModelUnavailableError."""
         if path := self._converted():
