@@ -113,7 +113,6 @@ async def resized(photos: Photos, found: dict[str, Any], **fields: Any) -> str:
         renditions=(),
         facts=found,
         next_stage=None,
-        alt_text=photo.alt_text,
         **common,
     )
     await photos.apply(photo.id, 1, changes.stage_started(RESIZE, **common), done)

@@ -4,7 +4,7 @@ The store applies each change as one conditional update. So the rules of the sta
 out of the store and its fakes.
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
@@ -32,7 +32,7 @@ from photo_pipeline.domain.photo import (
 )
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.stage import ALT_TEXT, CAPTION, HEADLINE, KEYWORDS, OF_FILE
+from photo_pipeline.domain.stage import ALT_TEXT, KEYWORDS
 from photo_pipeline.domain.status import (
     PHOTO_TRANSITIONS,
     STAGE_TRANSITIONS,
@@ -42,9 +42,17 @@ from photo_pipeline.domain.status import (
     StageStatus,
     sources,
 )
+from photo_pipeline.domain.texts import (
+    EDITABLE,
+    EMBEDDED,
+    SEPARATOR,
+    TextLayers,
+    Texts,
+    embedded_layer,
+)
 
-EDITABLE: Final = (ALT_TEXT, HEADLINE, CAPTION, KEYWORDS)
-"""Text fields that come from the photo's file and can be edited."""
+NO_TEXTS: Final[Mapping[str, Any]] = {**TextLayers().shown, **TextLayers().stored, EMBEDDED: None}
+"""The text fields of a tombstone."""
 
 _VERDICT_EVENT: Final[Mapping[Verdict, EventType]] = {
     Verdict.APPROVED: EventType.PHOTO_APPROVED,
@@ -58,8 +66,8 @@ class Change:
 
     ``sets``, ``increments`` and ``expects`` are keyed by dotted field path. The change is legal
     only if the document has the values of ``expects``. ``fills_outbox``: a message or a deletion
-    must follow, so the same update marks the outbox as pending. ``of_file`` are texts from the
-    photo's file, which the store sets unless the photo has others in ``texts``.
+    must follow, so the same update marks the outbox as pending. ``of_file`` are the facts of
+    ``resize``: the store combines their texts with those that the photo has at that moment.
     """
 
     photo_status: PhotoStatus
@@ -70,11 +78,15 @@ class Change:
     increments: Mapping[str, int] = field(default_factory=dict)
     fills_outbox: bool = False
     expects: Mapping[str, Any] = field(default_factory=dict)
-    of_file: Mapping[str, Any] = field(default_factory=dict)
+    of_file: Mapping[str, Any] | None = None
 
-    def all_sets(self, texts: Collection[str]) -> dict[str, Any]:
-        """Return ``sets`` and ``of_file``, except *texts* that did not come with the file."""
-        return {**self.sets, **{k: v for k, v in self.of_file.items() if k not in texts}}
+    def all_sets(self, photo: Photo | None) -> dict[str, Any]:
+        """Return ``sets`` and the texts of *photo*; None stands for a photo without texts."""
+        if self.of_file is None:
+            return dict(self.sets)
+        embedded = embedded_layer(self.of_file, photo.embedded if photo else None)
+        layers = (photo.layers if photo else TextLayers()).model_copy(update={"embedded": embedded})
+        return {**self.sets, **layers.shown}
 
     @property
     def allowed_photo_statuses(self) -> tuple[PhotoStatus, ...]:
@@ -128,7 +140,6 @@ def stage_done(
     moves: bool = False,
     blocklist_label: str | None = None,
     first_run: bool = False,
-    alt_text: str | None = None,
     attempt: int,
     worker: str,
     at: datetime,
@@ -137,7 +148,7 @@ def stage_done(
 
     Detection also updates *moderation*, the verdict so far, and is legal only while the photo has
     that verdict. *moves*: the photo is an animation. *blocklist_label* is the label of a matching
-    blocklist entry. *alt_text*, the photo's own, overrides the one in its file.
+    blocklist entry.
     """
     sets = _slot(
         stage,
@@ -147,15 +158,11 @@ def stage_done(
         error=None,
         recipe=recipe,
         renditions=[r.model_dump(mode="python") for r in renditions],
-        facts=dict(facts),
+        facts={name: fact for name, fact in facts.items() if (stage, name) != (RESIZE, EMBEDDED)},
     )
-    of_file: dict[str, Any] = {}
     expects: dict[str, Any] = {}
-    if stage == RESIZE:
-        sets |= {name: facts.get(name) for name in OF_FILE if name not in EDITABLE}
-        of_file = {name: facts.get(name) for name in EDITABLE}
-        if alt_text is not None:
-            del of_file[ALT_TEXT]
+    if stage == RESIZE and EMBEDDED in facts:
+        sets[EMBEDDED] = facts[EMBEDDED]
     if stage == DETECT:
         sets["found"] = SearchTerms.of(facts).model_dump(mode="python")
         if moderation is not None or blocklist_label is not None:
@@ -174,7 +181,7 @@ def stage_done(
         stage=stage,
         stage_status=StageStatus.DONE,
         sets=sets,
-        of_file=of_file,
+        of_file=facts if stage == RESIZE else None,
         expects=expects,
         entry=TimelineEntry(
             at=at, type=EventType.STAGE_DONE, stage=stage, attempt=attempt, worker=worker
@@ -325,9 +332,7 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
             "focal_point": None,
             "folder": None,
             "uploaded_by": None,
-            ALT_TEXT: None,
-            **dict.fromkeys(OF_FILE),
-            "texts": {},  # also if *photo* has none: an edit may precede this update
+            **NO_TEXTS,  # also if *photo* has none: an edit may precede this update
             "moderation": None,
             "found": None,
             "finished_at": at,
@@ -396,12 +401,27 @@ def photo_edited(
     """
     texts = {name: edits[name] or "" for name in EDITABLE if name in edits}
     if KEYWORDS in texts:
-        texts[KEYWORDS] = "; ".join(texts[KEYWORDS])
-    if ALT_TEXT in texts:
-        texts[ALT_TEXT] = " ".join(texts[ALT_TEXT].split())  # renditions have it in one line
+        texts[KEYWORDS] = SEPARATOR.join(texts[KEYWORDS])
+    return _edited(photo, {**edits, **photo.layers.adding(edits=texts).stored}, by=by, at=at)
+
+
+def texts_replaced(photo: Photo, layers: TextLayers, *, by: str | None, at: datetime) -> Change:
+    """Give *photo* other *layers* of texts, whatever its status is."""
+    return _edited(photo, {**layers.stored, **layers.shown}, by=by, at=at)
+
+
+def metadata_read(photo: Photo, embedded: Texts, *, at: datetime) -> Change:
+    """Record the *embedded* texts of the original, without another run."""
+    layers = photo.layers.model_copy(
+        update={"embedded": embedded_layer(photo.facts(RESIZE), embedded)}
+    )
+    return _edited(photo, {**layers.stored, **layers.shown, EMBEDDED: embedded}, by=None, at=at)
+
+
+def _edited(photo: Photo, sets: Mapping[str, Any], *, by: str | None, at: datetime) -> Change:
     return Change(
         photo_status=photo.status,
-        sets={**edits, "texts": {**photo.texts, **texts}},
+        sets=sets,
         expects={"revision": photo.revision},
         entry=TimelineEntry(at=at, type=EventType.PHOTO_EDITED, by=by),
     )

@@ -14,8 +14,9 @@ from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, Box, Subject
+from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, OF_FILE, Box, Subject
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.domain.texts import TAKEN_AT, Camera, TextLayers, Texts, embedded_layer
 from photo_pipeline.domain.trace_context import Trace
 
 RESIZE: Final = "resize"
@@ -158,11 +159,12 @@ class Photo(_Facts):
     ``listed_as`` is the sort key, if the id is older than the upload. A ``background`` photo
     waits until the queues are idle: it has no position, and no message. ``uploaded_by`` is the name
     of a key or a person, None without access control. Photos with the same ``batch`` were uploaded
-    together. ``alt_text`` is that of the client, else that of the file, which also has ``origin``
-    and ``data_mining``. ``found`` holds search terms for indexes. ``texts`` are fields of its
-    metadata that a client has sent or edited, "" if it has removed one; they override those of the
-    file. ``owed_since`` is the time of the oldest change whose message or deletion is still pending
-    in the outbox; only the store sets it.
+    together. ``found`` holds search terms for indexes. ``owed_since`` is the time of the oldest
+    change whose message or deletion is still pending in the outbox; only the store sets it.
+
+    The fields from ``alt_text`` to ``data_mining`` are derived from ``layers``, which are stored in
+    ``embedded`` (None until the file is read), ``text_layers`` and, for earlier releases,
+    ``texts``.
     """
 
     id: str = Field(alias="_id")
@@ -186,12 +188,20 @@ class Photo(_Facts):
     focal_point: tuple[float, float] | None = None
     metadata: Mapping[str, Any] = Field(default_factory=dict)
     alt_text: str | None = None
+    title: str | None = None
     headline: str | None = None
     caption: str | None = None
     keywords: tuple[str, ...] | None = None
-    texts: Mapping[str, str] = Field(default_factory=dict, exclude_if=lambda texts: not texts)
+    creator: str | None = None
+    copyright: str | None = None
+    taken_at: str | None = None
+    camera: Camera | None = None
+    details: Texts | None = None
     origin: Origin | None = None
     data_mining: str | None = None
+    embedded: Texts | None = None
+    text_layers: TextLayers | None = None
+    texts: Texts = Field(default_factory=dict, exclude_if=lambda texts: not texts)
     original: str
     traceparent: str
     tracestate: str | None = None
@@ -257,13 +267,38 @@ class Photo(_Facts):
         return any(ANIMATED in slot.facts for slot in self.stages.values())
 
     @property
+    def layers(self) -> TextLayers:
+        """The sources of the photo's texts, with those that earlier releases have stored.
+
+        They keep form fields and edits together in ``texts``, and the upload's alt text only in
+        ``alt_text``. If the photo was ever edited, whatever could be an edit counts as one.
+        """
+        embedded = embedded_layer(self.facts(RESIZE), self.embedded)
+        layers = (self.text_layers or TextLayers()).model_copy(update={"embedded": embedded})
+        known = layers.legacy_texts
+        others = {name: text for name, text in self.texts.items() if text != known.get(name)}
+        if self.alt_text not in (None, others.get(ALT_TEXT, layers.resolved.get(ALT_TEXT))):
+            others[ALT_TEXT] = self.alt_text or ""
+        if not others or self.text_layers is not None:
+            return layers.adding(edits=others)
+        edited = any(entry.type is EventType.PHOTO_EDITED for entry in self.timeline)
+        edits = {k: v for k, v in others.items() if edited and k in (ALT_TEXT, *OF_FILE)}
+        upload = {name: text for name, text in others.items() if name not in edits}
+        return layers.model_copy(update={"upload": upload, "edits": edits, "mixed": True})
+
+    @property
     def subject(self) -> Subject:
         """The client's focal point and texts, and the faces that an earlier run detected."""
         boxes: list[Box] = [tuple(face["box"]) for face in self.facts(DETECT).get(FACES, ())]
-        of_file = self.facts(RESIZE).get(ALT_TEXT)
+        layers, of_file = self.layers, self.facts(RESIZE).get(ALT_TEXT)
+        texts = {k: v for k, v in layers.given.items() if k not in (ALT_TEXT, TAKEN_AT)}
+        if ALT_TEXT in self.texts:  # only if it was edited, so that recipe hashes stay valid
+            texts[ALT_TEXT] = self.texts[ALT_TEXT]
         return Subject(
             focal_point=self.focal_point,
             faces=tuple(boxes),
             alt_text=None if self.alt_text == of_file else self.alt_text,
-            texts=self.texts,
+            texts=texts,
+            taken_at=layers.given.get(TAKEN_AT),
+            sidecar=layers.sidecar,
         )

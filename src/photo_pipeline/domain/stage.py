@@ -54,13 +54,16 @@ class Subject:
 
     The client sets ``focal_point``: x and y, as fractions of the displayed picture. ``faces`` were
     detected in an earlier run. ``alt_text`` is the client's description of the photo. ``texts`` are
-    further fields of its metadata that the client has sent, such as ``copyright``.
+    further fields of its metadata that the client has sent, such as ``copyright``, and ``taken_at``
+    is the time that it has sent. All these override ``sidecar``, the fields of the photo's sidecar.
     """
 
     focal_point: tuple[float, float] | None = None
     faces: tuple[Box, ...] = ()
     alt_text: str | None = None
     texts: Mapping[str, str] = field(default_factory=dict)
+    taken_at: str | None = None
+    sidecar: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

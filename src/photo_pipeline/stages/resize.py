@@ -5,13 +5,17 @@ from typing import Any, Final
 
 from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED
 from photo_pipeline.detectors.models import FACE_MODEL, FACES_VERSION, can_find_faces, chosen
-from photo_pipeline.domain.presets.metadata import FIELDS, Group, with_implied
+from photo_pipeline.domain.presets.metadata import Group, MetadataParameters, with_implied
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.stage import CREDENTIALS, ORIGINAL, Output, Stage, Subject
+from photo_pipeline.domain.stage import CREDENTIALS, DATA_MINING, ORIGINAL, Output, Stage, Subject
+from photo_pipeline.domain.texts import GROUPS, TAKEN_AT
 
 CROPS: Final = "5"
 """Bump this, instead of the stage's version, if only crops change: other results stay valid."""
+METADATA: Final = "2"
+"""Bump this if only the fields of METADATA_GROUPS change, which few presets keep."""
+METADATA_GROUPS: Final = frozenset({"caption", "keywords", "camera", "capture_time"})
 
 
 def resize(inputs: Mapping[str, bytes], parameters: ResizeParameters) -> Output:
@@ -54,13 +58,7 @@ def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParamete
 
     Otherwise the recipe hash would depend on values that affect no picture.
     """
-    if subject.alt_text and Group.ALT_TEXT in parameters.metadata.keep:
-        metadata = parameters.metadata.model_copy(update={"alt_text": subject.alt_text})
-        parameters = parameters.model_copy(update={"metadata": metadata})
-    groups = with_implied(parameters.metadata.keep)
-    if texts := {name: text for name, text in subject.texts.items() if FIELDS[name] in groups}:
-        metadata = parameters.metadata.model_copy(update={"texts": texts})
-        parameters = parameters.model_copy(update={"metadata": metadata})
+    parameters = parameters.model_copy(update={"metadata": _texts(parameters.metadata, subject)})
     if not parameters.crops:
         return parameters
     known = {
@@ -70,12 +68,27 @@ def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParamete
     return parameters.model_copy(update={name: value for name, value in known.items() if value})
 
 
+def _texts(metadata: MetadataParameters, subject: Subject) -> MetadataParameters:
+    groups = with_implied(metadata.keep)
+    kept = {name for name, group in GROUPS.items() if group in groups}
+    given = {**subject.texts, **({} if subject.taken_at is None else {TAKEN_AT: subject.taken_at})}
+    if metadata.data_mining:
+        kept.add(DATA_MINING)
+    found = {
+        "alt_text": Group.ALT_TEXT in groups and subject.alt_text,
+        "texts": {name: text for name, text in given.items() if name in kept},
+        "sidecar": {name: text for name, text in subject.sidecar.items() if name in kept},
+    }
+    return metadata.model_copy(update={name: value for name, value in found.items() if value})
+
+
 def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:
+    metadata = {"metadata": METADATA} if METADATA_GROUPS & {*parameters.metadata.keep} else {}
     if not parameters.crops or parameters.focal_point is not None:
-        return {}
+        return metadata
     models = chosen(("faces",) if parameters.shows_faces else ())
     searched = {name: f"{FACES_VERSION} {sha256}" for name, sha256 in models.items()}
-    return {"crops": CROPS, **searched}
+    return {"crops": CROPS, **searched, **metadata}
 
 
 STAGE: Final = Stage(

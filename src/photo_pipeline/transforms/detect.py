@@ -24,6 +24,7 @@ from photo_pipeline.domain.stage import (
     Output,
     Picture,
 )
+from photo_pipeline.domain.texts import TITLE
 from photo_pipeline.imaging.analysis.exposure import exposure
 from photo_pipeline.imaging.analysis.palette import dominant_colours
 from photo_pipeline.imaging.analysis.perceptual_hash import dhash, phash
@@ -48,7 +49,7 @@ WORK_SIDE: Final = 640
 """Longest side in pixels for all other facts. It is fixed, because sharpness depends on it."""
 ROUNDING: Final = 0.001
 """Tolerance of that size: half of 1280 x 853 is 640 x 426, which need not become 640 x 427."""
-DESCRIPTIONS: Final = frozenset({ALT_TEXT, HEADLINE, CAPTION, KEYWORDS})
+DESCRIPTIONS: Final = frozenset({ALT_TEXT, TITLE, HEADLINE, CAPTION, KEYWORDS})
 
 
 def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:

@@ -28,6 +28,7 @@ from photo_pipeline.domain.stage import (
     Picture,
     Subject,
 )
+from photo_pipeline.domain.texts import EMBEDDED
 from photo_pipeline.imaging.checks.fidelity import Made, Reference
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
 from photo_pipeline.imaging.decode.animation import frame_count, holdable, is_animated, open_frames
@@ -59,7 +60,8 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
     pixels are not opaque; ``hdr``, how many stops brighter than white renditions with a gain map
     are; ``notes``, code and message of each deviation from what was asked; ``origin``,
     ``data_mining``, ``alt_text``, ``headline``, ``caption`` and ``keywords`` if the file has them;
-    ``credentials``, a summary of its Content Credentials and their validity.
+    ``embedded``, all its texts; ``credentials``, a summary of its Content Credentials and their
+    validity.
 
     Raises UnreadableImageError, TooManyPixelsError, and the errors of ``certified``.
     """
@@ -94,6 +96,7 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
         facts=_facts(source, stills.smallest, notes)
         | hdr
         | _labels(source.upload, parameters.metadata)
+        | {EMBEDDED: source.upload.embedded}
         | {CREDENTIALS: source.upload.manifests.read(source.data)},
     )
 

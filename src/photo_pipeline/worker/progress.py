@@ -100,7 +100,6 @@ class Progress:
             moves=photo.moves,
             blocklist_label=blocklist_label,
             first_run=photo.run == 1,
-            alt_text=photo.alt_text,
             attempt=self.current.attempt,
             worker=self.worker,
             at=at,

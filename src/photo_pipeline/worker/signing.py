@@ -18,7 +18,8 @@ from photo_pipeline.domain.pictures.content_credentials import (
     is_copy,
 )
 from photo_pipeline.domain.provenance import read_source_type
-from photo_pipeline.domain.stage import CREDENTIALS, ORIGIN, Picture
+from photo_pipeline.domain.stage import CREDENTIALS, Picture
+from photo_pipeline.domain.texts import SOURCE_TYPE
 from photo_pipeline.storage.blobs import rendition_key
 
 NO_MANIFEST: Final = {"state": "none"}
@@ -43,7 +44,8 @@ def signing_recipe(photo: Photo, names: Sequence[str], signer: str | None) -> li
     if signer is None:
         return []
     choices = [choice(photo.preset.stages.get(RESIZE, {}), name) for name in names]
-    return [signer, *choices] if set(choices) - {"none"} else []
+    of_sidecar = [text for name, text in photo.layers.sidecar.items() if name == SOURCE_TYPE]
+    return [signer, *choices, *of_sidecar] if set(choices) - {"none"} else []
 
 
 def sign_picture(photo: Photo, picture: Picture, recipe: str, signer: Certificate) -> SignedPicture:
@@ -61,7 +63,7 @@ def sign_picture(photo: Photo, picture: Picture, recipe: str, signer: Certificat
     )
     facts = photo.stages[RESIZE].facts if RESIZE in photo.stages else {}
     # Checked again, because a process that decodes untrusted files must not choose what we sign.
-    source_type = read_source_type(facts.get(ORIGIN, {}).get("source_type") or "")
+    source_type = read_source_type(photo.layers.resolved.get(SOURCE_TYPE, ""))
     signed = sign(picture.data, signer, done, source_type=source_type, embed=embed)
     credentials = Credentials(
         kind="embedded" if embed else "sidecar",

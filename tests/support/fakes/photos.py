@@ -91,7 +91,7 @@ class FakePhotos:
             found = (parent or {}).get(name)
             if (list(found) if isinstance(found, tuple) else found) != value:
                 return False
-        sets = change.all_sets(document.get("texts", {}))
+        sets = change.all_sets(None if change.of_file is None else Photo.model_validate(document))
         if change.stage is not None:
             slot = document["stages"].get(change.stage)
             if slot is None or slot["status"] not in change.allowed_stage_statuses:

@@ -35,7 +35,6 @@ async def _resize(world: World, photo: Photo) -> Photo:
         renditions=(),
         facts=OF_FILE,
         next_stage=None,
-        alt_text=photo.alt_text,
         attempt=1,
         worker="w",
         at=utc_now(),
@@ -111,7 +110,7 @@ async def test_an_edit_of_an_outdated_copy_is_refused(client: Client, world: Wor
     ("edits", "code"),
     [
         ({"alt_text": "x" * (MAX_ALT_TEXT_LENGTH + 1)}, "invalid_request"),
-        ({"keywords": ["x" * 99] * 2 + [f"{n:0>99}" for n in range(10)]}, "field_too_large"),
+        ({"keywords": ["x" * 99] * 2 + [f"{n:0>99}" for n in range(50)]}, "field_too_large"),
         ({"metadata": {"x": "é" * (FIELD_BYTES // 2)}}, "field_too_large"),
         ({"metadata": {"$x": 1}}, "invalid_request"),
         ({"metadata": [1]}, "invalid_request"),

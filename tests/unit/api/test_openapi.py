@@ -174,6 +174,7 @@ def test_upload_form_has_all_parts(document: dict[str, Any]) -> None:
         "metadata",
         "alt_text",
         *SENT,
+        "sidecar",
         "folder",
         "batch",
         "background",

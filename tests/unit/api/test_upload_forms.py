@@ -94,9 +94,9 @@ async def test_form_texts_override_embedded_metadata(world: World, client: Clien
         worker="w",
         at=photo.created_at,
     )
-    sets = done.all_sets(photo.texts)
+    sets = done.all_sets(photo)
     assert sets["headline"] == "of the file"
-    assert not sets.keys() & photo.texts.keys()
+    assert (sets["caption"], sets["keywords"]) == ("Two ships", ["harbour", "ships"])
     assert photo.subject.texts["creator"] == "Ann Lee"
 
 

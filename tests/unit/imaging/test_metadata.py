@@ -20,6 +20,7 @@ from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.metadata.exif import make_exif
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata, save_options
 from photo_pipeline.imaging.metadata.items import one_line
+from photo_pipeline.imaging.metadata.upload import read_upload
 from photo_pipeline.imaging.metadata.xmp import xmp_items
 from photo_pipeline.imaging.metadata.xmp_packet import make_xmp
 from photo_pipeline.stages.resize import STAGE, ResizeParameters, resize
@@ -42,6 +43,7 @@ EVERYTHING = {
     "ai_system": "Example <Diffusion>",
     "ai_system_version": "4.2",
     "alt_text": 'A "red" disc & a cat',
+    "title": "Harbour",
     "headline": "Harbour opens",
     "caption": "The minister & a crane, 2026.",
     "keywords": "harbour; Kiel; R&D",
@@ -570,7 +572,7 @@ def test_camera_default_caption_is_ignored(text: str, caption: str | None) -> No
     exif = Image.Exif()
     exif[0x010E] = text
     data = save(Image.new("RGB", (8, 8)), "JPEG", exif=exif)
-    assert read_metadata(data).fields.get("caption") == caption
+    assert read_upload(data).metadata.fields.get("caption") == caption
 
 
 LONG_NAME = "Maria Luisa Fernandez de la Cruz y Ortega"

@@ -13,7 +13,6 @@ from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.encode import WRITTEN
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata, save_options
 from photo_pipeline.imaging.metadata.upload import fitted, read_upload
-from photo_pipeline.imaging.metadata.xmp_packet import make_xmp
 from photo_pipeline.stages import resize, watermark
 from support.pictures import save
 
@@ -52,7 +51,7 @@ def kept_of_file(texts: Mapping[str, str]) -> dict[str, str]:
 def test_typed_texts_read_back_equal(format_: str) -> None:
     upload = read_upload(save(PICTURE))
     for text in TEXTS:
-        typed = {"texts": dict.fromkeys(SENT, text), "alt_text": text}
+        typed = {"texts": dict.fromkeys(FIELDS.keys() & SENT, text), "alt_text": text}
         assert_reads_back(upload.fields_to_write(KEEP_ALL.model_copy(update=typed)), format_)
 
 
@@ -78,14 +77,13 @@ def test_panorama_sizes_that_scale_out_of_range_are_dropped() -> None:
     assert fields == {"projection": "cylindrical"}
 
 
-@pytest.mark.parametrize("is_typed", [True, False], ids=["typed", "in XMP"])
 @pytest.mark.parametrize("caption", CAMERA_CAPTIONS)
-def test_caption_like_a_camera_default_stays(caption: str, is_typed: bool) -> None:
+def test_typed_caption_like_a_camera_default_stays(caption: str) -> None:
     texts = {"caption": caption}
-    photo = save(PICTURE.resize((400, 300)), "jpeg", xmp=b"" if is_typed else make_xmp(texts))
+    photo = save(PICTURE.resize((400, 300)), "jpeg")
     parameters = resize.STAGE.for_photo(
         resize.ResizeParameters(sizes=(400,), metadata=KEEP_ALL),
-        Subject(texts=texts if is_typed else {}),
+        Subject(texts=texts),
     )
     (rendition,) = resize.resize({ORIGINAL: photo}, parameters).pictures
     style = watermark.WatermarkParameters(text="Ada", renditions=(rendition.name,))

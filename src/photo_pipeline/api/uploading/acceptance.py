@@ -170,6 +170,7 @@ async def _new_photo(
         metadata=form.metadata,
         alt_text=form.alt_text,
         texts=form.texts,
+        sidecar=form.sidecar,
         folder=form.folder or form.folder_of_file,
         batch=form.batch,
         background=form.background,

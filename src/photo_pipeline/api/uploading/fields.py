@@ -6,11 +6,13 @@ import re
 import unicodedata
 from typing import Any, Final
 
+from photo_pipeline.domain import capture_time
 from photo_pipeline.domain.stage import KEYWORDS
+from photo_pipeline.domain.texts import TAKEN_AT
 from photo_pipeline.domain.uploads import batch
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
-from photo_pipeline.imaging.metadata.items import one_line
+from photo_pipeline.imaging.metadata.items import join_keywords, one_line
 from photo_pipeline.text.typed_text import clean, split_list
 
 FIELD_BYTES: Final = 16 * 1024  # enough for metadata, too small for another document
@@ -55,11 +57,14 @@ def parse_alt_text(value: str) -> str | None:
 def parse_text(name: str, value: str) -> str:
     """Return a field of the photo's metadata as renditions have it: one line, ``keywords`` a list.
 
-    A longer text is cut off, as that of a file.
+    A longer text is cut off, as that of a file. Raises InvalidRequestError for an invalid time.
     """
     if name == KEYWORDS:
-        parts = re.split(";" if ";" in value else "[,\n]", value)
-        value = "; ".join(filter(None, map(str.strip, parts)))
+        return join_keywords(re.split(";" if ";" in value else "[,\n]", value))
+    if name == TAKEN_AT and (typed := clean(value)):
+        if taken_at := capture_time.parse_capture_time(typed):
+            return taken_at
+        raise InvalidRequestError(f"{TAKEN_AT} {capture_time.EXPECTED}")
     return one_line(value)
 
 

@@ -19,6 +19,7 @@ from photo_pipeline.api.uploading.fields import (
 from photo_pipeline.api.uploading.file_names import plain_name
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.multipart import STALL_S, MultipartReader, Part
+from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, load_sidecar, parse_sidecar
 from photo_pipeline.api.uploading.unknown_fields import explain_unknown
 from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.domain.uploads.file_names import folder_of
@@ -47,7 +48,7 @@ _FILE: Final = ("file", "filepond", "files[]")
 _STRICT: Final = ("preset", "focal_point", "metadata", "alt_text")
 """These fields reject invalid values, repeated values and misspelled names. Add none:
 releases have accepted all other names with any value, so clients may already send them."""
-_LENIENT: Final = ("folder", "batch", "background", *SENT)
+_LENIENT: Final = ("folder", "batch", "background", SIDECAR, *SENT)
 """Fields whose unusable values are ignored, and named in the response."""
 _PATHS: Final = ("relativePath", "resumableRelativePath", "flowRelativePath")
 """The path of the file, as Uppy, Resumable.js and Flow.js send it."""
@@ -76,6 +77,7 @@ class Form:
     metadata: Mapping[str, Any] = field(default_factory=dict)
     alt_text: str | None = None
     texts: dict[str, str] = field(default_factory=dict)  # other fields of the photo's metadata
+    sidecar: Mapping[str, str] = field(default_factory=dict)
     folder: str | None = None
     folder_of_file: str | None = None  # in the path that a browser or widget sends with the file
     batch: str | None = None
@@ -200,11 +202,11 @@ def _too_large(limits: FileLimits) -> str:
 
 
 async def _read_text(part: Part) -> str:
-    value = bytearray()
+    value, limit = bytearray(), SIDECAR_BYTES if part.name == SIDECAR else FIELD_BYTES
     async for chunk in part.chunks:
         value += chunk
-        if len(value) > FIELD_BYTES:
-            raise FieldTooLargeError(f"field {part.name!r} is longer than {FIELD_BYTES} bytes")
+        if len(value) > limit:
+            raise FieldTooLargeError(f"field {part.name!r} is longer than {limit} bytes")
     try:
         return value.decode()
     except UnicodeDecodeError:
@@ -238,6 +240,10 @@ def _set_lenient(form: Form, name: str, value: str) -> None:
                 form.batch = parse_batch(value)
             case "background":
                 form.background = parse_switch(name, value)
+            case "sidecar":
+                form.sidecar, ignored = parse_sidecar(load_sidecar(value))
+                for each in ignored.items():
+                    form.ignore(*each)
             case _:
                 if text := parse_text(name, value):
                     form.texts[name] = text

@@ -19,6 +19,8 @@ REPLAYED: Final = "Idempotency-Replayed"
 
 MAX_KEY_LENGTH: Final = 255  # characters: enough for any identifier, too few to store data in
 
+_ADDED_LATER: Final = ("title", "taken_at")
+"""Releases have ignored these fields, like ``sidecar``, so a retry may differ in them."""
 _QUOTED: Final = re.compile(r'"((?:[ !#-\[\]-~]|\\["\\])*)"')  # RFC 8941, 3.3.3
 _BARE: Final = re.compile(r"[!#-~][ -~]*")
 
@@ -46,13 +48,13 @@ def idempotency_key(headers: CIMultiDictProxy[str]) -> str | None:
 
 
 def fingerprint_of(form: Form, checksum: str) -> str:
-    """Return a hash of the file and all fields: equal for two attempts of the same upload."""
+    """Return a hash of the file and its fields: equal for two attempts of the same upload."""
     preset = form.preset or DEFAULT_PRESET
     parts = [checksum, form.filename, preset, form.focal_point, form.metadata]
     if form.alt_text:  # left out otherwise, so that earlier fingerprints stay valid
         parts.append(form.alt_text)
     if form.folder:
         parts.append({"folder": form.folder})
-    if form.texts:
-        parts.append({"texts": form.texts})
+    if texts := {name: text for name, text in form.texts.items() if name not in _ADDED_LATER}:
+        parts.append({"texts": texts})
     return sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()

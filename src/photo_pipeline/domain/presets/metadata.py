@@ -18,6 +18,7 @@ class Group(StrEnum):
     LICENCE = "licence"
     ORIGIN = "origin"
     ALT_TEXT = "alt_text"
+    TITLE = "title"
     CAPTION = "caption"
     KEYWORDS = "keywords"
     CAMERA = "camera"
@@ -42,7 +43,10 @@ class Group(StrEnum):
     UNKNOWN = "unknown"
 
 
-SENT: Final = ("headline", "caption", "keywords", "creator", "credit", "copyright", "usage_terms")
+SENT: Final = (
+    *("title", "headline", "caption", "keywords", "creator", "credit", "copyright", "usage_terms"),
+    "taken_at",
+)
 """Fields that a client can send with an upload, besides the alt text."""
 
 Keepable = Literal[
@@ -51,6 +55,7 @@ Keepable = Literal[
     "licence",
     "origin",
     "alt_text",
+    "title",
     "caption",
     "keywords",
     "camera",
@@ -63,6 +68,9 @@ _KEPT_BY_DEFAULT: Final = ("copyright", "creator", "licence")
 
 MAX_FIELD: Final = 1000
 """Maximum length of a kept field. Ample for usage terms; each rendition contains a copy."""
+MAX_KEYWORDS: Final = 500
+MAX_KEYWORDS_LENGTH: Final = 5000
+"""Stock photos have up to 100 keywords. All must fit into the 64 KB of XMP that a JPEG holds."""
 
 FIELDS: Final[dict[str, Group]] = {
     "creator": Group.CREATOR,
@@ -78,6 +86,7 @@ FIELDS: Final[dict[str, Group]] = {
     "ai_system": Group.ORIGIN,
     "ai_system_version": Group.ORIGIN,
     "alt_text": Group.ALT_TEXT,
+    "title": Group.TITLE,
     "headline": Group.CAPTION,
     "caption": Group.CAPTION,
     "keywords": Group.KEYWORDS,
@@ -113,21 +122,23 @@ class MetadataParameters(Parameters):
     - ``keep``: groups of fields. ``copyright``; ``creator`` (with credit and ``origin``);
       ``licence`` (with usage terms, web page and data mining); ``origin`` (the digital source type,
       by which AI pictures are labelled, and the AI system; never a prompt); ``alt_text``;
-      ``caption`` (with the headline); ``keywords``; ``camera`` (make, model, lens, exposure; never
-      a serial number); ``capture_time``; ``panorama`` (what viewers need to show a 360° photo).
-      An empty list keeps nothing.
+      ``title``; ``caption`` (with the headline); ``keywords``; ``camera`` (make, model, lens,
+      exposure; never a serial number); ``capture_time``; ``panorama`` (what viewers need to show a
+      360° photo). An empty list keeps nothing.
     - ``data_mining``: the default for photos that do not specify it.
     - ``alt_text``: overrides the embedded alt text; that of an upload takes precedence.
     - ``texts``: other fields that override the embedded metadata; they come from the upload.
+    - ``sidecar``: the fields of the upload's sidecar, which ``texts`` override.
     """
 
-    keep: Annotated[tuple[Keepable, ...], Field(max_length=10)] = _KEPT_BY_DEFAULT
+    keep: Annotated[tuple[Keepable, ...], Field(max_length=11)] = _KEPT_BY_DEFAULT
     # Left out of stored presets and recipe hashes unless set, so that older ones stay valid.
     data_mining: ReservedRight | None = Field(None, exclude_if=lambda value: value is None)
     alt_text: Annotated[str, Field(max_length=MAX_FIELD)] | None = Field(
         None, exclude_if=lambda value: value is None
     )
     texts: Mapping[str, str] = Field(default_factory=dict, exclude_if=lambda value: not value)
+    sidecar: Mapping[str, str] = Field(default_factory=dict, exclude_if=lambda value: not value)
 
     @field_validator("keep")
     @classmethod

@@ -6,8 +6,9 @@ from typing import Any
 from photo_pipeline.domain.moderation import awaiting
 from photo_pipeline.domain.photo import Photo, Position, StageSlot, TimelineEntry, utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.stage import CAPTION, HEADLINE, KEYWORDS
+from photo_pipeline.domain.stage import ALT_TEXT
 from photo_pipeline.domain.status import EventType, StageStatus
+from photo_pipeline.domain.texts import TextLayers
 from photo_pipeline.domain.trace_context import Trace
 
 
@@ -17,6 +18,8 @@ def new_photo(
     pipeline: tuple[str, ...],
     trace: Trace,
     texts: Mapping[str, str] | None = None,
+    alt_text: str | None = None,
+    sidecar: Mapping[str, str] | None = None,
     background: bool = False,
     blocklist_label: str | None = None,
     **upload: Any,
@@ -25,23 +28,21 @@ def new_photo(
 
     With a *blocklist_label*, it is held from the start.
     """
-    now, texts = utc_now(), texts or {}
+    now = utc_now()
+    sent = {**(texts or {}), **({ALT_TEXT: alt_text} if alt_text else {})}
+    layers = TextLayers(sidecar=sidecar or {}, upload=sent)
     stages = {name: StageSlot() for name in pipeline}
     if not background:
         stages[pipeline[0]] = StageSlot(queued_at=now)
     position = Position(stage=pipeline[0], status=StageStatus.PENDING, since=now)
     return Photo(
-        **upload,
+        **(layers.stored | layers.shown | upload),
         **trace.headers(),
         preset=preset,
         pipeline=pipeline,
         created_at=now,
         updated_at=now,
         moderation=awaiting(preset.gate, known=blocklist_label, at=now),
-        texts=texts,
-        headline=texts.get(HEADLINE),
-        caption=texts.get(CAPTION),
-        keywords=tuple(texts[KEYWORDS].split("; ")) if KEYWORDS in texts else None,
         background=background,
         position=None if background else position,
         stages=stages,

@@ -4,16 +4,19 @@ Each status document has them by source, in the order of SOURCES. So an update o
 its keys only, and needs to know none of the others.
 """
 
+import unicodedata
 from collections.abc import Iterable, Iterator, Mapping
 from hashlib import sha256
 from typing import Any, Final
 
 from photo_pipeline.domain.search.folding import fold
 from photo_pipeline.domain.search.words import index_words
+from photo_pipeline.domain.texts import SEARCHED_DETAILS, SEPARATOR
 
 SOURCES: Final = (
     *("filename", "folder", "preset", "headline", "caption", "keywords"),
     *("alt_text", "metadata", "found", "batch"),
+    *("title", "creator", "details"),
 )
 """Fields of a status document. Stored documents rely on their order: only append."""
 
@@ -21,7 +24,13 @@ PRESET: Final = "preset"
 WORD_SOURCES: Final = frozenset(SOURCES) - {PRESET, "batch"}
 UNCHANGED_SOURCES: Final = frozenset({PRESET, "batch"})
 """Every release with keys has made the same keys from these."""
-_SOURCE_BY_PREFIX: Final = {"/": "folder", "@": "batch", "#": PRESET, "=": "metadata"}
+_SOURCE_BY_PREFIX: Final = {
+    "/": "folder",
+    "@": "batch",
+    "#": PRESET,
+    "=": "metadata",
+    "%": "creator",
+}
 
 KEYS_VERSION: Final = "!98"
 """The first key of each source that has any. Decrement it whenever keys change.
@@ -32,6 +41,8 @@ among the keys because older processes replace exactly these lists during a roll
 
 MAX_KEYS: Final = 200
 """Limits words per source (a caption has 50), but not exact values, or jobs would miss photos."""
+MAX_KEYWORD_KEYS: Final = 2000
+"""Every keyword must be found, and a photo may have hundreds."""
 MAX_KEY_LENGTH: Final = 64  # characters
 
 
@@ -47,7 +58,7 @@ def search_keys(source: str, value: Any) -> list[str]:
     has no keys yet.
     """
     exact: Iterable[str] = ()
-    text = ""
+    text, limit = "", MAX_KEYS
     match source, value:
         case _, None:
             pass
@@ -64,10 +75,14 @@ def search_keys(source: str, value: Any) -> list[str]:
         case "found", _:
             text = " ".join(value.get("tags", ()))
         case "keywords", _:
-            text = " ".join(value)
+            text, limit = " ".join(value), MAX_KEYWORD_KEYS
+        case "creator", _:
+            exact, text = map(creator_key, (value, *value.split(SEPARATOR))), value
+        case "details", _:
+            text = " ".join(value.get(name, "") for name in SEARCHED_DETAILS)
         case _:
             text = value
-    keys = [*dict.fromkeys(exact), *index_words(text, MAX_KEYS)]
+    keys = [*dict.fromkeys(exact), *index_words(text, limit)]
     return [KEYS_VERSION, *keys] if keys else [""]
 
 
@@ -89,6 +104,11 @@ def _folder_keys(folder: str) -> Iterator[str]:
 def batch_key(batch: str) -> str:
     """Return the key of the photos that were uploaded as *batch*."""
     return _short(f"@{batch}")
+
+
+def creator_key(name: str) -> str:
+    """Return the key of photos by *name*, whatever its case. Accents count: jobs must be exact."""
+    return _short(f"%{unicodedata.normalize('NFC', ' '.join(name.split()).casefold())}")
 
 
 def preset_key(name: str, version: str = "") -> str:

@@ -84,6 +84,7 @@ class ReviewItem(BaseModel, extra="ignore"):
         default_factory=dict, description="What the client has sent with the photo."
     )
     alt_text: str | None = Field(None, description=ALT_TEXT_MEANS)
+    title: str | None = None
     headline: str | None = None
     caption: str | None = None
     keywords: list[str] = Field(default_factory=list)

@@ -1,7 +1,8 @@
 """The summary of a photo in lists."""
 
+from collections.abc import Mapping
 from datetime import datetime
-from typing import Final
+from typing import Any, Final
 
 from pydantic import BaseModel, Field
 
@@ -11,12 +12,15 @@ from photo_pipeline.domain.document import (
     DATA_MINING_MEANS,
     FOLDER_MEANS,
     ORIGIN_MEANS,
+    SRCSET_MEANS,
+    TAKEN_AT_MEANS,
     VERSION_MEANS,
     LinksDocument,
     RenditionDocument,
     links,
     placeholder,
     rendition_documents,
+    srcset,
 )
 from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.photo import DETECT, Photo, PhotoError
@@ -44,6 +48,11 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     preset: str
     preset_version: str = Field(description=VERSION_MEANS)
     alt_text: str | None = Field(None, description=ALT_TEXT_MEANS)
+    title: str | None = None
+    headline: str | None = None
+    caption: str | None = None
+    taken_at: str | None = Field(None, description=TAKEN_AT_MEANS)
+    metadata: Mapping[str, Any] = Field(default_factory=dict)
     labels: list[str] = Field(
         default_factory=list,
         description=f"The names of the first {SHOWN_LABELS} labels that detection has found, the "
@@ -55,6 +64,7 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     updated_at: datetime
     finished_at: datetime | None
     renditions: list[RenditionDocument]
+    srcset: Mapping[str, str] = Field(default_factory=dict, description=SRCSET_MEANS)
     placeholder: str | None
     moderation: Moderation | None
     error: PhotoError | None
@@ -63,13 +73,15 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
 
 def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
     """Return the summary of *photo*."""
+    renditions = rendition_documents(photo, public_url)
     fields = {
         **dict(photo),
         "stage": photo.position.stage if photo.position else None,
         "preset": photo.preset.name,
         "preset_version": photo.preset.version,
         "labels": [each["name"] for each in photo.facts(DETECT).get("labels", ())[:SHOWN_LABELS]],
-        "renditions": rendition_documents(photo, public_url),
+        "renditions": renditions,
+        "srcset": srcset(photo, renditions),
         "placeholder": placeholder(photo),
         "links": links(photo, public_url),
     }

@@ -2,10 +2,10 @@
 
 Visible are its status, renditions, error codes and verdict. Hidden are the names of machines and
 keys, the moderator, the reason, and the unsafe score, which would help to tune a picture until it
-passes.
+passes. The title, creator, date taken, camera and details need the scope ``read``.
 """
 
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.messages import StatusEvent
@@ -14,6 +14,10 @@ from photo_pipeline.domain.photo import PhotoError, StageError
 from photo_pipeline.errors import error_class
 
 _HIDDEN: Final = {"worker": None, "by": None, "reason": None}
+_FOR_READERS: Final[dict[str, Any]] = {
+    **dict.fromkeys(("title", "creator", "copyright", "taken_at", "camera")),
+    "details": {},
+}
 _DETECTORS: Final = "detectors"  # why the unsafe detector did not run, among others
 
 E = TypeVar("E", PhotoError, StageError)
@@ -25,6 +29,7 @@ def uploader_document(document: StatusDocument) -> StatusDocument:
     hidden = {"score": None, "band": None, "reason": None, "by": None}
     return document.model_copy(
         update={
+            **_FOR_READERS,
             "uploaded_by": None,
             "stages": [
                 stage.model_copy(update={"worker": None, "error": _general(stage.error)})

@@ -13,7 +13,8 @@ from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.imaging.containers.blocks import Block, BrokenContainerError, Kind
 from photo_pipeline.imaging.containers.tiff import BIG_TIFF, MAX_PREVIEWS, is_reduced
 from photo_pipeline.imaging.metadata.iptc import flag_edited, read_digest
-from photo_pipeline.imaging.metadata.items import Item, decoded, one_line
+from photo_pipeline.imaging.metadata.items import Item, as_field, decoded, one_line
+from photo_pipeline.imaging.metadata.xmp import LISTS
 
 MAX_TAGS: Final = 4096
 """Tags in a directory: cameras write a few hundred, and Pillow takes microseconds for each."""
@@ -45,6 +46,9 @@ FIELDS: Final[dict[int, tuple[str, int]]] = {
     0xA434: ("lens_model", ASCII),
 }
 """Tag → metadata field, and the type that we write."""
+WINDOWS_TEXTS: Final = {0x9C9B: "title", 0x9C9C: "caption", 0x9C9E: "keywords", 0x9C9D: "creator"}
+"""The tags of Windows Explorer, in UTF-16. Its lists are separated by semicolons."""
+DIGITIZED: Final = {0x9004: "digitized_at", 0x9012: "digitized_offset"}
 IN_IFD0: Final = frozenset({0x010E, 0x010F, 0x0110, 0x013B, 0x8298})
 
 IMAGE_RESOURCES: Final = 0x8649
@@ -155,6 +159,13 @@ def _tags(directory: ImageFileDirectory_v2) -> Iterator[Item]:
         if tag in FIELDS:
             field, type_ = FIELDS[tag]
             yield Item(GROUPS[tag], field, _text(type_, directory[tag]))
+        elif tag in WINDOWS_TEXTS:
+            text = directory._tagdata[tag].decode("utf-16-le", "ignore")  # noqa: SLF001
+            field = WINDOWS_TEXTS[tag]
+            text = text.replace(";", "; ") if field in LISTS else text
+            yield Item(GROUPS[tag], value=as_field(field, text), read_as=field)
+        elif tag in DIGITIZED:
+            yield Item(GROUPS[tag], value=_text(ASCII, directory[tag]), read_as=DIGITIZED[tag])
         elif tag == EXIF_VERSION:
             if len(directory[tag]) != len(VERSION):
                 yield Item(Group.TECHNICAL)

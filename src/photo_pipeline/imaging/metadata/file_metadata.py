@@ -4,14 +4,17 @@ Pillow reads EXIF. The containers are read here, because Pillow would decode a P
 follows its pixels, and reads neither extended XMP nor XMP in GIF and JPEG 2000.
 """
 
-import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from functools import reduce
 from typing import Any, Final
 
 from PIL.PngImagePlugin import PngInfo
 
+from photo_pipeline.domain.capture_time import as_exif, parse_capture_time, refine
 from photo_pipeline.domain.presets.metadata import FIELDS, Group, with_implied
+from photo_pipeline.domain.stage import KEYWORDS
+from photo_pipeline.domain.texts import DETAILS, DIGITIZED_AT, TAKEN_AT
 from photo_pipeline.imaging.containers.blocks import Block, Kind, tolerant
 from photo_pipeline.imaging.containers.chunks import (
     XMP_KEYWORD,
@@ -21,11 +24,12 @@ from photo_pipeline.imaging.containers.chunks import (
 )
 from photo_pipeline.imaging.containers.isobmff import heif_blocks, jp2_blocks
 from photo_pipeline.imaging.containers.jpeg import jpeg_blocks
+from photo_pipeline.imaging.metadata.camera_defaults import is_camera_default
 from photo_pipeline.imaging.metadata.exif import exif_items, make_exif
 from photo_pipeline.imaging.metadata.iptc import iptc_items, resource_blocks
-from photo_pipeline.imaging.metadata.items import Item, decoded, names, one_line
+from photo_pipeline.imaging.metadata.items import Item, as_field, decoded, join_keywords, one_line
 from photo_pipeline.imaging.metadata.manifest_items import manifest_items
-from photo_pipeline.imaging.metadata.xmp import LISTS, xmp_items
+from photo_pipeline.imaging.metadata.xmp import KEYWORD_PATHS, LISTS, xmp_items
 from photo_pipeline.imaging.metadata.xmp_packet import make_xmp
 
 MAX_NESTING: Final = 4
@@ -36,11 +40,8 @@ TEXT_FIELDS: Final = {"author": "creator", "artist": "creator", "copyright": "co
 IGNORED: Final = frozenset({Group.TECHNICAL, Group.UNKNOWN, Group.PHOTOSHOP})
 """Groups in an original that reveal nothing about the photo or the people in it."""
 
-OF_CAMERAS: Final = re.compile(
-    r"(olympus|minolta|konica minolta|samsung)? *digital camera|sony dsc|exif_jpeg_picture|dcim.*",
-    re.IGNORECASE,
-)
-"""Captions that cameras write into the EXIF of every photo."""
+_TIMES: Final = {TAKEN_AT: "captured", DIGITIZED_AT: "digitized"}
+"""The prefixes of the items with the parts of a time: EXIF and IPTC split it."""
 
 JPEG: Final = b"\xff\xd8\xff"
 TIFF: Final = frozenset({b"II*\0", b"MM\0*", b"II+\0", b"MM\0+"})
@@ -62,10 +63,20 @@ SHORTEST_CUT: Final = 32
 
 @dataclass(frozen=True, slots=True)
 class Metadata:
-    """The fields of a file that can be kept, and the groups of all its metadata."""
+    """The fields of a file that can be kept, and the groups of all its metadata.
+
+    ``details`` are the other texts for the status document, such as the city and the date taken.
+    """
 
     fields: Mapping[str, str]
     groups: frozenset[Group]
+    details: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def texts(self) -> dict[str, str]:
+        """The file's layer of texts, which has the capture time only as ``taken_at``."""
+        fields = {k: v for k, v in self.fields.items() if FIELDS[k] is not Group.CAPTURE_TIME}
+        return {**fields, **self.details}
 
     def kept(self, keep: Iterable[str]) -> dict[str, str]:
         """Return the fields of the groups named in *keep*."""
@@ -79,35 +90,57 @@ def read_metadata(data: bytes) -> Metadata:
     Decodes no pixels. Texts are cleaned and bounded. If several standards contain a field, the
     first in _STANDARDS wins.
     """
-    found: dict[str, dict[int, str]] = {}
+    # What looks like a camera's default stays: in a rendition it comes from a user.
+    return read_blocks(file_blocks(data, every_byte=False), verbatim=True)
+
+
+_Found = dict[str, dict[tuple[bool, int], str]]
+"""Values by field, then by rank: whether it is only read as this field, and index in _STANDARDS."""
+
+
+def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
+    """Return the metadata in *blocks*, without the default texts of cameras unless *verbatim*."""
+    found: _Found = {}
     groups: set[Group] = set()
-    for block in file_blocks(data, every_byte=False):
+    for block in blocks:
         for standard, item in block_items(block):
             groups.add(item.group)
-            if item.field and item.value and not _is_camera_default(standard, item):
-                found.setdefault(item.field, {}).setdefault(_STANDARDS.index(standard), item.value)
+            name = item.field or item.read_as
+            if name and item.value and (verbatim or not is_camera_default(name, item.value)):
+                rank = not item.field, _STANDARDS.index(standard)
+                found.setdefault(name, {}).setdefault(rank, item.value)
+    times = {name: _time(found, prefix) for name, prefix in _TIMES.items()}
     fields = {name: _best(found[name]) for name in FIELDS if name in found}
+    fields["captured_at"], fields["captured_offset"] = as_exif(times[TAKEN_AT])
     for name in LISTS & fields.keys():
-        fields[name] = names(fields[name])
-    return Metadata(fields, frozenset(groups - IGNORED))
+        fields[name] = as_field(name, fields[name])
+    if KEYWORD_PATHS in found:
+        fields[KEYWORDS] = join_keywords([fields.get(KEYWORDS, ""), _best(found[KEYWORD_PATHS])])
+    details = {name: _best(found[name]) for name in DETAILS if name in found.keys() - FIELDS}
+    return Metadata(
+        {name: text for name, text in fields.items() if text},
+        frozenset(groups - IGNORED),
+        {name: text for name, text in (details | times).items() if text},
+    )
 
 
-def _is_camera_default(standard: Kind, item: Item) -> bool:
-    """Return whether *item* is a camera's default caption.
-
-    The parsers must not filter it: the privacy check compares what they read with what was written.
-    A rendition keeps such a caption, because it has it in XMP too.
-    """
-    is_exif_caption = item.field == "caption" and standard in {Kind.EXIF, Kind.TIFF}
-    return is_exif_caption and OF_CAMERAS.fullmatch(item.value) is not None
-
-
-def _best(values: Mapping[int, str]) -> str:
-    """Return the value of the best standard; *values* are keyed by index in _STANDARDS."""
-    best = values[min(values)]
-    if len(best.encode()) < SHORTEST_CUT or _STANDARDS[min(values)] is not Kind.EDITED_IPTC:
+def _best(values: Mapping[tuple[bool, int], str]) -> str:
+    """Return the value with the best rank."""
+    rank = min(values)
+    best = values[rank]
+    if len(best.encode()) < SHORTEST_CUT or _STANDARDS[rank[1]] is not Kind.EDITED_IPTC:
         return best
     return max((value for value in values.values() if value.startswith(best)), key=len)
+
+
+def _time(found: _Found, prefix: str) -> str:
+    """Return the valid time of the best standard, completed by the others; or ""."""
+    rests = found.get(f"{prefix}_time", {}) | found.get(f"{prefix}_offset", {})
+    times = [
+        parse_capture_time(f"{text} {rests.get(rank, '')}") or parse_capture_time(text)
+        for rank, text in sorted(found.get(f"{prefix}_at", {}).items(), key=lambda each: each[0][1])
+    ]
+    return reduce(refine, [time for time in times if time] or [""])
 
 
 def file_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
@@ -142,9 +175,8 @@ def block_items(block: Block, nesting: int = 0) -> Iterator[tuple[Kind, Item]]:
         case Kind.CREDENTIALS:
             parsed = manifest_items(block.data)
         case Kind.TEXT:
-            field = TEXT_FIELDS.get(block.name.lower(), "")
-            group = FIELDS.get(field, Group.TEXT)
-            parsed = (Item(group, field, one_line(decoded(block.data))),)
+            name = TEXT_FIELDS.get(block.name.lower(), "")
+            parsed = (Item(FIELDS.get(name, Group.TEXT), name, one_line(decoded(block.data))),)
         case _:
             parsed = (Item(Group(block.kind)),)
     for part in parsed:

@@ -12,7 +12,7 @@ from typing import Final
 
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.imaging.containers.blocks import DAMAGE, Block, Kind
-from photo_pipeline.imaging.metadata.items import Item, decoded, one_line
+from photo_pipeline.imaging.metadata.items import Item, as_field, decoded, one_line
 
 TAG_MARKER: Final = 0x1C
 ENVELOPE, APPLICATION = 1, 2  # the records about the file, and about the content
@@ -32,6 +32,7 @@ MAX_DATASETS: Final = 10_000
 MAX_RESOURCES: Final = 10_000
 
 FIELDS: Final = {
+    5: "title",
     25: "keywords",
     80: "creator",
     105: "headline",
@@ -39,6 +40,19 @@ FIELDS: Final = {
     116: "copyright",
     120: "caption",
 }
+READ_AS: Final = {
+    55: "captured_at",
+    60: "captured_time",
+    62: "digitized_at",
+    63: "digitized_time",
+    90: "city",
+    92: "location",
+    95: "state",
+    101: "country",
+    103: "job_id",
+    115: "source",
+}
+"""Datasets for the status document only."""
 LISTS: Final = frozenset({25, 80})
 """Datasets with one value each, which may be repeated."""
 GROUPS: Final[dict[int, Group]] = {
@@ -50,7 +64,8 @@ GROUPS: Final[dict[int, Group]] = {
     **dict.fromkeys((85, 118, 122), Group.PERSON),
     **dict.fromkeys((55, 60, 62, 63), Group.CAPTURE_TIME),
     **dict.fromkeys((105, 120), Group.CAPTION),
-    5: Group.COMMENT,
+    5: Group.TITLE,
+    **dict.fromkeys((103, 115), Group.IPTC),
 }
 RESOURCES: Final[dict[int, Kind]] = {
     0x0404: Kind.IPTC,
@@ -89,9 +104,9 @@ def iptc_items(data: bytes) -> Iterator[Item]:
         if number in LISTS:
             lists.setdefault(number, []).append(text)
         elif number in GROUPS:
-            yield Item(GROUPS[number], FIELDS.get(number, ""), text)
+            yield Item(GROUPS[number], FIELDS.get(number, ""), text, READ_AS.get(number, ""))
     for number, values in lists.items():
-        yield Item(GROUPS[number], FIELDS[number], one_line("; ".join(values)))
+        yield Item(GROUPS[number], FIELDS[number], as_field(FIELDS[number], "; ".join(values)))
 
 
 def resource_blocks(data: bytes) -> Iterator[Block | Item]:

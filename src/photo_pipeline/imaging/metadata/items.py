@@ -3,10 +3,17 @@
 import codecs
 import re
 import unicodedata
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from photo_pipeline.domain.presets.metadata import MAX_FIELD, Group
+from photo_pipeline.domain.presets.metadata import (
+    MAX_FIELD,
+    MAX_KEYWORDS,
+    MAX_KEYWORDS_LENGTH,
+    Group,
+)
+from photo_pipeline.domain.texts import SEPARATOR
 
 BIDI_CONTROLS: Final = frozenset("\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069")
 """These can display a text in another order than it is stored in."""
@@ -21,11 +28,15 @@ MAC_ROMAN: Final = re.compile(
 
 @dataclass(frozen=True, slots=True)
 class Item:
-    """One piece of metadata: its group, and the field that it fills (if any) with its value."""
+    """One piece of metadata: its group, and the field that it fills (if any) with its value.
+
+    A value that renditions never have in this form fills no ``field``; it is only ``read_as`` one.
+    """
 
     group: Group
     field: str = ""
     value: str = ""
+    read_as: str = ""
 
 
 def one_line(text: str) -> str:
@@ -46,6 +57,32 @@ def names(text: str) -> str:
     """Return a list of names, separated by semicolons, without empty ones."""
     parts = (name.strip() for name in one_line(text).split("; "))
     return "; ".join(name for name in parts if name)
+
+
+def unique_keywords(texts: Iterable[str]) -> list[str]:
+    """Return the keywords in *texts*, each once and in one line; SEPARATOR splits a text."""
+    words = (word.strip("; ") for text in texts for word in _split(text))
+    return list(dict.fromkeys(filter(None, words)))
+
+
+def _split(text: str) -> list[str]:
+    # Cleaning may reveal another separator.
+    return [word for part in text.split(SEPARATOR) for word in one_line(part).split(SEPARATOR)]
+
+
+def join_keywords(texts: Iterable[str]) -> str:
+    """Return the keywords in *texts* as one field, without those that exceed the limits."""
+    joined = SEPARATOR.join(unique_keywords(texts)[:MAX_KEYWORDS])
+    if len(joined) <= MAX_KEYWORDS_LENGTH:
+        return joined
+    return joined[: MAX_KEYWORDS_LENGTH + len(SEPARATOR)].rpartition(SEPARATOR)[0]
+
+
+def as_field(name: str, text: str) -> str:
+    """Return *text* as it is read back from the field *name* of a rendition."""
+    if name == "keywords":
+        return join_keywords([text])
+    return names(text) if name == "creator" else one_line(text)
 
 
 def _is_noncharacter(char: str) -> bool:

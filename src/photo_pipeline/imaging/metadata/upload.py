@@ -3,13 +3,14 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
+from photo_pipeline.domain.capture_time import as_exif
 from photo_pipeline.domain.presets.metadata import FIELDS, Group, MetadataParameters, with_implied
 from photo_pipeline.domain.provenance import AI_SOURCE_TYPES, Origin, ToldBy, make_origin
-from photo_pipeline.imaging.metadata.file_metadata import Metadata, read_metadata
-from photo_pipeline.imaging.metadata.items import names, one_line
+from photo_pipeline.domain.texts import STORED, TAKEN_AT, TOLD_BY, TextLayers
+from photo_pipeline.imaging.metadata.file_metadata import Metadata, file_blocks, read_blocks
+from photo_pipeline.imaging.metadata.items import as_field
 from photo_pipeline.imaging.metadata.manifests import Manifests, find_manifests
 from photo_pipeline.imaging.metadata.panorama import PIXELS, read_number
-from photo_pipeline.imaging.metadata.xmp import LISTS
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,16 +21,26 @@ class Upload:
     manifests: Manifests
     origin: Origin | None
 
+    @property
+    def embedded(self) -> dict[str, str]:
+        """The texts of the file that the status document is made from."""
+        texts = self.metadata.texts | ({TOLD_BY: self.origin.told_by} if self.origin else {})
+        return {name: texts[name] for name in STORED if name in texts}
+
     def fields_to_write(self, wanted: MetadataParameters) -> dict[str, str]:
         """Return the fields that renditions get."""
-        fields = self.metadata.kept(wanted.keep)
-        for name, text in wanted.texts.items():  # as they will be read
-            fields[name] = names(text) if name in LISTS else one_line(text)
+        given = {**wanted.texts, **({"alt_text": wanted.alt_text} if wanted.alt_text else {})}
+        layers = TextLayers(embedded=self.metadata.texts, sidecar=wanted.sidecar, upload=given)
+        texts, groups = layers.resolved, with_implied(wanted.keep)
+        texts["captured_at"], texts["captured_offset"] = as_exif(texts.get(TAKEN_AT, ""))
+        fields = {
+            name: as_field(name, texts.get(name, ""))
+            for name, group in FIELDS.items()
+            if group in groups
+        }
         if wanted.data_mining:
-            fields["data_mining"] = self.metadata.fields.get("data_mining", wanted.data_mining)
-        if wanted.alt_text and Group.ALT_TEXT in with_implied(wanted.keep):
-            fields["alt_text"] = one_line(wanted.alt_text)
-        return {name: text for name, text in fields.items() if text}  # "" is a removed one
+            fields["data_mining"] = texts.get("data_mining", wanted.data_mining)
+        return {name: text for name, text in fields.items() if text}
 
 
 def read_upload(data: bytes) -> Upload:
@@ -37,7 +48,7 @@ def read_upload(data: bytes) -> Upload:
 
     Its XMP overrides its manifests, unless only they label the picture as made by AI.
     """
-    metadata, manifests = read_metadata(data), find_manifests(data)
+    metadata, manifests = read_blocks(file_blocks(data, every_byte=False)), find_manifests(data)
     fields, labels = dict(metadata.fields), manifests.labels
     told_by: ToldBy = "xmp"
     source_type = fields.get("digital_source_type")

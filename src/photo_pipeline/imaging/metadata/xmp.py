@@ -5,13 +5,14 @@ Pillow's ``getxmp`` needs the package defusedxml, and returns nothing of a damag
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Any, Final, NamedTuple
 from xml.parsers import expat
 
 from photo_pipeline.domain.presets.metadata import FIELDS as FIELD_GROUPS
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.domain.provenance import read_data_mining, read_source_type
-from photo_pipeline.imaging.metadata.items import Item, decoded, one_line
+from photo_pipeline.imaging.metadata.items import Item, as_field, decoded, one_line
 from photo_pipeline.imaging.metadata.panorama import GPANO, PROPERTIES, read_number, read_projection
 
 MAX_XMP_BYTES: Final = 4 << 20
@@ -30,6 +31,9 @@ CC: Final = "http://creativecommons.org/ns#"
 PLUS: Final = "http://ns.useplus.org/ldf/xmp/1.0/"
 IPTC_CORE: Final = "http://iptc.org/std/Iptc4xmpCore/1.0/xmlns/"
 IPTC_EXTENSION: Final = "http://iptc.org/std/Iptc4xmpExt/2008-02-29/"
+XMP: Final = "http://ns.adobe.com/xap/1.0/"
+EXIF: Final = "http://ns.adobe.com/exif/1.0/"
+TIFF: Final = "http://ns.adobe.com/tiff/1.0/"
 CHINESE_LABELS: Final = frozenset(
     (f"http://www.tc260.org.cn/ns/AIGC/1.0{end}", "AIGC") for end in ("/", "")
 )
@@ -54,12 +58,53 @@ FIELDS: Final[dict[tuple[str, str], str]] = {
     (IPTC_EXTENSION, "AISystemUsed"): "ai_system",
     (IPTC_EXTENSION, "AISystemVersionUsed"): "ai_system_version",
     (IPTC_CORE, "AltTextAccessibility"): "alt_text",
+    (DC, "title"): "title",
     (PHOTOSHOP, "Headline"): "headline",
     (DC, "description"): "caption",
     (DC, "subject"): "keywords",
     **{(GPANO, name): field for field, name in PROPERTIES.items()},
 }
 LISTS: Final = frozenset({"creator", "keywords"})
+KEYWORD_PATHS: Final = "keyword_paths"
+TREES: Final = {
+    ("http://ns.adobe.com/lightroom/1.0/", "hierarchicalSubject"): "|",
+    ("http://www.digikam.org/ns/1.0/", "TagsList"): "/",
+    ("http://ns.microsoft.com/photo/1.0/", "LastKeywordXMP"): "/",
+}
+"""Properties with keyword trees, and what separates the levels of a path."""
+INTERNAL_TREES: Final = frozenset({"darktable", "_Digikam_Internal_Tags_"})
+READ_AS: Final[dict[tuple[str, ...], str]] = {
+    (PHOTOSHOP, "DateCreated"): "captured_at",
+    (EXIF, "DateTimeOriginal"): "captured_at",
+    (EXIF, "DateTimeDigitized"): "digitized_at",
+    (XMP, "CreateDate"): "digitized_at",
+    (TIFF, "Make"): "make",
+    (TIFF, "Model"): "model",
+    ("http://cipa.jp/exif/1.0/", "LensModel"): "lens_model",
+    (f"{EXIF}aux/", "Lens"): "lens_model",
+    (IPTC_CORE, "Location"): "location",
+    (PHOTOSHOP, "City"): "city",
+    (PHOTOSHOP, "State"): "state",
+    (PHOTOSHOP, "Country"): "country",
+    **{
+        (IPTC_EXTENSION, structure, IPTC_EXTENSION, name): field
+        for structure in ("LocationShown", "LocationCreated")
+        for name, field in (
+            ("Sublocation", "location"),
+            ("City", "city"),
+            ("ProvinceState", "state"),
+            ("CountryName", "country"),
+        )
+    },
+    (IPTC_EXTENSION, "Event"): "event",
+    (IPTC_EXTENSION, "PersonInImage"): "people",
+    (PHOTOSHOP, "TransmissionReference"): "job_id",
+    (DC, "identifier"): "identifier",
+    (XMP, "Identifier"): "identifier",
+    (PHOTOSHOP, "Source"): "source",
+    (DC, "source"): "source",
+}
+"""Properties that renditions never have, by their paths; the first for a field is the best."""
 LICENSOR: Final = (PLUS, "Licensor")
 """The only structure that contains a field of this photo. In others a creator is another person:
 one in a region of the photo, or the author of a picture that it was made from."""
@@ -97,6 +142,9 @@ PATTERNS: Final = (
 )
 """The group of a property, by the names in its path."""
 
+EMPTY: Final = "\0"
+"""The value of an element without content. XML has no such character."""
+
 
 class _Refused(Exception):  # noqa: N818  # only ends the parsing
     """The packet has a document type, or exceeds a limit."""
@@ -131,7 +179,7 @@ class _Packet:
         self._end_text()
         name = self._path[-1]
         if self._is_empty and name not in FIELDS and name[0] not in STRUCTURE:
-            self._add(self._path, "empty")  # its name alone could carry information
+            self._add(self._path, EMPTY)  # its name alone could carry information
         self._is_empty = False
         self._path.pop()
         self._languages.pop()
@@ -198,6 +246,7 @@ def xmp_items(data: bytes) -> Iterator[Item]:
     packet = read_packet(data)
     if packet.is_damaged:
         yield Item(Group.UNKNOWN)
+    yield from _read_only_items(packet)
     fields: dict[str, list[str]] = {}
     for path, language, value in packet.values:
         is_photos = len(path) == 1 or path[:-1] == (LICENSOR,)
@@ -218,10 +267,26 @@ def xmp_items(data: bytes) -> Iterator[Item]:
     for field, values in fields.items():
         # Several values of a field that is not a list are translations.
         value, *others = ["; ".join(values)] if field in LISTS else values
-        text = one_line(value)
+        text = as_field(field, value)
         yield Item(FIELD_GROUPS[field], field, text)
         if others or text.split() != value.split():
             yield Item(Group.XMP)  # translations, or truncated text
+
+
+def _read_only_items(packet: Packet) -> Iterator[Item]:
+    """Yield what is only read, in the group TECHNICAL: other items report its true group."""
+    found: dict[tuple[str, ...], list[str]] = {}
+    for path, language, value in packet.values:
+        values = found.setdefault(tuple(chain.from_iterable(path)), [])
+        if value != EMPTY:
+            values.insert(0 if language == "x-default" else len(values), value)
+    for name, field in READ_AS.items():
+        if values := found.get(name, []):
+            text = one_line("; ".join(values) if field == "people" else values[0])
+            yield Item(Group.TECHNICAL, value=text, read_as=field)
+    paths = [path.split(mark) for name, mark in TREES.items() for path in found.get(name, ())]
+    if levels := [level for path in paths if path[0] not in INTERNAL_TREES for level in path]:
+        yield Item(Group.TECHNICAL, value="; ".join(levels), read_as=KEYWORD_PATHS)
 
 
 def _as_utf8(data: bytes) -> bytes:

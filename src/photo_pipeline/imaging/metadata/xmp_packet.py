@@ -81,6 +81,7 @@ _PARTS: Final = {
     "ai_system_version": "<Iptc4xmpExt:AISystemVersionUsed>{}</Iptc4xmpExt:AISystemVersionUsed>",
     "alt_text": "<Iptc4xmpCore:AltTextAccessibility>"
     f"{_ALTERNATIVE}</Iptc4xmpCore:AltTextAccessibility>",
+    "title": f"<dc:title>{_ALTERNATIVE}</dc:title>",
     "headline": "<photoshop:Headline>{}</photoshop:Headline>",
     "caption": f"<dc:description>{_ALTERNATIVE}</dc:description>",
     "keywords": "<dc:subject><rdf:Bag>{}</rdf:Bag></dc:subject>",

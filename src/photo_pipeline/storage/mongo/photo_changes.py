@@ -1,12 +1,13 @@
 """Turn changes to a status document into one conditional update in MongoDB."""
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from bson import ObjectId
 
 from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.search.index_keys import SOURCES, keys_of, search_keys
 from photo_pipeline.storage.mongo.client import Document
 from photo_pipeline.storage.mongo.photo_indexes import SHORT_SORT_KEY
@@ -46,13 +47,13 @@ def _changed_keys(sets: Mapping[str, Any]) -> Document:
     }
 
 
-def update_for(changes: Sequence[Change], texts: Collection[str] = ()) -> Document:
-    """Return the update that applies all *changes* in order, and keeps *texts* as they are."""
+def update_for(changes: Sequence[Change], photo: Photo | None = None) -> Document:
+    """Return the update that applies all *changes* in order; for *photo* see ``all_sets``."""
     sets: dict[str, Any] = {}
     increments: Counter[str] = Counter(revision=len(changes))
     for change in changes:
         sets |= {"status": change.photo_status, "updated_at": change.entry.at}
-        sets |= change.all_sets(texts)
+        sets |= change.all_sets(photo)
         if change.stage is not None:
             sets[f"stages.{change.stage}.status"] = change.stage_status
         increments.update(change.increments)

@@ -45,6 +45,11 @@ log = structlog.get_logger()
 
 _BATCH: Final = 1000  # Decoding a batch blocks the event loop, so it must be small.
 
+_WITHOUT_TEXTS: Final[Document] = {
+    **dict.fromkeys(("embedded", "text_layers", "alt_text")),
+    "texts": {"$in": [None, {}]},
+}
+
 _STANDINGS: Final[Sequence[Document]] = (
     # {"$gt": ""} instead of {"$exists": True}: only then does the index cover the query.
     {
@@ -102,22 +107,24 @@ class MongoPhotos:
 
     async def apply(self, photo_id: str, run: int, *changes: Change) -> Applied:
         matching = {"_id": photo_id, "run": run, **filter_for(changes)}
-        of_file = {name for change in changes for name in change.of_file}
-        texts: set[str] = set()
+        has_texts = any(change.of_file is not None for change in changes)
+        # Most photos have no texts before their file is read: assuming that saves a query.
+        expected = _WITHOUT_TEXTS if has_texts else {}
+        seen: Photo | None = None
         while True:
-            update = update_for(changes, texts)
+            update = update_for(changes, seen)
             if preset := update["$set"].get("preset"):
                 update["$set"]["preset"] = await self._long_values.detach(preset)
-            matching |= {f"texts.{name}": {"$exists": name in texts} for name in of_file}
             with mongo_errors():
                 document: Document | None = await self._collection.find_one_and_update(
-                    matching, update, return_document=ReturnDocument.AFTER
+                    expected | matching, update, return_document=ReturnDocument.AFTER
                 )
             if document is not None:
                 return Applied(await self._photo(document, photo_id), applied=True)
             photo = await self.get(photo_id)
-            if texts == (texts := of_file & photo.texts.keys()):  # else they were sent or edited
+            if not has_texts or (seen and seen.revision == photo.revision):
                 return Applied(photo, applied=False)
+            seen, expected = photo, {"revision": photo.revision}
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         matching = await query_for(selection, self._collection)

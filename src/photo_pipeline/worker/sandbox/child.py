@@ -28,6 +28,7 @@ from photo_pipeline.domain.pictures.detection_inputs import input_names
 from photo_pipeline.domain.stage import ORIGINAL, Stage
 from photo_pipeline.errors import MemoryLimitError, PhotoPipelineError, UnexpectedError
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
+from photo_pipeline.imaging.metadata.upload import read_upload
 from photo_pipeline.stages import load
 from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.worker.sandbox import protocol
@@ -117,6 +118,9 @@ def _answers(stages: Mapping[str, Stage[Any]], files: Sequence[BinaryIO]) -> Ite
             name: data if name == ORIGINAL else removed(data)
             for name, data in zip(header["inputs"], blobs, strict=False)
         }
+        if "read_metadata" in header:
+            yield Packet({"embedded": read_upload(available[ORIGINAL]).embedded})
+            return
         stored = dict(zip(header.get("outputs", ()), blobs[len(available) :], strict=True))
         for step in header["steps"]:
             stage = stages[step["stage"]]

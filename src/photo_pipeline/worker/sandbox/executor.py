@@ -13,16 +13,18 @@ from collections.abc import AsyncGenerator, AsyncIterator, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager
 from dataclasses import dataclass
 from itertools import groupby
-from typing import Any, BinaryIO, NamedTuple
+from typing import Any, BinaryIO, Final, NamedTuple
 
 import structlog
+from pydantic import TypeAdapter
 
 from photo_pipeline.content_credentials.reading import use_trust_list
 from photo_pipeline.detectors.inference.model_folder import use_models_folder
 from photo_pipeline.detectors.inference.object_model import use_object_model
 from photo_pipeline.detectors.models import use_understanding
+from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.stage import Output
+from photo_pipeline.domain.stage import ORIGINAL, Output
 from photo_pipeline.settings import WorkSettings
 from photo_pipeline.stages import load
 from photo_pipeline.worker.sandbox.pool import ChildPool
@@ -30,6 +32,8 @@ from photo_pipeline.worker.sandbox.protocol import Packet
 from photo_pipeline.worker.sandbox.responses import decode_output, decode_receipts
 
 log = structlog.get_logger()
+
+_TEXTS: Final = TypeAdapter(dict[str, str])
 
 Input = bytes | BinaryIO
 """What a stage reads: bytes, or an open file with a descriptor."""
@@ -75,6 +79,13 @@ class Sandbox:
                     if len(groups) > 1:  # other child processes may need these pictures
                         inputs = {**inputs, **{p.name: p.data for p in output.pictures}}
                     yield output
+
+    async def read_metadata(self, original: BinaryIO) -> dict[str, str]:
+        """Return the texts embedded in *original* without decoding it; raise like ``run_all``."""
+        request = Packet({"inputs": [ORIGINAL], "read_metadata": True})
+        exchange = self.pools[RESIZE].responses(request, 1, [original], upload=False)
+        async with aclosing(exchange) as responses:
+            return _TEXTS.validate_python((await anext(responses)).header["embedded"])
 
     def is_busy(self, stage: str) -> bool:
         """Return whether new photos need the processes for *stage*."""

@@ -20,21 +20,23 @@ from photo_pipeline.api.uploading.fields import (
     MAX_ALT_TEXT_LENGTH,
     check_metadata,
     parse_alt_text,
+    parse_text,
 )
 from photo_pipeline.domain.changes import photo_edited
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.presets.metadata import MAX_FIELD
+from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.texts import PLAIN
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.imaging.metadata.items import one_line
+from photo_pipeline.imaging.metadata.items import unique_keywords
 
 log = structlog.get_logger()
 
-EDITS_BYTES: Final = BODY_BYTES + 6 * FIELD_BYTES + 4 * 12 * MAX_ALT_TEXT_LENGTH
+EDITS_BYTES: Final = BODY_BYTES + 6 * FIELD_BYTES + 12 * (6 * MAX_FIELD + MAX_KEYWORDS_LENGTH)
 """JSON may write a character of one byte as six, and one outside the basic plane as twelve."""
 
 MERGE_PATCH: Final = "application/merge-patch+json"
@@ -46,10 +48,16 @@ class Edits(BaseModel, frozen=True, extra="forbid"):
     """New values; null removes one, and a missing field stays as it is."""
 
     alt_text: Annotated[str, Field(max_length=MAX_ALT_TEXT_LENGTH)] | None = None
+    title: _Text | None = None
     headline: _Text | None = None
     caption: _Text | None = None
     keywords: list[_Text] | None = Field(
-        None, description=f"At most {MAX_FIELD} characters together."
+        None, description=f"At most {MAX_KEYWORDS}, with {MAX_KEYWORDS_LENGTH} characters together."
+    )
+    creator: _Text | None = None
+    copyright: _Text | None = None
+    taken_at: _Text | None = Field(
+        None, description="Local time, such as `2019-07-14` or `2019-07-14T00:30:00+13:00`."
     )
     metadata: dict[str, Any] | None = Field(
         None,
@@ -69,17 +77,17 @@ class Edits(BaseModel, frozen=True, extra="forbid"):
         Raises FieldTooLargeError or InvalidRequestError.
         """
         typed = ";".join(self.keywords or ()).split(";")  # as renditions separate them
-        words = list(dict.fromkeys(filter(None, map(one_line, typed))))
-        if len("; ".join(words)) > MAX_FIELD:
-            raise errors.FieldTooLargeError(f"keywords are longer than {MAX_FIELD} characters")
+        words = unique_keywords(typed)
+        if len(words) > MAX_KEYWORDS or len("; ".join(words)) > MAX_KEYWORDS_LENGTH:
+            limits = f"{MAX_KEYWORDS} keywords and {MAX_KEYWORDS_LENGTH} characters"
+            raise errors.FieldTooLargeError(f"keywords exceed the limits of {limits}")
         metadata = self.metadata or {}
         check_metadata(metadata)
         if len(json.dumps(metadata, ensure_ascii=False).encode()) > FIELD_BYTES:
             raise errors.FieldTooLargeError(f"metadata is longer than {FIELD_BYTES} bytes")
         values = {
+            **{name: parse_text(name, getattr(self, name) or "") or None for name in PLAIN},
             "alt_text": parse_alt_text(self.alt_text or ""),
-            "headline": one_line(self.headline or "") or None,
-            "caption": one_line(self.caption or "") or None,
             "keywords": words or None,
             "metadata": metadata,
         }

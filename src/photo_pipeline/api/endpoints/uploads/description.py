@@ -9,10 +9,11 @@ from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, MAX_ALT_TEXT_LENGTH, MAX_METADATA_DEPTH
 from photo_pipeline.api.uploading.idempotency import KEY, MAX_KEY_LENGTH, REPLAYED
 from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.presets.metadata import MAX_FIELD
+from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
 from photo_pipeline.domain.uploads.batch import MAX_BATCH_LENGTH
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
+from photo_pipeline.imaging.metadata import sidecar
 from photo_pipeline.storage.interfaces import KEY_LIFETIME
 
 
@@ -38,14 +39,30 @@ _FIELDS: Final[Json] = {
     **{
         name: _text(f"{meaning} Overrides the embedded metadata. At most {MAX_FIELD} characters.")
         for name, meaning in {
-            "headline": "The headline of the photo.",
+            "title": "The title of the photo.",
+            "headline": "Its headline.",
             "caption": "Its caption.",
-            "keywords": "Its keywords, separated by commas, or by semicolons.",
             "creator": "Who made the photo.",
             "credit": "Its credit line.",
             "copyright": "Its copyright notice.",
             "usage_terms": "How it may be used.",
         }.items()
+    },
+    "keywords": _text(
+        "Its keywords, separated by commas, or by semicolons. Overrides the embedded metadata. At "
+        f"most {MAX_KEYWORDS}, with {MAX_KEYWORDS_LENGTH} characters together."
+    ),
+    "taken_at": _text(
+        "When it was taken, in local time, such as `2019-07-14` or `2019-07-14T00:30:00+13:00`. "
+        "Overrides the embedded metadata."
+    ),
+    "sidecar": {
+        "type": "object",
+        "additionalProperties": True,
+        "description": "The metadata from sidecar files, as texts or lists of texts. It overrides "
+        "the embedded metadata, and the other fields override it. "
+        f"Names: `{'`, `'.join(sorted(sidecar.FIELDS))}`.",
+        "default": {},
     },
     "folder": _text(
         "The path of the file's folder, such as `Iceland/day 1`, relative to the "
@@ -73,6 +90,7 @@ _FIELDS: Final[Json] = {
 _ENCODING: Final[Json] = {
     "file": {"contentType": ", ".join(each.content_type for each in FORMATS.values())},
     "metadata": {"contentType": JSON},
+    "sidecar": {"contentType": JSON},
 }
 
 

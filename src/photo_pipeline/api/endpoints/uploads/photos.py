@@ -53,7 +53,7 @@ from photo_pipeline.domain.presets.metadata import SENT
         ),
     ),
     body=form_body(
-        *("file", "preset", "focal_point", "alt_text", *SENT, "folder", "batch"),
+        *("file", "preset", "focal_point", "alt_text", *SENT, "sidecar", "folder", "batch"),
         *("metadata", "background"),
     ),
     responses={202: Response("Accepted.", Accepted, {**STATUS_LOCATION, **REPLAYED_HEADER})},

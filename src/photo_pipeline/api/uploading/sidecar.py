@@ -1,0 +1,51 @@
+"""Parse the field ``sidecar``: the metadata that a client has found in files beside a photo.
+
+The client sends JSON, not the files, because the API decodes no foreign formats.
+"""
+
+import json
+from collections.abc import Mapping
+from itertools import islice
+from typing import Any, Final
+
+from photo_pipeline.domain.capture_time import parse_capture_time
+from photo_pipeline.domain.texts import DIGITIZED_AT, SEPARATOR, TAKEN_AT
+from photo_pipeline.errors import InvalidRequestError
+from photo_pipeline.imaging.metadata import xmp
+from photo_pipeline.imaging.metadata.camera_defaults import is_camera_default
+from photo_pipeline.imaging.metadata.items import as_field
+from photo_pipeline.imaging.metadata.sidecar import FIELDS
+
+SIDECAR: Final = "sidecar"
+SIDECAR_BYTES: Final = 256 * 1024  # all fields at their limits, as escaped JSON
+MAX_IGNORED: Final = 100
+
+_READERS: Final = {**xmp.READERS, **dict.fromkeys((TAKEN_AT, DIGITIZED_AT), parse_capture_time)}
+
+
+def load_sidecar(text: str) -> Mapping[str, Any]:
+    """Return the JSON object in *text*, or raise InvalidRequestError."""
+    try:
+        fields = json.loads(text)
+    except (ValueError, RecursionError):
+        fields = None
+    if not isinstance(fields, dict):
+        raise InvalidRequestError('sidecar must be a JSON object, such as {"title": "Harbour"}')
+    return fields
+
+
+def parse_sidecar(fields: Mapping[str, Any]) -> tuple[dict[str, str], dict[str, str]]:
+    """Return the usable *fields* as a layer of texts, and the reason for each of the others."""
+    texts, ignored = {}, {}
+    for name, value in fields.items():
+        values = value if isinstance(value, list) else [value or ""]
+        if name not in FIELDS:
+            ignored[f"{SIDECAR}.{name}"] = "unknown field"
+        elif not all(isinstance(each, str) for each in values):
+            ignored[f"{SIDECAR}.{name}"] = "must be text or a list of texts"
+        elif (text := as_field(name, SEPARATOR.join(values))) and not is_camera_default(name, text):
+            if text := _READERS.get(name, str)(text):
+                texts[name] = text
+            else:
+                ignored[f"{SIDECAR}.{name}"] = "not a valid value for this field"
+    return texts, dict(islice(ignored.items(), MAX_IGNORED))

@@ -1,0 +1,71 @@
+"""The time at which a photo was taken: ``2019-07-14T00:30:00``, with ``+13:00`` if that is known.
+
+It stays text, because MongoDB would convert a date to UTC and lose the local day. The texts sort
+by local time, and their first ten characters are the day.
+"""
+
+import re
+from datetime import datetime, timedelta, timezone
+from typing import Final
+
+MIN_YEAR: Final = 1000
+"""Cameras and programs write the years 0 and 1 for an unknown date."""
+MAX_OFFSET: Final = timedelta(hours=14)
+OFFSET_STEP: Final = timedelta(minutes=15)
+EXPECTED: Final = "must be a day or a time, such as 2019-07-14 or 2019-07-14T00:30:00+13:00"
+
+_LOCAL: Final = len("2019-07-14T00:30:00")
+_UTC: Final = "+00:00"
+_TIME: Final = re.compile(
+    r"(?P<date>\d{4}(?:[-:/.]\d\d?){0,2}|\d{8})"
+    r"(?:(?:T| +)(?P<time>\d\d?:\d\d(?::\d\d)?|\d{6})(?:[.,]\d+)?"
+    r" ?(?P<offset>Z|UTC|[+-]\d\d(?::?\d\d)?)?)?",
+    re.ASCII | re.IGNORECASE,
+)
+
+
+def parse_capture_time(text: str) -> str:
+    """Return a time of ISO 8601, XMP, EXIF or IPTC in our form, or "" if *text* is none.
+
+    A year, a month or a day alone stands for its beginning.
+    """
+    found = _TIME.fullmatch(text.strip())
+    if found is None:
+        return ""
+    year, *rest = found["date"][:4], *re.findall(r"\d\d?", found["date"][4:])
+    month, day = (*rest, "1", "1")[:2]
+    hour, minute, second = (*re.findall(r"\d\d?", found["time"] or ""), "0", "0", "0")[:3]
+    try:
+        local = f"{year}-{month:0>2}-{day:0>2}T{hour:0>2}:{minute:0>2}:{second:0>2}"
+        time = datetime.fromisoformat(local + (found["offset"] or "").upper().replace("UTC", "Z"))
+    except ValueError:
+        return ""
+    is_valid = time.year >= MIN_YEAR and abs(time.utcoffset() or timedelta()) <= MAX_OFFSET
+    return time.isoformat() if is_valid else ""
+
+
+def refine(best: str, other: str) -> str:
+    """Return the time *best*, completed by *other* if both describe the same moment.
+
+    Programs drop the offset or the time of day when they copy a date, and Google Takeout has UTC.
+    """
+    if other.startswith(best.removesuffix("00:00:00") if len(best) == _LOCAL else best):
+        return other
+    if not best.endswith(_UTC):
+        return best
+    local = local_time(other)
+    offset = local - local_time(best)
+    if abs(offset) > MAX_OFFSET or offset % OFFSET_STEP:
+        return best
+    combined = local.replace(tzinfo=timezone(offset)).isoformat()
+    return combined if combined.startswith(other) else best
+
+
+def local_time(taken_at: str) -> datetime:
+    """Return *taken_at* without its offset."""
+    return datetime.fromisoformat(taken_at[:_LOCAL])
+
+
+def as_exif(taken_at: str) -> tuple[str, str]:
+    """Return the values of the EXIF tags DateTimeOriginal and OffsetTimeOriginal."""
+    return taken_at[:_LOCAL].replace("-", ":").replace("T", " "), taken_at[_LOCAL:]

@@ -1,0 +1,18 @@
+"""Read and check the fields of sidecars: the files in which programs keep a photo's metadata."""
+
+from collections.abc import Iterable
+from typing import Final
+
+from photo_pipeline.domain.texts import STORED, TOLD_BY
+from photo_pipeline.imaging.containers.blocks import Block, Kind
+from photo_pipeline.imaging.metadata import xmp
+from photo_pipeline.imaging.metadata.file_metadata import read_blocks
+
+FIELDS: Final = frozenset({*STORED, *xmp.FIELDS.values()}) - {TOLD_BY}
+"""A sidecar can have every field that embedded XMP can."""
+
+
+def read_sidecars(packets: Iterable[bytes]) -> dict[str, str]:
+    """Return the fields of XMP *packets*; the first packet that has a field wins."""
+    texts = read_blocks(Block(Kind.XMP, packet) for packet in packets).texts
+    return {name: text for name, text in texts.items() if name in FIELDS}
