@@ -13,7 +13,7 @@ NODE_TOOLS := node_modules/.installed
 WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 
 .DEFAULT_GOAL := help
-.PHONY: bench byte-code check clean compose-check coverage demo format help lock run servers
+.PHONY: bench byte-code check clean compose-check coverage demo example format help lock run servers
 .PHONY: test test-long test-newest test-programs test-quick
 
 help: ## List the targets
@@ -30,6 +30,9 @@ run: $(VENV)/.embedded servers ## Serve on http://localhost:8000, at first with 
 	else \
 		$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA) --keep-serving; \
 	fi
+
+example: $(VENV)/.example servers ## Serve the example application on http://localhost:3000
+	@$(BIN)/python docs/example/run.py $(DATA)/example
 
 test: ## Run linters, type checks and all tests except the long ones
 	@$(MAKE) --no-print-directory --jobs=2 test-programs check byte-code
@@ -96,6 +99,8 @@ lock: $(VENV)/.dev ## Update the lock files after a change of pyproject.toml
 	$(COMPILE) pyproject.toml --extra detect --extra embedded -o $(LOCKS)/embedded.lock
 	$(COMPILE) pyproject.toml $(INSTALLED) --extra embedded --extra dev -o $(LOCKS)/dev.lock
 	$(COMPILE) pyproject.toml $(INSTALLED) --extra embedded --extra bench -o $(LOCKS)/bench.lock
+	printf '%s\n' fastapi jinja2 python-multipart uvicorn | \
+		$(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/example.lock
 	printf 'hatchling\neditables\n' | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/build.lock
 	echo uv | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/uv.lock
 
@@ -124,11 +129,15 @@ $(VENV)/.dev: $(VENV)/.python $(LOCKS)/dev.lock $(LOCKS)/uv.lock pyproject.toml
 		-r $(LOCKS)/dev.lock || \
 		$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/dev.lock
 	$(BIN)/python -m pip install --quiet --no-deps --no-build-isolation -e .
-	@touch $@ $(VENV)/.embedded
+	@touch $@ $(VENV)/.embedded $(VENV)/.example
 
 $(NODE_TOOLS): package.json package-lock.json | $(VENV)/.dev
 	$(WITH_NODE) npm ci --loglevel=error
 	@echo '*' >node_modules/.gitignore
+	@touch $@
+
+$(VENV)/.example: $(VENV)/.embedded $(LOCKS)/example.lock
+	$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/example.lock
 	@touch $@
 
 $(VENV)/.bench: $(VENV)/.embedded $(LOCKS)/bench.lock
