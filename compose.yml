@@ -72,6 +72,8 @@ x-role: &role
     PHOTO_SIGNING_SECRETS: ${PHOTO_SIGNING_SECRETS:-}
     # Empty: all. To leave some out, see docs/operation.md#subscribers.
     PHOTO_SUBSCRIBERS: ${PHOTO_SUBSCRIBERS:-}
+    # docs/search.md#search-by-description: search, tags or off.
+    PHOTO_UNDERSTANDING: ${PHOTO_UNDERSTANDING:-search}
   stop_grace_period: 40s # PHOTO_SHUTDOWN_GRACE_S, and 10 s to close connections
   volumes:
     - photos:/var/lib/photo-pipeline/photos
@@ -166,6 +168,15 @@ services:
   reconcile:
     <<: *role
     command: [--role, reconcile]
+
+  search:
+    <<: *role
+    command: [--role, search]
+    environment:
+      <<: *environment
+      # docs/search.md#size-of-the-index: the memory limit is for the default, a million.
+      PHOTO_SEARCH_MAX_PHOTOS: ${PHOTO_SEARCH_MAX_PHOTOS:-}
+    mem_limit: 1792m
 
   rabbitmq:
     <<: *container

@@ -1,4 +1,4 @@
-# The eight roles of the pipeline in one namespace, with core objects only. RabbitMQ and MongoDB come from an overlay,
+# The nine roles of the pipeline in one namespace, with core objects only. RabbitMQ and MongoDB come from an overlay,
 # or from you, with their URLs in the Secret `photo-pipeline`. The Secret `photo-api-keys` has the keys of the API.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
@@ -30,6 +30,7 @@ resources:
   - roles/archive.yaml
   - roles/monitor.yaml
   - roles/reconcile.yaml
+  - roles/search.yaml
 
 configMapGenerator:
   # A change renames the ConfigMap, which restarts the pods of every role.

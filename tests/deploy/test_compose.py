@@ -64,7 +64,9 @@ def test_health_check_uses_a_served_route_and_port() -> None:
 
 def test_services_and_roles_correspond() -> None:
     assert set(SERVICES) - SERVERS - {ONE_SHOT} == set(ROLE_SERVICES)
-    assert set(ROLE_SERVICES) == {"api", *PIPELINE, *SUBSCRIBERS, "reconcile"} == set(ROLES)
+    assert (
+        set(ROLE_SERVICES) == {"api", *PIPELINE, *SUBSCRIBERS, "reconcile", "search"} == set(ROLES)
+    )
     for name, service in ROLE_SERVICES.items():
         assert service["command"] == ["--role", name]
 

@@ -111,7 +111,8 @@ def test_metrics_and_labels_exist() -> None:
 @pytest.mark.parametrize("label", ["queue", "stage", "route", "result", "status", "role", "method"])
 def test_selected_label_values_exist(label: str) -> None:
     topology = build_topology(Names(), retry_delays_s=(5, 30, 120, 600))
-    help_text = Metrics().stage_attempts._documentation
+    metrics = Metrics()
+    help_text = metrics.stage_attempts._documentation + metrics.search_seconds._documentation
     existing = {
         "queue": {queue.name for queue in topology.queues},
         "stage": set(PIPELINE),

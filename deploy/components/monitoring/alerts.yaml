@@ -162,6 +162,22 @@ spec:
             summary: "The certificate of {{ $labels.certificate }} expires in {{ $value | humanizeDuration }}"
             description: Renditions are not signed after that, and the signatures of earlier ones end too.
             action: Renew the certificate, restart the workers and reprocess the photos, as in docs/credentials.md.
+        - alert: PhotoSearchIndexFull
+          expr: max(photo_search_vectors{state="evicted"}) > 0
+          for: 10m
+          labels: {severity: warning}
+          annotations:
+            summary: "The search index has dropped {{ $value }} photos"
+            description: Search by description and similar photos miss the oldest photos.
+            action: Raise PHOTO_SEARCH_MAX_PHOTOS and the memory limit of deployment/search, as in docs/search.md.
+        - alert: PhotoSearchUnavailable
+          expr: sum(rate(photo_search_seconds_count{result="unavailable"}[10m])) > 0
+          for: 30m
+          labels: {severity: warning}
+          annotations:
+            summary: The role search cannot serve some requests
+            description: Searches get 503, and photos whose rules cannot be checked wait for review.
+            action: The /readyz of a pod of deployment/search says why, such as a missing text model.
         - alert: PhotoRoleNotReady
           expr: |
             sum by (role, pod) (rate(photo_http_requests_total{route="/readyz", status="503"}[5m])) > 0

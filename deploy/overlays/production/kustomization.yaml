@@ -20,6 +20,7 @@ replicas:
   - {name: notify, count: 2}
   - {name: archive, count: 2}
   - {name: reconcile, count: 2}
+  - {name: search, count: 2}
 
 configMapGenerator:
   - name: photo-pipeline

@@ -27,7 +27,7 @@ GROUPS: Final = ("workers", "subscribers", "all")
 ApiUrl = str | None
 
 
-def _search_role_name() -> str:
+def search_role_name() -> str:
     """Return the name of the role ``search``: a package's stage or subscriber may have it."""
     others = (*extensions.stage_names(), *extensions.subscriber_names())
     return "built-in-search" if find_word("search", others) else "search"
@@ -47,7 +47,7 @@ def _open_part(roles: Sequence[str], resources: Resources) -> AbstractAsyncConte
             from photo_pipeline.roles.reconcile import reconcile_role
 
             return reconcile_role(resources)
-        case name if name == _search_role_name():
+        case name if name == search_role_name():
             if resources.settings.work.understanding == "off":
                 return nullcontext()
             from photo_pipeline.roles.search import search_role
@@ -70,7 +70,7 @@ def expand_roles(wanted: str, subscribers: Collection[str] | None = None) -> tup
     not chosen.
     """
     stages, all_subscribers = extensions.stage_names(), extensions.subscriber_names()
-    every = ("api", *stages, *all_subscribers, "reconcile", _search_role_name())
+    every = ("api", *stages, *all_subscribers, "reconcile", search_role_name())
     groups = dict(zip(GROUPS, (stages, all_subscribers, every), strict=True))
     known = {role: (role,) for role in every} | groups
     names = [find_word(name, known) or name for name in split_list(wanted)]

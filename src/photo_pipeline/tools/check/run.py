@@ -8,6 +8,7 @@ from typing import Final
 
 from photo_pipeline.errors import SetupError
 from photo_pipeline.extensions import stage_names
+from photo_pipeline.roles import search_role_name
 from photo_pipeline.roles.legacy_defaults import insecure_defaults
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.settings import Settings, setting_sources
@@ -21,6 +22,7 @@ from photo_pipeline.tools.check.processing import (
     check_stages,
 )
 from photo_pipeline.tools.check.report import Report
+from photo_pipeline.tools.check.search import check_search
 from photo_pipeline.tools.check.servers import check_mongodb, check_rabbitmq
 from photo_pipeline.tools.check.settings_list import list_settings
 from photo_pipeline.tools.check.storages import check_archive, check_redirects, check_storage
@@ -49,6 +51,12 @@ def checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Chec
         yield "stages", partial(check_stages, stages, settings.work)
         if settings.signing.c2pa_key_file:
             yield "certificate", partial(check_certificate, settings.signing)
+    if search_role_name() in roles:
+        yield "search", partial(check_search, settings)
+    yield from _subscriber_checks(roles, settings)
+
+
+def _subscriber_checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Check]]:
     for name, subject, check in (
         ("notify", "webhooks", partial(check_webhooks, settings.notify)),
         ("archive", "archive", partial(check_archive, settings)),

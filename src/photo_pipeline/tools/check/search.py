@@ -1,0 +1,35 @@
+"""Check what the role ``search`` will serve."""
+
+import asyncio
+
+from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
+from photo_pipeline.detectors.models import TEXT_MODELS, text_model_problem
+from photo_pipeline.settings import Settings
+from photo_pipeline.tools.check.finding import Finding, ok, warning
+
+
+async def check_search(settings: Settings) -> Finding:
+    """Report which searches work; warn if the text model is missing or damaged."""
+    level = settings.work.understanding
+    if level == "off":
+        return ok("turned off by PHOTO_UNDERSTANDING")
+    capacity = f"among up to {settings.search.search_max_photos:,} photos"
+    if level == "tags":
+        return ok(f"similar photos {capacity}; about needs PHOTO_UNDERSTANDING=search")
+    if problem := await asyncio.to_thread(_text_model_problem):
+        return warning(
+            f"about and rules wait for the text model: {problem.partition(': ')[0]}",
+            "let the role download it, or run photo-pipeline download-models",
+        )
+    return ok(f"about and similar photos {capacity}")
+
+
+def _text_model_problem() -> str | None:
+    if problem := text_model_problem():
+        return problem
+    try:
+        for model in TEXT_MODELS:
+            model.verify()
+    except ModelUnavailableError as reason:
+        return str(reason)
+    return None
