@@ -20,10 +20,10 @@ M = TypeVar("M")
 
 @dataclass(frozen=True, slots=True)
 class Loaded(Generic[M]):
-    """A model that is ready to run, and the SHA-256 of its file."""
+    """A model that is ready to run, and the SHA-256 of its file; a library has none."""
 
     model: M
-    sha256: str
+    sha256: str | None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -169,6 +169,11 @@ def text_model_problem() -> str | None:
     return next(filter(None, (model.problem() for model in TEXT_MODELS)), None)
 
 
+def code_reader_problem() -> str | None:
+    """Return why QR codes and barcodes cannot be read, or None."""
+    return missing_runtime() or (None if find_spec("zxingcpp") else NOT_INSTALLED)
+
+
 def object_model_problem() -> str | None:
     """Return why no objects can be found, or None.
 
@@ -222,6 +227,7 @@ PROBLEMS: Final[Mapping[str, Callable[[], str | None]]] = {
     "unsafe": UNSAFE_MODEL.problem,
     OBJECTS: object_model_problem,
     "tags": image_model_problem,
+    "codes": code_reader_problem,
 }
 """Each detector's function that returns why its model cannot be used, or None."""
 

@@ -8,18 +8,22 @@ from typing import Any, Final
 
 from PIL import Image
 
+from photo_pipeline.detectors.codes import CODES
 from photo_pipeline.detectors.detector import Detector, Thresholds
 from photo_pipeline.detectors.faces import FACES
 from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
 from photo_pipeline.detectors.labels import LABELS
 from photo_pipeline.detectors.models import NOT_WANTED, chosen, missing  # noqa: F401  # released names
 from photo_pipeline.detectors.objects import OBJECTS
+from photo_pipeline.detectors.rules import rules_detector
+from photo_pipeline.detectors.tags import TAGS, tags_detector
 from photo_pipeline.detectors.unsafe import UNSAFE
+from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.moved_names import find_moved_names
 
 __getattr__ = find_moved_names(__name__)
 
-DETECTORS: Final[tuple[Detector[Any], ...]] = (LABELS, FACES, UNSAFE, OBJECTS)
+DETECTORS: Final[tuple[Detector[Any], ...]] = (LABELS, FACES, UNSAFE, OBJECTS, TAGS, CODES)
 
 MAX_REASON: Final = 300
 """Characters. Messages of onnxruntime may contain the complete graph of a model."""
@@ -39,6 +43,13 @@ def warm() -> None:
     for detector in DETECTORS:
         with suppress(ModelUnavailableError):
             detector.loaded()
+
+
+def detectors_for(parameters: DetectParameters) -> tuple[Detector[Any], ...]:
+    """Return the detectors with the extra tags and the rules of a preset."""
+    tags = tags_detector(parameters)
+    usual = tuple(tags if detector is TAGS else detector for detector in DETECTORS)
+    return (*usual, rules_detector(parameters)) if parameters.rules else usual
 
 
 def run_detectors(
@@ -77,6 +88,8 @@ def _run(
         facts = detector.detect(picture, thresholds)
     except MemoryError:
         raise
+    except ModelUnavailableError as error:
+        return {"status": "not_run", "reason": str(error)[:MAX_REASON]}
     except Exception as error:  # noqa: BLE001  # the photo is processed without these facts
         reason = f"{type(error).__name__}: {error}"[:MAX_REASON]
         return {"status": "failed", "reason": reason, **details}

@@ -7,14 +7,17 @@ Photos on the blocklist (``blocklist.py``) and rejected photos are held even wit
 moderator releases a held photo: another run does not, whatever its preset.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, Final
+from typing import Any, Final, Literal
 
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
 UNSAFE: Final = "unsafe"  # The detector for moderation, and its fact with ``score`` and ``band``.
+RULES: Final = "rules"  # The detector for a preset's own rules, and its fact.
+CODES: Final = "codes"  # The detector for QR codes and barcodes, and its fact.
+FLAGS: Final = "flags"  # The fact with each ``Flag`` that detection has raised.
 
 
 class Gate(StrEnum):
@@ -47,11 +50,23 @@ _WAS_KNOWN: Final = "held as a known picture in an earlier run"
 _LOST_GATE: Final = "moved to a preset without a gate before detection had passed it"
 
 
+class Flag(BaseModel, frozen=True, extra="ignore"):
+    """A cause for review: a rule of the preset with its ``name``, or a code with its format.
+
+    ``checked`` is false if detection could not look for it.
+    """
+
+    kind: Literal["rule", "code"]
+    name: str
+    checked: bool = True
+
+
 class Moderation(BaseModel, frozen=True, extra="ignore"):
     """The verdict on a photo, with its reason and time.
 
     ``score`` (0 to 1) and ``band`` (ok, review, block) come from detection and are null if it did
-    not run. ``by`` is the moderator, null if none has decided.
+    not run. ``by`` is the moderator, null if none has decided. ``flags`` are the rules and codes
+    for which detection held the photo; missing if there are none.
     """
 
     gate: Gate
@@ -61,6 +76,7 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
     reason: str | None = None
     by: str | None = None
     at: datetime | None = None
+    flags: tuple[Flag, ...] = Field((), exclude_if=lambda flags: not flags)
 
     @property
     def released(self) -> bool:
@@ -133,7 +149,7 @@ def judged(
 
     A photo with the blocklist label *known* is blocked. A photo that *moves* (an animation) never
     passes, because detection does not see all frames. Nor does one with other parts that detection
-    has left ``unchecked``.
+    has left ``unchecked``, or one with ``flags``, which never block a photo.
     """
     report = facts.get("detectors", {}).get(UNSAFE, {})
     result = facts.get(UNSAFE, {}) if report.get("status") == "run" else {}
@@ -158,7 +174,21 @@ def judged(
             verdict = Verdict.BLOCKED if before.gate is Gate.BLOCK else Verdict.REVIEW
         case _:
             reason = f"detection did not run: {report.get('reason') or 'no unsafe detector'}"
-    return before.model_copy(update={**update, "verdict": verdict, "reason": reason, "at": at})
+    if flags := tuple(map(Flag.model_validate, facts.get(FLAGS, ()))):
+        reason = "; ".join(filter(None, (reason, *_flag_reasons(flags, facts))))
+        verdict = Verdict.REVIEW if verdict is Verdict.PASSED else verdict
+    update |= {"verdict": verdict, "reason": reason, "at": at, "flags": flags}
+    return before.model_copy(update=update)
+
+
+def _flag_reasons(flags: Sequence[Flag], facts: Mapping[str, Any]) -> Iterator[str]:
+    for kind, detector, found in (("rule", RULES, "met"), ("code", CODES, "found")):
+        own = [flag for flag in flags if flag.kind == kind]
+        names = ", ".join(flag.name for flag in own)
+        if own and own[0].checked:  # a detector checks all or none
+            yield f"{kind} {found}: {names}"
+        elif own:
+            yield f"{kind} not checked: {names} ({facts['detectors'][detector]['reason']})"
 
 
 def _blocked(before: Moderation, known: str, at: datetime | None) -> Moderation:

@@ -5,7 +5,12 @@ from typing import Any, Final
 
 from photo_pipeline.detectors.models import NOT_WANTED, PROBLEMS, chosen, missing
 from photo_pipeline.domain.moderation import UNSAFE
-from photo_pipeline.domain.presets.detect import RENDITION, DetectParameters, blurred_name
+from photo_pipeline.domain.presets.detect import (
+    EXTRA_TAGS_MISSING,
+    RENDITION,
+    DetectParameters,
+    blurred_name,
+)
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Output, Stage
 
@@ -39,12 +44,16 @@ def _warm() -> None:
 def _complete(facts: Mapping[str, Any]) -> bool:
     """Return False if a detector that did not run, or failed, might succeed now.
 
-    Its package may have been installed since, or an object model been configured.
+    Its package may have been installed since, an object model been configured, or the release that
+    stored the facts did not have it.
     """
     now = {name: problem() for name, problem in PROBLEMS.items()}
+    reports = facts["detectors"]
+    if not now.keys() <= reports.keys() or EXTRA_TAGS_MISSING in facts:
+        return False
     return all(
         report["status"] == "run" or report.get("reason") in {NOT_WANTED, now.get(name)}
-        for name, report in facts["detectors"].items()
+        for name, report in reports.items()
     )
 
 

@@ -4,13 +4,15 @@ import pytest
 
 from photo_pipeline.api.services.languages import LABELS, label_names, languages
 from photo_pipeline.detectors.labels import GROUPS, NAMES
+from photo_pipeline.detectors.vocabulary import vocabulary
 from photo_pipeline.domain.search.label_names import LabelNames
 from photo_pipeline.domain.search.terms import as_tag
 from support.paths import ROOT
 
 PACKAGE = ROOT / "src" / "photo_pipeline"
 OBJECTS = (PACKAGE / "detectors" / "coco.txt").read_text("utf-8").splitlines()
-KNOWN = {as_tag(name) for name in (*NAMES, *GROUPS, *OBJECTS)}
+TAGS = [word.name for word in vocabulary()]
+KNOWN = {as_tag(name) for name in (*NAMES, *GROUPS, *OBJECTS, *TAGS)}
 
 SOME = LabelNames(
     {

@@ -1,11 +1,17 @@
 """Parameters of the stage ``detect``: what to look for, and which faces to blur."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Annotated, Final, Literal, Self, get_args
 
-from pydantic import Field, field_validator, model_validator
+from pydantic import BeforeValidator, Field, field_validator, model_validator
 
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.presets.phrases import (
+    MAX_PHRASES,
+    PhraseVectors,
+    parse_extra_tags,
+    parse_rules,
+)
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
 from photo_pipeline.domain.stage import ORIGINAL, Parameters
 
@@ -14,8 +20,18 @@ MAX_COLOURS: Final = 16
 """A web page uses a handful. With more, median cut splits noise."""
 MAX_DETECTORS: Final = 16
 
-DetectorName = Literal["labels", "faces", "unsafe", "objects"]
-_ALL: Final = get_args(DetectorName)
+DetectorName = Literal["labels", "faces", "unsafe", "objects", "tags", "codes"]
+_ALL: Final[tuple[DetectorName, ...]] = ("labels", "faces", "unsafe", "objects")
+"""Stands for all detectors, the later ones too. Earlier releases know only these names, so their
+workers can read the default, and presets keep their version."""
+
+DEFAULT_MIN_SCORE: Final = 0.5
+EXTRA_TAGS_MISSING: Final = "extra_tags_missing"  # the fact that says why they were not checked
+
+_MinScore = Annotated[
+    float, Field(ge=0.1, le=1, exclude_if=lambda score: score == DEFAULT_MIN_SCORE)
+]
+_OMIT_EMPTY: Final = Field(exclude_if=lambda value: not value)
 
 
 def blurred_name(rendition: str) -> str:
@@ -29,8 +45,13 @@ class DetectParameters(Parameters):
     - ``rendition``: the picture to look at. A larger one shows smaller faces. If a preset has no
       rendition ``1280``, the default is the next larger size, else its largest, else the original.
     - ``detectors``: which detectors to run. One whose model is missing is reported as ``not_run``.
+      A list of just ``labels``, ``faces``, ``unsafe`` and ``objects`` means all.
     - ``min_label``, ``min_group``, ``min_face``, ``min_object``: the lowest score, 0 to 1, of a
       class, a group of classes, a face and an object. The limits keep noise out of the search.
+    - ``min_tag``, ``min_rule``: the lowest score of a tag, and of a rule that is met.
+    - ``extra_tags``: words to look for beside the vocabulary.
+    - ``rules``: phrases by the name of a rule. A gate holds photos that match one of them.
+    - ``review_codes``: whether a gate holds photos with a QR code or barcode.
     - ``review``, ``block``: the scores at which these two bands of unsafe content begin. Below
       ``review`` the band is ``ok``.
     - ``colours``: the largest number of dominant colours.
@@ -42,6 +63,8 @@ class DetectParameters(Parameters):
     - ``blur_encoding``: how to write these copies, like ``encoding`` of the watermark stage.
     - ``unblurred``: who gets everything else, if there are such copies: clients with a signed URL
       (``signed``), or nobody (``withheld``).
+
+    ``phrase_vectors`` is not part of a preset: the worker adds it for the sandbox.
     """
 
     rendition: PictureName = RENDITION
@@ -59,6 +82,12 @@ class DetectParameters(Parameters):
     unblurred: Literal["signed", "withheld"] = Field(
         "withheld", exclude_if=lambda served: served == "withheld"
     )
+    min_tag: _MinScore = DEFAULT_MIN_SCORE
+    min_rule: _MinScore = DEFAULT_MIN_SCORE
+    extra_tags: Annotated[Sequence[str], BeforeValidator(parse_extra_tags), _OMIT_EMPTY] = ()
+    rules: Annotated[Mapping[str, Sequence[str]], BeforeValidator(parse_rules), _OMIT_EMPTY] = {}
+    review_codes: Annotated[bool, _OMIT_EMPTY] = False
+    phrase_vectors: PhraseVectors = Field("no text model", exclude=True)
 
     @field_validator("detectors", "blur_faces")
     @classmethod
@@ -77,15 +106,37 @@ class DetectParameters(Parameters):
             raise ValueError("blur_faces needs the detector faces")
         if self.blur_faces and self.blur_score > self.min_face:
             raise ValueError("blur_score must not be above min_face")
+        if self.extra_tags and "tags" not in self._chosen:
+            raise ValueError("extra_tags needs the detector tags")
+        if self.review_codes and "codes" not in self._chosen:
+            raise ValueError("review_codes needs the detector codes")
+        if len(self.phrases) > MAX_PHRASES:
+            raise ValueError(f"rules and extra_tags must have at most {MAX_PHRASES} phrases in all")
         return self
+
+    @property
+    def _chosen(self) -> tuple[str, ...]:
+        return get_args(DetectorName) if set(self.detectors) == set(_ALL) else self.detectors
+
+    @property
+    def phrases(self) -> tuple[str, ...]:
+        """The texts whose vectors the stage needs."""
+        of_rules = (phrase for phrases in self.rules.values() for phrase in phrases)
+        return tuple(dict.fromkeys((*self.extra_tags, *of_rules)))
 
     @property
     def wanted(self) -> Mapping[str, Mapping[str, float]]:
         """The thresholds of each detector to run, by its name."""
-        thresholds: dict[DetectorName, Mapping[str, float]] = {
+        thresholds: dict[str, Mapping[str, float]] = {
             "labels": {"label": self.min_label, "group": self.min_group},
             "faces": {"score": self.min_face},
             "unsafe": {"review": self.review, "block": self.block},
             "objects": {"score": self.min_object},
+            "tags": {"score": self.min_tag},
+            "codes": {},
+            "rules": {"score": self.min_rule},
         }
-        return {name: thresholds[name] for name in self.detectors}
+        names = [*self._chosen, *(["rules"] if self.rules else [])]
+        if self.blur_faces and not self.review_codes:  # a code on a badge identifies its bearer
+            names = [name for name in names if name != "codes"]
+        return {name: thresholds[name] for name in names}

@@ -64,5 +64,6 @@ def _location(model: type[BaseModel], loc: tuple[int | str, ...]) -> tuple[list[
 def fields_of(annotation: Any) -> Mapping[str, Any]:
     """Return the keys of all tables that *annotation* allows, with their annotations."""
     if isinstance(annotation, type) and issubclass(annotation, BaseModel):
-        return {name: field.annotation for name, field in annotation.model_fields.items()}
+        fields = annotation.model_fields.items()
+        return {name: field.annotation for name, field in fields if not field.exclude}
     return {key: value for part in get_args(annotation) for key, value in fields_of(part).items()}

@@ -36,9 +36,10 @@ COLOUR_NAMES: Final = tuple(name for name, _ in NAMED)
 class SearchTerms(BaseModel, frozen=True, extra="ignore"):
     """A copy of searchable facts, which exists only for database indexes.
 
-    ``tags`` are the labels, groups and objects in lower case. ``faces`` is their number, None if
-    the detector did not run. ``hash`` is the DCT hash, and ``bands`` are its parts; the difference
-    hash is not used, because it confuses all objects with the same outline on a plain background.
+    ``tags`` are the tags, labels, groups and objects in lower case. ``faces`` is their number, None
+    if the detector did not run. ``hash`` is the DCT hash, and ``bands`` are its parts; the
+    difference hash is not used, because it confuses all objects with the same outline on a plain
+    background.
     """
 
     tags: tuple[str, ...] = ()
@@ -63,7 +64,7 @@ class SearchTerms(BaseModel, frozen=True, extra="ignore"):
 
 def _words(facts: Mapping[str, Any]) -> set[str]:
     """Return all tags; the synonyms in a label are separate tags."""
-    kinds = (("labels", "name"), ("groups", "name"), ("objects", "label"))
+    kinds = (("tags", "name"), ("labels", "name"), ("groups", "name"), ("objects", "label"))
     names = [each[key] for kind, key in kinds for each in facts.get(kind, ())]
     return {word for name in names for part in name.split(",") if (word := as_tag(part))}
 
@@ -73,8 +74,10 @@ def as_tag(text: str) -> str:
     return " ".join(text.casefold().split())
 
 
-Tag = Annotated[str, Field(min_length=1, max_length=100), BeforeValidator(as_tag)]
-"""A tag to search for; the longest class name of ImageNet has 60 characters."""
+MAX_TAG_LENGTH: Final = 100  # the longest class name of ImageNet has 60 characters
+
+Tag = Annotated[str, Field(min_length=1, max_length=MAX_TAG_LENGTH), BeforeValidator(as_tag)]
+"""A tag to search for."""
 
 
 HASH_BITS: Final = 64

@@ -1,0 +1,63 @@
+"""Flag a photo for moderators because of a preset's rules, or because it has a code."""
+
+from collections.abc import Sequence
+from typing import Any
+
+from photo_pipeline.detectors.detector import Detector
+from photo_pipeline.detectors.registry import Detections, run_detectors
+from photo_pipeline.domain.moderation import CODES, FLAGS, RULES, Flag
+from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.imaging.gain_map.display import MAP_ALONE
+from photo_pipeline.imaging.views import Views
+
+
+def add_flags(
+    views: Views,
+    found: Detections,
+    parameters: DetectParameters,
+    detectors: Sequence[Detector[Any]],
+) -> None:
+    """Add the fact ``flags`` to those *found* in the ordinary picture, if there are any.
+
+    The other *views* count too, so that transparency or a gain map cannot hide anything.
+    """
+    flags = []
+    by_name = {detector.name: detector for detector in detectors}
+    if parameters.rules:
+        _search_views(views, found, by_name[RULES], key="name")
+        if RULES in found.facts:
+            flags += [Flag(kind="rule", name=rule["name"]) for rule in found.facts[RULES]]
+        else:
+            flags += [Flag(kind="rule", name=name, checked=False) for name in parameters.rules]
+    if parameters.review_codes:
+        _search_views(views, found, by_name[CODES], key="format")
+        if CODES in found.facts:
+            formats = dict.fromkeys(code["format"] for code in found.facts[CODES])
+            flags += [Flag(kind="code", name=name) for name in formats]
+        else:
+            flags.append(Flag(kind="code", name="any", checked=False))
+        if parameters.blur_faces:  # only the format of a code may be known, not its text
+            found.facts.pop(CODES, None)
+    if flags:
+        found.facts[FLAGS] = [flag.model_dump() for flag in flags]
+
+
+def _search_views(views: Views, found: Detections, detector: Detector[Any], key: str) -> None:
+    """Add the finds of *detector* with a *key* that only other views have, and name the view.
+
+    If it fails on one of them, it has failed for the photo.
+    """
+    name = detector.name
+    for view, picture in views.pictures.items():
+        if name not in found.facts or view == MAP_ALONE:
+            continue
+        own = run_detectors(picture, {name: found.reports[name]["thresholds"]}, (detector,))
+        if name not in own.facts:
+            found.reports |= own.reports
+            del found.facts[name]
+            continue
+        found.timings_ms[name] = round(found.timings_ms[name] + own.timings_ms[name], 1)
+        known = {each[key] for each in found.facts[name]}
+        found.facts[name] += [
+            {**each, "view": view} for each in own.facts[name] if each[key] not in known
+        ]

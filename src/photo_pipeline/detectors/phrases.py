@@ -1,0 +1,30 @@
+"""Score how well phrases describe a picture, for tags and rules."""
+
+from collections.abc import Iterable
+from typing import Final
+
+import numpy as np
+
+from photo_pipeline.detectors.detector import SCORE_DIGITS
+from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
+from photo_pipeline.detectors.inference.session import Array
+from photo_pipeline.detectors.inference.siglip import probability
+from photo_pipeline.domain.presets.phrases import PhraseVectors
+
+GOOD_MATCH: Final = -5.0
+"""The logit that becomes the score 0.5. The model's own probability is 0.007 there, because it was
+trained to match whole captions, not to name one thing in a picture."""
+LOGITS_PER_UNIT: Final = 2.0  # flattens the sigmoid, so that clear matches still differ
+
+
+def score(logit: float) -> float:
+    """Return the score of a match, from 0 to 1."""
+    return round(probability((logit - GOOD_MATCH) / LOGITS_PER_UNIT), SCORE_DIGITS)
+
+
+def vectors_of(phrases: Iterable[str], known: PhraseVectors) -> Array:
+    """Return a row for each of a preset's *phrases*, or raise ModelUnavailableError."""
+    if isinstance(known, str):
+        raise ModelUnavailableError(known)
+    rows = [np.frombuffer(bytes.fromhex(known[phrase]), "<f2") for phrase in phrases]
+    return np.array(rows, np.float32)

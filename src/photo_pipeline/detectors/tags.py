@@ -1,0 +1,137 @@
+"""Tag pictures with everyday words: those whose SigLIP vectors match that of the picture best.
+
+The vectors of the words ship in ``vocabulary.npy``, so that tags need only the image model.
+"""
+
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+from importlib.resources import files
+from typing import Final, NamedTuple
+
+import numpy as np
+from PIL import Image
+
+from photo_pipeline.detectors.detector import Detector, Facts, Loaded, Thresholds
+from photo_pipeline.detectors.inference.session import Array
+from photo_pipeline.detectors.inference.siglip import (
+    DIMENSIONS,
+    load_image_model,
+    logit,
+    picture_vector,
+)
+from photo_pipeline.detectors.models import IMAGE_MODEL, image_model_problem
+from photo_pipeline.detectors.phrases import score, vectors_of
+from photo_pipeline.detectors.vocabulary import Word, vocabulary
+from photo_pipeline.domain.presets.detect import EXTRA_TAGS_MISSING, DetectParameters
+
+VECTORS_FILE: Final = "vocabulary.npy"
+VECTOR_ROW: Final = np.dtype([("phrase", "S32"), ("values", "i1", DIMENSIONS)])
+"""A phrase, and its vector in the scale that fills the 8 bits."""
+
+MAX_SUBJECTS: Final = 5
+MAX_BELOW_BEST: Final = 1.5
+"""In logits. Words further below the best one are mostly its associations: a cat's "tiger"."""
+MAX_SIMILARITY: Final = 0.6
+"""A word that is more similar to a better one is its rival, such as "tram" for a bus."""
+MAX_CANDIDATES: Final = 100  # the best rows; all later ones are far below every limit
+
+BONUS: Final = {
+    "person": 4.0,
+    "sky": 3.0,
+    **dict.fromkeys(("dog", "car", "tree", "grass"), 2.5),
+    **dict.fromkeys(("cat", "sea", "food", "mountain"), 2.0),
+    **dict.fromkeys(("bicycle", "horse", "bird", "flower", "night"), 1.5),
+    **dict.fromkeys(("beach", "child"), 1.0),
+    **dict.fromkeys(("snow", "street", "forest", "kitchen", "bathroom", "bedroom"), 0.0),
+}
+"""Common words that count also if they are not the subject, and the logits added to each.
+
+The model learned from captions, which rarely mention that there is a person or a sky. The values
+are calibrated on photos: ``tests/bench/tags.py``."""
+
+
+class WordVectors(NamedTuple):
+    """A row for each phrase of the vocabulary: its word and its vector.
+
+    ``centred`` are the vectors without what all have in common, to compare words with each other.
+    """
+
+    words: tuple[Word, ...]
+    vectors: Array
+    centred: Array
+
+
+def detect(
+    model: WordVectors,
+    picture: Image.Image,
+    thresholds: Thresholds,
+    parameters: DetectParameters | None = None,
+) -> Facts:
+    """Return ``tags``, best first, with name and score (0 to 1).
+
+    If the ``extra_tags`` of *parameters* cannot be checked, ``extra_tags_missing`` has the reason.
+    """
+    vector = picture_vector(picture)
+    found = list(select_tags(model, vector, thresholds["score"]))
+    facts = {}
+    if parameters is not None and (extra := parameters.extra_tags):
+        if isinstance(known := parameters.phrase_vectors, str):
+            facts[EXTRA_TAGS_MISSING] = known
+        else:
+            found += zip(extra, map(score, logit(vectors_of(extra, known) @ vector)), strict=True)
+    best: dict[str, float] = {}
+    for name, value in sorted(found, key=lambda each: -each[1]):
+        if value >= thresholds["score"]:
+            best.setdefault(name, value)
+    return {"tags": [{"name": name, "score": value} for name, value in best.items()], **facts}
+
+
+def select_tags(model: WordVectors, vector: Array, min_score: float) -> Iterator[tuple[str, float]]:
+    """Yield the words for a picture's *vector* with their scores, each before its broader tags."""
+    logits = logit(model.vectors @ vector)
+    min_subject = logits.max() - MAX_BELOW_BEST
+    chosen: dict[Word, int] = {}
+    for row in np.argsort(-logits, kind="stable")[:MAX_CANDIDATES]:
+        word = model.words[row]
+        value = score(logits[row] + BONUS.get(word.name, 0))
+        if value < min_score or word in chosen:
+            continue
+        rivals = [own for other, own in chosen.items() if other.name not in word.broader]
+        if word.name in BONUS or (
+            logits[row] >= min_subject
+            and len(chosen) < MAX_SUBJECTS
+            and (model.centred[rivals] @ model.centred[row] <= MAX_SIMILARITY).all()
+        ):
+            chosen[word] = row
+            yield from ((name, value) for name in (word.name, *word.broader))
+
+
+def word_vectors() -> WordVectors:
+    """Read the vectors of the vocabulary."""
+    with files(__package__).joinpath(VECTORS_FILE).open("rb") as file:
+        stored = {phrase.decode(): values for phrase, values in np.load(file)}
+    rows = [(word, stored[phrase]) for word in vocabulary() for phrase in word.phrases]
+    vectors = _normalized(np.array([values for _, values in rows], np.float32))
+    return WordVectors(
+        tuple(word for word, _ in rows), vectors, _normalized(vectors - vectors.mean(0))
+    )
+
+
+def _normalized(rows: Array) -> Array:
+    return np.asarray(rows / np.linalg.norm(rows, axis=1, keepdims=True))
+
+
+def _load() -> Loaded[WordVectors]:
+    load_image_model()
+    return Loaded(word_vectors(), IMAGE_MODEL.sha256)
+
+
+TAGS: Final = Detector(
+    name="tags", version=1, available=image_model_problem, load=_load, infer=detect
+)
+
+
+def tags_detector(parameters: DetectParameters) -> Detector[WordVectors]:
+    """Return the detector with the extra tags of a preset."""
+    return replace(TAGS, infer=partial(detect, parameters=parameters))

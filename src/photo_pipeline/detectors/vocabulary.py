@@ -1,0 +1,35 @@
+"""Read the words of the detector ``tags`` from ``vocabulary.txt``, which explains its format."""
+
+from collections.abc import Iterator
+from functools import cache
+from importlib.resources import files
+from typing import NamedTuple
+
+
+class Word(NamedTuple):
+    """A tag, the phrases that the model compares a photo with, and the tags that it implies."""
+
+    name: str
+    phrases: tuple[str, ...]
+    broader: tuple[str, ...] = ()
+
+
+@cache
+def vocabulary() -> tuple[Word, ...]:
+    """Return all words, in the order of the file."""
+    return tuple(_parse(files(__package__).joinpath("vocabulary.txt").read_text("utf-8")))
+
+
+def _parse(text: str) -> Iterator[Word]:
+    broader: tuple[str, ...] = ()
+    for line in text.splitlines():
+        if line.startswith("["):
+            broader = _split(line.strip("[]"), ",")
+        elif not line.startswith("#"):
+            for entry in _split(line, ";"):
+                name, _, phrases = entry.partition(" = ")
+                yield Word(name, _split(phrases or name, "|"), broader)
+
+
+def _split(text: str, separator: str) -> tuple[str, ...]:
+    return tuple(filter(None, map(str.strip, text.split(separator))))
