@@ -367,11 +367,12 @@ def decision_withdrawn(
     before = photo.moderation or Moderation(gate=Gate.OFF)
     undecided, facts = Moderation(gate=before.gate), photo.facts(DETECT)
     moderation = judged(undecided, facts, at, moves=photo.moves, known=blocklist_label)
-    if moderation.released and before.band not in (None, moderation.band):
+    unflagged = blocklist_label is None and moderation.band in (None, "ok") and not moderation.flags
+    if moderation.released and (before.flags or before.band not in (None, moderation.band)):
         # Detection flagged it, and passed it only in a later run, which releases nothing.
         flagged = {"verdict": Verdict.REVIEW, "by": None, "reason": FLAGGED, "at": at}
         moderation = before.model_copy(update=flagged)
-    elif _awaits_detection(photo) and blocklist_label is None and moderation.band in (None, "ok"):
+    elif _awaits_detection(photo) and unflagged:
         moderation = Moderation(gate=before.gate)  # facts of an earlier run release nothing
     entry = TimelineEntry(at=at, type=EventType.PHOTO_UNDECIDED, by=by, reason=reason)
     return _verdict_changed(photo, moderation, entry)

@@ -9,8 +9,9 @@ from PIL import Image
 from photo_pipeline.detectors.detector import Facts
 from photo_pipeline.detectors.faces import FACES
 from photo_pipeline.detectors.faces_to_blur import KnownFaces, faces_to_hide
+from photo_pipeline.detectors.flags import add_flags
 from photo_pipeline.detectors.inference.siglip import picture_vector
-from photo_pipeline.detectors.registry import run_detectors
+from photo_pipeline.detectors.registry import detectors_for, run_detectors
 from photo_pipeline.detectors.views import judge_views
 from photo_pipeline.domain.presets.detect import DetectParameters, blurred_name
 from photo_pipeline.domain.receipt import Receipt
@@ -57,9 +58,11 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
 
     Facts of detectors, each missing unless its detector ran: ``labels`` and ``groups`` (name,
     score), ``faces`` (box, score, landmarks), ``unsafe`` (score, band), ``objects`` (label, score,
-    box). ``detectors`` reports for each detector the ``status`` (``run``, ``not_run`` or
-    ``failed``, with ``reason``), ``version``, ``model_sha256`` and ``thresholds``. Boxes are left,
-    top, width and height, points x and y, in fractions of the displayed picture.
+    box), ``tags`` and ``rules`` (name, score), ``codes`` (format, text, box). ``flags`` are the
+    rules and codes for which a gate holds the photo. ``detectors`` reports for each detector the
+    ``status`` (``run``, ``not_run`` or ``failed``, with ``reason``), ``version``, ``model_sha256``
+    and ``thresholds``. Boxes are left, top, width and height, points x and y, in fractions of the
+    displayed picture.
 
     Facts of the pixels: ``colours`` (hex, share, name), ``sharpness``, ``exposure``,
     ``perceptual_hash`` and ``dct_hash`` (algorithm, value). Transparent pixels (alpha below one
@@ -82,9 +85,12 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     image = open_upright(data, WORK_SIDE, ROUNDING)
     large = open_upright(data, DETECTOR_SIDE) if parameters.wanted else image
     opaque = on_grey(large)
-    found = run_detectors(opaque, parameters.wanted)
+    detectors = detectors_for(parameters)
+    found = run_detectors(opaque, parameters.wanted, detectors)
     vector = picture_vector(opaque).astype("<f2").tobytes() if "tags" in found.facts else None
-    judge_views(other_views(inputs.get(ORIGINAL, data), data, image), found)
+    views = other_views(inputs.get(ORIGINAL, data), data, image)
+    judge_views(views, found)
+    add_flags(views, found, parameters, detectors)
     known = _known_faces(large, found.facts)
     copies = _blur_all({name: inputs[name] for name in parameters.blur_faces}, known, parameters)
     pictures, copies = _encode_copies(inputs, copies, parameters)

@@ -1,10 +1,13 @@
 """Get the vectors of a preset's phrases from the role ``search``, which has the text model."""
 
 from collections import OrderedDict
-from collections.abc import Iterable
-from typing import Final
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
 
+from photo_pipeline.detectors.models import TURNED_OFF, understanding
+from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.search.messages import MAX_PHRASES, AskSearch, SearchRequest
+from photo_pipeline.errors import SearchUnavailableError
 
 MAX_CACHED: Final = 10_000  # 15 MB
 
@@ -30,3 +33,18 @@ class PhraseVectors:
         while len(self._cached) > MAX_CACHED:
             self._cached.popitem(last=False)
         return {phrase: vectors[phrase] for phrase in wanted}
+
+    async def for_sandbox(self, parameters: object) -> Mapping[str, Any]:
+        """Return what the sandbox needs beside a stage's *parameters*: vectors, or why it has none.
+
+        A photo does not wait for them: rules that cannot be checked hold it for review.
+        """
+        if not isinstance(parameters, DetectParameters) or not parameters.phrases:
+            return {}
+        if understanding() == "off":
+            return {"phrase_vectors": TURNED_OFF}
+        try:
+            vectors = await self(parameters.phrases)
+        except SearchUnavailableError as error:
+            return {"phrase_vectors": error.message}
+        return {"phrase_vectors": {phrase: vector.hex() for phrase, vector in vectors.items()}}

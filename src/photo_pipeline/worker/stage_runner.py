@@ -14,6 +14,7 @@ from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.stage import ORIGINAL, Output, Picture, Stage
 from photo_pipeline.errors import UnexpectedError
 from photo_pipeline.storage.blobs import Blobs, rendition_key
+from photo_pipeline.worker.phrase_vectors import PhraseVectors
 from photo_pipeline.worker.recipe import recipe_hash, source
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 from photo_pipeline.worker.signing import SignedPicture, sign_picture, usable
@@ -40,6 +41,7 @@ class StageRunner:
     blobs: Blobs
     executor: Sandbox
     signer: Certificate | None = None
+    phrase_vectors: PhraseVectors | None = None
 
     async def run(self, photo: Photo, names: Sequence[str]) -> AsyncGenerator[Results, None]:
         """Yield the results of each of the stages *names*, without storing them.
@@ -52,6 +54,7 @@ class StageRunner:
         depend on the processes that a photo happened to go through.
         """
         steps: dict[str, Step] = {}
+        to_run: list[Step] = []  # also with what the recipe does not cover
         writes: dict[str, tuple[str, ...]] = {}
         reads: list[str] = []
         made: set[str] = set()
@@ -64,6 +67,8 @@ class StageRunner:
             needed = stage.reads(parameters)
             if made.isdisjoint(needed) and await self._reusable(photo, step):
                 continue
+            vectors = await self.phrase_vectors.for_sandbox(parameters) if self.phrase_vectors else {}
+            to_run.append(Step(name, {**step.parameters, **vectors}))
             steps[name], writes[name] = step, stage.writes(parameters)
             reads += [picture for picture in needed if picture not in made]
             if needs_original(name, photo):
@@ -74,7 +79,7 @@ class StageRunner:
                 picture: files.enter_context(await self.blobs.open(source(photo, picture)[0]))
                 for picture in dict.fromkeys(reads)
             }
-            async with aclosing(self.executor.run_all(inputs, list(steps.values()))) as outputs:
+            async with aclosing(self.executor.run_all(inputs, to_run)) as outputs:
                 for name in names:
                     if name in steps:
                         output = checked(await anext(outputs), writes[name])

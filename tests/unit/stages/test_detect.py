@@ -207,14 +207,14 @@ def test_unwanted_detectors_report_not_run() -> None:
     found = facts(scene())
     assert found["detectors"] == {
         name: {"status": "not_run", "reason": "not wanted"}
-        for name in ("labels", "faces", "unsafe", "objects")
+        for name in ("labels", "faces", "unsafe", "objects", "tags", "codes")
     }
     assert not {"labels", "groups", "faces", "unsafe", "objects"} & found.keys()
 
 
 def test_the_parameters_list_every_detector() -> None:
-    assert DetectParameters().detectors == tuple(detector.name for detector in DETECTORS)
-    assert DetectParameters().wanted.keys() == set(DetectParameters().detectors)
+    assert list(DetectParameters().wanted) == [detector.name for detector in DETECTORS]
+    assert DetectParameters(detectors=("tags", "faces")).wanted.keys() == {"tags", "faces"}
 
 
 @pytest.mark.parametrize(

@@ -141,19 +141,29 @@ def test_boxes_of_faces_are_fractions_of_the_displayed_picture() -> None:
     assert tuple(face["box"]) == pytest.approx(expected, abs=0.02)
 
 
+@pytest.mark.usefixtures("understanding")
 def test_every_detector_reports_version_model_and_thresholds() -> None:
-    reports = facts("cat-small.jpg")["detectors"]
+    reports = detect({"1280": rendition("cat-small.jpg")}, DetectParameters()).facts["detectors"]
     assert list(reports) == [detector.name for detector in DETECTORS]
     assert reports.pop("objects") == {"status": "not_run", "reason": "no model given"}
+    assert reports.pop("codes") == {"status": "run", "version": 1, "model_sha256": None, "thresholds": {}}
     for name, report in reports.items():
         assert report["status"] == "run"
-        assert report["version"] == {"labels": 4, "faces": 5, "unsafe": 2}[name]
+        assert report["version"] == {"labels": 4, "faces": 5, "unsafe": 2, "tags": 1}[name]
         assert len(report["model_sha256"]) == 64, name
     assert {name: report["thresholds"] for name, report in reports.items()} == {
         "labels": {"label": 0.15, "group": 0.4},
         "faces": {"score": 0.9},
         "unsafe": {"review": 0.2, "block": 0.8},
+        "tags": {"score": 0.5},
     }
+
+
+ALL_RAN: Final = {detector.name: {"status": "run"} for detector in DETECTORS}
+
+
+def test_facts_of_a_release_without_tags_are_incomplete() -> None:
+    assert not STAGE.complete({"detectors": {k: v for k, v in ALL_RAN.items() if k != "tags"}})
 
 
 @pytest.mark.parametrize(
@@ -169,13 +179,13 @@ def test_every_detector_reports_version_model_and_thresholds() -> None:
 def test_facts_are_incomplete_if_a_detector_could_run_now(
     report: dict[str, str], complete: bool
 ) -> None:
-    assert STAGE.complete({"detectors": {"labels": {"status": "run"}, "faces": report}}) is complete
+    assert STAGE.complete({"detectors": {**ALL_RAN, "faces": report}}) is complete
 
 
 def test_facts_are_incomplete_once_an_object_model_is_configured(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    facts = {"detectors": {"objects": {"status": "not_run", "reason": "no model given"}}}
+    facts = {"detectors": {**ALL_RAN, "objects": {"status": "not_run", "reason": "no model given"}}}
     assert STAGE.complete(facts)
     monkeypatch.setattr(GIVEN, "model", tmp_path / "m.onnx")
     (tmp_path / "m.onnx").touch()
@@ -211,12 +221,13 @@ def test_timings_are_recorded_but_not_compared() -> None:
     photo = {"1280": (ROOT / "samples/cat-small.jpg").read_bytes()}
     one, other = (detect(photo, DetectParameters()) for _ in range(2))
     assert one == other
-    assert one.recorded["timings_ms"].keys() == {"labels", "faces", "unsafe"}
+    assert one.recorded["timings_ms"].keys() == {"labels", "faces", "unsafe", "codes"}
     assert all(cost > 0 for cost in one.recorded["timings_ms"].values())
     assert "timings_ms" not in one.facts
 
 
 @pytest.mark.parametrize("size", [(1, 1), (5, 1280), (1280, 3), (12, 12), (24, 24)])
+@pytest.mark.usefixtures("understanding")
 def test_detectors_accept_pictures_of_any_shape(size: tuple[int, int]) -> None:
     found = detect({"1280": save(Image.new("RGB", size, "teal"))}, DetectParameters()).facts
     assert found["faces"] == []
@@ -238,6 +249,7 @@ def shape(value: Any) -> Any:
     return [shape(each) for each in value[:1]] if isinstance(value, list) else type(value)
 
 
+@pytest.mark.usefixtures("understanding")
 def test_the_example_in_the_api_contract_has_the_shape_of_real_facts() -> None:
     real = detect({"1280": rendition("photographer-gray.jpg")}, DetectParameters()).recorded
     none: dict[str, Any] = {"groups": [], "faces": []}  # the example shows dogs

@@ -56,7 +56,7 @@ async def test_without_the_extra_the_stage_reports_missing_detectors(
     found = await _detected(WorkSettings())
     reasons = {name: report.pop("reason") for name, report in found["detectors"].items()}
     assert reasons.pop("objects") == "no model given"
-    assert reasons == dict.fromkeys(("labels", "faces", "unsafe"), "not installed")
+    assert reasons == dict.fromkeys(("labels", "faces", "unsafe", "tags", "codes"), "not installed")
     assert all(report == {"status": "not_run"} for report in found["detectors"].values())
     assert not {"labels", "groups", "faces", "unsafe", "objects"} & found.keys()
     assert found["colours"]
@@ -150,10 +150,11 @@ def test_a_model_that_cannot_be_loaded_is_read_once() -> None:
     assert len(tries) == 1
 
 
+@pytest.mark.usefixtures("understanding")
 def test_available_does_not_load_models() -> None:
     assert tuple(models.PROBLEMS) == tuple(detector.name for detector in DETECTORS)
     reasons = {detector.name: detector.available() for detector in DETECTORS}
-    assert reasons == {"labels": None, "faces": None, "unsafe": None, "objects": "no model given"}
+    assert reasons == dict.fromkeys(models.PROBLEMS) | {"objects": "no model given"}
 
 
 def test_missing_detectors_are_reported_with_the_command_to_install_them(
@@ -164,7 +165,7 @@ def test_missing_detectors_are_reported_with_the_command_to_install_them(
     assert missing() == {"objects": "model file missing"}
     monkeypatch.setattr(model_files, "find_spec", lambda _: None)
     reason = "not installed: pip install 'photo-pipeline[detect]'"
-    assert missing() == dict.fromkeys(("labels", "faces", "unsafe", "objects"), reason)
+    assert missing() == dict.fromkeys(("labels", "faces", "unsafe", "objects", "codes"), reason)
 
 
 def test_the_recipe_hash_depends_on_the_object_model(

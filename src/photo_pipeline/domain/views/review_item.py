@@ -13,7 +13,7 @@ from photo_pipeline.domain.document import (
     ORIGIN_MEANS,
     UPLOADED_BY_MEANS,
 )
-from photo_pipeline.domain.moderation import UNSAFE, WAITING, Moderation, Verdict
+from photo_pipeline.domain.moderation import CODES, RULES, UNSAFE, WAITING, Moderation, Verdict
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, TimelineEntry
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.stage import ORIGINAL
@@ -31,6 +31,20 @@ class ReviewThresholds(BaseModel):
 
     review: float
     block: float
+
+
+class MetRule(BaseModel):
+    """A rule of the preset that the photo meets, with its score from 0 to 1."""
+
+    name: str
+    score: float
+
+
+class Code(BaseModel):
+    """A QR code or barcode in the photo. Its text is the uploader's: never trust it."""
+
+    format: str
+    text: str
 
 
 class OtherPhotos(BaseModel):
@@ -92,6 +106,11 @@ class ReviewItem(BaseModel, extra="ignore"):
     labels: list[str] = Field(
         default_factory=list, description="What detection has found, the most likely first."
     )
+    tags: list[str] = Field(default_factory=list, description="Everyday words, the best first.")
+    rules: list[MetRule] = Field(
+        default_factory=list, description="`moderation.flags` also has those that were not checked."
+    )
+    codes: list[Code] = Field(default_factory=list, description="Empty if faces are blurred.")
     decisions: list[DecisionDocument] = Field(
         default_factory=list,
         description=f"The latest {MAX_DECISIONS} decisions about the photo, oldest first.",
@@ -118,6 +137,9 @@ def review_item(
         "same_uploader": of_uploader and _others(moderation, of_uploader),
         "keywords": photo.keywords or (),
         "labels": [label["name"] for label in detection.get("labels", ())],
+        "tags": [tag["name"] for tag in detection.get("tags", ())],
+        "rules": detection.get(RULES, ()),
+        "codes": detection.get(CODES, ()),
         "decisions": [DecisionDocument.of_entry(entry) for entry in decisions[-MAX_DECISIONS:]],
     }
     return ReviewItem(**fields)

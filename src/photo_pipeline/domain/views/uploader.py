@@ -1,16 +1,17 @@
 """What an uploader without an API key may see of a photo.
 
 Visible are its status, renditions, error codes and verdict. Hidden are the names of machines and
-keys, the moderator, the reason, and the unsafe score, which would help to tune a picture until it
-passes. The title, creator, date taken, camera and details need the scope ``read``.
+keys, the moderator, the reason, and the unsafe score and rules, which would help to tune a picture
+until it passes. The title, creator, date taken, camera and details need the scope ``read``.
 """
 
 from typing import Any, Final, TypeVar
 
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.messages import StatusEvent
-from photo_pipeline.domain.moderation import UNSAFE
+from photo_pipeline.domain.moderation import FLAGS, RULES, UNSAFE
 from photo_pipeline.domain.photo import PhotoError, StageError
+from photo_pipeline.domain.presets.detect import EXTRA_TAGS_MISSING
 from photo_pipeline.errors import error_class
 
 _HIDDEN: Final = {"worker": None, "by": None, "reason": None}
@@ -18,7 +19,8 @@ _FOR_READERS: Final[dict[str, Any]] = {
     **dict.fromkeys(("title", "creator", "copyright", "taken_at", "camera")),
     "details": {},
 }
-_DETECTORS: Final = "detectors"  # why the unsafe detector did not run, among others
+_HIDDEN_FACTS: Final = (UNSAFE, RULES, FLAGS, "detectors", EXTRA_TAGS_MISSING)
+"""The last two say why a detector did not run."""
 
 E = TypeVar("E", PhotoError, StageError)
 
@@ -26,7 +28,7 @@ E = TypeVar("E", PhotoError, StageError)
 def uploader_document(document: StatusDocument) -> StatusDocument:
     """Return *document* without what its uploader may not know."""
     moderation, detection = document.moderation, document.detection
-    hidden = {"score": None, "band": None, "reason": None, "by": None}
+    hidden = {"score": None, "band": None, "reason": None, "by": None, "flags": ()}
     return document.model_copy(
         update={
             **_FOR_READERS,
@@ -41,7 +43,7 @@ def uploader_document(document: StatusDocument) -> StatusDocument:
             ],
             "moderation": moderation and moderation.model_copy(update=hidden),
             "detection": detection
-            and {k: v for k, v in detection.items() if k not in (UNSAFE, _DETECTORS)},
+            and {k: v for k, v in detection.items() if k not in _HIDDEN_FACTS},
             "error": _general(document.error),
         }
     )
