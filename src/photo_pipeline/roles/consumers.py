@@ -25,6 +25,7 @@ from photo_pipeline.worker.failures import Failures
 from photo_pipeline.worker.model_download import download_missing_models
 from photo_pipeline.worker.on_demand import Sizes
 from photo_pipeline.worker.pauses import Pauses
+from photo_pipeline.worker.phrase_vectors import PhraseVectors
 from photo_pipeline.worker.recorder import Recorder
 from photo_pipeline.worker.sandbox.executor import Sandbox, sandbox
 from photo_pipeline.worker.stage_runner import StageRunner
@@ -53,7 +54,13 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
     incomplete = {name: stage for name, stage in stages.items() if _needs_download(stage)}
     pauses.downloading = frozenset(incomplete) - {RESIZE}  # it crops without faces meanwhile
     async with sandbox(names, work) as executor, AsyncExitStack() as stack:
-        runner = StageRunner(stages=stages, blobs=resources.blobs, executor=executor, signer=signer)
+        runner = StageRunner(
+            stages=stages,
+            blobs=resources.blobs,
+            executor=executor,
+            signer=signer,
+            phrase_vectors=PhraseVectors(resources.search.ask),
+        )
         for name, stage in stages.items():
             missing = stage.missing()  # raises if a setting for a model is invalid
             if missing and name not in incomplete:

@@ -67,7 +67,9 @@ class StageRunner:
             needed = stage.reads(parameters)
             if made.isdisjoint(needed) and await self._reusable(photo, step):
                 continue
-            vectors = await self.phrase_vectors.for_sandbox(parameters) if self.phrase_vectors else {}
+            vectors = (
+                await self.phrase_vectors.for_sandbox(parameters) if self.phrase_vectors else {}
+            )
             to_run.append(Step(name, {**step.parameters, **vectors}))
             steps[name], writes[name] = step, stage.writes(parameters)
             reads += [picture for picture in needed if picture not in made]

@@ -146,7 +146,12 @@ def test_every_detector_reports_version_model_and_thresholds() -> None:
     reports = detect({"1280": rendition("cat-small.jpg")}, DetectParameters()).facts["detectors"]
     assert list(reports) == [detector.name for detector in DETECTORS]
     assert reports.pop("objects") == {"status": "not_run", "reason": "no model given"}
-    assert reports.pop("codes") == {"status": "run", "version": 1, "model_sha256": None, "thresholds": {}}
+    assert reports.pop("codes") == {
+        "status": "run",
+        "version": 1,
+        "model_sha256": None,
+        "thresholds": {},
+    }
     for name, report in reports.items():
         assert report["status"] == "run"
         assert report["version"] == {"labels": 4, "faces": 5, "unsafe": 2, "tags": 1}[name]
