@@ -33,7 +33,7 @@ class Detector(Generic[M]):
     Raise ``version`` whenever the facts change for the same picture, model and thresholds.
     ``available`` returns why the model cannot be used, or None, without loading it. ``infer`` gets
     an upright RGB picture, and returns JSON values by name, with boxes and points in fractions of
-    the picture. It may raise anything.
+    the picture. It may raise anything. ``turned_off`` returns the setting's reason not to run.
     """
 
     name: str
@@ -41,10 +41,11 @@ class Detector(Generic[M]):
     available: Callable[[], str | None]
     load: Callable[[], Loaded[M]]
     infer: Callable[[M, Image.Image, Thresholds], Facts]
+    turned_off: Callable[[], str | None] = lambda: None
 
     def loaded(self) -> Loaded[M]:
         """Return the model, loaded once in this process, or raise ModelUnavailableError."""
-        loaded = _load_once(self.load)
+        loaded = self.turned_off() or _load_once(self.load)
         if isinstance(loaded, str):
             raise ModelUnavailableError(loaded)
         return loaded

@@ -20,7 +20,12 @@ from photo_pipeline.detectors.inference.siglip import (
     logit,
     picture_vector,
 )
-from photo_pipeline.detectors.models import IMAGE_MODEL, image_model_problem
+from photo_pipeline.detectors.models import (
+    IMAGE_MODEL,
+    TURNED_OFF,
+    image_model_problem,
+    understanding,
+)
 from photo_pipeline.detectors.phrases import score, vectors_of
 from photo_pipeline.detectors.vocabulary import Word, vocabulary
 from photo_pipeline.domain.presets.detect import EXTRA_TAGS_MISSING, DetectParameters
@@ -128,7 +133,12 @@ def _load() -> Loaded[WordVectors]:
 
 
 TAGS: Final = Detector(
-    name="tags", version=1, available=image_model_problem, load=_load, infer=detect
+    name="tags",
+    version=1,
+    available=image_model_problem,
+    load=_load,
+    infer=detect,
+    turned_off=lambda: TURNED_OFF if understanding() == "off" else None,
 )
 
 
