@@ -134,13 +134,13 @@ def _search(network: Session, image: Image.Image, min_score: float, effort: Effo
     found, traces = [], []
     width, height = image.size
     while True:
-        boxes, outputs, points = _scan(network, image)
+        boxes, outputs, points = _scan(network, image, min_score)
         scale = np.array((width / image.width, height / image.height), np.float32)
         boxes *= np.tile(scale, 2)
         sides = np.sqrt((boxes[:, 2:] - boxes[:, :2]).prod(1))
         floor = 0 if effort.in_doubt else np.interp(sides, (SMALLEST, LARGEST), (0, DOUBT))
         above = ((outputs - floor) / (1 - floor)).astype(np.float32)
-        scores: Array = 1 / (1 + np.exp(STEEPNESS * (MIDDLE - above)))
+        scores = _scores(above)
         kept = np.flatnonzero(scores >= min_score)
         kept = kept[non_max_suppression(boxes[kept], scores[kept], OVERLAP, most=effort.candidates)]
         found.append((boxes[kept], scores[kept], points[kept] * scale, sides[kept] < LARGEST))
@@ -155,23 +155,34 @@ def _search(network: Session, image: Image.Image, min_score: float, effort: Effo
     return Candidates(boxes[counts], scores[counts], points[counts])
 
 
-def _scan(network: Session, image: Image.Image) -> Candidates:
-    """Return the network's proposal for each cell of its grids, with its raw output as score."""
+def _scores(outputs: Array) -> Array:
+    return 1 / (1 + np.exp(STEEPNESS * (MIDDLE - outputs)))
+
+
+def _scan(network: Session, image: Image.Image, min_score: float) -> Candidates:
+    """Return the network's proposals, with its raw output as score.
+
+    Leaves out the cells of its grids that can neither reach *min_score* nor be a trace of a face.
+    """
     width, height = (-(-side // STRIDES[-1]) * STRIDES[-1] for side in image.size)
     pixels = np.zeros((1, 3, height, width), np.float32)
-    pixels[0, :, : image.height, : image.width] = np.asarray(image)[:, :, ::-1].transpose(2, 0, 1)
+    for plane, band in zip(pixels[0], reversed(image.split()), strict=True):  # blue first
+        plane[: image.height, : image.width] = np.asarray(band)
     outputs = [output[0] for output in run(network, pixels)]
     found = []
     for i, stride in enumerate(STRIDES):
         faces, cells, boxes, points = outputs[i :: len(STRIDES)]
-        rows, columns = np.indices((height // stride, width // stride), np.float32)
-        corners = np.stack([columns.ravel(), rows.ravel()], 1) * stride
+        raw = (faces * cells)[:, 0]
+        kept = np.flatnonzero((raw >= TRACE) | (_scores(raw) >= min_score))
+        boxes, points = boxes[kept], points[kept]
+        rows, columns = np.divmod(kept, width // stride)
+        corners = np.stack([columns, rows], 1).astype(np.float32) * stride
         centres = corners + boxes[:, :2] * stride
         halves = np.exp(boxes[:, 2:]) * stride / 2
         found.append(
             (
                 np.concatenate([centres - halves, centres + halves], 1),
-                (faces * cells)[:, 0],
+                raw[kept],
                 corners[:, None] + points.reshape(-1, len(LANDMARKS), 2) * stride,
             )
         )

@@ -60,8 +60,9 @@ def detect(session: Session, picture: Image.Image, thresholds: Thresholds) -> Fa
     best = scores.max()
     if thresholds["label"] <= best and max(best, *_groups(scores).values()) < CONFIDENT:
         scores = np.minimum(scores, _classify(session, ImageOps.mirror(picture), 1))
+    likely = np.flatnonzero(scores >= thresholds["label"] - 10**-SCORE_DIGITS)  # before rounding
     return {
-        "labels": _above(zip(NAMES, scores, strict=True), thresholds["label"])[:MAX_LABELS],
+        "labels": _above(((NAMES[i], scores[i]) for i in likely), thresholds["label"])[:MAX_LABELS],
         "groups": _above(_groups(scores).items(), thresholds["group"]),
     }
 
@@ -75,8 +76,8 @@ def _classify(session: Session, picture: Image.Image, share: float) -> Array:
     side = max(1, round(min(picture.size) * share))
     left, top = (picture.width - side) // 2, (picture.height - side) // 2
     small = shrink(picture, (SIDE, SIDE), (left, top, left + side, top + side), by=BICUBIC)
-    pixels = (np.asarray(small, np.float32) - MEAN) / STD
-    ((scores,),) = run(session, np.ascontiguousarray(pixels.transpose(2, 0, 1)[None]))
+    planes = np.array([[np.asarray(band) for band in small.split()]], np.float32)
+    ((scores,),) = run(session, (planes - MEAN[:, None, None]) / STD[:, None, None])
     return np.asarray(scores, np.float32)
 
 
