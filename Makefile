@@ -14,7 +14,7 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 
 .DEFAULT_GOAL := help
 .PHONY: bench byte-code check clean compose-check coverage demo example format help lock run servers
-.PHONY: test test-long test-newest test-programs test-quick
+.PHONY: models test test-long test-newest test-programs test-quick
 
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
@@ -22,6 +22,7 @@ help: ## List the targets
 demo: $(VENV)/.embedded servers ## Install everything, start the pipeline and process the samples
 	@$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA)
 
+run: export PHOTO_UNDERSTANDING ?= search
 run: $(VENV)/.embedded servers ## Serve on http://localhost:8000, at first with the samples
 	@if [ -d $(DATA)/photos/originals ]; then \
 		echo "starting RabbitMQ, MongoDB and the pipeline with the photos in $(DATA)"; \
@@ -35,7 +36,7 @@ example: $(VENV)/.example servers ## Serve the example application on http://loc
 	@$(BIN)/python docs/example/run.py $(DATA)/example
 
 test: ## Run linters, type checks and all tests except the long ones
-	@$(MAKE) --no-print-directory --jobs=2 test-programs check byte-code
+	@$(MAKE) --no-print-directory --jobs=2 test-programs models check byte-code
 	$(BIN)/python -m pytest $(SIDE_BY_SIDE) -m "not long"
 
 test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the tests that need no server, browser or model; T=path runs a part
@@ -62,7 +63,11 @@ byte-code: $(VENV)/.dev
 	@$(BIN)/python -m compileall -q src
 	@PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest --collect-only -qq >/dev/null || true
 
-test-long: $(VENV)/.dev test-programs ## Run the longest tests, which are left out of "make test"
+# Not within the time limit of the first test that needs them: 1.5 GB, once per machine.
+models: $(VENV)/.dev
+	@PHOTO_UNDERSTANDING=search $(BIN)/photo-pipeline download-models
+
+test-long: $(VENV)/.dev test-programs models ## Run the longest tests, which are left out of "make test"
 	$(BIN)/python -m pytest $(SIDE_BY_SIDE) -m long
 
 # The tests of a file share servers, so each file runs in one process, in the order of testpaths.

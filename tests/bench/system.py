@@ -23,7 +23,7 @@ import sys
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AsyncExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -161,10 +161,14 @@ async def with_pictures(bench: Bench, sets: Sequence[str]) -> dict[str, Any]:
 
 
 async def with_models(bench: Bench) -> dict[str, Any]:
-    """Measure our own roles with the default preset."""
+    """Measure our own roles with the default preset, and this tree also without SigLIP."""
     photos = photo_files(WITH_MODELS, PHOTOS[WITH_MODELS], bench.folder)
     async with AsyncExitStack() as stack:
         running = await bench.start_ours("models", stack, PHOTO_PRESETS_FILE="")
+        own = replace(bench, sources={f"{report.OURS}, understanding off": SOURCE})
+        running |= await own.start_ours(
+            "off", stack, PHOTO_PRESETS_FILE="", PHOTO_UNDERSTANDING="off"
+        )
         contenders: dict[str, Contender] = {way: each.workers for way, each in running.items()}
         for run in contenders.values():
             await run(photos[:FEW])

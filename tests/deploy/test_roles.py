@@ -18,6 +18,7 @@ from photo_pipeline.roles import ROLES, expand_roles
 from photo_pipeline.running.health.checks import CHECK_TIMEOUT_S
 from photo_pipeline.running.health.server import health_routes
 from photo_pipeline.settings import MIB, Settings, read_settings
+from photo_pipeline.worker.sandbox.process import IMAGE_MODEL_BYTES
 from support.deployment.manifests import (
     IN_S3,
     OVERLAYS,
@@ -151,7 +152,7 @@ def test_resource_limits_cover_the_settings(folder: str, tmp_path: Path) -> None
             # A photo that needs too much must hit the child's own limit before the container's:
             # beyond that the kernel kills the whole container.
             work = _settings(folder, workload, tmp_path).work
-            needed = work.concurrency * work.stage_memory_bytes + PARENT_BYTES
+            needed = work.concurrency * (work.stage_memory_bytes + IMAGE_MODEL_BYTES) + PARENT_BYTES
             assert _bytes(limits["memory"]) >= needed
 
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
+from itertools import accumulate
 from pathlib import Path
 from typing import Final
 
@@ -9,7 +10,7 @@ from rich.console import Console
 from rich.filesize import decimal
 from rich.text import Text
 
-from photo_pipeline.domain.document import StageDocument
+from photo_pipeline.domain.document import StageDocument, StatusDocument
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.tools.client.console import fits, print_parts, printable, stacked_table
 from photo_pipeline.tools.client.files import labels
@@ -24,6 +25,7 @@ _STYLES: Final = {
 }
 _BAD_STYLE: Final = "red"
 _MINUTE_S: Final = 60
+_MAX_TAGS_WIDTH: Final = 36  # as wide as an id
 
 _number = partial(Text, justify="right")
 
@@ -48,7 +50,11 @@ def print_table(console: Console, tally: Tally, base: Path | None = None) -> Non
             [_number("Renditions"), _number("Size")],
         ]
         rows = sorted(tally.rows.items())
-        lines = (_cells(names[index], result, stages) for index, result in rows)
+        lines = [_cells(names[index], result, stages) for index, result in rows]
+        if any(tags := [_tags(document) for document in documents]):
+            # A narrow terminal has room for them below the name; scripts expect new columns last.
+            for line, text in zip([header, *lines], ["Tags", *tags], strict=True):
+                line[0 if console.is_terminal else -1].append(Text(text or "-"))
         table = stacked_table(console, [header, *lines])
         if not console.is_terminal or fits(console, table, wrapped=True):
             tables.append(table)
@@ -71,6 +77,13 @@ def _cells(name: str, result: SubmitResult, stages: Sequence[str]) -> list[list[
         [_stage_cell(slots.get(stage)) for stage in stages],
         [_number(cell) for cell in output],
     ]
+
+
+def _tags(document: StatusDocument | None) -> str:
+    """Return the best tags of a photo, as many as fit into a cell."""
+    tags = document.detection.get("tags", ()) if document and document.detection else ()
+    texts = accumulate((printable(tag["name"]) for tag in tags), "{}, {}".format)
+    return max((text for text in texts if len(text) <= _MAX_TAGS_WIDTH), key=len, default="")
 
 
 def _stage_cell(stage: StageDocument | None) -> Text:

@@ -109,6 +109,20 @@ def test_the_table_fits_the_terminal_and_keeps_ids_whole(width: int) -> None:
     assert max(map(len, shown.splitlines())) <= width
 
 
+@pytest.mark.parametrize(("width", "terminal"), [(80, True), (200, True), (80, False)])
+def test_the_table_shows_the_best_tags(width: int, terminal: bool) -> None:
+    tags = [{"name": name} for name in ("dog", "beach", "golden retriever", "summer holiday")]
+    plain = status_document(photo_after(FIRST_ID, "a.jpg", life(RETRIED)))
+    results = [
+        SubmitResult(file=Path("a.jpg"), status=Ending.DONE, photo_id=FIRST_ID, document=document)
+        for document in (plain.model_copy(update={"detection": {"tags": tags}}), plain, None)
+    ]
+    screen = StringIO()
+    console = Console(file=screen, width=width, force_terminal=terminal, color_system=None)
+    print_table(console, Tally.of(results))
+    assert re.search(r"Tags.*dog, beach, golden retriever\s", screen.getvalue(), re.DOTALL)
+
+
 @pytest.mark.parametrize("width", [50, 80])
 def test_dead_letters_are_legible_in_narrow_terminals(width: int) -> None:
     letter = {"fingerprint": "3f9a1c0be4d27a66", "stage": "processed_images.notify"}

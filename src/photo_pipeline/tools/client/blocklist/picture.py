@@ -32,7 +32,7 @@ async def hashing() -> AsyncIterator[HashPicture]:
     detect = {**preset.stages[DETECT], "detectors": ()}
     steps = [Step(RESIZE, _json(stages[RESIZE].typed(preset.stages[RESIZE])))]
     steps.append(Step(DETECT, _json(stages[DETECT].typed(detect))))
-    async with sandbox(_STAGES, WorkSettings()) as children:
+    async with sandbox(_STAGES, WorkSettings(understanding="off")) as children:
         yield partial(_hashes_of, children, steps)
 
 

@@ -1,0 +1,84 @@
+"""The converted SigLIP 2 matches pictures with texts, and is optional."""
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+from PIL import Image
+
+from photo_pipeline.detectors import models
+from photo_pipeline.detectors.inference import siglip
+from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
+from photo_pipeline.detectors.inference.model_folder import CONFIGURED
+from photo_pipeline.imaging.decode.opening import open_upright
+from photo_pipeline.settings import MIB, WorkSettings
+from photo_pipeline.worker.sandbox.executor import Step, sandbox
+from support.fakes.executor import run_one
+from support.paths import SAMPLES
+
+pytestmark = pytest.mark.slow
+
+DESCRIPTIONS = {
+    "astronaut.jpg": ("an astronaut", "una astronauta", "宇航员"),
+    "cat-small.jpg": ("the face of a cat", "un gato", "一只猫"),
+    "coffee-gps.jpg": ("a cup of coffee", "una taza de café", "一杯咖啡"),
+    "rocket-adobe-rgb.jpg": ("a rocket on a launch pad", "un cohete", "发射台上的火箭"),
+}
+
+
+def _picture(name: str) -> Image.Image:
+    return open_upright((SAMPLES / name).read_bytes(), 640)
+
+
+def test_each_description_matches_its_own_picture_best() -> None:
+    pictures = np.array([siglip.picture_vector(_picture(name)) for name in DESCRIPTIONS])
+    assert np.linalg.norm(pictures, axis=1) == pytest.approx(1, abs=1e-4)
+    for own, texts in enumerate(DESCRIPTIONS.values()):
+        for text in texts:
+            scores = siglip.logit(pictures @ siglip.text_vector(text))
+            assert scores[own] > max(-7, *np.delete(scores, own) + 1), (text, scores)
+
+
+def test_case_and_words_beyond_the_limit_are_ignored() -> None:
+    assert np.array_equal(siglip.text_vector("Un CAFÉ"), siglip.text_vector("un café"))
+    long = "a dog " * 40
+    assert np.array_equal(siglip.text_vector(long), siglip.text_vector(long + "and a cat"))
+    assert np.linalg.norm(siglip.text_vector("")) == pytest.approx(1, abs=1e-4)
+
+
+def test_model_runs_once_per_picture() -> None:
+    picture = Image.new("RGB", (1, 3000), "red")
+    first = siglip.picture_vector(picture)
+    assert siglip.picture_vector(picture) is first
+    del picture  # the next one may get its address
+    assert first @ siglip.picture_vector(_picture("cat-small.jpg")) < 0.9
+
+
+@pytest.mark.usefixtures("understanding")
+def test_damaged_model_is_not_loaded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(CONFIGURED, "folder", tmp_path)
+    (tmp_path / models.IMAGE_MODEL.stored_name).write_bytes(b"damaged")
+    with pytest.raises(ModelUnavailableError, match="another sha256"):
+        models.IMAGE_MODEL.path()
+
+
+@pytest.mark.parametrize(
+    ("level", "has_folder", "reason"),
+    [("tags", True, None), ("tags", False, "not downloaded"), ("off", True, models.TURNED_OFF)],
+)
+async def test_stage_returns_a_vector_or_the_reason_within_its_memory_limit(
+    level: str, has_folder: bool, reason: str | None, tmp_path: Path, monkeypatch
+) -> None:
+    """The other models need 350 MiB, so SigLIP fits only because it has an allowance."""
+    monkeypatch.setattr(CONFIGURED, "folder", None)  # the sandbox sets it
+    folder = None if has_folder else tmp_path
+    settings = WorkSettings(understanding=level, models_dir=folder, stage_memory_bytes=480 * MIB)
+    async with sandbox(["detect"], settings) as pool:
+        inputs = {"1280": (SAMPLES / "cat-small.jpg").read_bytes()}
+        output = await run_one(pool, inputs, Step("detect", {}))
+    assert output.facts["detectors"]["tags"].get("reason") == reason
+    assert output.facts["colours"]
+    if reason:
+        assert output.vector is None
+    else:
+        assert np.frombuffer(output.vector, "<f2") @ siglip.text_vector("a cat") > 0.08
