@@ -77,6 +77,7 @@ def api_over(
     world: World,
     keys: FakeIdempotencyKeys | None = None,
     access: AccessControl | None = None,
+    plans: Plans | None = None,
     **more: Any,
 ) -> web.Application:
     """Return the API for *world*, as a new process would build it; *more* goes to ``make_app``."""
@@ -109,7 +110,7 @@ def api_over(
             topology=Topology(exchanges=(), queues=()),
             has_archive=_no,
             count_queues=_no_counts,
-            plans=Plans(make_presets({}, STAGES), STAGES),
+            plans=plans or Plans(make_presets({}, STAGES), STAGES),
             health=Health(),
             metrics=world.metrics,
         ),

@@ -12,6 +12,7 @@ from photo_pipeline.detectors.faces import FACES, OVERLAP, Effort, detect, split
 from photo_pipeline.detectors.inference.bounding_boxes import non_max_suppression
 from photo_pipeline.detectors.inference.session import Session
 from photo_pipeline.detectors.registry import run_detectors
+from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import Box
 from photo_pipeline.errors import BlurUnavailableError
 from photo_pipeline.imaging.scale import larger
@@ -72,6 +73,18 @@ def _covers(box: Box, face: Box) -> bool:
         for n in (0, 1)
     )
     return 2 * width * height > face[2] * face[3]
+
+
+def edited_faces(faces: Sequence[Box], edit: PhotoEdit) -> tuple[Box, ...]:
+    """Return where *faces* of the original are after *edit*; boxes may reach beyond the picture."""
+    boxes = []
+    for left, top, width, height in faces:
+        crown = CROWN * height if edit.rotate else 0
+        corners = edit.to_edited((left, top - crown)), edit.to_edited((left + width, top + height))
+        (x1, x2), (y1, y2) = map(sorted, zip(*corners, strict=True))
+        if max(x1, y1) < 1 and min(x2, y2) > 0:
+            boxes.append((x1, y1, x2 - x1, y2 - y1))
+    return tuple(boxes)
 
 
 def faces_to_hide(picture: Image.Image, score: float) -> FacesToHide:

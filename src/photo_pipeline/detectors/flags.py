@@ -8,7 +8,7 @@ from photo_pipeline.detectors.registry import Detections, run_detectors
 from photo_pipeline.domain.moderation import CODES, FLAGS, RULES, Flag
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.imaging.gain_map.display import MAP_ALONE
-from photo_pipeline.imaging.views import Views
+from photo_pipeline.imaging.views import UNEDITED_VIEW, Views
 
 
 def add_flags(
@@ -45,11 +45,12 @@ def add_flags(
 def _search_views(views: Views, found: Detections, detector: Detector[Any], key: str) -> None:
     """Add the finds of *detector* with a *key* that only other views have, and name the view.
 
-    If it fails on one of them, it has failed for the photo.
+    If it fails on one of them, it has failed for the photo. What an edit has cropped away is not
+    searched, because the finds would publish it.
     """
     name = detector.name
     for view, picture in views.pictures.items():
-        if name not in found.facts or view == MAP_ALONE:
+        if name not in found.facts or view in (MAP_ALONE, UNEDITED_VIEW):
             continue
         own = run_detectors(picture, {name: found.reports[name]["thresholds"]}, (detector,))
         if name not in own.facts:

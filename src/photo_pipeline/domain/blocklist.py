@@ -137,6 +137,10 @@ def listed_picture(
 
 
 def approved(photo: Photo) -> bool:
-    """Return whether a moderator has approved *photo*, perhaps before it lost its gate."""
-    verdicts = [entry.type for entry in photo.timeline if entry.type in VERDICT_EVENTS]
+    """Return whether a moderator has approved *photo*, perhaps before it lost its gate.
+
+    An approval before the latest edit does not count.
+    """
+    since = photo.last_edit.revision if photo.last_edit else 0
+    verdicts = [entry.type for entry in photo.timeline[since:] if entry.type in VERDICT_EVENTS]
     return verdicts[-1:] == [EventType.PHOTO_APPROVED]

@@ -47,6 +47,7 @@ BY_A_PERSON: Final = (Verdict.APPROVED, Verdict.REJECTED)
 FLAGGED: Final = "flagged for review by detection"
 _KNOWN: Final = "known picture: "
 _WAS_KNOWN: Final = "held as a known picture in an earlier run"
+_EDITED: Final = "edited after its approval"
 _LOST_GATE: Final = "moved to a preset without a gate before detection had passed it"
 
 
@@ -110,6 +111,20 @@ def awaiting(
     if gate is not Gate.OFF:
         return Moderation(gate=gate)
     return None if known is None else _blocked(Moderation(gate=gate), known, at)
+
+
+def after_edit(before: Moderation | None, at: datetime) -> Moderation | None:
+    """Return what remains of a verdict when the picture is edited; a held photo stays held.
+
+    Detection judges a passed photo again. An approved one goes back to a moderator, because
+    detection may not see why it was held before.
+    """
+    if before is None or before.verdict is Verdict.PASSED:
+        return None
+    if before.verdict is Verdict.APPROVED:
+        update = {"verdict": Verdict.REVIEW, "reason": _EDITED, "by": None, "at": at}
+        return before.model_copy(update=update)
+    return before
 
 
 def after_detection(

@@ -10,11 +10,12 @@ from uuid_utils import uuid7
 
 from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.pictures.content_credentials import Credentials, Edit
+from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, OF_FILE, Box, Subject
+from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, EDITED, OF_FILE, ORIGINAL, Box, Subject
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.domain.texts import TAKEN_AT, Camera, TextLayers, Texts, embedded_layer
 from photo_pipeline.domain.trace_context import Trace
@@ -110,7 +111,8 @@ class StageSlot(_Facts):
 
     ``attempts`` counts the attempts of this run, ``unended`` the consecutive ones that never ended.
     ``recipe`` (a hash), ``renditions`` and ``facts`` may come from an earlier run: they stay until
-    this run replaces them.
+    this run replaces them. ``discarded`` are the keys of files that an edit has outdated, which the
+    worker deletes.
     """
 
     status: StageStatus = StageStatus.PENDING
@@ -124,6 +126,7 @@ class StageSlot(_Facts):
     recipe: str | None = None
     renditions: tuple[Rendition, ...] = ()
     facts: Mapping[str, Any] = Field(default_factory=dict)
+    discarded: tuple[str, ...] = Field((), exclude_if=lambda keys: not keys)
 
 
 class Position(_Facts):
@@ -185,6 +188,9 @@ class Photo(_Facts):
     height: int
     preset: Preset
     pipeline: tuple[str, ...]
+    edit: PhotoEdit | None = Field(None, exclude_if=lambda edit: edit is None)
+    """``width``, ``height`` and ``focal_point`` refer to its result."""
+    last_edit: LastEdit | None = Field(None, exclude_if=lambda edit: edit is None)
     focal_point: tuple[float, float] | None = None
     metadata: Mapping[str, Any] = Field(default_factory=dict)
     alt_text: str | None = None
@@ -250,7 +256,27 @@ class Photo(_Facts):
 
         *stage* made it, possibly in an earlier run whose preset used other names.
         """
-        return self.held or self.preset.withholds(name, stage)
+        return self.holds(name) or self.preset.withholds(name, stage) or self._ignores_edit(name)
+
+    def holds(self, name: str) -> bool:
+        """Return whether moderation holds the picture *name*.
+
+        The verdict on a crop does not release the original, which shows more.
+        """
+        if name == ORIGINAL and self.moderation and self.edit and self.edit.crop:
+            return self.held or not (self.last_edit and self.last_edit.original_released)
+        return self.held
+
+    def _ignores_edit(self, name: str) -> bool:
+        """Return whether a worker of a release without edits made *name*, and so did not crop."""
+        if self.edit is None or name == ORIGINAL:
+            return False
+        return "width" in self.facts(RESIZE) and EDITED not in self.facts(RESIZE)
+
+    @property
+    def original_size(self) -> tuple[int, int]:
+        """The displayed size of the original, which an edit does not change."""
+        return self.last_edit.original_size if self.last_edit else (self.width, self.height)
 
     def signs(self, name: str, stage: str | None = None) -> bool:
         """Return whether the picture *name* needs a signed URL."""
@@ -297,6 +323,7 @@ class Photo(_Facts):
         return Subject(
             focal_point=self.focal_point,
             faces=tuple(boxes),
+            edit=self.edit,
             alt_text=None if self.alt_text == of_file else self.alt_text,
             texts=texts,
             taken_at=layers.given.get(TAKEN_AT),

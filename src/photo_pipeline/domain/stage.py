@@ -10,6 +10,7 @@ from pydantic import BaseModel
 from pydantic_core import to_jsonable_python
 
 from photo_pipeline.domain.pictures.content_credentials import Edit
+from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.receipt import Receipt
 
 ORIGINAL: Final = "original"
@@ -23,6 +24,8 @@ ANIMATED: Final = "animated"
 """True if the photo is an animation; missing otherwise."""
 TRANSPARENT: Final = "transparent"
 """True if some pixels of the photo are not opaque; missing otherwise."""
+EDITED: Final = "edited"
+"""True if the renditions show an edit of the photo; missing otherwise."""
 HDR: Final = "hdr"
 """The highlights of renditions, in stops above white; missing without a gain map."""
 ORIGIN: Final = "origin"
@@ -60,6 +63,8 @@ class Subject:
 
     focal_point: tuple[float, float] | None = None
     faces: tuple[Box, ...] = ()
+    edit: PhotoEdit | None = None
+    """How the displayed picture is made of the upload. Points and boxes refer to its result."""
     alt_text: str | None = None
     texts: Mapping[str, str] = field(default_factory=dict)
     taken_at: str | None = None

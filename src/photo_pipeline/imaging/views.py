@@ -2,6 +2,7 @@
 
 What a viewer sees depends on the screen (gain map), on the background (transparency) and on the
 time (animation). Each of these can show another picture than the one that ``open_upright`` returns.
+An edited photo has one more view: its original, as it was uploaded.
 """
 
 from bisect import bisect
@@ -13,6 +14,7 @@ from typing import Final
 from PIL import Image
 from PIL.TiffImagePlugin import TiffImageFile
 
+from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.containers.tiff import MAX_PREVIEWS, is_reduced
 from photo_pipeline.imaging.decode.animation import holdable, is_animated, open_frames
@@ -35,6 +37,7 @@ MOMENTS: Final = (1 / 8, 3 / 8, 5 / 8, 7 / 8)
 it stays when the animation ends."""
 
 BACKGROUNDS: Final = ("black", "white")
+UNEDITED_VIEW: Final = "unedited"
 
 View = tuple[str, Image.Image]
 
@@ -47,16 +50,20 @@ class Views:
     missing: list[str] = field(default_factory=list)
 
 
-def other_views(original: bytes, rendition: bytes, image: Image.Image) -> Views:
+def other_views(
+    original: bytes, rendition: bytes, image: Image.Image, edit: PhotoEdit | None = None
+) -> Views:
     """Return the views of *original* other than *image*, the decoded *rendition* of it.
 
-    If the file has one view, only its header is read. Raises MemoryError.
+    They show the *edit*, like *image*. If the file has one view, only its header is read.
+    Raises MemoryError.
     """
     views = Views()
     for part, found in (
-        ("gain_map", _hdr(original, rendition, image)),
-        ("transparency", _transparency(original, rendition, image)),
-        ("frames", _frames(original, image)),
+        ("gain_map", _hdr(original, rendition, image, edit)),
+        ("transparency", _transparency(original, rendition, image, edit)),
+        ("frames", _frames(original, image, edit)),
+        (UNEDITED_VIEW, _unedited(original, edit)),
     ):
         try:
             views.pictures.update(found)
@@ -67,26 +74,32 @@ def other_views(original: bytes, rendition: bytes, image: Image.Image) -> Views:
     return views
 
 
-def _hdr(original: bytes, rendition: bytes, image: Image.Image) -> Iterator[View]:
+def _hdr(
+    original: bytes, rendition: bytes, image: Image.Image, edit: PhotoEdit | None
+) -> Iterator[View]:
     # The small map of a rendition is quicker to decode than that of a HEIC.
-    if gain_map := _gain_map(rendition if split(rendition).gain_map else original):
+    has_own = rendition != original and split(rendition).gain_map
+    if gain_map := _gain_map(rendition, None) if has_own else _gain_map(original, edit):
         yield from hdr_views(on_grey(shrink(image, fit(image.size, SIDE))), gain_map)
 
 
-def _gain_map(data: bytes) -> GainMap | None:
+def _gain_map(data: bytes, edit: PhotoEdit | None) -> GainMap | None:
     if hdr_light(reopened(data).info.get("icc_profile") or b""):
-        opened = open_noted(data, 2 * SIDE)
+        opened = open_noted(data, 2 * SIDE, edit=edit)
         if opened.light is not None:
             return from_luminance(opened.light, opened.image)
-    return read_any_gain_map(data, SIDE)
+    return read_any_gain_map(data, SIDE, edit)
 
 
-def _transparency(original: bytes, rendition: bytes, image: Image.Image) -> Iterator[View]:
+def _transparency(
+    original: bytes, rendition: bytes, image: Image.Image, edit: PhotoEdit | None
+) -> Iterator[View]:
     """Yield the picture on each background, and with its alpha ignored."""
     is_opaque = image.mode == "RGB" and reopened(rendition).format != "JPEG"
     if is_opaque or not reopened(original).has_transparency_data:
         return
-    whole = open_noted(original).image  # at full size: resampling erases the invisible colours
+    # At full size, because resampling erases the invisible colours.
+    whole = open_noted(original, edit=edit).image
     if whole.mode == "RGBA":
         size = fit(whole.size, SIDE)
         small = shrink(whole, size)
@@ -94,13 +107,19 @@ def _transparency(original: bytes, rendition: bytes, image: Image.Image) -> Iter
         yield "without_alpha", shrink(as_mode(whole, "RGB"), size)
 
 
-def _frames(original: bytes, image: Image.Image) -> Iterator[View]:
+def _frames(original: bytes, image: Image.Image, edit: PhotoEdit | None) -> Iterator[View]:
     size = fit(image.size, FRAME_SIDE)
     if is_animated(original) and holdable(original, size):
-        frames = open_frames(original, size)
+        frames = open_frames(original, size, edit=edit)
         ends = list(accumulate(frames.durations_ms))
         numbers = {bisect(ends, moment * ends[-1]) for moment in MOMENTS} | {len(ends) - 1}
         yield from ((f"frame_{n + 1}", on_grey(frames.images[n])) for n in sorted(numbers))
+
+
+def _unedited(original: bytes, edit: PhotoEdit | None) -> Iterator[View]:
+    """Yield the upload, so that no edit hides it from the gate and the blocklist."""
+    if edit is not None:
+        yield UNEDITED_VIEW, on_grey(open_noted(original, SIDE).image)
 
 
 def _has_more_pages(original: bytes) -> bool:

@@ -12,7 +12,7 @@ from photo_pipeline.domain.presets.detect import (
     blurred_name,
 )
 from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Output, Stage
+from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Output, Stage, Subject
 
 BLUR: Final = "5"
 """Bump this, instead of the stage's version, if only blurred copies change."""
@@ -64,7 +64,12 @@ def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:
 
 
 def _reads(parameters: DetectParameters) -> tuple[str, ...]:
-    return tuple(dict.fromkeys((parameters.rendition, *parameters.blur_faces)))
+    unedited = (ORIGINAL,) if parameters.edit else ()
+    return tuple(dict.fromkeys((parameters.rendition, *parameters.blur_faces, *unedited)))
+
+
+def _for_photo(parameters: DetectParameters, subject: Subject) -> DetectParameters:
+    return parameters.model_copy(update={"edit": subject.edit}) if subject.edit else parameters
 
 
 def _writes(parameters: DetectParameters) -> tuple[str, ...]:
@@ -92,6 +97,7 @@ STAGE: Final = Stage(
     parameters=DetectParameters,
     transform=detect,
     reads=_reads,
+    for_photo=_for_photo,
     defaults=_defaults,
     writes=_writes,
     withholds=_withholds,

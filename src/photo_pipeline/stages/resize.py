@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED
 from photo_pipeline.detectors.models import FACE_MODEL, FACES_VERSION, can_find_faces, chosen
+from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.presets.metadata import Group, MetadataParameters, with_implied
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.receipt import Receipt
@@ -34,6 +35,13 @@ def check(
     return work.check(inputs[ORIGINAL], outputs, parameters)
 
 
+def edited_original(original: bytes, edit: PhotoEdit) -> bytes:
+    """Return a file of the edited photo, for other stages that make pictures of the original."""
+    from photo_pipeline.transforms import resize as work
+
+    return work.edited_original(original, edit)
+
+
 def _warm() -> None:
     import photo_pipeline.transforms.resize  # noqa: F401
     from photo_pipeline.detectors.faces import prefetch
@@ -59,6 +67,8 @@ def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParamete
     Otherwise the recipe hash would depend on values that affect no picture.
     """
     parameters = parameters.model_copy(update={"metadata": _texts(parameters.metadata, subject)})
+    if subject.edit:
+        parameters = parameters.model_copy(update={"edit": subject.edit})
     if not parameters.crops:
         return parameters
     known = {

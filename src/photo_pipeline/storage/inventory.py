@@ -5,14 +5,17 @@ the backup. If several installations share the storage, they may be photos of an
 """
 
 import asyncio
+import hashlib
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from datetime import timedelta
 from typing import Final, NamedTuple
 
 from photo_pipeline.domain.photo import Photo, created_at, utc_now
+from photo_pipeline.domain.runs.editing import awaits_pictures
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage.blobs import IDENTITIES, ORIGINALS, SHARDS, Blobs
+from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.photos import Photos, Selection
 
 MIN_AGE: Final = timedelta(minutes=1)  # An upload stores its file just before its status document.
@@ -33,6 +36,9 @@ def recorded_files(photo: Photo) -> dict[str, RecordedFile]:
     for rendition in photo.renditions:
         for key, (size, sha256) in rendition.files.items():
             files[key] = RecordedFile(rendition.name, size, sha256)
+    if not awaits_pictures(photo):
+        for key, data in edit_files(photo).items():
+            files[key] = RecordedFile("edit", len(data), hashlib.sha256(data).hexdigest())
     return files
 
 

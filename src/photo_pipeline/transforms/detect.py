@@ -8,7 +8,7 @@ from PIL import Image
 
 from photo_pipeline.detectors.detector import Facts
 from photo_pipeline.detectors.faces import FACES
-from photo_pipeline.detectors.faces_to_blur import KnownFaces, faces_to_hide
+from photo_pipeline.detectors.faces_to_blur import THOROUGH, KnownFaces, edited_faces, faces_to_hide
 from photo_pipeline.detectors.flags import add_flags
 from photo_pipeline.detectors.inference.siglip import picture_vector
 from photo_pipeline.detectors.registry import detectors_for, run_detectors
@@ -33,7 +33,7 @@ from photo_pipeline.imaging.analysis.sharpness import sharpness
 from photo_pipeline.imaging.blur import hide
 from photo_pipeline.imaging.checks.fidelity import Made, Reference
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
-from photo_pipeline.imaging.decode.opening import displayed_size, open_upright
+from photo_pipeline.imaging.decode.opening import displayed_size, open_noted, open_upright
 from photo_pipeline.imaging.encode import encode, like
 from photo_pipeline.imaging.gain_map.display import hdr_views
 from photo_pipeline.imaging.gain_map.picture import GainMap
@@ -82,16 +82,16 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     MemoryError and the errors of ``certified``.
     """
     data = inputs[parameters.rendition]
-    image = open_upright(data, WORK_SIDE, ROUNDING)
-    large = open_upright(data, DETECTOR_SIDE) if parameters.wanted else image
+    image = _open(data, parameters, WORK_SIDE, ROUNDING)
+    large = _open(data, parameters, DETECTOR_SIDE) if parameters.wanted else image
     opaque = on_grey(large)
     detectors = detectors_for(parameters)
     found = run_detectors(opaque, parameters.wanted, detectors)
     vector = picture_vector(opaque).astype("<f2").tobytes() if "tags" in found.facts else None
-    views = other_views(inputs.get(ORIGINAL, data), data, image)
+    views = other_views(inputs.get(ORIGINAL, data), data, image, parameters.edit)
     judge_views(views, found)
     add_flags(views, found, parameters, detectors)
-    known = _known_faces(large, found.facts)
+    known = [_known_faces(large, found.facts), *_cut_faces(inputs, parameters)]
     copies = _blur_all({name: inputs[name] for name in parameters.blur_faces}, known, parameters)
     pictures, copies = _encode_copies(inputs, copies, parameters)
     visible = visible_mask(image)
@@ -123,17 +123,35 @@ def check(
     inputs: Mapping[str, bytes], outputs: Mapping[str, bytes], parameters: DetectParameters
 ) -> dict[str, Receipt]:
     """Blur the inputs again, compare the stored copies with them, and return the receipts."""
-    known, expected = KnownFaces((0, 0), ()), {}
+    known, expected = _cut_faces(inputs, parameters), {}
     if parameters.blur_faces and (data := inputs.get(parameters.rendition)) is not None:
-        picture = open_upright(data, DETECTOR_SIDE)
+        picture = _open(data, parameters, DETECTOR_SIDE)
         wanted = {FACES.name: parameters.wanted[FACES.name]}
-        known = _known_faces(picture, run_detectors(on_grey(picture), wanted).facts)
+        known.insert(0, _known_faces(picture, run_detectors(on_grey(picture), wanted).facts))
     sources = {name: inputs[name] for name in parameters.blur_faces if name in inputs}
     for name, blurred in _blur_all(sources, known, parameters).items():
         if (copy := outputs.get(blurred_name(name))) is not None:
             metadata = _metadata(sources[name])
             expected[blurred_name(name)] = _expected(copy, metadata, blurred.image, parameters)
     return receipts(expected)
+
+
+def _open(
+    data: bytes, parameters: DetectParameters, box: int, tolerance: float = 0.0
+) -> Image.Image:
+    """Decode the picture to look at. Renditions show the photo's edit, the original does not."""
+    if parameters.edit and parameters.rendition == ORIGINAL:
+        return open_noted(data, box, tolerance, edit=parameters.edit).image
+    return open_upright(data, box, tolerance)
+
+
+def _cut_faces(inputs: Mapping[str, bytes], parameters: DetectParameters) -> list[KnownFaces]:
+    """Find faces to blur in the original of a crop, which may leave too little of one to detect."""
+    edit, original = parameters.edit, inputs.get(ORIGINAL)
+    if not (parameters.blur_faces and edit and edit.crop and original):
+        return []
+    found = faces_to_hide(on_grey(open_upright(original, THOROUGH.longest)), parameters.blur_score)
+    return [KnownFaces(edit.size(displayed_size(original)), edited_faces(found.faces, edit))]
 
 
 class Blurred(NamedTuple):
@@ -149,12 +167,12 @@ def _known_faces(picture: Image.Image, facts: Facts) -> KnownFaces:
 
 
 def _blur_all(
-    renditions: Mapping[str, bytes], known: KnownFaces, parameters: DetectParameters
+    renditions: Mapping[str, bytes], known: Iterable[KnownFaces], parameters: DetectParameters
 ) -> dict[str, Blurred]:
     """Find and blur the faces of *renditions*, also those that only a larger one shows well."""
     sizes = {name: max(displayed_size(data)) for name, data in renditions.items()}
     found: dict[str, Blurred] = {}
-    everywhere = [known]
+    everywhere = [*known]
     for name in sorted(sizes, key=sizes.__getitem__, reverse=True):
         found[name] = _blur(renditions[name], everywhere, parameters)
         everywhere.append(KnownFaces(found[name].image.size, found[name].faces))

@@ -9,8 +9,10 @@ from typing import Any, Final
 from PIL import Image
 
 from photo_pipeline.detectors.faces_to_show import faces_to_show
+from photo_pipeline.domain.pictures.edit import UNEDITED, PhotoEdit
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.presets.metadata import MetadataParameters
+from photo_pipeline.domain.presets.rendition import MAX_SIDE, RenditionParameters
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import (
@@ -19,6 +21,7 @@ from photo_pipeline.domain.stage import (
     CAPTION,
     CREDENTIALS,
     DATA_MINING,
+    EDITED,
     HEADLINE,
     KEYWORDS,
     ORIGIN,
@@ -31,7 +34,13 @@ from photo_pipeline.domain.stage import (
 from photo_pipeline.domain.texts import EMBEDDED
 from photo_pipeline.imaging.checks.fidelity import Made, Reference
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
-from photo_pipeline.imaging.decode.animation import frame_count, holdable, is_animated, open_frames
+from photo_pipeline.imaging.decode.animation import (
+    Frames,
+    frame_count,
+    holdable,
+    is_animated,
+    open_frames,
+)
 from photo_pipeline.imaging.decode.opening import Opened, displayed_size, open_noted
 from photo_pipeline.imaging.encode import encode, encode_animation, no_better_than
 from photo_pipeline.imaging.gain_map.renditions import GainMaps
@@ -47,6 +56,8 @@ PLACEHOLDER_SIDE: Final = 16
 """Longest side in pixels: the WebP then has about 200 bytes."""
 PLACEHOLDER: Final = Encoding(format="webp", quality=88, effort=9)
 """With a quality of 80, which saves 30 bytes, small coloured areas become grey."""
+EDITED_QUALITY: Final = 92
+"""The quality of an edited original: high, because the stage that reads it encodes it again."""
 
 _ENCODING: Final = set(Encoding.model_fields)
 
@@ -70,7 +81,7 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
     largest = max(plan.longest_side for plan in source.plans)
     gain_maps = GainMaps(notes)
     if parameters.hdr:
-        gain_maps.find(source.data, source.image, source.light, largest)
+        gain_maps.find(source.data, source.image, source.light, largest, source.edit)
     stills = _Stills(source, notes, gain_maps)
     pictures: dict[str, Picture] = {}
     expected: dict[str, Expected] = {}
@@ -81,7 +92,7 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
             notes.append(Note("size_limited", f"{name} has {limit}"))
         first_frame = None
         if _is_animation(source.data, plan, notes):
-            frames = open_frames(source.data, plan.photo.size, plan.photo.region)
+            frames = source.frames(plan)
             first_frame = frames.images[0]
             if plan.is_on_ground:
                 images = on_ground(frames.images, plan.size, source.image)
@@ -113,20 +124,30 @@ def check(
             continue
         first_frame = None
         if _is_animation(source.data, plan, []):
-            first_frame = open_frames(source.data, plan.photo.size, plan.photo.region).images[0]
+            first_frame = source.frames(plan).images[0]
         expected[plan.rendition.name] = source.expected(data, plan, first_frame)
     return receipts(expected)
 
 
+def edited_original(original: bytes, edit: PhotoEdit) -> bytes:
+    """Return the *edit* of *original* at its full size, made like any other rendition."""
+    whole = RenditionParameters(name=EDITED, longest_side=MAX_SIDE, quality=EDITED_QUALITY)
+    if is_animated(original):
+        whole = whole.model_copy(update={"format": "webp", "animation": "all"})
+    parameters = ResizeParameters(sizes=(), renditions=(whole,), tolerance=0, edit=edit)
+    return resize(original, parameters).pictures[0].data
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Source:
-    """The original, decoded, and the plans for its renditions.
+    """The original, decoded and edited, and the plans for its renditions.
 
     ``displayed`` has its width and height in pixels, ``image`` may be smaller. ``light`` is the
     luminance of an HDR picture (``Opened``). ``kept`` are the metadata fields for renditions.
     """
 
     data: bytes
+    edit: PhotoEdit | None
     displayed: tuple[int, int]
     image: Image.Image
     light: Image.Image | None
@@ -148,13 +169,17 @@ class _Source:
         made = Made(data, reference, region, plan.rendition.background)
         return Expected(made, self.upload.metadata, self.fields(plan))
 
+    def frames(self, plan: Framed) -> Frames:
+        """Decode the frames of the animation for *plan*, without its padding."""
+        return open_frames(self.data, plan.photo.size, plan.photo.region, edit=self.edit)
+
     def fields(self, plan: Framed) -> Mapping[str, str]:
         """Return the metadata fields for the rendition of *plan*."""
-        return fitted(self.kept, plan.size, is_whole=plan.region == WHOLE)
+        return fitted(self.kept, plan.size, is_whole=plan.region == WHOLE and not self.edit)
 
 
 def _read(original: bytes, parameters: ResizeParameters) -> _Source:
-    displayed = displayed_size(original)
+    displayed = (parameters.edit or UNEDITED).size(displayed_size(original))
     opened = _open(original, displayed, parameters)
     upload = read_upload(original)
     wanted = parameters.wanted
@@ -168,6 +193,7 @@ def _read(original: bytes, parameters: ResizeParameters) -> _Source:
         subject = Subject(faces=faces_to_show(on_grey(opened.image)))
     return _Source(
         data=original,
+        edit=parameters.edit,
         displayed=displayed,
         image=opened.image,
         light=opened.light,
@@ -239,10 +265,10 @@ def _open(original: bytes, displayed: tuple[int, int], parameters: ResizeParamet
         framed(parameters.wanted, displayed, Subject()), key=lambda plan: plan.longest_side
     )
     if largest.longest_side >= max(displayed):
-        return open_noted(original)
+        return open_noted(original, edit=parameters.edit)
     if largest.region == WHOLE:
-        return open_noted(original, max(largest.size), parameters.tolerance)
-    return open_noted(original, ceil(largest.longest_side))
+        return open_noted(original, max(largest.size), parameters.tolerance, edit=parameters.edit)
+    return open_noted(original, ceil(largest.longest_side), edit=parameters.edit)
 
 
 def _is_animation(original: bytes, plan: Framed, notes: list[Note]) -> bool:
@@ -264,6 +290,8 @@ def _facts(source: _Source, smallest: Image.Image, notes: Sequence[Note]) -> dic
         "height": source.displayed[1],
         "placeholder": f"data:image/webp;base64,{data}",
     }
+    if source.edit:
+        facts[EDITED] = True
     if is_animated(source.data):
         facts[ANIMATED] = True
     if is_transparent(source.image):

@@ -9,7 +9,7 @@ import json
 from collections.abc import Mapping
 from typing import Any, Final
 
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.photo import DETECT, RESIZE, Photo
 from photo_pipeline.domain.stage import ORIGINAL, Stage
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.worker.signing import signing_recipe
@@ -26,6 +26,19 @@ def source(photo: Photo, name: str) -> tuple[str, str]:
         raise MissingBlobError(f"no earlier stage has made rendition {name!r}")
     signed = rendition.credentials
     return rendition.key, signed.unsigned_sha256 if signed else rendition.sha256
+
+
+def edit_of_input(
+    photo: Photo, name: str, stage: Stage[Any], parameters: Any
+) -> dict[str, Any] | None:
+    """Return the edit that the sandbox must apply to the original before the stage reads it.
+
+    ``resize`` and ``detect`` apply it themselves. A stage that makes no pictures gets the upload.
+    """
+    if photo.edit is None or name in (RESIZE, DETECT):
+        return None
+    copies = ORIGINAL in stage.reads(parameters) and stage.writes(parameters)
+    return photo.edit.model_dump(mode="json") if copies else None
 
 
 def recipe_hash(
@@ -49,6 +62,8 @@ def recipe_hash(
     # Left out if empty, so that older hashes stay valid.
     if ingredients := stage.ingredients(typed):
         recipe["ingredients"] = dict(ingredients)
+    if edit := edit_of_input(photo, stage_name, stage, typed):
+        recipe["edit"] = edit
     if signing := signing_recipe(photo, stage.writes(typed), signer):
         recipe["signing"] = signing
     canonical = json.dumps(recipe, sort_keys=True, separators=(",", ":")).encode()

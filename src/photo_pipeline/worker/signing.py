@@ -59,7 +59,11 @@ def sign_picture(photo: Photo, picture: Picture, recipe: str, signer: Certificat
     sources = [each for each in photo.renditions if is_copy(picture.name, each.name)]
     edits = [edit for source in sources for edit in source.edits] + [*picture.edits]
     done = actions(
-        (photo.width, photo.height), size, edits, converted=picture.format != photo.format
+        (photo.width, photo.height),
+        size,
+        edits,
+        converted=picture.format != photo.format,
+        edit=photo.edit,
     )
     facts = photo.stages[RESIZE].facts if RESIZE in photo.stages else {}
     # Checked again, because a process that decodes untrusted files must not choose what we sign.

@@ -14,8 +14,9 @@ from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.stage import ORIGINAL, Output, Picture, Stage
 from photo_pipeline.errors import UnexpectedError
 from photo_pipeline.storage.blobs import Blobs, rendition_key
+from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.worker.phrase_vectors import PhraseVectors
-from photo_pipeline.worker.recipe import recipe_hash, source
+from photo_pipeline.worker.recipe import edit_of_input, recipe_hash, source
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 from photo_pipeline.worker.signing import SignedPicture, sign_picture, usable
 
@@ -63,14 +64,18 @@ class StageRunner:
             # The preset as it was at the upload, not as it is today.
             preset = stage.typed(photo.preset.stages.get(name, {}))
             parameters = stage.for_photo(preset, photo.subject)
-            step = Step(name, parameters.model_dump(mode="json"))
+            step = Step(
+                name,
+                parameters.model_dump(mode="json"),
+                edit_of_input(photo, name, stage, parameters),
+            )
             needed = stage.reads(parameters)
             if made.isdisjoint(needed) and await self._reusable(photo, step):
                 continue
             vectors = (
                 await self.phrase_vectors.for_sandbox(parameters) if self.phrase_vectors else {}
             )
-            to_run.append(Step(name, {**step.parameters, **vectors}))
+            to_run.append(step._replace(parameters={**step.parameters, **vectors}))
             steps[name], writes[name] = step, stage.writes(parameters)
             reads += [picture for picture in needed if picture not in made]
             if needs_original(name, photo):
@@ -105,6 +110,9 @@ class StageRunner:
             for key, (size, _) in rendition.files.items():
                 if await self.blobs.size(key) != size:
                     return False
+        for key, data in _edit_files(photo, step.stage).items():
+            if await self.blobs.size(key) != len(data):
+                return False
         return True
 
     def _recipe(self, photo: Photo, step: Step, signer: Certificate | None) -> str:
@@ -116,7 +124,7 @@ class StageRunner:
         name, before, signer = step.stage, photo.stages[step.stage], usable(self.signer)
         recipe = self._recipe(photo, step, signer)
         photo = with_slot(photo, name, recipe=recipe, renditions=(), facts=output.recorded)
-        renditions, pictures = [], {}
+        renditions, pictures = [], _edit_files(photo, name)
         for picture in output.pictures:
             signed = SignedPicture(data=picture.data)
             if signer:
@@ -127,11 +135,17 @@ class StageRunner:
             pictures[rendition.key] = signed.data
             if signed.credentials and signed.credentials.key:
                 pictures[signed.credentials.key] = signed.sidecar
+        old = frozenset(key for each in before.renditions for key in each.files)
         return Results(
             with_slot(photo, name, renditions=tuple(renditions)),
             pictures=pictures,
-            replaced=frozenset(key for old in before.renditions for key in old.files) - {*pictures},
+            replaced=old.union(before.discarded) - {*pictures},
         )
+
+
+def _edit_files(photo: Photo, stage: str) -> dict[str, bytes]:
+    """Return the copy of the photo's edit, which is stored with the results of the first stage."""
+    return edit_files(photo) if stage == photo.pipeline[0] else {}
 
 
 def with_slot(photo: Photo, stage: str, **changes: Any) -> Photo:

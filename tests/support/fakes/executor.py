@@ -8,9 +8,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from photo_pipeline.content_credentials.embedding import removed
-from photo_pipeline.domain.pictures.detection_inputs import input_names
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
 from photo_pipeline.worker.sandbox.executor import Input, Sandbox, Step
+from photo_pipeline.worker.sandbox.inputs import step_inputs
 from support.fakes.faults import FaultInjector
 
 
@@ -60,8 +60,8 @@ class InlineExecutor:
                 raise self.failures[step.stage].popleft()
             stage = self.stages[step.stage]
             parameters = stage.typed(step.parameters)
-            names = input_names(step.stage, stage.reads(parameters), known)
-            return stage.transform({name: known[name] for name in names}, parameters)
+            inputs = step_inputs(step._asdict(), stage.reads(parameters), known)
+            return stage.transform(inputs, parameters)
 
 
 async def run_one(executor: Sandbox, inputs: Mapping[str, Input], step: Step) -> Output:

@@ -30,6 +30,7 @@ from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict, decided
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.runs.editing import awaits_pictures
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.http.paging import PhotoPageQuery, page_response, read_page
@@ -195,6 +196,8 @@ def _require_verdict(photo: Photo) -> None:
         raise errors.NotModeratedError(f"preset {photo.preset.name!r} of the photo has no gate")
     if photo.moderation.verdict is Verdict.PENDING and photo.status is not PhotoStatus.DONE:
         raise errors.NotModeratedError(f"the photo is {photo.status}; review it after detection")
+    if awaits_pictures(photo):
+        raise errors.NotModeratedError("the photo was edited; review it when it has pictures")
 
 
 async def _publish(services: Services, photo: Photo) -> None:

@@ -9,7 +9,9 @@ from pydantic import BaseModel, Field
 from photo_pipeline.api.services import Services
 from photo_pipeline.domain.document import LinksDocument, links
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.presets.preset import Preset, Presets
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.errors import UnknownPresetError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.outbox import begin_run
@@ -39,6 +41,16 @@ class Accepted(BaseModel):
     filename: str
     links: LinksDocument
     ignored: Ignored = ()
+
+
+def current_preset(presets: Presets, photo: Photo, name: str | None = None) -> Preset:
+    """Return the preset for another run of *photo*: *name*, else its own as it is today."""
+    if name is not None:
+        return presets.named(name)
+    try:
+        return presets.named(photo.preset.name)
+    except UnknownPresetError:
+        return photo.preset  # the operator has removed it: use the copy in the status document
 
 
 def start_processing(services: Services, photo: Photo) -> None:

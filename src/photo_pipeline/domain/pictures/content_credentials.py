@@ -5,6 +5,8 @@ from typing import Any, Final, Literal
 
 from pydantic import BaseModel, Field
 
+from photo_pipeline.domain.pictures.edit import UNEDITED, PhotoEdit
+
 Choice = Literal["auto", "embedded", "sidecar", "none"]
 """Where the manifest of a rendition goes. ``auto``: into large files, and beside small ones."""
 
@@ -64,16 +66,23 @@ def is_copy(name: str, source: str) -> bool:
 
 
 def actions(
-    uploaded: tuple[int, int], made: tuple[int, int], edits: Iterable[Edit], *, converted: bool
+    uploaded: tuple[int, int],
+    made: tuple[int, int],
+    edits: Iterable[Edit],
+    *,
+    converted: bool,
+    edit: PhotoEdit | None = None,
 ) -> list[str]:
     """Return what was done to a photo, as C2PA names it.
 
     *uploaded* and *made* are width and height in displayed pixels, *edits* those of all stages.
+    *uploaded* is the size after the photo's own *edit*.
     """
-    done = []
+    edit = edit or UNEDITED
+    done = ["c2pa.orientation"] if edit.flip or edit.rotate else []
     scales = made[0] / uploaded[0], made[1] / uploaded[1]
     # Without a crop, only rounding makes the proportions differ.
-    if abs(made[0] * uploaded[1] - made[1] * uploaded[0]) > max(uploaded):
+    if edit.crop or abs(made[0] * uploaded[1] - made[1] * uploaded[0]) > max(uploaded):
         done.append("c2pa.cropped")
     if max(scales) != 1:
         done.append("c2pa.resized.proportional")

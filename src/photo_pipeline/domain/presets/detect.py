@@ -5,6 +5,7 @@ from typing import Annotated, Final, Literal, Self, get_args
 
 from pydantic import BeforeValidator, Field, field_validator, model_validator
 
+from photo_pipeline.domain.pictures.edit import EditParameter
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.presets.phrases import (
     MAX_PHRASES,
@@ -88,6 +89,7 @@ class DetectParameters(Parameters):
     rules: Annotated[Mapping[str, Sequence[str]], BeforeValidator(parse_rules), _OMIT_EMPTY] = {}
     review_codes: Annotated[bool, _OMIT_EMPTY] = False
     phrase_vectors: PhraseVectors = Field("no text model", exclude=True)
+    edit: EditParameter = None
 
     @field_validator("detectors", "blur_faces")
     @classmethod

@@ -271,6 +271,10 @@ def _chain_stages(
             errors += validation_messages(error, stage.parameters, location)
             is_complete = False
             continue
+        if stage_name in PIPELINE and getattr(parameters, "edit", None):
+            errors.append(
+                f"{location}.edit: belongs to one photo; set it with PATCH /photos/{{id}}"
+            )
         if not is_complete:
             continue
         errors += [

@@ -4,6 +4,7 @@ from typing import Annotated, Final, Self
 
 from pydantic import Field, field_validator, model_validator
 
+from photo_pipeline.domain.pictures.edit import EditParameter, Fraction
 from photo_pipeline.domain.presets.encoding import MAX_QUALITY
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, RenditionParameters, Side
@@ -11,8 +12,6 @@ from photo_pipeline.domain.stage import Box, Parameters
 
 MAX_FACES: Final = 100
 MAX_TOLERANCE: Final = 0.1
-
-Fraction = Annotated[float, Field(ge=0, le=1)]
 
 
 class ResizeParameters(Parameters):
@@ -42,6 +41,7 @@ class ResizeParameters(Parameters):
     metadata: MetadataParameters = MetadataParameters()
     focal_point: tuple[Fraction, Fraction] | None = None
     faces: Annotated[tuple[Box, ...], Field(max_length=MAX_FACES)] = ()
+    edit: EditParameter = None
 
     @field_validator("sizes")
     @classmethod

@@ -24,9 +24,10 @@ def whole_pictures(photo: Photo, stages: Collection[str] = _SAME_PICTURE) -> lis
         and not photo.preset.reserves(r.name, r.stage)
         and not any(r.name == o or is_copy(r.name, o) for o in others)
     ]
-    # The same aspect ratio, except that a side may be rounded to whole pixels.
-    return [
-        r
-        for r in [r for r in same if not r.moving] or same
-        if abs(r.width * photo.height - r.height * photo.width) <= max(photo.width, photo.height)
-    ]
+    return [r for r in [r for r in same if not r.moving] or same if is_uncropped(r, photo)]
+
+
+def is_uncropped(rendition: Rendition, photo: Photo) -> bool:
+    """Return whether *rendition* has the photo's aspect ratio, except for rounding to pixels."""
+    difference = rendition.width * photo.height - rendition.height * photo.width
+    return abs(difference) <= max(photo.width, photo.height)

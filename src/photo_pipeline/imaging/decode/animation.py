@@ -8,8 +8,10 @@ from typing import Final
 from PIL import Image
 from PIL.ImageFile import ImageFile
 
+from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.imaging.decode import orientation
 from photo_pipeline.imaging.decode.colour import to_srgb
+from photo_pipeline.imaging.decode.edit import apply_edit
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.readers.gif import MAX_FRAMES
 from photo_pipeline.imaging.modes import as_mode, plain
@@ -77,16 +79,22 @@ def holdable(data: bytes, size: tuple[int, int]) -> bool:
         )
 
 
-def open_frames(data: bytes, size: tuple[int, int], crop: Region = (0, 0, 1, 1)) -> Frames:
+def open_frames(
+    data: bytes,
+    size: tuple[int, int],
+    crop: Region = (0, 0, 1, 1),
+    *,
+    edit: PhotoEdit | None = None,
+) -> Frames:
     """Decode every frame, upright and in sRGB, and resample its part *crop* to *size*.
 
-    *crop* is left, top, right and bottom in fractions of the displayed picture. Raises the
-    errors of ``open_upright``.
+    *crop* is left, top, right and bottom in fractions of the displayed picture, after the *edit*.
+    Raises the errors of ``open_upright``.
     """
     source = reopened(data)
     turn = orientation.orientation(source)
     with only_our_errors():
-        shown = list(_shown(source, turn, size, crop))
+        shown = list(_shown(source, turn, size, crop, edit))
         plays = _plays(source, data)
     transparent = any(image.mode == "RGBA" for image, _ in shown)
     return Frames(
@@ -111,13 +119,14 @@ def _plays(source: ImageFile, data: bytes) -> int:
 
 
 def _shown(
-    source: ImageFile, turn: int, size: tuple[int, int], crop: Region
+    source: ImageFile, turn: int, size: tuple[int, int], crop: Region, edit: PhotoEdit | None
 ) -> Iterator[tuple[Image.Image, int]]:
     for number in range(_first(source), _last(source)):
         source.seek(number)
         source.load()
         duration = round(source.info.get("duration", 0))
         frame = orientation.upright(plain(source.copy()), turn)
+        frame = apply_edit(frame, edit, frame.size)
         width, height = frame.size
         region = (crop[0] * width, crop[1] * height, crop[2] * width, crop[3] * height)
         image = to_srgb(shrink(frame, size, region), source.info.get("icc_profile"))

@@ -9,11 +9,13 @@ from PIL.ImageFile import ImageFile
 from PIL.JpegImagePlugin import JpegImageFile
 from PIL.TiffImagePlugin import TiffImageFile
 
+from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import Note
 from photo_pipeline.errors import PhotoPipelineError, UnreadableImageError
 from photo_pipeline.imaging.containers.jpeg_segments import EOI
 from photo_pipeline.imaging.decode import orientation, pixel_shape
 from photo_pipeline.imaging.decode.colour import is_usable, to_srgb
+from photo_pipeline.imaging.decode.edit import ORIENTATIONS, cut, size_of, turned
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.luminance import luminance
 from photo_pipeline.imaging.decode.readers.tiff import is_negative
@@ -49,18 +51,20 @@ class Opened:
     light: Image.Image | None = None
 
 
-def open_noted(data: bytes, box: int | None = None, tolerance: float = 0.0) -> Opened:
+def open_noted(
+    data: bytes, box: int | None = None, tolerance: float = 0.0, *, edit: PhotoEdit | None = None
+) -> Opened:
     """Decode an upload like ``open_upright``, and add notes on accepted defects.
 
     Refuses a truncated file, even if its decoder fills in the missing pixels. A file that lacks
-    only its end marker, but no pixel, is accepted.
+    only its end marker, but no pixel, is accepted. With an *edit*, *box* limits its result.
     """
     try:
-        return _open(data, box, tolerance, strict=True)
+        return _open(data, box, tolerance, edit, strict=True)
     except UnreadableImageError:
         if not _lacks_only_eoi(data):
             raise
-        opened = _open(data.rstrip(b"\xff") + EOI, box, tolerance, strict=False)
+        opened = _open(data.rstrip(b"\xff") + EOI, box, tolerance, edit, strict=False)
         note = Note("truncated_accepted", "The end of the file is missing, but no pixel.")
         return replace(opened, notes=(note, *opened.notes))
 
@@ -75,30 +79,42 @@ def open_upright(data: bytes, box: int | None = None, tolerance: float = 0.0) ->
     Raises UnreadableImageError for damaged files and unknown formats, TooManyPixelsError above the
     limit set by ``limit_pixels`` (else Pillow's default), and MemoryError.
     """
-    return _open(data, box, tolerance, strict=False).image
+    return _open(data, box, tolerance, None, strict=False).image
 
 
-def _open(data: bytes, box: int | None, tolerance: float, *, strict: bool) -> Opened:
+def _open(
+    data: bytes, box: int | None, tolerance: float, edit: PhotoEdit | None, *, strict: bool
+) -> Opened:
     source = reopened(data)
     turn = orientation.orientation(source)
     deep = deep_colours(source)
+    kept = edit.kept_area(pixel_shape.displayed_size(source, turn)) if edit and edit.crop else None
+    if isinstance(source, TiffImageFile):
+        turn = orientation.UPRIGHT  # Pillow rotates a TIFF while decoding
+    area = kept and ORIENTATIONS[turn].unturned_area(kept)
     with only_our_errors():
-        source, size, region = _decoded(source, data, box, tolerance, strict=strict)
+        # A reduced JPEG would be too small for a crop, and mix its edges with what lies outside.
+        source, size, region = _decoded(
+            source, data, None if area else box, tolerance, strict=strict
+        )
         image = plain(source)
-        light = luminance(image, size, source.info.get("icc_profile") or b"")
+        if area:
+            size = size_of(area, size) if box is None else fit(size_of(area, size), box)
+        profile = source.info.get("icc_profile")  # None also if its parts do not fit together
+        light = luminance(cut(image, area) if area else image, size, profile or b"")
         if deep:
             deep.convert(image, data)
+        if area:
+            image = plain(cut(image, area))  # the transparent pixels may be gone
         if is_negative(source):
             image = ImageChops.invert(image)
     image = shrink(image, size, region)
-    profile = source.info.get("icc_profile")  # None also if its parts do not fit together
     notes: tuple[Note, ...] = ()
     if "icc_profile" in source.info and not is_usable(profile or b"", image.mode):
         notes = (Note("profile_ignored", "The colour profile is damaged or does not match."),)
     image = to_srgb(image, None if deep else profile)
-    if not isinstance(source, TiffImageFile):  # Pillow rotates a TIFF while decoding
-        image = orientation.upright(image, turn)
-        light = light and orientation.upright(light, turn)
+    image = turned(orientation.upright(image, turn), edit)
+    light = light and turned(orientation.upright(light, turn), edit)
     image = as_mode(image, "RGBA" if image.mode.endswith("A") else "RGB")
     image.info = {}
     return Opened(image, notes, light)

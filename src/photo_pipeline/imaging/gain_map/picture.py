@@ -2,13 +2,16 @@
 
 import io
 from dataclasses import dataclass, replace
+from math import inf
 from typing import Final, Self
 
 from PIL import Image
 
 from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
+from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.imaging.decode.edit import apply_edit
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.luminance import PART
 from photo_pipeline.imaging.decode.orientation import orientation, upright
@@ -72,14 +75,14 @@ def can_carry(picture: Picture) -> bool:
     return picture.format == "jpeg" and max(picture.width, picture.height) >= MIN_HDR_SIDE
 
 
-def read_gain_map(data: bytes, side: float) -> GainMap | None:
-    """Return the gain map of the photo *data*, or None if it has none.
+def read_gain_map(data: bytes, side: float, edit: PhotoEdit | None = None) -> GainMap | None:
+    """Return the gain map of the photo *data* after the *edit*, or None if it has none.
 
     Its longest side has at least *side* pixels if the file has as many. Raises UnreadableImageError
     for a map that is damaged, unknown, or belongs to another photo, and TooManyPixelsError.
     """
     with only_our_errors():
-        if (found := _read(data, side)) is None:
+        if (found := _read(data, side, edit)) is None:
             return None
         photo, (image, numbers) = reopened(data), found
         if isinstance(numbers, bytes):
@@ -94,16 +97,16 @@ def read_gain_map(data: bytes, side: float) -> GainMap | None:
     wide, high = width * shown[1], height * shown[0]
     if abs(wide - high) > SHAPE_TOLERANCE * max(wide, high) + max(shown):
         raise UnreadableImageError("The gain map does not fit the photo.")
-    return GainMap(image, numbers)
+    return GainMap(apply_edit(image, edit, shown), numbers)
 
 
-def read_any_gain_map(data: bytes, side: float) -> GainMap | None:
+def read_any_gain_map(data: bytes, side: float, edit: PhotoEdit | None = None) -> GainMap | None:
     """Return the gain map for detection: like ``read_gain_map``, but also if it does not fit.
 
     Renditions omit such a map, but a browser stretches it over the original.
     """
     with only_our_errors():
-        if (found := _read(data, side)) is None:
+        if (found := _read(data, side, edit)) is None:
             return None
         image, numbers = found
         if isinstance(numbers, bytes):
@@ -111,10 +114,14 @@ def read_any_gain_map(data: bytes, side: float) -> GainMap | None:
                 image, numbers = to_standard(image, numbers, reopened(data))
             except ValueError:
                 numbers = TYPICAL
-    return GainMap(image, numbers)
+    return GainMap(apply_edit(image, edit, image.size), numbers)
 
 
-def _read(data: bytes, side: float) -> tuple[Image.Image, GainMapMetadata | bytes] | None:
+def _read(
+    data: bytes, side: float, edit: PhotoEdit | None
+) -> tuple[Image.Image, GainMapMetadata | bytes] | None:
+    if edit and edit.crop:
+        side = inf  # a part of the map needs all of its pixels
     return read_heif_map(data) if data.startswith(b"ftyp", 4) else _read_jpeg(data, side)
 
 

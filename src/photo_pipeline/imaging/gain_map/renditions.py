@@ -7,6 +7,7 @@ from typing import Final
 from PIL import Image
 
 from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
+from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import HDR, Note, Picture
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.decode.luminance import PART
@@ -26,18 +27,23 @@ class GainMaps:
         self._whole: GainMap | None = None
 
     def find(
-        self, photo: bytes, picture: Image.Image, light: Image.Image | None, side: float
+        self,
+        photo: bytes,
+        picture: Image.Image,
+        light: Image.Image | None,
+        side: float,
+        edit: PhotoEdit | None = None,
     ) -> None:
         """Read the gain map of the file *photo*, or compute that of an HDR picture.
 
         *picture* is the tone-mapped photo, *light* its HDR luminance (``Opened``). *side* is the
-        longest side of the whole photo at the scale of any rendition.
+        longest side of the whole photo at the scale of any rendition. All three include the *edit*.
         """
         if light is not None:
             self._whole = from_luminance(light, picture)
             return
         try:
-            self._whole = read_gain_map(photo, side / PART)
+            self._whole = read_gain_map(photo, side / PART, edit)
         except PhotoPipelineError:
             reason = "its gain map is damaged or of an unknown kind"
             self._notes.append(Note(OMITTED, f"The photo is rendered in SDR: {reason}"))

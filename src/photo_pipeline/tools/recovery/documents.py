@@ -13,6 +13,7 @@ from typing import BinaryIO
 from photo_pipeline.domain.photo import Photo, created_at
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.runs.editing import with_edit
 from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.errors import BadInputError, MissingBlobError
@@ -21,6 +22,7 @@ from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs, Written
+from photo_pipeline.storage.edit_files import read_edit
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.photos import Photos
 
@@ -63,6 +65,8 @@ async def _photo_of(
         pipeline=plans.stages_of(preset),
         trace=trace_of({}),
     )
+    if stored := await read_edit(photo_id, blobs):
+        photo = with_edit(photo, stored.edit, None, at=stored.at)
     return photo.model_copy(update={"created_at": created_at(photo_id)})
 
 

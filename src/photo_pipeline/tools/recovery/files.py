@@ -5,11 +5,14 @@ from collections.abc import AsyncIterator
 from contextlib import aclosing
 from dataclasses import dataclass, field
 
+from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.storage.blobs import Blobs, Written, archived_original_key
+from photo_pipeline.storage.edit_files import read_edit
 from photo_pipeline.storage.inventory import all_photos, incomplete_files
 from photo_pipeline.storage.photos import Photos
 
@@ -35,11 +38,19 @@ async def replace_files(photos: Photos, blobs: Blobs, archive: Blobs | None) -> 
                 continue
             replaced.originals += 1
         if photo.status is PhotoStatus.DONE and missing - {photo.original}:
-            again = rerun(
-                photo, preset=photo.preset, pipeline=photo.pipeline, from_stage=None, at=utc_now()
-            )
+            again = await _run_again(photo, blobs)
             replaced.runs += (await photos.apply(photo.id, photo.run, again)).applied
     return replaced
+
+
+async def _run_again(photo: Photo, blobs: Blobs) -> Change:
+    """Return the change that starts a run, with an edit that a restored database has missed."""
+    preset, pipeline, at = photo.preset, photo.pipeline, utc_now()
+    stored = await read_edit(photo.id, blobs)
+    if stored is None or stored.at <= photo.updated_at:
+        return rerun(photo, preset=preset, pipeline=pipeline, from_stage=None, at=at)
+    edited = with_edit(photo, stored.edit, moved_focal_point(photo, stored.edit), at=stored.at)
+    return run_edited(photo, edited, preset=preset, pipeline=pipeline, at=at)
 
 
 async def _incomplete(photos: Photos, blobs: Blobs) -> AsyncIterator[tuple[Photo, set[str]]]:

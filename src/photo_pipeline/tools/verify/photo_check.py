@@ -17,7 +17,7 @@ from photo_pipeline.imaging.metadata.manifests import find_manifests
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.inventory import incomplete_files, recorded_files
 from photo_pipeline.tools.verify.report import Checked, Violation
-from photo_pipeline.worker.recipe import recipe_hash
+from photo_pipeline.worker.recipe import edit_of_input, recipe_hash
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 
 
@@ -106,7 +106,8 @@ class PhotoCheck:
             inputs = {read: files[read] for read in reads if read not in wrong}
             if not outputs or not inputs:
                 return same_version
-            receipts = await self.sandbox.check(Step(name, parameters), inputs, outputs)
+            edit = edit_of_input(photo, name, stage, stage.typed(parameters))
+            receipts = await self.sandbox.check(Step(name, parameters, edit), inputs, outputs)
         except BlobUnavailableError:
             raise
         except (PhotoPipelineError, ValueError) as error:

@@ -24,7 +24,6 @@ from photo_pipeline.detectors.inference.model_folder import use_models_folder
 from photo_pipeline.detectors.inference.object_model import use_object_model
 from photo_pipeline.detectors.models import use_understanding
 from photo_pipeline.domain.dead_letters.error_origin import origin_of
-from photo_pipeline.domain.pictures.detection_inputs import input_names
 from photo_pipeline.domain.stage import ORIGINAL, Stage
 from photo_pipeline.errors import MemoryLimitError, PhotoPipelineError, UnexpectedError
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
@@ -33,6 +32,7 @@ from photo_pipeline.stages import load
 from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.worker.sandbox import protocol
 from photo_pipeline.worker.sandbox.barrier import confine
+from photo_pipeline.worker.sandbox.inputs import step_inputs
 from photo_pipeline.worker.sandbox.protocol import Packet
 from photo_pipeline.worker.sandbox.responses import encode_output, encode_receipts
 
@@ -125,11 +125,11 @@ def _answers(stages: Mapping[str, Stage[Any]], files: Sequence[BinaryIO]) -> Ite
         for step in header["steps"]:
             stage = stages[step["stage"]]
             parameters = stage.typed(step["parameters"])
+            inputs = step_inputs(step, stage.reads(parameters), available)
             if "outputs" in header:
-                yield encode_receipts(stage, available, stored, parameters)
+                yield encode_receipts(stage, inputs, stored, parameters)
                 continue
-            names = input_names(step["stage"], stage.reads(parameters), available)
-            output = stage.transform({name: available[name] for name in names}, parameters)
+            output = stage.transform(inputs, parameters)
             available |= {picture.name: picture.data for picture in output.pictures}
             yield encode_output(output)
     except Exception as error:  # noqa: BLE001  # the parent handles every error

@@ -40,10 +40,11 @@ Input = bytes | BinaryIO
 
 
 class Step(NamedTuple):
-    """A stage to run, with its parameters as JSON values."""
+    """A stage to run, with its parameters and the edit of its input ``original`` as JSON values."""
 
     stage: str
     parameters: Mapping[str, Any]
+    edit: Mapping[str, Any] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -22,7 +22,9 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.endpoints.pictures import sizing
+from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.moderation import awaiting
+from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.stages import load_all
 from photo_pipeline.urls.public_url import PublicUrl
@@ -37,12 +39,13 @@ from support.pipeline import World, make_photo
 
 SEEDS = range(16)
 SIGNER = Signer(secrets=(b"a secret of this test",))
-READER, UPLOADER = make_key(), make_key()
-KEYS = f"{key_line('reader', [Scope.READ], READER)}\n{key_line('up', [Scope.UPLOAD], UPLOADER)}"
+READER, UPLOADER, OPERATOR = make_key(), make_key(), make_key()
+SCOPES = {READER: Scope.READ, UPLOADER: Scope.UPLOAD, OPERATOR: Scope.OPERATE}
+KEYS = "\n".join(key_line(scope.value, [scope], key) for key, scope in SCOPES.items())
 
 SIDE = 640  # the smallest rendition that has a gain map
 FACE = (0.37, 0.15, 0.51, 0.31)
-MAGENTA = (255, 0, 255)
+MAGENTA, GREEN = (255, 0, 255), (0, 255, 0)
 LOGO = b64encode(save(Image.new("RGB", (64, 32), MAGENTA), "PNG")).decode()
 SOURCES = ("640", "320", "640-watermarked", "320-watermarked")
 PICTURES = (
@@ -201,6 +204,22 @@ def make_world(monkeypatch):
     return world
 
 
+async def accept(world, preset, data):
+    """Upload the portrait *data*, and return its photo."""
+    photo = make_photo(
+        tuple(STAGES),
+        preset=preset,
+        moderation=awaiting(preset.gate),
+        width=SIDE,
+        height=SIDE,
+        bytes=len(data),
+        sha256=sha256(data).hexdigest(),
+    )
+    await world.accept(photo)
+    world.blobs.data[photo.original] = data
+    return photo
+
+
 def as_stored_by_0_2_0(preset):
     """Return *preset* without restrictions of blurred copies, which that version did not store."""
     fields = ("withheld", "reserved", "withheld_stages", "reserved_stages")
@@ -220,19 +239,8 @@ async def test_no_caller_gets_pixels_of_a_restricted_source(seed, monkeypatch):
     first, second = (make_presets(tables, STAGES).named(name) for name in tables)
     if random.random() < 0.5:
         first = as_stored_by_0_2_0(first)
-    data = upload(hdr=random.random() < 0.5)
-    photo = make_photo(
-        tuple(STAGES),
-        preset=first,
-        moderation=awaiting(first.gate),
-        width=SIDE,
-        height=SIDE,
-        bytes=len(data),
-        sha256=sha256(data).hexdigest(),
-    )
     world = make_world(monkeypatch)
-    await world.accept(photo)
-    world.blobs.data[photo.original] = data
+    photo = await accept(world, first, upload(hdr=random.random() < 0.5))
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
     app = api_over(world, access=access, public_url=PublicUrl(signer=SIGNER))
     async with TestClient(TestServer(app)) as client:
@@ -255,6 +263,78 @@ async def test_no_caller_gets_pixels_of_a_restricted_source(seed, monkeypatch):
                 for privileged in (False, True)
                 if allowed(table, pixels, privileged=privileged)
             }
+
+
+EDITS = (
+    {"crop": [0, 0, 0.7, 1]},
+    {"rotate": 90, "crop": [0, 0, 1, 0.7]},
+    {"flip": True, "rotate": 180, "crop": [0, 0, 0.7, 1]},
+)
+"""Each keeps the face, and crops away the right edge."""
+
+
+def _as_uploaded(data, edit):
+    """Return the edited picture *data* with its layers where they are in the portrait."""
+
+    def put_back(layer):
+        layer = layer.convert("RGB").rotate(edit.get("rotate", 0), expand=True)
+        layer = layer.transpose(Image.Transpose.FLIP_LEFT_RIGHT) if edit.get("flip") else layer
+        whole = Image.new("RGB", (round(layer.width / 0.7), layer.height))
+        whole.paste(layer)
+        return whole
+
+    with Image.open(io.BytesIO(data)) as image:
+        gains = stored_gain_map(data)
+        return with_gain_map(put_back(image), put_back(gains)) if gains else save(put_back(image))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", SEEDS[:6])
+async def test_no_caller_gets_restricted_or_cropped_pixels_of_an_edit(seed, monkeypatch):
+    random = Random(seed)  # noqa: S311  # not for secrets
+    table, edit = random_table(random), EDITS[seed % len(EDITS)]
+    plans = Plans(make_presets({"default": table}, STAGES), STAGES)
+    picture = portrait().copy()
+    picture.paste(GREEN, (round(0.75 * SIDE), 0, SIDE, SIDE))
+    data = with_gain_map(picture, picture.convert("L"))
+    world = make_world(monkeypatch)
+    photo = await accept(world, plans.presets.named(None), data)
+    await world.run()
+    access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
+    app = api_over(world, access=access, plans=plans, public_url=PublicUrl(signer=SIGNER))
+    async with TestClient(TestServer(app)) as client:
+
+        async def check_edit():
+            moderation = (await world.photos.get(photo.id)).moderation
+            served = [each async for each in fetch_all(client, photo.id)]
+            assert not (served and moderation) or moderation.verdict == "passed"
+            for route, privileged, sent in served:
+                pixels = inspect_pixels(sent)
+                if sent != data:
+                    assert not _shows_green(sent), route
+                    put_back = inspect_pixels(_as_uploaded(sent, edit))
+                    pixels = replace(pixels, shows_face=put_back.shows_face)
+                assert allowed(table, pixels, privileged=privileged), (route, pixels, table)
+            return [sent for *_, sent in served if sent != data]
+
+        headers = {"X-API-Key": OPERATOR}
+        assert (await client.patch(f"/photos/{photo.id}", json={"edit": edit}, headers=headers)).ok
+        await app[SERVICES].background.drain(10)
+        assert not await check_edit()
+        await world.deliver("resize", world.publisher.queues["resize"].popleft())
+        await check_edit()
+        await world.run()
+        done = await world.photos.get(photo.id)
+        assert done.status == "done", done.error
+        assert bool(await check_edit()) == any(not done.withholds(r.name) for r in done.renditions)
+        clean = world.blobs.data[done.rendition("640").key]
+        assert inspect_pixels(_as_uploaded(clean, edit)).shows_face
+        assert _shows_green(data)
+
+
+def _shows_green(data):
+    with Image.open(io.BytesIO(data)) as image:
+        return (np.abs(np.asarray(image.convert("RGB"), int) - GREEN).max(axis=2) < 40).any()
 
 
 def test_the_oracle_sees_faces_in_pictures_and_gain_maps():

@@ -1,4 +1,4 @@
-"""Change the texts and the metadata of a photo, without another run."""
+"""Change the texts and the metadata of a photo, or edit its picture."""
 
 import json
 from collections.abc import Mapping
@@ -6,7 +6,7 @@ from typing import Annotated, Any, Final, Self
 
 import structlog
 from aiohttp import ETag, hdrs, web
-from pydantic import BaseModel, Field
+from pydantic import Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
@@ -14,7 +14,13 @@ from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.picture_edits import (
+    PICTURE_EDITS_MEAN,
+    PictureEdits,
+    picture_change,
+)
 from photo_pipeline.api.services.revisions import require_match
+from photo_pipeline.api.services.runs import start_processing
 from photo_pipeline.api.uploading.fields import (
     FIELD_BYTES,
     MAX_ALT_TEXT_LENGTH,
@@ -44,7 +50,7 @@ MERGE_PATCH: Final = "application/merge-patch+json"
 _Text = Annotated[str, Field(max_length=MAX_FIELD)]
 
 
-class Edits(BaseModel, frozen=True, extra="forbid"):
+class Edits(PictureEdits, frozen=True, extra="forbid"):
     """New values; null removes one, and a missing field stays as it is."""
 
     alt_text: Annotated[str, Field(max_length=MAX_ALT_TEXT_LENGTH)] | None = None
@@ -113,6 +119,11 @@ _REPLACING: Final = json_body(
     required=True,
     texts={"alt_text": "Two spaniels look out of a window", "keywords": ["dogs", "window"]},
     metadata={"metadata": {"album": "Iceland"}},
+    rotate_and_crop={
+        "edit": {"rotate": 90, "crop": [0.1, 0, 0.8, 0.75]},
+        "focal_point": [0.5, 0.3],
+    },
+    restore={"edit": None},
     remove_a_text={"caption": None},
 )
 _MERGING: Final = json_body(
@@ -129,34 +140,48 @@ _MERGING: Final = json_body(
     "the old ones until the next run.\n\n"
     f"`metadata` replaces all of it. With `Content-Type: {MERGE_PATCH}` it is merged "
     "instead (RFC 7396): other keys stay, and `null` removes a key.\n\n"
-    "Status streams send `photo.edited`; no outcome is published. With `If-Match`, the photo "
+    f"{PICTURE_EDITS_MEAN}\n\n"
+    "Status streams send `photo.edited`; without a run, no outcome is published. A request is "
+    "applied completely or not at all. With `If-Match`, the photo "
     "is only changed if it still has that revision.",
     parameters=(ID, IF_MATCH),
     body=_REPLACING | {"content": _REPLACING["content"] | {MERGE_PATCH: _MERGING["content"][JSON]}},
     responses={200: Response("The status document with the new values.", StatusDocument, NO_CACHE)},
-    errors=(errors.PhotoDeletedError, errors.FieldTooLargeError, errors.PreconditionFailedError),
+    errors=(
+        errors.PhotoDeletedError,
+        errors.FieldTooLargeError,
+        errors.PreconditionFailedError,
+        errors.NotFinishedError,
+        errors.DetectionUnavailableError,
+    ),
 )
 async def edit_photo(request: web.Request) -> web.Response:
-    """Change texts and metadata."""
+    """Edit a photo."""
     body = await read_body(request, Edits, limit=EDITS_BYTES)
     merging = request.content_type == MERGE_PATCH
     edits = {} if merging else body.values()
     services, by = request.app[SERVICES], caller_of(request).name
     photo = await services.stores.photos.get(request.match_info["id"])
-    applied = False
+    applied, run = False, None
     while not applied:  # the photo has changed meanwhile: decide again
         if photo.status is PhotoStatus.DELETED:
             raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
         require_match(request, photo)
         if merging:
             edits = body.merged_into(photo).values()
-        if not edits:
+        run = await picture_change(body, photo, services)
+        if not edits and run is None:
             break
         change = photo_edited(photo, edits, by=by, at=utc_now())
-        result = await services.stores.photos.apply(photo.id, photo.run, change)
+        result = await services.stores.photos.apply(
+            photo.id, photo.run, change, *filter(None, [run])
+        )
         photo, applied = result.photo, result.applied
     if applied:
-        log.info("photo.edited", photo_id=photo.id, fields=sorted(edits))
+        log.info("photo.edited", photo_id=photo.id, fields=sorted(body.model_fields_set))
+    if applied and run:
+        start_processing(services, photo)
+    elif applied:
         hint = services.publisher.status(latest_event(photo), trace=photo.trace)
         services.background.spawn(f"edit {photo.id}", hint)
     document = status_document(photo, request.app[PUBLIC_URL])

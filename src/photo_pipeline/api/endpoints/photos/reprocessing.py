@@ -11,10 +11,14 @@ from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, PHOTOS, STATUS_LOCATION, json_body
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.runs import Accepted, accepted_response, start_processing
+from photo_pipeline.api.services.runs import (
+    Accepted,
+    accepted_response,
+    current_preset,
+    start_processing,
+)
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
-from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.presets.preset import Preset, Presets
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.storage.blocklist import label_to_hold
@@ -73,7 +77,7 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     photo = await services.stores.photos.get(request.match_info["id"])
     applied = False
     while not applied:  # a concurrent request has changed the photo: decide again
-        preset = services.plans.usable(_preset(services.plans.presets, photo, body.preset))
+        preset = services.plans.usable(current_preset(services.plans.presets, photo, body.preset))
         change = rerun(
             photo,
             preset=preset,
@@ -88,12 +92,3 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     log.info("photo.requeued", photo_id=photo.id, run=photo.run, preset=photo.preset.name)
     start_processing(services, photo)
     return accepted_response(request, photo)
-
-
-def _preset(presets: Presets, photo: Photo, name: str | None) -> Preset:
-    if name is not None:
-        return presets.named(name)
-    try:
-        return presets.named(photo.preset.name)
-    except errors.UnknownPresetError:
-        return photo.preset  # the operator has removed it: use the copy in the status document

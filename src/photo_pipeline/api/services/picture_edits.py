@@ -1,0 +1,59 @@
+"""The fields of ``PATCH /photos/{id}`` that change the picture, and start another run."""
+
+from typing import Final
+
+from pydantic import BaseModel, Field
+
+from photo_pipeline.api.services import Services
+from photo_pipeline.api.services.runs import current_preset
+from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.pictures.edit import Fraction, PhotoEdit
+from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
+from photo_pipeline.storage.blocklist import label_to_hold
+from photo_pipeline.storage.edit_files import edit_files
+
+PICTURE_EDITS_MEAN: Final = (
+    "A new `edit` or `focal_point` starts another run, with the current parameters of the photo's "
+    "preset. The photo must be `done` or `failed` for that; otherwise nothing is changed. After a "
+    "new `edit` the photo has no renditions until the run has made them, and moderation judges it "
+    "again. The run ends with an outcome event that has the new URLs."
+)
+
+
+class PictureEdits(BaseModel, frozen=True, extra="forbid"):
+    """What the pictures of a photo show."""
+
+    edit: PhotoEdit | None = Field(
+        None,
+        description="Replaces the whole earlier edit, because each starts from the original. Null "
+        "restores the original.",
+    )
+    focal_point: tuple[Fraction, Fraction] | None = Field(
+        None,
+        description="What cropped renditions keep: x and y, as fractions of the edited picture. If "
+        "it is missing, the earlier one stays on its subject, unless that is cropped away.",
+    )
+
+
+async def picture_change(wanted: PictureEdits, photo: Photo, services: Services) -> Change | None:
+    """Return the change that starts the run for *wanted*, or None if *photo* is like that already.
+
+    Raises NotFinishedError or DetectionUnavailableError.
+    """
+    given, at = wanted.model_fields_set, utc_now()
+    edit = (wanted.edit and wanted.edit.or_none()) if "edit" in given else photo.edit
+    point = wanted.focal_point if "focal_point" in given else moved_focal_point(photo, edit)
+    if (edit, point) == (photo.edit, photo.focal_point):
+        return None
+    edited = with_edit(photo, edit, point, at=at)
+    preset = services.plans.usable(current_preset(services.plans.presets, photo))
+    return run_edited(
+        photo,
+        edited,
+        preset=preset,
+        pipeline=services.plans.stages_of(preset),
+        blocklist_label=await label_to_hold(edited, services.stores.blocklist),
+        outdated=edit_files(photo),
+        at=at,
+    )

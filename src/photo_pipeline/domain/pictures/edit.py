@@ -1,0 +1,118 @@
+"""An edit of a photo's picture: flip, rotate and crop, and where it moves each point."""
+
+from datetime import datetime
+from typing import Annotated, Final, Literal, Self
+
+from pydantic import BaseModel, Field, field_validator
+
+Point = tuple[float, float]
+"""x and y, as fractions of a picture from its upper left corner."""
+Area = tuple[float, float, float, float]
+"""Left, top, right and bottom, as fractions of a picture."""
+Size = tuple[int, int]
+Fraction = Annotated[float, Field(ge=0, le=1)]
+
+QUARTER_TURN: Final = 90
+MAX_OVERHANG: Final = 0.001
+"""How far a crop may reach beyond the picture, because clients round their fractions."""
+_WHOLE: Final = (0.0, 0.0, 1.0, 1.0)
+_DIGITS: Final = 6  # less than a pixel of the longest picture
+
+
+class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
+    """What is done to the upright original, in this order: flip, rotate, crop."""
+
+    flip: bool = Field(
+        default=False, exclude_if=lambda flip: not flip, description="Mirror left and right."
+    )
+    rotate: Literal[0, 90, 180, 270] = Field(
+        0, exclude_if=lambda degrees: not degrees, description="Degrees clockwise."
+    )
+    crop: tuple[Fraction, Fraction, Fraction, Fraction] | None = Field(
+        None,
+        exclude_if=lambda crop: crop is None,
+        description="Left, top, width and height, as fractions of the rotated picture.",
+    )
+
+    @field_validator("crop")
+    @classmethod
+    def _inside(cls, crop: Area | None) -> Area | None:
+        if crop is None or crop == _WHOLE:
+            return None
+        left, top, width, height = crop
+        if min(width, height) == 0:
+            raise ValueError("width and height must be above 0")
+        if max(left + width, top + height) > 1 + MAX_OVERHANG:
+            raise ValueError("left + width and top + height must not be above 1")
+        return crop
+
+    def or_none(self) -> Self | None:
+        """Return this edit, or None if it changes nothing."""
+        return self if self.flip or self.rotate or self.crop else None
+
+    def turned_size(self, original: Size) -> Size:
+        """Return the size of a picture of the size *original* after the rotation."""
+        return original[::-1] if self.rotate % (2 * QUARTER_TURN) else original
+
+    def size(self, original: Size) -> Size:
+        """Return the size in pixels that the edit makes of the size *original*."""
+        left, top, right, bottom = self._pixels(original)
+        return right - left, bottom - top
+
+    def kept_area(self, original: Size) -> Area:
+        """Return the part of the original that the crop keeps; its edges lie between pixels."""
+        left, top, right, bottom = self._pixels(original)
+        width, height = self.turned_size(original)
+        return self.unturned_area((left / width, top / height, right / width, bottom / height))
+
+    def unturned_area(self, area: Area) -> Area:
+        """Return where *area* of the flipped and rotated picture was before."""
+        (x1, y1), (x2, y2) = self._unturned(area[:2]), self._unturned(area[2:])
+        return min(x1, x2), min(y1, y2), max(x1, x2), max(y1, y2)
+
+    def to_edited(self, point: Point) -> Point:
+        """Return where *point* of the original is in the edited picture, or beyond its edges."""
+        x, y = (1 - point[0], point[1]) if self.flip else point
+        for _ in range(self.rotate // QUARTER_TURN):
+            x, y = 1 - y, x
+        left, top, width, height = self.crop or _WHOLE
+        return round((x - left) / width, _DIGITS), round((y - top) / height, _DIGITS)
+
+    def to_original(self, point: Point) -> Point:
+        """Return where *point* of the edited picture is in the original."""
+        left, top, width, height = self.crop or _WHOLE
+        return self._unturned((left + point[0] * width, top + point[1] * height))
+
+    def _unturned(self, point: Point) -> Point:
+        x, y = point
+        for _ in range(self.rotate // QUARTER_TURN):
+            x, y = y, 1 - x
+        return (1 - x, y) if self.flip else (x, y)
+
+    def _pixels(self, original: Size) -> tuple[int, int, int, int]:
+        """Return the crop's edges in the rotated picture; it keeps at least one pixel."""
+        width, height = self.turned_size(original)
+        x, y, across, down = self.crop or _WHOLE
+        left, top = min(round(x * width), width - 1), min(round(y * height), height - 1)
+        right = min(max(round((x + across) * width), left + 1), width)
+        bottom = min(max(round((y + down) * height), top + 1), height)
+        return left, top, right, bottom
+
+
+UNEDITED: Final = PhotoEdit()
+
+EditParameter = Annotated[PhotoEdit | None, Field(exclude_if=lambda edit: edit is None)]
+"""The parameter ``edit`` of a stage. It is left out of the recipe hash of unedited photos."""
+
+
+class LastEdit(BaseModel, frozen=True, extra="ignore"):
+    """What a status document records of its latest edit, even of one that restored the original.
+
+    ``revision`` is the last one before the edit. ``original_released``: moderation had released the
+    uncropped picture by then.
+    """
+
+    at: datetime
+    revision: int
+    original_size: Size
+    original_released: bool = False

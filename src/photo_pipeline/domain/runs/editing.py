@@ -1,0 +1,114 @@
+"""Edit the picture of a finished photo, or move its focal point. Both start another run.
+
+An edit removes at once everything that shows the earlier picture. So nothing that was cropped away
+is served while the run is in progress, nor after it has failed.
+"""
+
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from datetime import datetime
+from typing import Any, Final
+
+from photo_pipeline.domain.changes import Change, _same_verdict
+from photo_pipeline.domain.moderation import after_edit
+from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, StageSlot
+from photo_pipeline.domain.pictures.edit import UNEDITED, LastEdit, PhotoEdit, Point
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.runs.reprocessing import rerun
+from photo_pipeline.domain.stage import EDITED, ORIGINAL, PLACEHOLDER
+from photo_pipeline.domain.views.uncropped import is_uncropped
+
+_OF_PIXELS: Final = ("width", "height", PLACEHOLDER, EDITED)
+"""The facts of ``resize`` that an edit outdates. The others describe the file."""
+_STORED: Final = {"edit", "last_edit", "width", "height", "focal_point", "found"}
+
+
+def moved_focal_point(photo: Photo, edit: PhotoEdit | None) -> Point | None:
+    """Return the photo's focal point in the picture that *edit* makes; None if cropped away."""
+    if photo.focal_point is None or edit == photo.edit:
+        return photo.focal_point
+    point = (edit or UNEDITED).to_edited((photo.edit or UNEDITED).to_original(photo.focal_point))
+    return point if all(0 <= share <= 1 for share in point) else None
+
+
+def with_edit(
+    photo: Photo, edit: PhotoEdit | None, focal_point: Point | None, *, at: datetime
+) -> Photo:
+    """Return *photo* with *edit* and *focal_point*, and with the verdict that holds for them."""
+    if edit == photo.edit and not _may_reveal_more(photo):
+        return photo.model_copy(update={"focal_point": focal_point})
+    width, height = (edit or UNEDITED).size(photo.original_size)
+    last_edit = LastEdit(
+        at=at,
+        revision=photo.revision,
+        original_size=photo.original_size,
+        original_released=photo.moderation is not None and not photo.holds(ORIGINAL),
+    )
+    return photo.model_copy(
+        update={
+            "edit": edit,
+            "last_edit": last_edit,
+            "width": width,
+            "height": height,
+            "focal_point": focal_point,
+            "moderation": after_edit(photo.moderation, at),
+            "found": None,
+        }
+    )
+
+
+def _may_reveal_more(photo: Photo) -> bool:
+    """Return whether another focal point may show what detection or a moderator has not seen."""
+    uncropped = {each.name for each in photo.renditions if is_uncropped(each, photo)}
+    judged = photo.preset.stages.get(DETECT, {}).get("rendition", ORIGINAL)
+    return photo.moderation is not None and not (uncropped and judged in {*uncropped, ORIGINAL})
+
+
+def run_edited(
+    photo: Photo,
+    edited: Photo,
+    *,
+    preset: Preset,
+    pipeline: Sequence[str],
+    blocklist_label: str | None = None,
+    outdated: Collection[str] = (),
+    at: datetime,
+) -> Change:
+    """Return the change that makes *edited* (``with_edit``) of *photo*, and starts its run.
+
+    *outdated* are further keys of files of the earlier edit. Legal only while the verdict is
+    that of *photo*. Raises the errors of ``rerun``.
+    """
+    is_new_picture = edited.last_edit != photo.last_edit
+    change = rerun(
+        edited,
+        preset=preset,
+        pipeline=pipeline,
+        from_stage=None,
+        blocklist_label=blocklist_label,
+        at=at,
+    )
+    stored = edited.model_dump(mode="python", include=_STORED)
+    sets: dict[str, Any] = {name: stored.get(name) for name in _STORED} | dict(change.sets)
+    if is_new_picture:
+        sets["stages"] = {
+            name: slot | _without_picture(name, photo.stages.get(name, StageSlot()))
+            for name, slot in sets["stages"].items()
+        }
+        sets["stages"][pipeline[0]]["discarded"] += outdated
+    return replace(change, sets=sets, expects=_same_verdict(photo.moderation))
+
+
+def _without_picture(stage: str, slot: StageSlot) -> dict[str, Any]:
+    facts = slot.facts if stage == RESIZE else {}
+    return {
+        "recipe": None,
+        "renditions": [],
+        "facts": {name: value for name, value in facts.items() if name not in _OF_PIXELS},
+        "discarded": [*slot.discarded, *(key for each in slot.renditions for key in each.files)],
+    }
+
+
+def awaits_pictures(photo: Photo) -> bool:
+    """Return whether the photo was edited, and has no picture yet that shows the result."""
+    return photo.last_edit is not None and photo.stages[photo.pipeline[0]].recipe is None

@@ -1,0 +1,55 @@
+"""Apply an edit to pixels: flip, rotate, crop."""
+
+from math import ceil, floor
+from typing import Final
+
+from PIL import Image
+
+from photo_pipeline.domain.pictures.edit import Area, PhotoEdit, Size
+from photo_pipeline.imaging.decode.orientation import upright
+
+ORIENTATIONS: Final = {
+    1: PhotoEdit(),
+    2: PhotoEdit(flip=True),
+    3: PhotoEdit(rotate=180),
+    4: PhotoEdit(flip=True, rotate=180),
+    5: PhotoEdit(flip=True, rotate=270),
+    6: PhotoEdit(rotate=90),
+    7: PhotoEdit(flip=True, rotate=90),
+    8: PhotoEdit(rotate=270),
+}
+"""The edit that makes a picture upright, by its EXIF orientation."""
+_BY_TURN: Final = {(edit.flip, edit.rotate): turn for turn, edit in ORIENTATIONS.items()}
+_ROUNDING: Final = 1e-6  # of floating-point numbers, in pixels
+
+
+def turned(image: Image.Image, edit: PhotoEdit | None) -> Image.Image:
+    """Flip and rotate *image*, without the crop."""
+    return image if edit is None else upright(image, _BY_TURN[edit.flip, edit.rotate])
+
+
+def cut(image: Image.Image, area: Area) -> Image.Image:
+    """Return the pixels of *image* that are completely inside *area*, but at least one.
+
+    Cut before resampling: its filter would mix pixels from outside into the edges.
+    """
+    width, height = image.size
+    left = min(ceil(area[0] * width - _ROUNDING), width - 1)
+    top = min(ceil(area[1] * height - _ROUNDING), height - 1)
+    right = max(floor(area[2] * width + _ROUNDING), left + 1)
+    bottom = max(floor(area[3] * height + _ROUNDING), top + 1)
+    return image.crop((left, top, right, bottom))
+
+
+def size_of(area: Area, size: Size) -> Size:
+    """Return the size in pixels of *area* in a picture of *size*."""
+    left, top, right, bottom = area
+    return max(1, round((right - left) * size[0])), max(1, round((bottom - top) * size[1]))
+
+
+def apply_edit(image: Image.Image, edit: PhotoEdit | None, original: Size) -> Image.Image:
+    """Edit *image*: a frame or the gain map of a photo whose displayed size is *original*."""
+    if edit is not None and edit.crop:
+        area = edit.kept_area(original)
+        image = cut(image, area).resize(size_of(area, image.size), Image.Resampling.BILINEAR)
+    return turned(image, edit)

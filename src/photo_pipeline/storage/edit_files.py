@@ -1,0 +1,50 @@
+"""Keep a copy of each photo's edit in the photo storage, beside its renditions.
+
+Without it, ``recover`` would publish what was cropped away after a loss of the database.
+"""
+
+import re
+from datetime import UTC, datetime
+from typing import Final, NamedTuple
+
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.pictures.edit import UNEDITED, PhotoEdit
+from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.storage.blobs import Blobs, photo_prefixes
+
+_FOLDER: Final = "edits"
+_NAME: Final = re.compile(r"(\d{13})\.json")  # the time of the edit, in Unix milliseconds
+
+
+class StoredEdit(NamedTuple):
+    """An edit, None if it restored the original, and its time."""
+
+    edit: PhotoEdit | None
+    at: datetime
+
+
+def edit_files(photo: Photo) -> dict[str, bytes]:
+    """Return the file of the photo's latest edit by its key; nothing if it was never edited."""
+    if photo.last_edit is None:
+        return {}
+    key = f"{_folder(photo.id)}/{round(photo.last_edit.at.timestamp() * 1000)}.json"
+    return {key: (photo.edit or UNEDITED).model_dump_json().encode()}
+
+
+async def read_edit(photo_id: str, blobs: Blobs) -> StoredEdit | None:
+    """Return a photo's latest stored edit, or None; raise UnreadableImageError if it is damaged."""
+    names = await blobs.names(_folder(photo_id))
+    latest = max((int(found[1]) for name in names if (found := _NAME.fullmatch(name))), default=0)
+    if not latest:
+        return None
+    key = f"{_folder(photo_id)}/{latest}.json"
+    try:
+        edit = PhotoEdit.model_validate_json(await blobs.read(key))
+    except ValueError as error:
+        raise UnreadableImageError(f"the edit in {key} is damaged") from error
+    return StoredEdit(edit.or_none(), datetime.fromtimestamp(latest / 1000, UTC))
+
+
+def _folder(photo_id: str) -> str:
+    _, renditions = photo_prefixes(photo_id)
+    return f"{renditions}/{_FOLDER}"

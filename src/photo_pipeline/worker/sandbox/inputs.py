@@ -1,0 +1,20 @@
+"""Choose the pictures that a step gets, in the child process."""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from photo_pipeline.domain.pictures.detection_inputs import input_names
+from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.stages.resize import edited_original
+
+
+def step_inputs(
+    step: Mapping[str, Any], reads: Sequence[str], available: Mapping[str, bytes]
+) -> dict[str, bytes]:
+    """Return those of the pictures *reads* that are *available*, with the step's edit applied."""
+    names = input_names(step["stage"], reads, available)
+    inputs = {name: available[name] for name in names if name in available}
+    if step.get("edit") and ORIGINAL in inputs:
+        inputs[ORIGINAL] = edited_original(inputs[ORIGINAL], PhotoEdit(**step["edit"]))
+    return inputs
