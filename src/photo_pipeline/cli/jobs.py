@@ -73,6 +73,16 @@ def archive(*terms: _Terms, missing: Flag = False, url: Url = None, json: Json =
     return run_job("archive", terms, **service(url), as_json=json)
 
 
+def read_metadata(*terms: _Terms, url: Url = None, json: Json = False) -> int:
+    """Fill in the date taken, title, creator and camera of stored photos.
+
+    Reads the originals again; makes no renditions, and publishes no outcomes.
+    """
+    from photo_pipeline.tools.client.jobs import run_job
+
+    return run_job("read_metadata", terms, **service(url), as_json=json)
+
+
 jobs = App(name="jobs", help="List, pause, resume or stop bulk jobs.")
 
 

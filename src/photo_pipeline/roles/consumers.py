@@ -15,6 +15,7 @@ from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED
 from photo_pipeline.detectors.models import HUB_FACE_MODEL
 from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.stage import Stage
+from photo_pipeline.roles.metadata_jobs import reading_metadata
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.stages import load
@@ -86,6 +87,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             await stack.enter_async_context(
                 consuming_queue(resources, SIZES, resources.names.sizes, sizes, prefetch=1)
             )
+            await stack.enter_async_context(reading_metadata(executor, resources))
         if incomplete:  # last, so that a shutdown cancels it before the consumers drain
             download = _download_and_resume(incomplete, executor, pauses)
             await stack.enter_async_context(run_in_background(download))

@@ -113,3 +113,23 @@ def test_unpacked_time_is_right_in_every_time_zone(tmp_path: Path) -> None:
         ["unzip", "-q", path], cwd=tmp_path, env=os.environ | {"TZ": "JST-9"}, check=True
     )
     assert (tmp_path / "a.jpg").stat().st_mtime == AT.timestamp()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("taken_at", "unpacked"),
+    [
+        ("2021-01-01T00:30:00+13:00", "2021-01-01T00:30:00+13:00"),
+        ("2009-06-15T23:50:00", "2009-06-15T23:50:00+09:00"),
+        ("1974-08-03T15:00:00+02:00", "1974-08-03T15:00:00+02:00"),
+        ("1890-01-01T00:00:00", "1980-01-01T00:00:00+09:00"),
+    ],
+)
+def test_unpacked_file_has_the_time_taken(tmp_path: Path, taken_at: str, unpacked: str) -> None:
+    path, zipped = tmp_path / "photos.zip", ZipWriter()
+    header = zipped.begin("a.jpg", datetime.fromisoformat(taken_at), size=0, crc=0)
+    path.write_bytes(header + zipped.end())
+    subprocess.run(
+        ["unzip", "-q", path], cwd=tmp_path, env=os.environ | {"TZ": "JST-9"}, check=True
+    )
+    assert (tmp_path / "a.jpg").stat().st_mtime == datetime.fromisoformat(unpacked).timestamp()

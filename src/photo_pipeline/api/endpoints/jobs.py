@@ -131,9 +131,10 @@ _ID: Final = in_path("id", "The job's id.", EXAMPLES["createJob 202"]["id"])
     "POST /jobs",
     OPERATE,
     OPERATION,
-    "Create a background job that reprocesses or deletes many photos, or copies their missing "
-    "files to the archive (`archive`). New uploads take priority. The job covers the photos that "
-    "exist and match now, each once.\n\n"
+    "Create a background job that reprocesses or deletes many photos, copies their missing "
+    "files to the archive (`archive`), or reads the metadata of their originals again without "
+    "making renditions (`read_metadata`). New uploads take priority. The job covers the photos "
+    "that exist and match now, each once.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Photos stay unchanged until the job reprocesses them. Each gets an "
@@ -152,6 +153,7 @@ _ID: Final = in_path("id", "The job's id.", EXAMPLES["createJob 202"]["id"])
             "begins_in_s": 30,
         },
         complete_the_archive={"action": "archive", "photos": {}},
+        fill_in_dates_and_titles={"action": "read_metadata", "photos": {}},
     ),
     responses={202: Response("Accepted.", JobDocument)},
     errors=(errors.UnknownPresetError, errors.UnknownStageError, errors.DetectionUnavailableError),

@@ -32,6 +32,7 @@ class JobAction(StrEnum):
     REPROCESS = "reprocess"
     DELETE = "delete"
     ARCHIVE = "archive"  #: copy what the archive lacks
+    READ_METADATA = "read_metadata"  #: fill the fields that come from the original's metadata
 
 
 class JobState(StrEnum):

@@ -10,6 +10,7 @@ from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import ExitStack, aclosing, suppress
 from dataclasses import dataclass
+from datetime import datetime
 from io import BytesIO
 from pathlib import PurePath
 from typing import BinaryIO, Final
@@ -123,7 +124,7 @@ class Zip:
                     name = names.add(_name(each), each.photo.folder)
                     if each.file.too_large:
                         too_large.append(name)
-                    at, size = each.photo.created_at, each.file.size
+                    at, size = _time(each.photo), each.file.size
                     yield writer.begin(name, at, size=size, crc=each.crc)
                     while chunk := await _next_chunk(each.content):
                         yield chunk
@@ -230,6 +231,11 @@ def _existing(photo_id: str, photo: Photo | None) -> Photo:
     if photo is None:
         raise UnknownPhotoError(f"no photo {photo_id}")
     return photo
+
+
+def _time(photo: Photo) -> datetime:
+    """Return when *photo* was taken, possibly without a time zone; else when it was uploaded."""
+    return datetime.fromisoformat(photo.taken_at) if photo.taken_at else photo.created_at
 
 
 def _name(read: _Read) -> str:

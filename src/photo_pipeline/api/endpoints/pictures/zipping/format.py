@@ -5,7 +5,7 @@ used only where a number needs it, because some programs do not support it. ``zi
 zipstream-ng write the sizes last; stream-zip writes them first, but brings 20 MB of pycryptodome.
 """
 
-from datetime import datetime
+from datetime import UTC, datetime
 from struct import pack
 from typing import Final
 
@@ -18,6 +18,8 @@ _EXTENDED_TIMESTAMP: Final = 0x5455
 _HAS_MODIFIED_TIME: Final = 1
 _LARGE: Final = 0xFFFFFFFF
 _MANY: Final = 0xFFFF
+_FIRST_DOS_TIME: Final = datetime.fromisoformat("1980-01-01T00:00:00")
+_LAST_DOS_TIME: Final = datetime.fromisoformat("2107-12-31T23:59:58")
 
 
 class ZipWriter:
@@ -71,10 +73,17 @@ def _large_numbers(numbers: list[int]) -> bytes:
 
 
 def _utc_time(at: datetime) -> bytes:
-    """Return Info-ZIP's extra field with the time: programs read the DOS time as local time."""
-    return pack("<HHBL", _EXTENDED_TIMESTAMP, 5, _HAS_MODIFIED_TIME, int(at.timestamp()))
+    """Return Info-ZIP's extra field with the time: programs read the DOS time as local time.
+
+    A time without a zone needs none, unless it is too early for DOS. The field begins in 1901.
+    """
+    seconds = int(at.replace(tzinfo=at.tzinfo or UTC).timestamp())
+    if (at.tzinfo is None and at >= _FIRST_DOS_TIME) or not -(2**31) <= seconds <= _LARGE:
+        return b""
+    return pack("<HHBL", _EXTENDED_TIMESTAMP, 5, _HAS_MODIFIED_TIME, seconds & _LARGE)
 
 
 def _dos_time(at: datetime) -> tuple[int, int]:
+    at = min(max(at.replace(tzinfo=None), _FIRST_DOS_TIME), _LAST_DOS_TIME)
     time = at.hour << 11 | at.minute << 5 | at.second // 2
     return time, (at.year - 1980) << 9 | at.month << 5 | at.day
