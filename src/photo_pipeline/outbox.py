@@ -81,12 +81,13 @@ async def erase(
     publisher: Publisher,
     dead_letters: DeadLetters,
 ) -> None:
-    """Erase the dead letters and blobs of a deleted photo, publish that, then clear the outbox.
+    """Erase dead letters, vector and blobs of a deleted photo, publish that, clear the outbox.
 
     Raises BlobUnavailableError, BrokerUnavailableError or StoreUnavailableError; the outbox then
     stays pending.
     """
     await dead_letters.erase([photo.id], utc_now())
+    await photos.vectors.remove(photo.id, photo.run)
     await erase_bytes(photo.id, blobs)
     await publisher.outcome(deletion_event(photo, publisher.public_url), trace=photo.trace)
     await photos.clear_outbox(photo.id, photo.run)

@@ -17,6 +17,7 @@ from photo_pipeline.jobs.actions import Reprocess, delete_photos
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.reconcile import (
     deleted_texts,
+    deleted_vectors,
     lost_messages,
     orphaned_files,
     outbox,
@@ -111,6 +112,7 @@ def _periodic_tasks(
     )
     sweep = orphaned_files.sweep_task(photos, blobs, metrics)
     renew_keys = search_keys.reindex_task(MongoSearchKeys(resources.database))
+    remove_vectors = partial(deleted_vectors.remove_deleted_vectors, photos)
     erase_texts = deleted_texts.DeletedTexts(
         dead_letters=dead_letters,
         photos=photos,
@@ -126,5 +128,6 @@ def _periodic_tasks(
         PeriodicTask("orphaned files", orphaned_files.INTERVAL_S, sweep),
         PeriodicTask("search keys", search_keys.INTERVAL_S, renew_keys),
         PeriodicTask("texts of deleted photos", deleted_texts.INTERVAL_S, erase_texts),
+        PeriodicTask("vectors of deleted photos", deleted_vectors.INTERVAL_S, remove_vectors),
         PeriodicTask("left events", stranded_events.INTERVAL_S, warn_of_stranded_events),
     )

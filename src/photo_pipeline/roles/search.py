@@ -15,7 +15,6 @@ from photo_pipeline.search.index import VectorIndex, mean_vector
 from photo_pipeline.search.live_index import LiveIndex
 from photo_pipeline.search.server import PREFETCH, SearchServer
 from photo_pipeline.search.text_model import TextModel
-from photo_pipeline.storage.mongo.vectors import MongoVectors
 from photo_pipeline.worker.model_download import download_missing_models
 
 
@@ -26,7 +25,7 @@ async def search_role(resources: Resources) -> AsyncIterator[None]:
     The process is ready once the index is loaded, or at once if it also serves the API.
     """
     settings, health, metrics = resources.settings, resources.health, resources.metrics
-    vectors = MongoVectors(resources.database)
+    vectors = resources.stores.photos.vectors
     text_model = TextModel(settings.work.models_dir)
     index = VectorIndex(mean_vector(), settings.search.search_max_photos)
     metrics.search_vectors.labels("indexed").set_function(lambda: len(index))

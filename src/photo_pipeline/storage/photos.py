@@ -11,6 +11,7 @@ from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.errors import UnknownPhotoError
+from photo_pipeline.storage.vectors import Vectors
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,6 +143,10 @@ class Photos(Protocol):
     @property
     def counts(self) -> PhotoCounts:
         """The numbers of photos."""
+
+    @property
+    def vectors(self) -> Vectors:
+        """The vectors of the photos."""
 
     async def ensure_indexes(self) -> None:
         """Create the indexes for the queries below; idempotent."""

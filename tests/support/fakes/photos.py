@@ -32,6 +32,7 @@ from photo_pipeline.storage.photos import (
     Standings,
 )
 from support.fakes.faults import FaultInjector
+from support.fakes.vectors import FakeVectors
 
 
 class FakePhotos:
@@ -41,6 +42,7 @@ class FakePhotos:
         self._documents: dict[str, dict[str, Any]] = {}
         self._injector = injector or FaultInjector()
         self.counts = FakePhotoCounts(self)
+        self.vectors = FakeVectors()
 
     async def ensure_indexes(self) -> None:
         return None

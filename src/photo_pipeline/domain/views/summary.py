@@ -69,6 +69,12 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     moderation: Moderation | None
     error: PhotoError | None
     links: LinksDocument
+    score: float | None = Field(
+        None,
+        exclude_if=lambda score: score is None,
+        description="Only with `about` and in similar photos: the cosine similarity, from 0 to 1. "
+        "Compare it only within one search.",
+    )
 
 
 def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:

@@ -39,6 +39,7 @@ from photo_pipeline.storage.mongo.photo_ids import MongoPhotoIds
 from photo_pipeline.storage.mongo.photo_indexes import DECIDED, INDEXES
 from photo_pipeline.storage.mongo.photo_selection import page_bounds, query_for
 from photo_pipeline.storage.mongo.upload_order import UploadOrder, sort_key_of
+from photo_pipeline.storage.mongo.vectors import MongoVectors
 from photo_pipeline.storage.photos import RECENT, Applied, DecisionSelection, Selection, Standings
 
 log = structlog.get_logger()
@@ -76,8 +77,10 @@ class MongoPhotos:
         self._order = UploadOrder(database)
         self._ids = MongoPhotoIds(database)
         self.counts = MongoPhotoCounts(database, self._order)
+        self.vectors = MongoVectors(database)
 
     async def ensure_indexes(self) -> None:
+        await self.vectors.ensure_indexes()
         await create_indexes(self._collection, INDEXES)
 
     async def insert(self, photo: Photo) -> bool:

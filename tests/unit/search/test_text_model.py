@@ -1,0 +1,55 @@
+"""The text model in its child process."""
+
+import asyncio
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+
+from photo_pipeline.detectors.inference.model_folder import stored_path
+from photo_pipeline.detectors.models import TEXT_MODELS
+from photo_pipeline.errors import SearchUnavailableError
+from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.search.index import as_array
+from photo_pipeline.search.text_model import TextModel
+from support.waiting import until
+
+pytestmark = pytest.mark.slow
+
+
+async def _until_embedded(model: TextModel, text: str) -> bytes | None:
+    async def embedded() -> bytes | None:
+        with suppress(SearchUnavailableError):
+            return await model.embed(text)
+        return None
+
+    return await until(embedded)
+
+
+async def test_serves_after_the_download_and_after_a_crash(tmp_path: Path) -> None:
+    model, downloading, may_end = TextModel(tmp_path), asyncio.Event(), asyncio.Event()
+
+    async def download() -> None:
+        downloading.set()
+        await may_end.wait()
+        for each in TEXT_MODELS:
+            (tmp_path / each.name).symlink_to(str(stored_path(each.name)))
+
+    with pytest.raises(SearchUnavailableError, match="set PHOTO_UNDERSTANDING=search"):
+        await model.embed("a cat")
+    async with run_in_background(model.keep_running(download)):
+        await asyncio.wait_for(downloading.wait(), 60)
+        with pytest.raises(SearchUnavailableError, match="still downloading"):
+            await model.embed("a cat")
+        may_end.set()
+        before = await _until_embedded(model, "a cat")
+        cat, gato, bus = map(
+            as_array, await asyncio.gather(*map(model.embed, ("a cat", "un\ngato", "a bus")))
+        )
+        assert cat @ gato > cat @ bus
+
+        model._process.kill()
+        with pytest.raises(SearchUnavailableError, match="still loading"):
+            await model.embed("a dog")
+        assert await _until_embedded(model, "a cat") == before
+    assert model._process.returncode is not None
