@@ -18,7 +18,7 @@ from photo_pipeline.broker.dry_run import ask_worker
 from photo_pipeline.broker.listener import listening
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.roles.legacy_defaults import notice
-from photo_pipeline.roles.presets_file import read_plans
+from photo_pipeline.roles.presets_reload import following_presets_file
 from photo_pipeline.roles.receiver_queues import count_with_receivers
 from photo_pipeline.roles.resources import Resources, refused_formats
 from photo_pipeline.storage.backends import open_picture_links
@@ -36,6 +36,7 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
     name = f"api@{resources.worker}"
     throughput, uses = StageThroughput(), MongoSubscriberUses(resources.database)
     async with AsyncExitStack() as stack:
+        plans = await stack.enter_async_context(following_presets_file(settings))
         change_feed = await stack.enter_async_context(running_change_feed(resources.stores.photos))
         hint_router = HintRouter(change_feed.offer, throughput.record)
         link = await stack.enter_async_context(
@@ -57,7 +58,7 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
             stage_pauses=MongoStagePauses(resources.database),
             has_archive=partial(uses.is_running, "archive"),
             count_queues=partial(count_with_receivers, link, uses),
-            plans=read_plans(settings),
+            plans=plans,
             refused_formats=refused_formats(settings.http),
             health=resources.health,
             metrics=resources.metrics,

@@ -1,10 +1,12 @@
 """Read the presets of the package and those of the operator's file."""
 
+import hashlib
 import re
 import tomllib
 from base64 import b64encode
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import dataclass
 from importlib.resources import files
 from pathlib import Path
 from typing import Any, Final
@@ -19,6 +21,8 @@ from photo_pipeline.text.typed_text import read_text
 
 _SHIPPED: Final = files("photo_pipeline") / "presets.toml"
 _FILE: Final = re.compile("(.+)[ _-]file", re.IGNORECASE)
+_FONT_FILES: Final = re.compile(r"[^.]*\.watermark\.font[ _-]?files?", re.IGNORECASE)
+"""Matches the whole path of the key, because stages of packages may use the same name."""
 
 # Chats, word processors and web pages insert these characters, which are invalid in TOML.
 _TYPOGRAPHIC: Final = str.maketrans("\u201c\u201d\u201e\u2018\u2019\u00a0", '"""\'\' ')
@@ -29,19 +33,46 @@ _HINT: Final = (
 _CODE_FENCE: Final = re.compile(r"^\s*```.*$", re.MULTILINE)
 
 
-def read_plans(settings: Settings) -> Plans:
-    """Return all presets, validated by the stages; raise SettingsError if one is invalid.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PresetsFile:
+    """The tables of a presets file with the files that they name, and what could not be read."""
 
-    Presets of the operator's file replace those of the package with the same name.
+    tables: Mapping[str, Any]
+    errors: tuple[str, ...]
+    is_blank: bool
+    digest: str
+
+
+def read_plans(settings: Settings) -> Plans:
+    """Return all presets, validated by the stages; raise SettingsError if one is invalid."""
+    return make_plans(read_presets_file(settings.process.presets_file), settings)
+
+
+def read_presets_file(path: Path | None) -> PresetsFile:
+    """Read the operator's file, if there is one, without validating its presets."""
+    text, tables, errors = "", dict[str, Any](), list[str]()
+    if path is not None:
+        try:
+            text = read_text(path)
+            tables = _with_files(_parse(text, path), path.parent, "", errors)
+        except ValueError as error:
+            errors.append(str(error))
+    return PresetsFile(
+        tables=tables,
+        errors=tuple(errors),
+        is_blank=not text.strip() and not errors,
+        digest=hashlib.sha256(repr((text, tables, errors)).encode()).hexdigest(),
+    )
+
+
+def make_plans(file: PresetsFile, settings: Settings) -> Plans:
+    """Return the plans of *file* and the package; raise SettingsError if a preset is invalid.
+
+    Presets of the file replace those of the package with the same name.
     """
-    stages = load_all()
-    path = settings.process.presets_file
-    tables = tomllib.loads(_SHIPPED.read_text(encoding="utf-8"))
-    errors: list[str] = []
+    stages, errors = load_all(), list(file.errors)
+    tables = {**tomllib.loads(_SHIPPED.read_text(encoding="utf-8")), **file.tables}
     try:
-        if path is not None:
-            own = _parse(path)
-            tables |= _with_files(own, path.parent, "", errors)
         plans = Plans(make_presets(tables, stages), stages)
         if not errors:
             _check_secrets(plans, settings)
@@ -66,9 +97,8 @@ def _check_secrets(plans: Plans, settings: Settings) -> None:
         )
 
 
-def _parse(path: Path) -> dict[str, Any]:
+def _parse(text: str, path: Path) -> dict[str, Any]:
     """Parse a TOML file; raise ValueError with its path and line."""
-    text = read_text(path)
     try:
         return tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
@@ -80,8 +110,9 @@ def _parse(path: Path) -> dict[str, Any]:
 def _with_files(table: Any, folder: Path, prefix: str, errors: list[str]) -> Any:
     """Replace each key ``<name>_file`` by ``<name>``, with the file's content in base64.
 
-    So workers need no access to a logo: every photo carries its preset, including the logo. Adds an
-    error for each file that cannot be read; *prefix* is the path of *table* in the presets file.
+    A watermark's ``font_files`` become ``fonts`` in the same way. So workers need no access to a
+    logo or font: every photo carries its preset, which includes them. Adds an error for each file
+    that cannot be read; *prefix* is the path of *table* in the presets file.
     """
     if isinstance(table, list):
         return [_with_files(v, folder, f"{prefix}{n}.", errors) for n, v in enumerate(table)]
@@ -89,13 +120,19 @@ def _with_files(table: Any, folder: Path, prefix: str, errors: list[str]) -> Any
         return table
     result: dict[str, Any] = {}
     for key, value in table.items():
-        if (name := _FILE.fullmatch(key)) and isinstance(value, str):
-            try:
-                content = (folder / value).read_bytes()
-            except OSError as error:
-                errors.append(f"{prefix}{key}: cannot read {folder / value}: {error.strerror}")
+        location = f"{prefix}{key}"
+        try:
+            if _FONT_FILES.fullmatch(location):
+                names = value if isinstance(value, list) else [value]
+                result["fonts"] = [_base64(folder / str(name)) for name in names]
+            elif (name := _FILE.fullmatch(key)) and isinstance(value, str):
+                result[name[1]] = _base64(folder / value)
             else:
-                result[name[1]] = b64encode(content).decode()
-        else:
-            result[key] = _with_files(value, folder, f"{prefix}{key}.", errors)
+                result[key] = _with_files(value, folder, f"{location}.", errors)
+        except OSError as error:
+            errors.append(f"{location}: cannot read {error.filename}: {error.strerror}")
     return result
+
+
+def _base64(path: Path) -> str:
+    return b64encode(path.read_bytes()).decode()

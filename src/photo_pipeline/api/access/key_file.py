@@ -1,17 +1,16 @@
 """Reload the API key file when it changes."""
 
 import asyncio
-import signal
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import Final, Never
+from typing import Final
 
 import structlog
 
 from photo_pipeline.api.access.keys import ApiKey, Keyring, parse_keys
 from photo_pipeline.errors import reading_setting
-from photo_pipeline.running.lifecycle import run_in_background, wait_for_stop
+from photo_pipeline.running.reloading import reloading
 from photo_pipeline.text.typed_text import read_text
 
 log = structlog.get_logger()
@@ -28,13 +27,24 @@ async def following_key_file(path: Path, keyring: Keyring) -> AsyncIterator[None
     """
     with reading_setting("PHOTO_API_KEYS_FILE"):
         keyring.keys = await asyncio.to_thread(read_keys, path)
-    loop, hangup = asyncio.get_running_loop(), asyncio.Event()
-    loop.add_signal_handler(signal.SIGHUP, hangup.set)
-    try:
-        async with run_in_background(_follow(path, keyring, hangup)):
-            yield
-    finally:
-        loop.remove_signal_handler(signal.SIGHUP)
+    reported = ""
+
+    async def reload(signalled: bool) -> None:  # noqa: FBT001  # a callback
+        nonlocal reported
+        try:
+            keys = await asyncio.to_thread(read_keys, path)
+        except ValueError as error:
+            if signalled or reported != str(error):
+                log.error("keys.invalid", error=str(error), kept=len(keyring.keys))
+            reported = str(error)
+            return
+        reported = ""
+        if signalled or keys != keyring.keys:
+            keyring.keys = keys
+            log.info("keys.loaded", names=",".join(sorted({key.name for key in keys})))
+
+    async with reloading(reload, CHECK_INTERVAL_S):
+        yield
 
 
 def read_keys(path: Path) -> tuple[ApiKey, ...]:
@@ -44,21 +54,3 @@ def read_keys(path: Path) -> tuple[ApiKey, ...]:
         return parse_keys(text)
     except ValueError as error:
         raise ValueError(f"{path}: {error}") from None
-
-
-async def _follow(path: Path, keyring: Keyring, hangup: asyncio.Event) -> Never:
-    reported = ""
-    while True:
-        signalled = await wait_for_stop(hangup, CHECK_INTERVAL_S)
-        hangup.clear()
-        try:
-            keys = await asyncio.to_thread(read_keys, path)
-        except ValueError as error:
-            if signalled or reported != str(error):
-                log.error("keys.invalid", error=str(error), kept=len(keyring.keys))
-            reported = str(error)
-            continue
-        reported = ""
-        if signalled or keys != keyring.keys:
-            keyring.keys = keys
-            log.info("keys.loaded", names=",".join(sorted({key.name for key in keys})))

@@ -14,7 +14,10 @@ from photo_pipeline.errors import DetectionUnavailableError
 
 
 class Plans:
-    """All presets, and the stages that run them."""
+    """All presets, and the stages that run them.
+
+    A reload replaces ``presets``: keep the plans, not their presets.
+    """
 
     def __init__(self, presets: Presets, stages: Mapping[str, Stage[Any]]) -> None:
         self.presets = presets

@@ -1,0 +1,69 @@
+"""Reload the presets when their file changes, or a logo or font that it names.
+
+The file is polled by its path. So it makes no difference whether an editor rewrites or replaces it,
+or Kubernetes swaps a symlink above it.
+"""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from typing import Final
+
+import structlog
+
+from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.errors import SettingsError
+from photo_pipeline.roles.presets_file import PresetsFile, make_plans, read_presets_file
+from photo_pipeline.running.reloading import reloading
+from photo_pipeline.settings import Settings
+
+log = structlog.get_logger()
+
+CHECK_INTERVAL_S: Final = 1.0
+
+
+@asynccontextmanager
+async def following_presets_file(settings: Settings) -> AsyncIterator[Plans]:
+    """Yield plans whose presets stay up to date; raise SettingsError if they are invalid now."""
+    path = settings.process.presets_file
+    file = read_presets_file(path)
+    plans = make_plans(file, settings)
+    if path is None:
+        yield plans
+        return
+    reloader = _Reloader(settings, plans, seen=file.digest, handled=file.digest)
+    async with reloading(reloader.check, CHECK_INTERVAL_S):
+        yield plans
+
+
+@dataclass(slots=True)
+class _Reloader:
+    """Update *plans*; *seen* and *handled* are the digests of the last check and the last load."""
+
+    settings: Settings
+    plans: Plans
+    seen: str
+    handled: str
+
+    async def check(self, signalled: bool) -> None:  # noqa: FBT001  # a callback
+        """Load a changed file once two checks have seen the same content, or after SIGHUP.
+
+        The first half of a file can be valid, and lack a gate or a watermark.
+        """
+        file = await asyncio.to_thread(read_presets_file, self.settings.process.presets_file)
+        settled, self.seen = file.digest == self.seen, file.digest
+        if not signalled and (not settled or file.digest == self.handled):
+            return
+        self.handled = file.digest
+        try:
+            self.plans.presets = (await asyncio.to_thread(self._load, file)).presets
+        except Exception as error:  # noqa: BLE001  # a package's validators may raise anything
+            log.error("presets.invalid", error=str(error))
+        else:
+            log.info("presets.loaded", names=",".join(sorted(p.name for p in self.plans.presets)))
+
+    def _load(self, file: PresetsFile) -> Plans:
+        if file.is_blank:  # as after a failed write
+            raise SettingsError("PHOTO_PRESETS_FILE is empty; to remove all presets, add a comment")
+        return make_plans(file, self.settings)
