@@ -52,6 +52,23 @@ Box = tuple[float, float, float, float]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class Attribution:
+    """Who made and owns a photo. All of it is unchecked input of users.
+
+    ``creator`` is the client's, ``embedded_creator`` the file's. ``year`` is that of the shot, else
+    of the upload. ``owner_logo`` is a PNG in base64, to be decoded only in ``Stage.transform``.
+    """
+
+    year: str | None = None
+    creator: str | None = None
+    embedded_creator: str | None = None
+    copyright: str | None = None
+    metadata: Mapping[str, Any] = field(default_factory=dict)
+    owner_name: str | None = None
+    owner_logo: str | None = None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Subject:
     """What a photo shows and where, as far as known.
 
@@ -69,6 +86,8 @@ class Subject:
     texts: Mapping[str, str] = field(default_factory=dict)
     taken_at: str | None = None
     sidecar: Mapping[str, str] = field(default_factory=dict)
+    attribution: Attribution = field(default_factory=Attribution)
+    """Empty unless the stage ``needs_attribution``."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -176,6 +195,11 @@ class Stage(Generic[P]):
 
     ``transform`` gets the result, and the recipe hash covers it."""
 
+    needs_attribution: Callable[[P], bool] = lambda _: False
+    """Return whether ``for_photo`` reads ``Subject.attribution``.
+
+    It costs a lookup of the owner, and another request to the sandbox."""
+
     complete: Callable[[Mapping[str, Any]], bool] = lambda _: True
     """Return whether stored facts are complete. If not, the next run recomputes them, even if
     the recipe hash is the same."""
@@ -211,9 +235,15 @@ class Stage(Generic[P]):
         Cached, because most photos come with the same few presets.
         """
         text = json.dumps(to_jsonable_python(parameters))
-        return cast("P", _validated(self.parameters, text))
+        validated = _validated if len(text) < _MIN_LARGE_JSON else _validated_large
+        return cast("P", validated(self.parameters, text))
 
 
-@lru_cache(maxsize=64)
-def _validated(model: type[Parameters], parameters: str) -> Parameters:
+def _validate(model: type[Parameters], parameters: str) -> Parameters:
     return model.model_validate_json(parameters)
+
+
+_MIN_LARGE_JSON: Final = 100_000  # characters
+_validated = lru_cache(maxsize=64)(_validate)
+_validated_large = lru_cache(maxsize=8)(_validate)
+"""Holds few entries, because logos and fonts take megabytes, and each owner has other ones."""

@@ -1,40 +1,59 @@
 """Copy renditions with a text or a logo on them."""
 
 from collections.abc import Mapping
+from itertools import product
 from typing import Annotated, Any, Final, Literal, Self
 
-from pydantic import Discriminator, Field, Tag, field_validator, model_validator
+from pydantic import (
+    Discriminator,
+    Field,
+    Tag,
+    ValidationError,
+    ValidationInfo,
+    field_validator,
+    model_validator,
+)
+from pydantic_core import InitErrorDetails
 
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.presets.placeholders import placeholder_values, placeholders
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
 from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage
+from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage, Subject
+from photo_pipeline.imaging.watermark.font_files import font_stack
+from photo_pipeline.imaging.watermark.lettering import system_dependencies
 from photo_pipeline.imaging.watermark.placement import Position
 from photo_pipeline.imaging.watermark.style import (
+    DEFAULT_FALLBACK,
     Contrast,
     Image64,
+    Line,
     Margin,
     Opacity,
     Scale,
-    Text,
     Tiling,
     ToneWanted,
     WatermarkStyle,
+    check_template,
     marked_name,
 )
 
 RENDITIONS: Final = ("2048", "1280")
+_TEXTS: Final = ("text", "fallback_text")
 
 
 class OwnLook(Parameters):
     """A rendition whose watermark differs from the others; missing fields are inherited.
 
-    Its ``text`` replaces a logo, its ``image`` a text.
+    Its ``text`` replaces a logo, its ``image`` a text; both replace the owner's logo, unless it
+    sets ``owner_logo`` too.
     """
 
     name: PictureName
-    text: Text | None = None
+    text: Line | None = None
+    fallback_text: Line | None = Field(None, exclude_if=lambda text: text is None)
     image: Image64 | None = None
+    owner_logo: bool | None = Field(None, exclude_if=lambda used: used is None)
     tone: ToneWanted | None = None
     opacity: Opacity | None = None
     contrast: Contrast | None = None
@@ -61,6 +80,10 @@ class WatermarkParameters(WatermarkStyle):
     - ``renditions``: names, or tables with a ``name`` and the fields that differ for it. If a
       preset has other sizes than the default ones, the default is its first two renditions.
     - ``text``, or ``image``: one line of text, or a PNG logo in base64, which replaces the text.
+      The text may have placeholders (``domain/presets/placeholders.py``).
+    - ``fallback_text``: replaces a text whose placeholders have no value that can be drawn.
+    - ``owner_logo``: the logo of the photo's owner, if there is one, replaces text and image.
+    - ``fonts``: TrueType or OpenType fonts in base64, which are tried before the usual ones.
     - ``tone``: ``light``, ``dark``, or ``auto``, which is light on a dark background and dark on a
       light one. Logos with colours keep them.
     - ``opacity``: 0.1 to 1. It is raised, and a halo drawn, where contrast would be too low.
@@ -73,12 +96,16 @@ class WatermarkParameters(WatermarkStyle):
       and JPEGs its quality too. With it, but no ``format`` in it, only the format stays.
     - ``unmarked``: who gets the original and the renditions without a watermark: everybody
       (``served``), clients with a signed URL (``signed``), or nobody (``withheld``).
+    - ``placeholder_values``, ``owner_logo_data``: set by the worker for each photo. They come from
+      users, so only the sandbox draws or decodes them.
 
     The lower limits keep the watermark visible: an invisible one is always a mistake.
     """
 
     renditions: Annotated[tuple[Marked, ...], Field(max_length=MAX_RENDITIONS)] = RENDITIONS
     unmarked: Literal["served", "signed", "withheld"] = "served"
+    placeholder_values: Mapping[str, str] = Field({}, exclude_if=lambda values: not values)
+    owner_logo_data: str | None = Field(None, exclude_if=lambda logo: logo is None)
 
     @model_validator(mode="before")
     @classmethod
@@ -96,6 +123,26 @@ class WatermarkParameters(WatermarkStyle):
             raise ValueError("each rendition may be listed only once")
         return renditions
 
+    @field_validator("renditions")
+    @classmethod
+    def _drawable(
+        cls, renditions: tuple[str | OwnLook, ...], info: ValidationInfo
+    ) -> tuple[str | OwnLook, ...]:
+        """Check the texts of renditions here, where the fonts are known."""
+        errors: list[InitErrorDetails] = []
+        for (index, rendition), field in product(enumerate(renditions), _TEXTS):
+            if text := getattr(rendition, field, None):
+                try:
+                    check_template(text, info.data.get("fonts", ()))
+                except ValueError as error:
+                    location, context = (index, "look", field), {"error": error}
+                    errors.append(
+                        InitErrorDetails(type="value_error", loc=location, input=text, ctx=context)
+                    )
+        if errors:
+            raise ValidationError.from_exception_data(cls.__name__, errors)
+        return renditions
+
     @model_validator(mode="after")
     def _text_or_image(self) -> Self:
         both = [r.name for r in self.renditions if isinstance(r, OwnLook) and r.text and r.image]
@@ -108,7 +155,13 @@ def watermark(inputs: Mapping[str, bytes], parameters: WatermarkParameters) -> O
     """Make a watermarked copy of each rendition: see ``transforms/watermark.py``."""
     from photo_pipeline.transforms import watermark as work
 
-    return work.watermark(inputs, looks(parameters), must_mark=parameters.unmarked != "served")
+    return work.watermark(
+        inputs,
+        looks(parameters),
+        must_mark=parameters.unmarked != "served",
+        values=parameters.placeholder_values,
+        logo=parameters.owner_logo_data,
+    )
 
 
 def check(
@@ -117,11 +170,19 @@ def check(
     """Watermark the inputs again, compare the stored copies with them, and return receipts."""
     from photo_pipeline.transforms import watermark as work
 
-    return work.check(inputs, outputs, looks(parameters))
+    return work.check(
+        inputs,
+        outputs,
+        looks(parameters),
+        parameters.placeholder_values,
+        parameters.owner_logo_data,
+    )
 
 
 def _warm() -> None:
     import photo_pipeline.transforms.watermark  # noqa: F401
+
+    font_stack()
 
 
 def looks(parameters: WatermarkParameters) -> dict[str, WatermarkStyle]:
@@ -132,8 +193,10 @@ def looks(parameters: WatermarkParameters) -> dict[str, WatermarkStyle]:
     for rendition in parameters.renditions:
         own: dict[str, Any] = {}
         if isinstance(rendition, OwnLook):
-            own = {field: getattr(rendition, field) for field in fields}
+            own = {field: getattr(rendition, field, None) for field in fields}
             own = {field: value for field, value in own.items() if value is not None}
+        if "text" in own or "image" in own:
+            own.setdefault("owner_logo", False)
         if "text" in own:
             own["image"] = None
         styles[_name(rendition)] = WatermarkStyle.model_construct(**{**common, **own})
@@ -142,6 +205,42 @@ def looks(parameters: WatermarkParameters) -> dict[str, WatermarkStyle]:
 
 def _name(rendition: str | OwnLook) -> str:
     return rendition if isinstance(rendition, str) else rendition.name
+
+
+def _templates(parameters: WatermarkParameters) -> list[str]:
+    """Return the texts that may be drawn."""
+    templates = []
+    for style in looks(parameters).values():
+        if style.image is None:
+            templates.append(style.text)
+            if placeholders(style.text):
+                templates += [style.fallback_text, DEFAULT_FALLBACK]
+    return templates
+
+
+def _placeholders(parameters: WatermarkParameters) -> list[str]:
+    return [name for text in _templates(parameters) for name in placeholders(text)]
+
+
+def _uses_owner_logo(parameters: WatermarkParameters) -> bool:
+    return any(style.owner_logo for style in looks(parameters).values())
+
+
+def _for_photo(parameters: WatermarkParameters, subject: Subject) -> WatermarkParameters:
+    """Add only what may be drawn, so that the recipe hash depends on nothing else."""
+    attribution = subject.attribution
+    values = placeholder_values(_placeholders(parameters), attribution)
+    logo = attribution.owner_logo if _uses_owner_logo(parameters) else None
+    return parameters.model_copy(update={"placeholder_values": values, "owner_logo_data": logo})
+
+
+def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
+    # Bump this if only copies of originals change. Changed renditions are other inputs anyway.
+    ingredients = {"original": "2"} if ORIGINAL in _reads(parameters) else {}
+    texts = " ".join([*_templates(parameters), *parameters.placeholder_values.values()])
+    if dependencies := system_dependencies(texts):
+        ingredients["lettering"] = " ".join(dependencies)
+    return ingredients
 
 
 def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:
@@ -169,7 +268,8 @@ STAGE: Final = Stage(
     reserves=lambda parameters, earlier: earlier if parameters.unmarked == "signed" else (),
     check=check,
     warm=_warm,
-    # Bump this if only copies of originals change. Changed renditions are other inputs anyway.
-    ingredients=lambda parameters: {"original": "2"} if ORIGINAL in _reads(parameters) else {},
+    needs_attribution=lambda p: bool(_placeholders(p)) or _uses_owner_logo(p),
+    for_photo=_for_photo,
+    ingredients=_ingredients,
     confined=True,
 )

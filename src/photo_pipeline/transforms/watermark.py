@@ -24,28 +24,40 @@ from photo_pipeline.imaging.watermark.marking import (
     mark_rows,
     unmarked,
 )
+from photo_pipeline.imaging.watermark.personal import choose
 from photo_pipeline.imaging.watermark.style import WatermarkStyle, marked_name
 
 Styles = Mapping[str, WatermarkStyle]
 """The style of each rendition's watermark, by rendition name."""
 
 
-def watermark(inputs: Mapping[str, bytes], styles: Styles, *, must_mark: bool) -> Output:
+def watermark(
+    inputs: Mapping[str, bytes],
+    styles: Styles,
+    *,
+    must_mark: bool,
+    values: Mapping[str, str] | None = None,
+    logo: str | None = None,
+) -> Output:
     """Make a watermarked copy of each rendition, named ``<rendition>-watermarked``.
 
-    Unless *must_mark*, an illegible watermark is omitted.
+    Unless *must_mark*, an illegible watermark is omitted. *values* are those of the placeholders,
+    *logo* is the owner's.
 
     Copies keep size, format, metadata and gain map, which has no effect below the watermark. The
     copy of an original has only the metadata that renditions keep by default. Each has a receipt.
     The fact ``marks`` gives for each rendition the ``tone``, the ``opacity`` and ``contrast``
-    reached, and the ``box``: left, top, width and height in fractions. ``notes`` name the copies
-    without a watermark, because they are too small for one.
+    reached, and the ``box``: left, top, width and height in fractions. ``text`` is what the first
+    watermark says, None for a logo; others have their own in ``marks`` if it differs. ``notes``
+    name the copies that have a fallback, or no watermark because they are too small for one.
 
     Raises UnreadableImageError, TooManyPixelsError, and the errors of ``certified``.
     """
     pictures, marks, expected, notes = [], {}, {}, []
-    for name, style in styles.items():
+    facts: dict[str, Any] = {}
+    for name, wanted in styles.items():
         data, copy = without_gain_map(inputs[name]), marked_name(name)
+        style, text, reasons = choose(wanted, displayed_size(data), values or {}, logo)
         # In a JPEG made by ``resize``, encode only the rows below the watermark: the others stay as
         # they are, bit for bit. Any other file, or another ``encoding``, is encoded as a whole.
         omitted = not must_mark and not is_legible(displayed_size(data), style)
@@ -73,19 +85,29 @@ def watermark(inputs: Mapping[str, bytes], styles: Styles, *, must_mark: bool) -
             "contrast": marked.mark.contrast,
             "box": _box(marked.size, marked.mark),
         }
-    facts: dict[str, Any] = {"marks": marks} | ({"notes": notes} if notes else {})
+        if facts.setdefault("text", text) != text:
+            marks[name]["text"] = text
+        if reasons:
+            message = f"{copy} has a fallback watermark: {'; '.join(dict.fromkeys(reasons))}"
+            notes.append(asdict(Note("watermark_fallback", message)))
+    facts |= {"marks": marks} | ({"notes": notes} if notes else {})
     return Output(pictures=certified(pictures, expected), facts=facts)
 
 
 def check(
-    inputs: Mapping[str, bytes], outputs: Mapping[str, bytes], styles: Styles
+    inputs: Mapping[str, bytes],
+    outputs: Mapping[str, bytes],
+    styles: Styles,
+    values: Mapping[str, str] | None = None,
+    logo: str | None = None,
 ) -> dict[str, Receipt]:
     """Watermark the inputs again, compare the stored copies with them, and return receipts."""
     expected = {}
-    for name, style in styles.items():
+    for name, wanted in styles.items():
         source, copy = inputs.get(name), marked_name(name)
         if source is not None and (data := outputs.get(copy)) is not None:
             source = without_gain_map(source)
+            style = choose(wanted, displayed_size(source), values or {}, logo).style
             marked = mark_rows(source, style) or mark_all(source, style)
             encoding = like(source, style.encoding)
             expected[copy] = _expected(data, marked, encoding, _metadata(name, source))

@@ -15,6 +15,7 @@ from photo_pipeline.domain.stage import ORIGINAL, Output, Picture, Stage
 from photo_pipeline.errors import UnexpectedError
 from photo_pipeline.storage.blobs import Blobs, rendition_key
 from photo_pipeline.storage.edit_files import edit_files
+from photo_pipeline.worker.attribution import subject_for
 from photo_pipeline.worker.phrase_vectors import PhraseVectors
 from photo_pipeline.worker.recipe import edit_of_input, recipe_hash, source
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step
@@ -54,16 +55,43 @@ class StageRunner:
         from. Pixels would give slightly better pictures, but then the bytes of a rendition would
         depend on the processes that a photo happened to go through.
         """
+        unstored: dict[str, bytes] = {}
+        for group in self._groups(photo, names):
+            async with aclosing(self._run_together(photo, group, unstored)) as run:
+                async for results in run:
+                    photo = results.photo
+                    unstored |= results.pictures
+                    yield results
+
+    def _groups(self, photo: Photo, names: Sequence[str]) -> list[list[str]]:
+        """Split *names* into requests to the sandbox.
+
+        A stage that needs the attribution starts a new one, because earlier stages read the creator
+        and the date from the file.
+        """
+        groups: list[list[str]] = []
+        for name in names:
+            if not groups or self.stages[name].needs_attribution(self._preset(photo, name)):
+                groups.append([])
+            groups[-1].append(name)
+        return groups
+
+    def _preset(self, photo: Photo, name: str) -> Any:
+        """Return the parameters of a stage as they were at the upload, not as they are today."""
+        return self.stages[name].typed(photo.preset.stages.get(name, {}))
+
+    async def _run_together(
+        self, photo: Photo, names: Sequence[str], unstored: Mapping[str, bytes]
+    ) -> AsyncGenerator[Results, None]:
+        """Run *names* in one request; *unstored* are the pictures of earlier requests, by key."""
         steps: dict[str, Step] = {}
         to_run: list[Step] = []  # also with what the recipe does not cover
         writes: dict[str, tuple[str, ...]] = {}
         reads: list[str] = []
         made: set[str] = set()
         for name in names:
-            stage = self.stages[name]
-            # The preset as it was at the upload, not as it is today.
-            preset = stage.typed(photo.preset.stages.get(name, {}))
-            parameters = stage.for_photo(preset, photo.subject)
+            stage, preset = self.stages[name], self._preset(photo, name)
+            parameters = stage.for_photo(preset, await subject_for(stage, preset, photo))
             step = Step(
                 name,
                 parameters.model_dump(mode="json"),
@@ -82,9 +110,10 @@ class StageRunner:
                 reads.append(ORIGINAL)
             made.update(writes[name])
         with ExitStack() as files:
+            keys = {picture: source(photo, picture)[0] for picture in reads}
             inputs = {
-                picture: files.enter_context(await self.blobs.open(source(photo, picture)[0]))
-                for picture in dict.fromkeys(reads)
+                picture: unstored.get(key) or files.enter_context(await self.blobs.open(key))
+                for picture, key in keys.items()
             }
             async with aclosing(self.executor.run_all(inputs, to_run)) as outputs:
                 for name in names:

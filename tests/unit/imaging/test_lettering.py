@@ -1,25 +1,31 @@
-"""Text in the bundled fonts."""
+"""Text in the bundled fonts, those of the system, and those of a preset."""
 # ruff: noqa: RUF001  # letters of many scripts are the point
 
 import hashlib
 import io
 import re
+import subprocess
+import sys
 import unicodedata
 from importlib.resources import files
+from pathlib import Path
 
 import pytest
-from PIL import ImageFont, features
+from PIL import Image, ImageChops, ImageDraw, ImageFont, ImageStat, features
 
+from photo_pipeline.imaging.watermark.font_files import BUNDLED_FONTS as FONTS
+from photo_pipeline.imaging.watermark.font_files import Font
 from photo_pipeline.imaging.watermark.lettering import (
-    FONTS,
+    advance,
     can_shape,
     fitting_size,
     letters,
     missing_glyphs,
     needs_shaping,
-    ranges,
 )
-from photo_pipeline.stages.watermark import WatermarkParameters
+from photo_pipeline.imaging.watermark.wrapping import wrap
+from photo_pipeline.stages.watermark import STAGE, WatermarkParameters
+from support import noto
 
 FOLDER = files("photo_pipeline.imaging.watermark").joinpath("fonts")
 README = FOLDER.joinpath("README.md").read_text()
@@ -40,7 +46,8 @@ LINES = {
 
 
 def characters(font: str) -> set[int]:
-    return {code for first, last in ranges(font) for code in range(first, last + 1)}
+    ranges = Font(FOLDER.joinpath(font).read_bytes()).ranges
+    return {code for first, last in ranges for code in range(first, last + 1)}
 
 
 def test_the_readme_lists_the_font_files() -> None:
@@ -94,7 +101,7 @@ def test_lines_of_many_scripts_are_drawn(script: str) -> None:
 
 
 def test_missing_characters_are_listed_once_and_in_order() -> None:
-    assert missing_glyphs("aไbทไ😀🎞") == "ไท🎞"
+    assert missing_glyphs("aᏣbᎳᏣ😀🎞") == "ᏣᎳ🎞"
 
 
 def test_arabic_letters_join_and_run_from_right_to_left() -> None:
@@ -148,3 +155,102 @@ def test_a_text_fills_its_box(text: str) -> None:
     assert mask.width <= 302
     assert mask.height <= 82
     assert mask.width >= 290 or mask.height >= 76
+
+
+def difference(one: Image.Image, other: Image.Image) -> float:
+    """Return the mean difference of two masks of about the same size, at a coarse resolution."""
+    assert one.size == pytest.approx(other.size, abs=3)
+    small = (mask.resize((40, 4), Image.Resampling.BOX) for mask in (one, other))
+    return ImageStat.Stat(ImageChops.difference(*small)).mean[0]
+
+
+@pytest.mark.parametrize(
+    ("line", "from_left_to_right"),
+    [
+        ("© 東京 مصر Ada", ["©", "東京", "مصر", "Ada"]),
+        ("Ada مصر 東京 Lee", ["Ada", "مصر", "東京", "Lee"]),
+        ("مصر Ada 東京 بيت", ["بيت", "Ada", "東京", "مصر"]),
+        ("© 2026 مصر", ["مصر", "2026", "©"]),
+    ],
+)
+def test_the_whole_line_has_bidirectional_order(line: str, from_left_to_right: list[str]) -> None:
+    mask, x = letters(line, 100), 0.0
+    for word in from_left_to_right:
+        alone = letters(word, 100)
+        differences = []
+        for left in range(round(x) - 20, round(x) + 20, 2):
+            part = mask.crop((left, 0, left + alone.width, mask.height))
+            part = part.crop(part.getbbox()).resize(alone.size)
+            differences.append(difference(part, alone))
+        assert min(differences) < 12, word
+        x += 100 * advance(f"{word} ")
+
+
+@pytest.mark.parametrize(
+    ("script", "text"), [("Arabic", noto.URDU), ("Devanagari", noto.HINDI), ("Thai", noto.THAI)]
+)
+def test_other_scripts_need_an_installed_font_or_one_of_the_preset(
+    script: str, text: str, tmp_path: Path
+) -> None:
+    """Compare with Raqm and that font alone: Urdu must not mix in DejaVu's Arabic letters."""
+    whole = Image.new("L", (600, 200))
+    font = ImageFont.truetype(noto.font_file(script), 60, layout_engine=ImageFont.Layout.RAQM)
+    ImageDraw.Draw(whole).text((20, 20), text, 255, font)
+    expected = whole.crop(whole.getbbox())
+    with noto.installed_fonts(tmp_path):
+        with pytest.raises(ValueError, match="no font can draw"):
+            WatermarkParameters(text=text)
+        fonts = (noto.font_base64(script),)
+        own = {"fonts": fonts, "text": text, "renditions": [{"name": "a", "text": f"© {text}"}]}
+        WatermarkParameters.model_validate(own)
+        assert difference(letters(text, 60, fonts), expected) < 3
+    with noto.installed_fonts(noto.FONTS):
+        WatermarkParameters(text=text)
+        assert difference(letters(text, 60), expected) < 3
+
+
+def test_fonts_of_the_preset_are_tried_first() -> None:
+    assert letters("خان", 60, [noto.font_base64("Arabic")]).size != letters("خان", 60).size
+
+
+@pytest.mark.parametrize("script", ["Arabic", "Devanagari", "Thai"])
+def test_character_map_of_the_basic_plane_matches_freetype(script: str) -> None:
+    font = Font(noto.font_file(script).read_bytes())
+    face = ImageFont.truetype(noto.font_file(script), 9, layout_engine=ImageFont.Layout.BASIC)
+    nothing = bytes(face.getmask("\uffff"))
+    for char in filter(str.isalpha, map(chr, range(0x600, 0xE80))):
+        assert (char in font) == (bytes(face.getmask(char)) != nothing), char
+
+
+def test_recipe_depends_on_installed_fonts_only_if_the_text_does(tmp_path: Path) -> None:
+    def ingredients(name: str) -> object:
+        parameters = WatermarkParameters(text="{owner}", placeholder_values={"owner": name})
+        return STAGE.ingredients(parameters)
+
+    with noto.installed_fonts(tmp_path):
+        without = ingredients(noto.THAI)
+    with noto.installed_fonts(noto.FONTS):
+        assert ingredients(noto.THAI) != without
+        assert ingredients("Ada 東京") == {}
+
+
+@pytest.mark.slow
+def test_confined_process_draws_with_installed_fonts() -> None:
+    program = f"""
+from pathlib import Path
+from photo_pipeline.imaging.watermark import font_files, style, wrapping
+from photo_pipeline.stages.watermark import STAGE
+from photo_pipeline.worker.sandbox.barrier import confine
+font_files.NOTO_FOLDER = Path({str(noto.FONTS)!r})
+STAGE.warm()
+confine()
+style.check_drawable({noto.THAI + noto.URDU!r})
+wrapping.wrap({noto.THAI!r}, 3)
+"""
+    subprocess.run([sys.executable, "-c", program], check=True)
+
+
+def test_lines_end_between_words_or_syllables() -> None:
+    assert wrap("Ada King Lovelace", 5) == "Ada King\nLovelace"
+    assert wrap("山田太郎写真", 3) == "山田太\n郎写真"
+    assert wrap("प्रिया" * 2, 0.1, [noto.font_base64("Devanagari")]).split() == ["प्रि", "या"] * 2

@@ -439,9 +439,13 @@ def test_pictures_without_watermark_can_be_withheld() -> None:
         {"text": "   "},
         {"text": "two\nlines"},
         {"text": "x" * 201},
-        {"text": "\u0e44\u0e17\u0e22"},  # Thai is in no font: would be empty boxes
+        {"text": "\u13e3\u13b3"},  # Cherokee is in no font: would be empty boxes
         {"text": "\u200c\u200f"},
         {"text": "\u2800"},  # Braille without a dot
+        {"text": "{owner}\u13e3"},
+        {"fallback_text": " "},
+        {"renditions": ({"name": "a", "fallback_text": "\u13e3"},)},
+        {"fonts": (base64.b64encode(b"not a font").decode(),)},
         {"opacity": 0},
         {"opacity": 1.1},
         {"scale": 0},
@@ -482,16 +486,16 @@ def test_every_kind_of_space_separates_words(space: str) -> None:
 def test_errors_name_the_missing_characters() -> None:
     with pytest.raises(ValidationError, match=r"control characters: U\+000A, U\+200B"):
         WatermarkParameters(text="a\nb\u200b")
-    with pytest.raises(ValidationError, match="no font can draw: \u0e17"):
-        WatermarkParameters(text="a\u0e17b")
+    with pytest.raises(ValidationError, match="no font can draw: \u13e3"):
+        WatermarkParameters(text="a\u13e3b")
 
 
 def test_errors_name_the_rendition_and_field() -> None:
     with pytest.raises(ValidationError) as caught:
-        WatermarkParameters.model_validate({"renditions": ["a", {"name": "b", "text": "\u0e17"}]})
+        WatermarkParameters.model_validate({"renditions": ["a", {"name": "b", "text": "\u13e3"}]})
     (fault,) = caught.value.errors()
     assert fault["loc"] == ("renditions", 1, "look", "text")
-    assert "no font can draw: \u0e17" in fault["msg"]
+    assert "no font can draw: \u13e3" in fault["msg"]
     with pytest.raises(ValidationError) as caught:
         WatermarkParameters.model_validate({"tile": {"gap": 9}})
     assert [fault["loc"] for fault in caught.value.errors()] == [("tile", "tile", "gap")]

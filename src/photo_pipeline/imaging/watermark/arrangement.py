@@ -8,7 +8,7 @@ from PIL import Image
 from photo_pipeline.domain.presets.rendition import MAX_PROPORTION
 from photo_pipeline.imaging.watermark.logo import read_logo
 from photo_pipeline.imaging.watermark.mark import Mark, Shape, Tone, lay, logo_shape, text_shape
-from photo_pipeline.imaging.watermark.placement import Point, placed, tiled
+from photo_pipeline.imaging.watermark.placement import FREE_SPACE_BEFORE, Point, placed, tiled
 from photo_pipeline.imaging.watermark.style import WatermarkStyle
 from photo_pipeline.moved_names import find_moved_names
 
@@ -20,11 +20,8 @@ LEGIBLE_PX: Final = 10
 
 def arrange(size: tuple[int, int], style: WatermarkStyle) -> tuple[Shape, tuple[Point, ...]]:
     """Return the watermark for a picture of *size*, and the top left corner of each copy."""
-    margin = 0 if style.tile else round(min(size) * style.margin)
-    free = (max(1, size[0] - 2 * margin), max(1, size[1] - 2 * margin))
-    # On a panorama, a single watermark would fill the height.
-    width = size[0] if style.tile else min(size[0], MAX_PROPORTION * size[1])
-    box = (min(free[0], max(1, round(width * style.scale))), free[1])
+    free = free_space(size, style)
+    box = (min(free[0], max(1, round(full_width(size, style) * style.scale))), free[1])
     shape = _shape(style, box)
     if shape.straight[1] < LEGIBLE_PX:
         enlarged = ceil(box[0] * (LEGIBLE_PX + 1) / shape.straight[1])
@@ -37,7 +34,7 @@ def arrange(size: tuple[int, int], style: WatermarkStyle) -> tuple[Shape, tuple[
     places = (
         tiled(size, shape.straight, shape.size, angle=style.tile.angle, gap=style.tile.gap)
         if style.tile
-        else (placed(size, shape.size, style.position, margin),)
+        else (placed(size, shape.size, style.position, _margin(size, style)),)
     )
     return shape, places
 
@@ -47,10 +44,27 @@ def is_legible(size: tuple[int, int], style: WatermarkStyle) -> bool:
     return arrange(size, style)[0].straight[1] >= LEGIBLE_PX
 
 
+def free_space(size: Point, style: WatermarkStyle) -> Point:
+    """Return the size of a picture without the margins."""
+    margin = _margin(size, style)
+    return max(1, size[0] - 2 * margin), max(1, size[1] - 2 * margin)
+
+
+def full_width(size: Point, style: WatermarkStyle) -> float:
+    """Return the width that ``scale`` is a share of."""
+    # On a panorama, a single watermark would fill the height.
+    return size[0] if style.tile else min(size[0], MAX_PROPORTION * size[1])
+
+
+def _margin(size: Point, style: WatermarkStyle) -> int:
+    return 0 if style.tile else round(min(size) * style.margin)
+
+
 def _shape(style: WatermarkStyle, box: Point) -> Shape:
     angle = style.tile.angle if style.tile else 0.0
     if style.image is None:
-        return text_shape(style.text, box, angle)
+        align, _ = FREE_SPACE_BEFORE[style.position]
+        return text_shape(style.text, box, angle, style.fonts, align)
     return logo_shape(read_logo(style.image), box, angle)
 
 

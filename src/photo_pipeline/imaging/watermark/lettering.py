@@ -1,64 +1,58 @@
-"""Draw a line of text with the fonts of the package.
+"""Draw text with font fallback, shaping and bidirectional order.
 
-Each character uses the first font that has it; ``fonts/README.md`` lists their coverage.
+*fonts* are those of a preset, in base64; ``font_files.py`` adds the others.
 """
 
 import io
-import struct
 import unicodedata
-from bisect import bisect
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from functools import lru_cache
-from importlib.resources import files
 from itertools import groupby
-from typing import Final
+from typing import Final, NamedTuple
 
 from PIL import Image, ImageDraw, ImageFont, features
 from PIL.ImageFont import FreeTypeFont, Layout
 
-FONTS: Final = ("DejaVuSans.ttf", "DroidSansFallback.ttf")
-"""Ordered by preference: alphabets first; Han, kana and Hangul last."""
+from photo_pipeline.imaging.watermark import bidi
+from photo_pipeline.imaging.watermark.font_files import (
+    Font,
+    bundled_fonts,
+    font_stack,
+    system_fonts,
+)
 
 JOINERS: Final = "\u200c\u200d\u200e\u200f"
 """Joiners and direction marks (Unicode 23.2, 23.3). They are invisible, but Persian needs them."""
 
 REFERENCE_PX: Final = 100  # font size to measure text at, because fonts scale linearly
+LINE_HEIGHT: Final = 1.35  # in em, with room for the stacked marks of Thai and Devanagari
 
 CACHED_FONTS: Final = 16
-"""Two fonts, at the reference size and at those of the cached watermarks."""
-
-_RIGHT_TO_LEFT: Final = frozenset({"R", "AL"})  # UAX #9, table 4
-_UNICODE_FULL: Final = struct.pack(">HH", 3, 10)  # platform Windows, all of Unicode (OpenType)
-_RANGES: Final = 12  # format of a character map that lists ranges
+"""A few fonts, at the reference size and at those of the cached watermarks."""
 
 
-@lru_cache
-def ranges(font_file: str) -> tuple[tuple[int, int], ...]:
-    """Return the first and last code point of each range that *font_file* has, in order.
+class _Run(NamedTuple):
+    """A piece of a line with one font and one direction, which is None without shaping."""
 
-    Source: OpenType 1.9, ``cmap``, format 12.
-    """
-    data = _data(font_file)
-    (count,) = struct.unpack_from(">H", data, 4)
-    directory = (struct.unpack_from(">4s4xII", data, 12 + 16 * i) for i in range(count))
-    cmap = next(offset for tag, offset, _ in directory if tag == b"cmap")
-    (count,) = struct.unpack_from(">H", data, cmap + 2)
-    records = (struct.unpack_from(">4sI", data, cmap + 4 + 8 * i) for i in range(count))
-    table = cmap + next(offset for encoding, offset in records if encoding == _UNICODE_FULL)
-    if struct.unpack_from(">H", data, table)[0] != _RANGES:
-        raise ValueError(f"{font_file}: its character map has an unknown format")
-    (count,) = struct.unpack_from(">I", data, table + 12)
-    return tuple(struct.unpack_from(">II", data, table + 16 + 12 * i) for i in range(count))
+    text: str
+    font: FreeTypeFont
+    direction: str | None
+
+    @property
+    def advance(self) -> float:
+        return self.font.getlength(self.text, direction=self.direction)
 
 
-def missing_glyphs(text: str) -> str:
+def missing_glyphs(text: str, fonts: Sequence[str] = ()) -> str:
     """Return the characters of *text* that no font has."""
-    return "".join(c for c in dict.fromkeys(_composed(text)) if not _fonts_with(c))
+    return _missing(text, font_stack(fonts))
 
 
 def needs_shaping(text: str) -> bool:
     """Return whether *text* has letters that join, stack or run from right to left."""
     return any(
-        unicodedata.bidirectional(char) in {*_RIGHT_TO_LEFT, "AN"}
+        unicodedata.bidirectional(char) in {*bidi.RIGHT_TO_LEFT, "AN"}
         or unicodedata.category(char) in {"Mn", "Mc", "Me"}
         or char in JOINERS
         for char in _composed(text)
@@ -70,64 +64,108 @@ def can_shape() -> bool:
     return features.check_feature("raqm") is True
 
 
-def fitting_size(text: str, box: tuple[float, float], halo: float) -> float:
+def system_dependencies(text: str) -> list[str]:
+    """Return what the look of *text* depends on outside of the package and the preset."""
+    shaping = [f"shaping {can_shape()}"] if needs_shaping(text) else []
+    missing = _missing(text, bundled_fonts())
+    return shaping + [font.sha256 for font in system_fonts() if any(c in font for c in missing)]
+
+
+def fitting_size(
+    text: str, box: tuple[float, float], halo: float, fonts: Sequence[str] = ()
+) -> float:
     """Return the font size in pixels at which *text*, with a *halo* (em) around it, fills *box*."""
-    width, height = letters(text, REFERENCE_PX).size
+    width, height = letters(text, REFERENCE_PX, fonts).size
     return min(
         box[0] / (width / REFERENCE_PX + 2 * halo), box[1] / (height / REFERENCE_PX + 2 * halo)
     )
 
 
-def letters(text: str, size: float) -> Image.Image:
+def advance(line: str, fonts: Sequence[str] = ()) -> float:
+    """Return the width of *line* in em, with the spaces at its ends."""
+    (runs,) = _lines(line, REFERENCE_PX, fonts)
+    return sum(run.advance for run in runs) / REFERENCE_PX
+
+
+def letters(text: str, size: float, fonts: Sequence[str] = (), align: float = 0) -> Image.Image:
     """Draw *text* at a font size in pixels, as a mask (L) without empty edges.
 
-    Text without visible characters gives a black mask.
+    *align* places shorter lines: 0 is left, 1 right. Text without visible characters gives a black
+    mask.
     """
-    left, top, right, bottom = _extent(text, size)
-    mask = Image.new("L", (max(1, right - left), max(1, bottom - top)))
+    lines = list(_lines(text, size, fonts))
+    widths = [sum(run.advance for run in runs) for runs in lines]
+    placed, boxes = [], []
+    for number, (runs, width) in enumerate(zip(lines, widths, strict=True)):
+        x, y = (max(widths) - width) * align, round(number * size * LINE_HEIGHT)
+        for run in runs:
+            box = run.font.getbbox(run.text, anchor="ls", direction=run.direction)
+            boxes.append((x + box[0], y + box[1], x + box[2], y + box[3]))
+            placed.append((x, y, run))
+            x += run.advance
+    lefts, tops, rights, bottoms = zip(*boxes, strict=True)
+    left, top = int(min(lefts)) - 1, int(min(tops))
+    mask = Image.new("L", (max(1, int(max(rights)) + 1 - left), max(1, int(max(bottoms)) - top)))
     draw = ImageDraw.Draw(mask)
-    at = 0.0
-    for run, font in _runs(text, size):
-        draw.text((at - left, -top), run, fill=255, font=font, anchor="ls")
-        at += font.getlength(run)
+    for x, y, run in placed:
+        draw.text((x - left, y - top), run.text, 255, run.font, "ls", direction=run.direction)
     return mask.crop(mask.getbbox())
 
 
-def _extent(text: str, size: float) -> tuple[int, int, int, int]:
-    """Return left, top, right and bottom of the drawn text, from the origin on the baseline."""
-    boxes = []
-    at = 0.0
-    for run, font in _runs(text, size):
-        left, top, right, bottom = font.getbbox(run, anchor="ls")
-        boxes.append((at + left, top, at + right, bottom))
-        at += font.getlength(run)
-    lefts, tops, rights, bottoms = zip(*boxes, strict=True)
-    return int(min(lefts)) - 1, int(min(tops)), int(max(rights)) + 1, int(max(bottoms))
+def _lines(text: str, size: float, fonts: Sequence[str]) -> Iterator[list[_Run]]:
+    """Yield the runs of each line of *text*, from left to right.
 
-
-def _runs(text: str, size: float) -> list[tuple[str, FreeTypeFont]]:
-    """Split *text* into pieces of one font each, from left to right.
-
-    If the first letter is a right-to-left one, the order of the pieces is reversed (UAX #9, P2);
-    inside a piece, Raqm orders the letters. Text that needs no shaping is drawn without Raqm, so
-    that it looks the same on systems that lack it.
+    Text that needs no shaping is drawn without Raqm, so that it looks the same on systems that lack
+    it.
     """
     text = _composed(text)
-    engine = Layout.RAQM if needs_shaping(text) else Layout.BASIC
-    chosen: list[str] = []
+    shaped, right_to_left = needs_shaping(text), bidi.is_right_to_left(text)
+    engine = Layout.RAQM if shaped else Layout.BASIC
+    stack = font_stack(fonts)
+    by_script = _script_fonts(text, stack)
+    for line in text.split("\n"):
+        chosen: list[Font] = []
+        for char in line:
+            # Take accents, spaces and joiners from the font of the character before.
+            joins = unicodedata.category(char)[0] in "MZ" or char in JOINERS
+            tried = (*(chosen[-1:] if joins else ()), *by_script.get(_script(char), ()), *stack)
+            chosen.append(next((font for font in tried if char in font), stack[0]))
+        levels = [0] * len(line)
+        if shaped:
+            levels = bidi.embedding_levels(line, right_to_left=right_to_left)
+        runs, run_levels = [], []
+        styled = zip(line, chosen, levels, strict=True)
+        for (font, level), group in groupby(styled, key=lambda each: each[1:]):
+            direction = ("ltr", "rtl")[level % 2] if shaped else None
+            piece = "".join(char for char, _, _ in group)
+            runs.append(_Run(piece, sized_font(font, size, engine), direction))
+            run_levels.append(level)
+        yield [runs[index] for index in bidi.visual_order(run_levels)]
+
+
+def _script_fonts(text: str, stack: Sequence[Font]) -> dict[str, list[Font]]:
+    """Return the fonts that have all letters of a script in *text*, by script.
+
+    Letters only join within one font, and Urdu shares most, but not all of them with Arabic.
+    """
+    scripts = defaultdict(set)
     for char in text:
-        covered = _fonts_with(char)
-        # Take accents, spaces and joiners from the font of the character before.
-        joins = unicodedata.category(char)[0] in "MZ" or char in JOINERS
-        chosen.append(chosen[-1] if joins and chosen and chosen[-1] in covered else covered[0])
-    paired = groupby(zip(text, chosen, strict=True), key=lambda pair: pair[1])
-    runs = [
-        ("".join(char for char, _ in pairs), _font(font_file, size, engine))
-        for font_file, pairs in paired
-    ]
-    strong = (unicodedata.bidirectional(char) for char in text)
-    first = next((kind for kind in strong if kind in {"L", *_RIGHT_TO_LEFT}), "L")
-    return runs if first == "L" else runs[::-1]
+        if unicodedata.category(char)[0] in "LM":
+            scripts[_script(char)].add(char)
+    return {
+        script: [font for font in stack if all(char in font for char in chars)]
+        for script, chars in scripts.items()
+    }
+
+
+def _script(char: str) -> str:
+    """Return the first word of the character's name, which for letters is their script."""
+    return unicodedata.name(char, "").partition(" ")[0]
+
+
+def _missing(text: str, stack: Sequence[Font]) -> str:
+    chars = dict.fromkeys(_composed(text))
+    return "".join(char for char in chars if not any(char in font for font in stack))
 
 
 def _composed(text: str) -> str:
@@ -135,24 +173,7 @@ def _composed(text: str) -> str:
     return unicodedata.normalize("NFC", text)
 
 
-def _fonts_with(char: str) -> list[str]:
-    """Return the fonts that have *char*."""
-    code = ord(char)
-    found = []
-    for font_file in FONTS:
-        covered = ranges(font_file)
-        index = bisect(covered, (code, 0x10FFFF)) - 1
-        if index >= 0 and covered[index][0] <= code <= covered[index][1]:
-            found.append(font_file)
-    return found
-
-
 @lru_cache(maxsize=CACHED_FONTS)
-def _font(font_file: str, size: float, engine: Layout) -> FreeTypeFont:
-    return ImageFont.truetype(io.BytesIO(_data(font_file)), size, layout_engine=engine)
-
-
-@lru_cache
-def _data(font_file: str) -> bytes:
-    folder = files("photo_pipeline.imaging.watermark").joinpath("fonts")
-    return folder.joinpath(font_file).read_bytes()
+def sized_font(font: Font, size: float, engine: Layout = Layout.BASIC) -> FreeTypeFont:
+    """Open *font* at a size in pixels; raise OSError if FreeType cannot read it."""
+    return ImageFont.truetype(io.BytesIO(font.data), size, layout_engine=engine)

@@ -78,13 +78,16 @@ class Mark:
 
 
 @lru_cache(maxsize=CACHED_MARKS)
-def text_shape(text: str, box: Point, angle: float) -> Shape:
+def text_shape(
+    text: str, box: Point, angle: float, fonts: tuple[str, ...] = (), align: float = 0
+) -> Shape:
     """Draw *text* as large as fits into *box* with its halo, then rotate it by *angle*.
 
-    The angle is in degrees, counterclockwise. The result is cached: do not change it.
+    The angle is in degrees, counterclockwise; see ``letters`` for *fonts* and *align*. The result
+    is cached: do not change it.
     """
-    drawn = max(fitting_size(text, box, HALO), SMALLEST_FONT_PX)
-    mask = letters(text, drawn)
+    drawn = max(fitting_size(text, box, HALO, fonts), SMALLEST_FONT_PX)
+    mask = letters(text, drawn, fonts, align)
     white = Image.new("RGBA", mask.size, "white")
     white.putalpha(mask)
     return _shape(white, drawn * HALO, box, angle, coloured=False)

@@ -1,12 +1,15 @@
 """The parameters of a watermark."""
 
 import unicodedata
+from collections.abc import Sequence
 from typing import Annotated, Any, Final, Literal
 
-from pydantic import AfterValidator, BeforeValidator, Discriminator, Field, Tag
+from pydantic import AfterValidator, BeforeValidator, Discriminator, Field, Tag, ValidationInfo
 
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.presets.placeholders import fill, placeholders
 from photo_pipeline.domain.stage import Parameters
+from photo_pipeline.imaging.watermark.font_files import read_font
 from photo_pipeline.imaging.watermark.lettering import (
     JOINERS,
     REFERENCE_PX,
@@ -14,6 +17,7 @@ from photo_pipeline.imaging.watermark.lettering import (
     letters,
     missing_glyphs,
     needs_shaping,
+    sized_font,
 )
 from photo_pipeline.imaging.watermark.placement import Position
 from photo_pipeline.moved_names import find_moved_names
@@ -25,9 +29,13 @@ MAX_TEXT: Final = 200
 LEGIBLE: Final = 3.0
 """The contrast that WCAG 2.2 requires for large text (1.4.3) and graphics (1.4.11)."""
 MAX_CONTRAST: Final = 21.0  # white on black
+MAX_FONTS: Final = 16  # every photo passes them to the sandbox
+DEFAULT_FALLBACK: Final = "© {year}"
+"""Every photo has a year, so this can always be drawn."""
 
 
-def _drawable(text: str) -> str:
+def check_drawable(text: str, fonts: Sequence[str] = ()) -> None:
+    """Raise ValueError unless *text* can be drawn with *fonts* and the usual ones."""
     hidden = [
         f"U+{ord(char):04X}"
         for char in text
@@ -35,13 +43,30 @@ def _drawable(text: str) -> str:
     ]
     if hidden:
         raise ValueError(f"text must not contain control characters: {', '.join(hidden)}")
-    if missing := missing_glyphs(text):
-        raise ValueError(f"no font can draw: {missing}")
+    if missing := missing_glyphs(text, fonts):
+        raise ValueError(f"no font can draw: {missing}; add one with font_files")
     if needs_shaping(text) and not can_shape():
         raise ValueError("text with joined or right-to-left letters needs the library FriBiDi")
-    if letters(text, REFERENCE_PX).getbbox() is None:
+    if letters(text, REFERENCE_PX, fonts).getbbox() is None:
         raise ValueError("text must have visible characters")
+
+
+def check_template(text: str, fonts: Sequence[str]) -> None:
+    """Raise ValueError unless the characters around the placeholders of *text* can be drawn."""
+    check_drawable(fill(text, dict.fromkeys(placeholders(text), "x")), fonts)
+
+
+def _drawable(text: str, info: ValidationInfo) -> str:
+    check_template(text, (info.data or {}).get("fonts", ()))
     return text
+
+
+def _valid_font(font: str) -> str:
+    try:
+        sized_font(read_font(font), REFERENCE_PX)
+    except OSError as error:
+        raise ValueError(f"invalid font: {error}") from None
+    return font
 
 
 def _valid_logo(image: str) -> str:
@@ -72,7 +97,9 @@ def _tiled(tile: Any) -> str:
     return "off" if tile is False else "tile"
 
 
-Text = Annotated[str, Field(min_length=1, max_length=MAX_TEXT), AfterValidator(_drawable)]
+Line = Annotated[str, Field(min_length=1, max_length=MAX_TEXT)]
+Text = Annotated[Line, AfterValidator(_drawable)]
+Font64 = Annotated[str, AfterValidator(_valid_font)]
 Image64 = Annotated[str, AfterValidator(_valid_logo)]
 Opacity = Annotated[float, Field(ge=0.1, le=1)]
 Contrast = Annotated[float, Field(ge=1, le=MAX_CONTRAST)]
@@ -92,10 +119,18 @@ def marked_name(rendition: str) -> str:
 
 
 class WatermarkStyle(Parameters):
-    """The watermark of one rendition; ``stages/watermark.py`` describes each field."""
+    """The watermark of one rendition; ``stages/watermark.py`` describes each field.
 
+    Fields with ``exclude_if`` are stored only if they are used, so that the versions and recipe
+    hashes of other presets stay the same.
+    """
+
+    # First, because the texts are checked against them.
+    fonts: tuple[Font64, ...] = Field((), max_length=MAX_FONTS, exclude_if=lambda fonts: not fonts)
     text: Text = "© Photo Pipeline"
+    fallback_text: Text = Field(DEFAULT_FALLBACK, exclude_if=lambda text: text == DEFAULT_FALLBACK)
     image: Image64 | None = None
+    owner_logo: bool = Field(default=False, exclude_if=lambda used: not used)
     tone: ToneWanted = "auto"
     opacity: Opacity = 0.6
     contrast: Contrast = LEGIBLE

@@ -17,6 +17,7 @@ from photo_pipeline.imaging.metadata.manifests import find_manifests
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.inventory import incomplete_files, recorded_files
 from photo_pipeline.tools.verify.report import Checked, Violation
+from photo_pipeline.worker.attribution import subject_for
 from photo_pipeline.worker.recipe import edit_of_input, recipe_hash
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 
@@ -91,7 +92,7 @@ class PhotoCheck:
         stage, slot = self.stages[name], photo.stages[name]
         outputs = {r.name: files[r.name] for r in slot.renditions if r.name in files}
         try:
-            parameters, same_version = self._parameters(photo, name)
+            parameters, same_version = await self._parameters(photo, name)
             reads = stage.reads(stage.typed(parameters))
             # Do not compare with a picture that is missing, damaged or different from the original.
             # One that leaks metadata can be compared, except for the fields that it should keep.
@@ -120,7 +121,7 @@ class PhotoCheck:
                 violations += [Violation(photo.id, output, what, value) for what, value in found]
         return same_version
 
-    def _parameters(self, photo: Photo, name: str) -> tuple[Mapping[str, Any], bool]:
+    async def _parameters(self, photo: Photo, name: str) -> tuple[Mapping[str, Any], bool]:
         """Return the stage's parameters, and whether the recipe hash confirms them.
 
         The stage may have run before faces were detected, and before it was known that the file has
@@ -131,7 +132,7 @@ class PhotoCheck:
         signed = (r.credentials.signer for r in photo.stages[name].renditions if r.credentials)
         signer = next(signed, None)
         parameters: Mapping[str, Any] = {}
-        now = photo.subject
+        now = await subject_for(stage, preset, photo)
         for faces, alt_text in product((now.faces, ()), (now.alt_text, photo.alt_text)):
             subject = replace(now, faces=faces, alt_text=alt_text)
             parameters = stage.for_photo(preset, subject).model_dump(mode="json")

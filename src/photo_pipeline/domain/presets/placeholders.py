@@ -1,0 +1,69 @@
+"""Placeholders in the text of a watermark, such as ``{creator}``, and their values."""
+
+import re
+import unicodedata
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+from photo_pipeline.domain.stage import Attribution
+
+MAX_VALUE_LENGTH: Final = 200
+"""Longer values are cut, so that the watermark does not cover the photo."""
+
+_METADATA: Final = "metadata."
+_PLACEHOLDER: Final = re.compile(r"\{(year|creator|copyright|owner|metadata\.[^{}]+)\}")
+_INVISIBLE: Final = frozenset({"Cc", "Cf", "Cs"})
+_JOINERS: Final = "\u200c\u200d"  # invisible too, but they change the letters beside them
+_VARIATION_SELECTOR: Final = re.compile("[\ufe00-\ufe0f\U000e0100-\U000e01ef]")
+
+
+def placeholders(text: str) -> list[str]:
+    """Return the names of the placeholders in *text*; other braces are ordinary characters."""
+    return _PLACEHOLDER.findall(text)
+
+
+def fill(text: str, values: Mapping[str, str]) -> str:
+    """Replace the placeholders in *text*, but none within their *values*."""
+    return _PLACEHOLDER.sub(lambda found: values[found[1]], text)
+
+
+def placeholder_values(names: Iterable[str], attribution: Attribution) -> dict[str, str]:
+    """Return the value of each of the placeholders *names* that has one, as a single line."""
+    values = {}
+    for name in names:
+        if value := next(filter(None, map(_one_line, _sources(name, attribution))), None):
+            values[name] = shorten(value, MAX_VALUE_LENGTH)
+    return values
+
+
+def shorten(text: str, length: int) -> str:
+    """Cut *text* to *length* characters, with an ellipsis."""
+    return text if len(text) <= length else f"{text[: length - 1]}…"
+
+
+def _sources(name: str, attribution: Attribution) -> tuple[Any, ...]:
+    """Return what the placeholder *name* may stand for, by precedence."""
+    match name:
+        case "year":
+            return (attribution.year,)
+        case "creator":
+            return attribution.creator, attribution.owner_name, attribution.embedded_creator
+        case "copyright":
+            return (attribution.copyright,)
+        case "owner":
+            return (attribution.owner_name,)
+    key = name.removeprefix(_METADATA)
+    nested: Any = attribution.metadata
+    for part in key.split("."):
+        nested = nested.get(part) if isinstance(nested, Mapping) else None
+    return attribution.metadata.get(key), nested
+
+
+def _one_line(value: Any) -> str:
+    """Return a text or number without invisible characters; "" if it has nothing to read."""
+    if isinstance(value, bool) or not isinstance(value, str | int | float):
+        return ""
+    spaced = " ".join(_VARIATION_SELECTOR.sub("", str(value)).split())
+    kept = "".join(c for c in spaced if c in _JOINERS or unicodedata.category(c) not in _INVISIBLE)
+    is_readable = any(unicodedata.category(char)[0] in "LNS" for char in kept)
+    return " ".join(kept.split()).strip(f" {_JOINERS}") if is_readable else ""

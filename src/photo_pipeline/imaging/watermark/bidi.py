@@ -1,0 +1,50 @@
+"""Order the pieces of a line that mixes directions (Unicode's UAX #9).
+
+Raqm orders only the text of one font. The embedding levels of the whole line come from FriBiDi,
+which Raqm needs anyway, but which Pillow does not expose.
+"""
+
+import ctypes
+import unicodedata
+from collections.abc import Sequence
+from ctypes.util import find_library
+from functools import cache
+from itertools import groupby
+from typing import Final
+
+RIGHT_TO_LEFT: Final = frozenset({"R", "AL"})  # UAX #9, table 4
+
+_PARAGRAPH_LTR, _PARAGRAPH_RTL = 0x110, 0x111  # <fribidi-bidi-types.h>
+
+
+def is_right_to_left(text: str) -> bool:
+    """Return whether the first letter of *text* is a right-to-left one (rule P2)."""
+    kinds = map(unicodedata.bidirectional, text)
+    return next((kind for kind in kinds if kind in {"L", *RIGHT_TO_LEFT}), "L") != "L"
+
+
+def embedding_levels(line: str, *, right_to_left: bool) -> list[int]:
+    """Return the level of each character; those with an odd one run from right to left."""
+    codes = (ctypes.c_uint32 * len(line))(*map(ord, line))
+    levels = (ctypes.c_int8 * len(line))()
+    direction = ctypes.c_uint32(_PARAGRAPH_RTL if right_to_left else _PARAGRAPH_LTR)
+    _fribidi().fribidi_log2vis(codes, len(line), ctypes.byref(direction), None, None, None, levels)
+    return list(levels)
+
+
+def visual_order(levels: Sequence[int]) -> list[int]:
+    """Return the indexes of pieces with *levels*, from left to right (rule L2)."""
+    order = list(range(len(levels)))
+    for level in range(max(levels, default=0), 0, -1):
+        raised = {index for index in order if levels[index] >= level}
+        groups = [(flips, [*group]) for flips, group in groupby(order, raised.__contains__)]
+        order = [index for flips, group in groups for index in (group[::-1] if flips else group)]
+    return order
+
+
+@cache
+def _fribidi() -> ctypes.CDLL:
+    try:
+        return ctypes.CDLL("libfribidi.so.0")  # which Pillow has loaded already
+    except OSError:  # not Linux
+        return ctypes.CDLL(find_library("fribidi"))

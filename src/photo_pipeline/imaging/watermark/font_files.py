@@ -1,0 +1,119 @@
+"""Find the fonts for watermarks, and read which characters they have.
+
+Pillow has no font fallback and does not expose a font's character map. fontTools would read it,
+but also loads every glyph name, which each process would pay for at its start.
+"""
+
+import hashlib
+import struct
+from base64 import b64decode
+from bisect import bisect
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from functools import cache, cached_property, lru_cache
+from importlib.resources import files
+from pathlib import Path
+from typing import Final
+
+BUNDLED_FONTS: Final = ("DejaVuSans.ttf", "DroidSansFallback.ttf")
+"""Ordered by preference: alphabets first; Han, kana and Hangul last."""
+
+NOTO_FOLDER: Final = Path("/usr/share/fonts/truetype/noto")  # Debian's fonts-noto-core
+NOTO_FAMILIES: Final = (
+    "SansArabic", "SansBengali", "SansDevanagari", "SansEthiopic", "SansGujarati", "SansGurmukhi",
+    "SansKannada", "SansKhmer", "SansMalayalam", "SansMeeteiMayek", "SansMyanmar", "SansOlChiki",
+    "SansOriya", "SansSinhala", "SansTamil", "SansTelugu", "SansThaana", "SansThai", "SerifTibetan",
+)  # fmt: skip
+"""The scripts in everyday use that the bundled fonts lack, or cover only in part."""
+
+MAX_FONT_BYTES: Final = 10 << 20
+"""A preset carries its fonts in base64, and each must fit into a MongoDB document."""
+CACHED_PRESET_FONTS: Final = 16
+
+_UNICODE_MAPS: Final = ((3, 10), (0, 4), (3, 1), (0, 3))
+"""Platform and encoding of character maps: those of all of Unicode first, then the basic plane."""
+_SEGMENTS, _GROUPS = 4, 12  # formats of character maps
+
+
+class Font:
+    """A TrueType or OpenType font; of a collection, the first one."""
+
+    def __init__(self, data: bytes) -> None:
+        self.data = data
+        try:
+            self.ranges = tuple(_ranges(data))
+        except (struct.error, LookupError):
+            raise ValueError("not a TrueType or OpenType font with Unicode characters") from None
+
+    def __contains__(self, char: str) -> bool:
+        index = bisect(self.ranges, (ord(char), 0x10FFFF)) - 1
+        return index >= 0 and ord(char) <= self.ranges[index][1]
+
+    @cached_property
+    def sha256(self) -> str:
+        """The SHA-256 of the file."""
+        return hashlib.sha256(self.data).hexdigest()
+
+
+def font_stack(preset_fonts: Sequence[str] = ()) -> tuple[Font, ...]:
+    """Return all fonts in the order in which they are tried; *preset_fonts* are in base64."""
+    return (*map(read_font, preset_fonts), *bundled_fonts(), *system_fonts())
+
+
+@lru_cache(maxsize=CACHED_PRESET_FONTS)
+def read_font(base64: str) -> Font:
+    """Read a font of a preset; raise ValueError if it is invalid or too large."""
+    data = b64decode(base64, validate=True)
+    if len(data) > MAX_FONT_BYTES:
+        raise ValueError(f"the font has {len(data)} bytes; the limit is {MAX_FONT_BYTES}")
+    return Font(data)
+
+
+@cache
+def bundled_fonts() -> tuple[Font, ...]:
+    """Return the fonts of the package."""
+    folder = files("photo_pipeline.imaging.watermark").joinpath("fonts")
+    return tuple(Font(folder.joinpath(name).read_bytes()) for name in BUNDLED_FONTS)
+
+
+@cache
+def system_fonts() -> tuple[Font, ...]:
+    """Return the installed Noto fonts. The sandbox must call this before it is confined."""
+    fonts = []
+    for family in NOTO_FAMILIES:
+        with suppress(OSError, ValueError):
+            fonts.append(Font((NOTO_FOLDER / f"Noto{family}-Regular.ttf").read_bytes()))
+    return tuple(fonts)
+
+
+def _ranges(data: bytes) -> Iterator[tuple[int, int]]:
+    """Yield the first and last code point of each range, in order (OpenType 1.9, ``cmap``)."""
+    (start,) = struct.unpack_from(">I", data, 12) if data.startswith(b"ttcf") else (0,)
+    (count,) = struct.unpack_from(">H", data, start + 4)
+    tables = dict(struct.unpack_from(">4s4xI", data, start + 12 + 16 * i) for i in range(count))
+    cmap = tables[b"cmap"]
+    (count,) = struct.unpack_from(">H", data, cmap + 2)
+    records = (struct.unpack_from(">HHI", data, cmap + 4 + 8 * i) for i in range(count))
+    maps = {(platform, encoding): cmap + offset for platform, encoding, offset in records}
+    for table in (maps[kind] for kind in _UNICODE_MAPS if kind in maps):
+        (format_,) = struct.unpack_from(">H", data, table)
+        if format_ == _GROUPS:
+            (count,) = struct.unpack_from(">I", data, table + 12)
+            return (struct.unpack_from(">II", data, table + 16 + 12 * i) for i in range(count))
+        if format_ == _SEGMENTS:
+            return ((code, code) for code in _segment_codes(data, table))
+    raise LookupError("no Unicode character map")
+
+
+def _segment_codes(data: bytes, table: int) -> Iterator[int]:
+    """Yield the code points that have a glyph in the character map of format 4 at *table*."""
+    (size,) = struct.unpack_from(">H", data, table + 6)  # bytes of each of the four arrays
+    for at in range(table + 14, table + 14 + size, 2):
+        places = (at, at + size + 2, at + 2 * size + 2, at + 3 * size + 2)
+        last, first, delta, offset = (struct.unpack_from(">H", data, p)[0] for p in places)
+        for code in range(first, min(last, 0xFFFE) + 1):
+            glyph = code
+            if offset:
+                (glyph,) = struct.unpack_from(">H", data, places[3] + offset + 2 * (code - first))
+            if glyph and (glyph + delta) % 0x10000:
+                yield code

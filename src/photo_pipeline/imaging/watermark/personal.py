@@ -1,0 +1,120 @@
+"""Choose what a watermark shows for one photo: the owner's logo, the text, or its fallback.
+
+Names and logos come from users, so this runs in the sandbox, and nothing in them is an error.
+"""
+
+from collections.abc import Mapping
+from functools import lru_cache
+from math import ceil
+from typing import Final, NamedTuple
+
+from PIL import ImageStat
+
+from photo_pipeline.domain.presets.placeholders import fill, placeholders, shorten
+from photo_pipeline.imaging.watermark.arrangement import LEGIBLE_PX, arrange, free_space, full_width
+from photo_pipeline.imaging.watermark.lettering import REFERENCE_PX, advance, fitting_size, letters
+from photo_pipeline.imaging.watermark.logo import read_logo
+from photo_pipeline.imaging.watermark.mark import HALO
+from photo_pipeline.imaging.watermark.placement import Point
+from photo_pipeline.imaging.watermark.style import (
+    DEFAULT_FALLBACK,
+    MAX_TEXT,
+    WatermarkStyle,
+    check_drawable,
+)
+from photo_pipeline.imaging.watermark.wrapping import wrap
+
+MAX_FILLED_TEXT: Final = 2 * MAX_TEXT  # the longest text with the longest name
+MAX_LINE_EM: Final = 24
+"""About 45 Latin letters. Longer texts are wrapped, because one line would be too small to read."""
+MIN_LINE_EM: Final = 2
+"""Shorter texts are not enlarged to the watermark's width: an "I" would be as high as the photo."""
+MIN_FONT_PX: Final = 14  # Arabic, Chinese and Devanagari need more pixels than Latin
+MIN_LOGO_COVERAGE: Final = 0.01
+"""A logo that covers less of its box, such as a few stray pixels, is not seen."""
+
+
+class Choice(NamedTuple):
+    """A *style* without placeholders, its unwrapped *text*, and why others were not used."""
+
+    style: WatermarkStyle
+    text: str | None
+    reasons: list[str]
+
+
+def choose(
+    style: WatermarkStyle, size: Point, values: Mapping[str, str], logo: str | None
+) -> Choice:
+    """Return the first watermark that is legible on a picture of *size*, else the last fallback.
+
+    *values* are those of the placeholders, *logo* is the owner's, in base64. The reasons never
+    quote them, so that a name is stored only where it was drawn.
+    """
+    reasons = []
+    if style.owner_logo and logo:
+        try:
+            return Choice(_with_logo(style, size, logo), None, [])
+        except ValueError as error:
+            reasons.append(str(error))
+    if style.image is not None:
+        return Choice(style, None, reasons)
+    for template in (style.text, style.fallback_text):
+        if not placeholders(template):
+            return Choice(style.model_copy(update={"text": template}), template, reasons)
+        try:
+            text = _filled(template, values, style.fonts)
+            return Choice(_with_text(style, size, text), text, reasons)
+        except ValueError as error:
+            reasons.append(str(error))
+    text = fill(DEFAULT_FALLBACK, {"year": "", **values}).strip()
+    return Choice(style.model_copy(update={"text": text}), text, reasons)
+
+
+def _with_logo(style: WatermarkStyle, size: Point, logo: str) -> WatermarkStyle:
+    """Return *style* with the owner's *logo*; raise ValueError unless that is visible."""
+    try:
+        picture = read_logo(logo).picture
+    except Exception as error:  # decoders raise many kinds of errors for damaged files
+        raise ValueError(f"the owner's logo is unusable ({error})") from error
+    if ImageStat.Stat(picture.getchannel("A")).mean[0] < 255 * MIN_LOGO_COVERAGE:
+        raise ValueError("the owner's logo is almost fully transparent")
+    style = style.model_copy(update={"image": logo})
+    if min(arrange(size, style)[0].straight) < LEGIBLE_PX:
+        raise ValueError("the owner's logo is too thin to be seen")
+    return style
+
+
+def _filled(template: str, values: Mapping[str, str], fonts: tuple[str, ...]) -> str:
+    """Return *template* with its values; raise ValueError if one is missing or cannot be drawn."""
+    for name in placeholders(template):
+        if name not in values:
+            raise ValueError(f"{{{name}}} has no value")
+        try:
+            check_drawable(values[name], fonts)
+        except ValueError:
+            raise ValueError(
+                f"{{{name}}} cannot be drawn: it is invisible, or needs another font or FriBiDi"
+            ) from None
+    return shorten(fill(template, values), MAX_FILLED_TEXT)
+
+
+def _with_text(style: WatermarkStyle, size: Point, text: str) -> WatermarkStyle:
+    """Return *style* with *text*, wrapped and scaled; raise ValueError unless it is legible."""
+    free, width = free_space(size, style), full_width(size, style)
+    line_em = min(MAX_LINE_EM, free[0] / MIN_FONT_PX - 2 * HALO)
+    text, width_em = _wrapped(text, line_em, style.fonts)
+    wanted = min(free[0], width * style.scale)
+    pixels = max(wanted * min(1, width_em / MIN_LINE_EM), ceil(MIN_FONT_PX * width_em))
+    style = style.model_copy(update={"text": text, "scale": pixels / width})
+    drawn = arrange(size, style)[0].straight
+    if drawn[1] < LEGIBLE_PX or fitting_size(text, drawn, HALO, style.fonts) < LEGIBLE_PX:
+        raise ValueError("the text is not legible at this size")
+    return style
+
+
+@lru_cache(maxsize=8)  # most renditions have the same lines
+def _wrapped(text: str, line_em: float, fonts: tuple[str, ...]) -> tuple[str, float]:
+    """Return *text* in lines of at most *line_em*, and their width with the halo in em."""
+    if advance(text, fonts) > line_em:
+        text = wrap(text, line_em, fonts)
+    return text, letters(text, REFERENCE_PX, fonts).width / REFERENCE_PX + 2 * HALO
