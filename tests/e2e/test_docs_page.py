@@ -89,7 +89,7 @@ async def test_try_it_out_sends_an_upload(
     # The form's prefilled values must be equivalent to empty ones.
     assert parts.pop("file") == PIXEL
     filled = {name: value for name, value in parts.items() if value}
-    assert filled == {"preset": b"default", "metadata": b"{}", "background": b"false"}
+    assert filled == {"metadata": b"{}", "background": b"false"}
     assert seen.complaints == []
 
 

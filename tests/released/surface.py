@@ -169,7 +169,8 @@ def preset_lines(stages: Mapping[str, Any]) -> Iterator[str]:
 
 def _properties(owner: str, schema: Mapping[str, Any]) -> Iterator[str]:
     for name, value in schema.get("properties", {}).items():
-        default = f" = {json.dumps(value['default'])}" if "default" in value else ""
+        defaults = (f" = {json.dumps(value[k])}" for k in ("x-default", "default") if k in value)
+        default = next(defaults, "")
         yield from (f"{owner}.{name}: {kind}{default}" for kind in _kinds(value))
 
 

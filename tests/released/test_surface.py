@@ -4,7 +4,15 @@ from released.releases import lines_of
 from released.surface import promises
 
 RAISED = {"settings PHOTO_MAX_PIXELS = 100000000"}  # limits that accept more by default today
-RELEASED = lines_of("surface.txt") - RAISED
+# The same requests and responses, described so that generated clients can use them.
+REDESCRIBED = {
+    "models StatusDocument.detection: object": "models StatusDocument.detection: Detection",
+    **{
+        f"http GET {path} query metadata.KEY: string": f"http GET {path} query metadata: string"
+        for path in ("/photos", "/days", "/labels")
+    },
+}
+RELEASED = {REDESCRIBED.get(line, line) for line in lines_of("surface.txt") - RAISED}
 TODAY = set(promises())
 
 

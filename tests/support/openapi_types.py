@@ -1,6 +1,6 @@
 """Write the schemas of the OpenAPI document as TypeScript types: ``openapi_types.py FILE``.
 
-This covers what Pydantic generates, and spares the dependencies of openapi-typescript.
+Unlike openapi-typescript it writes global names, which JSDoc comments can use without an import.
 """
 
 import json

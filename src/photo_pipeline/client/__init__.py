@@ -12,11 +12,12 @@ from photo_pipeline.client.responses import Job, Owner, Page, Token, Uploaded, U
 from photo_pipeline.client.signatures import sign_url, verify_webhook
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.views.detection import Detection
 from photo_pipeline.domain.views.summary import PhotoSummary
 
 __all__ = [  # noqa: RUF022  # grouped: calls, results, errors
     "Client", "sign_url", "verify_webhook",
-    "Job", "OutcomeEvent", "Owner", "Page", "PhotoSummary", "StatusDocument", "Token", "Uploaded",
-    "UploadUrl",
+    "Detection", "Job", "OutcomeEvent", "Owner", "Page", "PhotoSummary", "StatusDocument", "Token",
+    "Uploaded", "UploadUrl",
     "BusyError", "InvalidWebhookError", "RefusedError", "UnexpectedAnswerError", "UnreachableError",
 ]  # fmt: skip

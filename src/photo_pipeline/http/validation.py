@@ -58,8 +58,8 @@ def parse_query(
     values: defaultdict[str, list[str]] = defaultdict(list)
     named: defaultdict[str, list[str]] = defaultdict(list)
     for given, value in parameters:
-        if open_ and len(own := given.removeprefix(open_.removesuffix(ANY_NAME))) < len(given):
-            named[own].append(value)
+        if open_ and (pair := _named_value(open_.removesuffix(f".{ANY_NAME}"), given, value)):
+            named[pair[0]].append(pair[1])
             continue
         name = find_word(_INDEX.sub("", given), fields)
         if name is not None:
@@ -78,6 +78,21 @@ def parse_query(
         )
     except ValidationError as error:
         raise InvalidRequestError(f"invalid query: {describe_errors(error, model)}") from error
+
+
+def _named_value(term: str, given: str, value: str) -> tuple[str, str] | None:
+    """Parse ``term.a.b=7``, ``term[a][b]=7`` or ``term=a.b=7``; return None for other terms."""
+    if given.startswith(f"{term}."):
+        return given.removeprefix(f"{term}."), value
+    found = re.fullmatch(rf"{term}((?:\[[^][]+\])*)", _INDEX.sub("", given))
+    if found is None:
+        return None
+    if found[1]:
+        return found[1][1:-1].replace("][", "."), value
+    name, has_value, value = value.partition("=")
+    if not (name and has_value):
+        raise InvalidRequestError(f"invalid query: {term}: must be NAME=VALUE, such as order=7")
+    return name, value
 
 
 async def read_body(request: web.Request, model: type[Model], *, limit: int = BODY_BYTES) -> Model:

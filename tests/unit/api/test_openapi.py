@@ -76,6 +76,17 @@ def test_follows_redocly_and_spectral_rules(document: dict[str, Any]) -> None:
     assert all("items" in each for each in arrays)
 
 
+def test_generators_find_no_default_and_no_bound_of_pydantic(document: dict[str, Any]) -> None:
+    parameters = [operation.get("parameters", []) for _, _, operation in operations(document)]
+    fields = [each.get("properties", {}) for each in document["components"]["schemas"].values()]
+    schemas = _schemas([parameters, [list(each.values()) for each in fields]])
+    keywords = {key for each in schemas for key in each}
+    assert not keywords & {"default", "ge", "gt", "le", "lt"}
+    lifetime = document["components"]["schemas"]["UploadAddressBody"]["properties"]["lifetime_s"]
+    assert (lifetime["minimum"], lifetime["x-default"]) == (1, 3600)
+    assert lifetime["description"].endswith(" Default: `3600`.")
+
+
 def _schemas(value: Any) -> Iterator[dict[str, Any]]:
     if isinstance(value, dict):
         yield value

@@ -7,14 +7,15 @@ from typing import Final
 
 from photo_pipeline import __version__
 from photo_pipeline.api.contract.endpoint import Endpoint
+from photo_pipeline.api.contract.openapi.json_schema import ClientSchema
 from photo_pipeline.api.contract.openapi.operation import (
     INTERNAL,
     METHOD_NOT_ALLOWED,
     NOT_FOUND,
     SECURITY_SCHEMES,
-    OptionalFields,
     operation,
 )
+from photo_pipeline.api.contract.openapi.webhooks import WEBHOOKS
 from photo_pipeline.api.contract.parts import OPERATION, PHOTOS, PROBES, SESSION, STREAM
 from photo_pipeline.api.contract.schemas import Json, with_schemas
 from photo_pipeline.domain.messages import StatusEvent
@@ -74,11 +75,12 @@ def openapi_document(
             {"name": PROBES, "description": "Health and metrics of the process."},
         ],
         "paths": paths,
+        "webhooks": WEBHOOKS,
     }
     if with_keys:
         document["components"] = {"securitySchemes": SECURITY_SCHEMES}
     return json.dumps(
-        with_schemas(document, StatusEvent, generator=OptionalFields), ensure_ascii=False
+        with_schemas(document, StatusEvent, generator=ClientSchema), ensure_ascii=False
     )
 
 

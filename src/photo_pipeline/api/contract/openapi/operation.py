@@ -6,20 +6,21 @@ from http import HTTPStatus
 from typing import Final
 
 from pydantic import BaseModel
-from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue
-from pydantic_core import core_schema
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import KEY_HEADER
 from photo_pipeline.api.access.upload_tokens import TOKEN
 from photo_pipeline.api.contract.endpoint import SWITCHING_PROTOCOLS, Endpoint, Response
-from photo_pipeline.api.contract.parts import EXAMPLES, ID, JSON, header, in_query
+from photo_pipeline.api.contract.openapi.json_schema import DEFAULT, QuerySchema
+from photo_pipeline.api.contract.parts import EXAMPLES, ID, JSON, TEXT, header, in_query
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.http.middleware import REQUEST_ID
 from photo_pipeline.http.problems import PROBLEM_JSON, Problem
+from photo_pipeline.http.validation import ANY_NAME
 
 _REQUEST_ID: Final = {REQUEST_ID: header("The id of the request in the log.", "5f2c7a")}
+_BYTES: Final = {"type": "string", "format": "binary"}
 _RETRY_AFTER: Final = "Seconds after which to try again."
 _CHALLENGE: Final = "Which credentials are needed (RFC 6750)."
 _HEADERS_BY_STATUS: Final = {
@@ -127,6 +128,8 @@ def _response(response: Response, example: Json | None = None) -> Json:
         )
         shown = {} if example is None else {"example": example}
         described["content"] = {kind: {"schema": each, **shown} for kind, each in schemas.items()}
+        if _BYTES in schemas.values():  # the only type for which generated clients return bytes
+            described["content"]["application/octet-stream"] = {"schema": _BYTES}
     return described
 
 
@@ -169,41 +172,29 @@ def _problem_response(status: int, problems: list[Problem]) -> Json:
     return described
 
 
-class OptionalFields(GenerateJsonSchema):
-    """Schemas without ``default: null``, which only means that a field is optional."""
-
-    def tuple_schema(self, schema: core_schema.TupleSchema) -> JsonSchemaValue:
-        """Add ``items``, because many tools do not know ``prefixItems``."""
-        return {"items": {}, **super().tuple_schema(schema)}
-
-    def default_schema(self, schema: core_schema.WithDefaultSchema) -> JsonSchemaValue:
-        """Omit a default of null."""
-        described = super().default_schema(schema)
-        if described.get("default", "") is None:
-            del described["default"]
-        return described
-
-
-class _QuerySchema(OptionalFields):
-    def nullable_schema(self, schema: core_schema.NullableSchema) -> JsonSchemaValue:
-        """Omit null, which a query parameter cannot be."""
-        return self.generate_inner(schema["schema"])
-
-
 def _query_parameters(query: type[BaseModel] | None) -> Iterator[Json]:
     """Describe the fields of a query model."""
     if query is None:
         return
-    described = query.model_json_schema(schema_generator=_QuerySchema)
+    described = query.model_json_schema(schema_generator=QuerySchema)
     for name, field in described["properties"].items():
+        if name.endswith(ANY_NAME):
+            yield _pairs_parameter(name.removesuffix(f".{ANY_NAME}"), field["description"])
+            continue
         _, _, definition = field.pop("$ref", "").rpartition("/")
         schema = {**described.get("$defs", {}).get(definition, {}), **field}
         for key in ("title", "description"):
             schema.pop(key, None)
         if schema.get("type") == "array":  # one value is enough, so a client need not send a list
             shared = {key: schema.pop(key) for key in ("examples",) if key in schema}
-            if default := schema.pop("default"):
-                shared["default"] = default[0]
+            schema.pop(DEFAULT, None)
             schema = {"anyOf": [schema["items"], schema], **shared}
         parameter = in_query(name, field["description"], schema)
         yield parameter | ({"required": True} if name in described.get("required", ()) else {})
+
+
+def _pairs_parameter(name: str, description: str) -> Json:
+    """Describe a parameter with open names as pairs, because not all generators know deepObject."""
+    pair = {**TEXT, "pattern": "^[^=]+="}
+    schema = {"anyOf": [pair, {"type": "array", "items": pair}], "examples": ["order=7"]}
+    return in_query(name, f"{description} Pass each as `NAME=VALUE` here: `order=7`.", schema)

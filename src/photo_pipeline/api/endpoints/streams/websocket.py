@@ -87,9 +87,7 @@ async def stream_status(request: web.Request) -> web.WebSocketResponse:
             f"{MAX_REPLAY.total_seconds():g} s ago, the stream begins with a snapshot.",
             {"type": "string", "format": "date-time"},
         ),
-        in_query(
-            "photos", "Add summaries of the changed photos.", {"type": "boolean", "default": False}
-        ),
+        in_query("photos", "Add summaries of the changed photos.", {"type": "boolean"}),
     ),
     responses=_OPEN,
     errors=(errors.InvalidRequestError, errors.OverloadedError),

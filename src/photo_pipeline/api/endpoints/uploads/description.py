@@ -4,6 +4,7 @@ from datetime import timedelta
 from typing import Final
 
 from photo_pipeline import errors
+from photo_pipeline.api.contract.openapi.json_schema import DEFAULT
 from photo_pipeline.api.contract.parts import JSON, header, in_header
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, MAX_ALT_TEXT_LENGTH, MAX_METADATA_DEPTH
@@ -17,14 +18,17 @@ from photo_pipeline.imaging.metadata import sidecar
 from photo_pipeline.storage.interfaces import KEY_LIFETIME
 
 
-def _text(description: str, default: str = "") -> Json:
-    return {"type": "string", "description": description, "default": default}
+def _text(description: str) -> Json:
+    return {"type": "string", "description": description, "default": ""}
 
 
 # Defaults, not examples, because Swagger UI fills its form with both and sends them.
 _FIELDS: Final[Json] = {
     "file": {"type": "string", "format": "binary", "description": "The photo."},
-    "preset": _text("The name of a preset; see `/presets`.", DEFAULT_PRESET),
+    "preset": {  # empty, because generated clients send it, and a key may allow only another one
+        **_text(f"The name of a preset; see `/presets`. By default `{DEFAULT_PRESET}`."),
+        DEFAULT: DEFAULT_PRESET,
+    },
     "focal_point": {
         "type": "string",
         "pattern": r"^((0(\.\d+)?|1(\.0+)?),(0(\.\d+)?|1(\.0+)?))?$",
