@@ -15,8 +15,10 @@ async def test_only_deleted_photos_lose_their_texts(database: Database) -> None:
         make_photo(status=PhotoStatus.DELETED, texts=texts),
         make_photo(status=PhotoStatus.DELETED),
         make_photo(texts=texts),
+        make_photo(status=PhotoStatus.DELETED, title="Zarah", embedded={"title": "Zarah"}),
     ]
     for photo in stored:
         await photos.insert(photo)
-    assert await clear_texts(database, asyncio.Event()) == 1
-    assert [(await photos.get(photo.id)).texts for photo in stored] == [{}, {}, texts]
+    assert await clear_texts(database, asyncio.Event()) == 2
+    assert [(await photos.get(photo.id)).texts for photo in stored] == [{}, {}, texts, {}]
+    assert "zarah" not in str(await database["photos"].find_one({"_id": stored[-1].id})).lower()

@@ -9,6 +9,7 @@ from typing import Final, Protocol
 from photo_pipeline.domain.changes import Change, photo_deleted
 from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage.vectors import Vectors
@@ -39,6 +40,10 @@ class Selection:
     this spelling; it has no index, so ``keys`` should have them too. ``begin`` and ``end`` bound
     the sort key, ``end`` exclusively. ``oldest_first`` reverses the order; ``before`` is then the
     photo after which the page begins.
+
+    ``taken_from`` and ``taken_to`` are days, months or years, both included; ``undated``: only
+    photos without a date taken. With ``by_taken``, a page has that order and follows
+    ``after_taken``.
     """
 
     statuses: tuple[PhotoStatus, ...]
@@ -63,6 +68,11 @@ class Selection:
     begin: str | None = None
     end: str | None = None
     oldest_first: bool = False
+    taken_from: str | None = None
+    taken_to: str | None = None
+    undated: bool = False
+    by_taken: bool = False
+    after_taken: TakenKey | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

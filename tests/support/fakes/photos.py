@@ -13,6 +13,7 @@ from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.moderation import WAITING, Verdict
 from photo_pipeline.domain.photo import Photo, Position, utc_now
 from photo_pipeline.domain.search.index_keys import keys_of
+from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.search.terms import NEAR, SearchTerms, hamming
 from photo_pipeline.domain.search.words import has_word
 from photo_pipeline.domain.status import (
@@ -130,6 +131,7 @@ class FakePhotos:
             and _has(photo.found or SearchTerms(), selection)
             and not (selection.ai and not (photo.origin and photo.origin.ai))
             and _has_keys(photo, selection)
+            and _was_taken(photo.taken_at, selection)
             and _is_in(photo.folder, selection.folders)
             and (selection.begin is None or photo.sort_key >= selection.begin)
             and (selection.end is None or photo.sort_key < selection.end)
@@ -139,6 +141,10 @@ class FakePhotos:
             and matches(selection.error, [photo.error.code] if photo.error else [])
             and matches(selection.fingerprint, [photo.error.fingerprint] if photo.error else [])
         ]
+        if selection.by_taken:
+            keys = {TakenKey(photo.taken_at or "", photo.id): photo for photo in found}
+            after = selection.after_taken
+            found = [keys[key] for key in sorted(keys, reverse=True) if not after or key < after]
         return (found[::-1] if selection.oldest_first else found)[:limit]
 
     async def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
@@ -368,6 +374,13 @@ def _has(found: SearchTerms, selection: Selection) -> bool:
 
 def _is_in(folder: str | None, folders: Sequence[str]) -> bool:
     return not folders or any(f"{folder or ''}/".startswith(f"{each}/") for each in folders)
+
+
+def _was_taken(taken_at: str | None, selection: Selection) -> bool:
+    first, last = selection.taken_from or "", selection.taken_to or ""
+    if not first and not last:
+        return not (selection.undated and taken_at)
+    return taken_at is not None and first <= taken_at and taken_at[: len(last)] <= last
 
 
 def _has_keys(photo: Photo, selection: Selection) -> bool:

@@ -10,10 +10,12 @@ from photo_pipeline.api.services.languages import label_names
 from photo_pipeline.domain.photo import first_id
 from photo_pipeline.domain.search.index_keys import (
     batch_key,
+    creator_key,
     folder_key,
     metadata_key,
     preset_key,
 )
+from photo_pipeline.domain.search.taken_order import parse_period
 from photo_pipeline.domain.search.terms import COLOUR_NAMES, Tag
 from photo_pipeline.domain.search.words import count_words, split_words
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
@@ -29,6 +31,7 @@ from photo_pipeline.http.validation import (
     matching,
     splitting,
 )
+from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.text.typed_text import clean, find_word, parse_word
 from photo_pipeline.text.typed_times import parse_times
@@ -88,6 +91,15 @@ def _limit_metadata(terms: Mapping[str, Sequence[str]]) -> Mapping[str, Sequence
     return terms
 
 
+def _parse_creator(text: str) -> str:
+    if name := one_line(text):
+        return name
+    raise ValueError("must not be empty")
+
+
+_Period = Annotated[str | None, BeforeValidator(lambda text: parse_period(clean(text)))]
+
+
 def _first_sort_key(text: str) -> str:
     return first_id(parse_times(text)[0])
 
@@ -104,7 +116,8 @@ class PhotoTerms(BaseModel, extra="forbid"):
     ] = Field(
         default_factory=tuple,
         description="Words. Each must be the prefix of a word in the photo's file name, folder, "
-        "headline, caption, keywords, alt text, a label, or a value of its `metadata`. Labels are "
+        "title, headline, caption, keywords, alt text, creator, `details`, a label, or a value of "
+        "its `metadata`. Labels are "
         "also found in other languages: `gato` finds cats. Letter case, accents, separators "
         "and English plurals make no difference.",
         examples=["harbour 2041"],
@@ -126,6 +139,21 @@ class PhotoTerms(BaseModel, extra="forbid"):
         None,
         description="Only photos uploaded on this day or earlier, or until this time.",
         examples=["2026-12-24"],
+    )
+    taken_from: _Period = Field(
+        None,
+        description="Only photos taken on this local day or later; also a month or a year.",
+        examples=["2019-07-14"],
+    )
+    taken_to: _Period = Field(
+        None,
+        description="Only photos taken on this local day or earlier; also a month or a year.",
+        examples=["2019-07-14"],
+    )
+    creator: _Exact[Annotated[str, BeforeValidator(_parse_creator)]] = Field(
+        (),
+        description="Only photos with this whole name among their creators, in any letter case.",
+        examples=["Ada Example"],
     )
     folder: _Exact[Annotated[str, BeforeValidator(_parse_folder)]] = Field(
         (), description="Only photos from this folder and those below.", examples=["1890"]
@@ -232,6 +260,8 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         else None,
         begin=query.from_,
         end=query.to,
+        taken_from=query.taken_from,
+        taken_to=query.taken_to,
     )
 
 
@@ -241,6 +271,8 @@ def _keys(query: PhotoTerms, presets: Sequence[str]) -> Iterator[tuple[str, ...]
         yield tuple(map(preset_key, presets))
     if query.folder:
         yield tuple(map(folder_key, query.folder))
+    if query.creator:
+        yield tuple(map(creator_key, query.creator))
     if query.batch:
         yield tuple(map(batch_key, query.batch))
     for name, values in (query.metadata or {}).items():

@@ -38,7 +38,7 @@ def short_sort_key(sort_key: str) -> ObjectId:
     return ObjectId(sort_key.replace("-", "")[:24])
 
 
-def _changed_keys(sets: Mapping[str, Any]) -> Document:
+def changed_keys(sets: Mapping[str, Any]) -> Document:
     """Return the search keys of every text that an update sets, so that no change forgets them."""
     return {
         f"found_by.{index}.keys": search_keys(source, sets[source])
@@ -59,7 +59,7 @@ def update_for(changes: Sequence[Change], photo: Photo | None = None) -> Documen
         increments.update(change.increments)
         for path in change.sets:  # MongoDB refuses an update that also increments what it sets
             increments.pop(path, None)
-    sets |= _changed_keys(sets)
+    sets |= changed_keys(sets)
     entries = [change.entry.model_dump(mode="python", exclude_none=True) for change in changes]
     pending_since = [change.entry.at for change in changes if change.fills_outbox]
     return {

@@ -50,6 +50,7 @@ def _newest_first(*fields: str, only: Document | None = None) -> Iterator[IndexM
     yield IndexModel([*fields, ("listed_as", DESCENDING)], partialFilterExpression=late)
 
 
+_LATEST_SHOT: Final = ("status", ("taken_at", DESCENDING), ("_id", DESCENDING))
 _LATEST_DECISION: Final = ("moderation.verdict", ("moderation.at", DESCENDING), ("_id", DESCENDING))
 
 INDEXES: Final[Sequence[IndexModel]] = (
@@ -62,6 +63,11 @@ INDEXES: Final[Sequence[IndexModel]] = (
     # Also photos without keys, so that they are found and get some.
     IndexModel([KEYS, (SHORT_SORT_KEY, DESCENDING)], name=BY_KEY),
     IndexModel("created_at", name=OLD_KEYS, partialFilterExpression=WITH_OLD_KEYS),  # mostly empty
+    # Also photos without a date, which follow the others.
+    IndexModel(_LATEST_SHOT, name="by_taken"),
+    IndexModel(
+        ["owner", *_LATEST_SHOT], name="by_owner_taken", partialFilterExpression=_with("owner")
+    ),
     IndexModel(["batch", "status"], partialFilterExpression=_with("batch")),
     *_newest_first("found.faces", only=_with("found.faces")),
     *_newest_first("found.colours", only=_with("found.colours")),

@@ -7,7 +7,9 @@ from bson import Regex
 
 from photo_pipeline.domain.search.index_keys import preset_key
 from photo_pipeline.domain.search.plurals import other_numbers
+from photo_pipeline.domain.search.taken_order import AFTER_PERIOD
 from photo_pipeline.domain.search.words import split_words
+from photo_pipeline.domain.texts import TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors, one_or_any
 from photo_pipeline.storage.mongo.photo_indexes import KEYS, MADE_WITH_AI, WITHOUT_ALT_TEXT
 from photo_pipeline.storage.photos import Selection
@@ -36,6 +38,11 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         ("error.fingerprint", selection.fingerprint),
     )
     matching |= {field: one_or_any(value) for field, value in optional if value is not None}
+    if selection.taken_from or selection.taken_to:
+        end = (selection.taken_to or "") + AFTER_PERIOD
+        matching[TAKEN_AT] = {"$gte": selection.taken_from or "", "$lt": end}
+    elif selection.undated:
+        matching[TAKEN_AT] = None
     if selection.ai:
         matching |= MADE_WITH_AI
     if selection.without_alt_text:

@@ -14,6 +14,7 @@ from pymongo import ASCENDING, DESCENDING, ReturnDocument
 
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, Position, utc_now
+from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.search.terms import NEAR, hamming
 from photo_pipeline.domain.status import (
     NOT_DELETED,
@@ -38,6 +39,7 @@ from photo_pipeline.storage.mongo.photo_counts import UNDER_REVIEW, MongoPhotoCo
 from photo_pipeline.storage.mongo.photo_ids import MongoPhotoIds
 from photo_pipeline.storage.mongo.photo_indexes import DECIDED, INDEXES
 from photo_pipeline.storage.mongo.photo_selection import page_bounds, query_for
+from photo_pipeline.storage.mongo.taken_order import page_by_taken
 from photo_pipeline.storage.mongo.upload_order import UploadOrder, sort_key_of
 from photo_pipeline.storage.mongo.vectors import MongoVectors
 from photo_pipeline.storage.photos import RECENT, Applied, DecisionSelection, Selection, Standings
@@ -131,6 +133,8 @@ class MongoPhotos:
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         matching = await query_for(selection, self._collection)
+        if selection.by_taken:
+            return await self._page_by_taken(selection, matching, limit)
         direction = ASCENDING if selection.oldest_first else DESCENDING
         cursor = selection.before and await self._order.sort_key(selection.before)
         photos: list[Photo] = []
@@ -329,6 +333,21 @@ class MongoPhotos:
     same_upload = renamed(exact_duplicates)
     alike = renamed(near_duplicates)
     waits_since = renamed(oldest_waiting)
+
+    async def _page_by_taken(
+        self, selection: Selection, matching: Document, limit: int
+    ) -> list[Photo]:
+        if bounds := page_bounds(selection):
+            matching["$or"] = [query for query, _ in UploadOrder.queries({}, bounds)]
+        photos: list[Photo] = []
+        after = selection.after_taken
+        while (missing := limit - len(photos)) > 0:
+            documents = await page_by_taken(self._collection, matching, after, missing)
+            photos += await self._readable(documents)
+            if len(documents) < missing:
+                break
+            after = TakenKey(documents[-1].get("taken_at") or "", documents[-1]["_id"])
+        return photos
 
     async def _sorted(self, matching: Document, field: str) -> AsyncIterator[Photo]:
         """Yield the matching photos, one by one in the order of *field*."""

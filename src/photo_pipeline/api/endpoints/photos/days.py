@@ -3,7 +3,7 @@
 import asyncio
 from dataclasses import replace
 from datetime import date, datetime, time, timedelta
-from functools import cache
+from functools import cache, partial
 from typing import Annotated, Final
 from zoneinfo import ZoneInfo, available_timezones
 
@@ -14,13 +14,17 @@ from photo_pipeline.api.access.rules import READ
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.ordered_pages import TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
+from photo_pipeline.domain.capture_time import local_time
 from photo_pipeline.domain.photo import created_at, first_id
-from photo_pipeline.http.paging import PhotoPageQuery, page_response
-from photo_pipeline.http.validation import Several, read_query
+from photo_pipeline.domain.search.taken_order import TakenKey
+from photo_pipeline.http.paging import page_response
+from photo_pipeline.http.validation import OneOf, Several, read_query
 from photo_pipeline.storage.photos import Photos, Selection
 from photo_pipeline.text.typed_text import clean, find_word
 
+UPLOADED: Final = "uploaded"
 _DAY: Final = timedelta(days=1)
 
 
@@ -35,9 +39,14 @@ def _parse_zone(text: str) -> str:
     raise ValueError("must be a time zone, such as Europe/Berlin")
 
 
-class DayQuery(PhotoTerms, PhotoPageQuery):
+class DayQuery(PhotoTerms, OrderedPageQuery):
     """The query parameters of the list of days."""
 
+    by: Annotated[str, OneOf((UPLOADED, TAKEN))] = Field(
+        UPLOADED,
+        description="`taken`: the local days on which photos were taken, so `zone` has no effect. "
+        "The cursors are for `GET /photos?order=taken`.",
+    )
     zone: Annotated[str, BeforeValidator(_parse_zone)] = Field(
         "UTC",
         description="The time zone in which days begin, by its name in the IANA database.",
@@ -49,11 +58,18 @@ class DayQuery(PhotoTerms, PhotoPageQuery):
 
 
 class Day(BaseModel):
-    """A day on which photos were uploaded."""
+    """A day on which photos were uploaded or taken."""
 
     day: date
     photos: int | None = Field(description="Null if a search matches too many to count quickly.")
     cursor: str = Field(description="Pass it to `GET /photos` to begin with this day.")
+
+
+class Undated(BaseModel):
+    """The photos without a date taken."""
+
+    photos: int | None = Field(description="Null if there are too many to count quickly.")
+    cursor: str = Field(description="Pass it to `GET /photos?order=taken` to begin with them.")
 
 
 class DayPage(BaseModel):
@@ -61,26 +77,35 @@ class DayPage(BaseModel):
 
     items: list[Day]
     next_cursor: str | None
+    undated: Undated | None = Field(
+        None,
+        exclude_if=lambda undated: undated is None,
+        description="Only on the last page of `by=taken`, if there are such photos.",
+    )
 
 
 @Endpoint(
     "GET /days",
     READ,
     PHOTOS,
-    "Return the days on which photos were uploaded, newest first, with the number of photos that "
-    "are not deleted. While `next_cursor` is not null there are more. With search terms, only "
-    "matching photos count.",
+    "Return the days on which photos were uploaded or taken, newest first, with the number of "
+    "photos that are not deleted. While `next_cursor` is not null there are more. With search "
+    "terms, only matching photos count.",
     query=DayQuery,
     responses={200: documented_page(DayPage, "/days")},
 )
 async def list_days(request: web.Request) -> web.Response:
     """Count the photos of each day."""
     query, services = read_query(request, DayQuery), request.app[SERVICES]
-    selection = selection_of(query, services) if query.has_terms else None
-    find = _count_some if query.day else _count_days
-    page = await services.recent.get(
-        ("days", request.query_string), lambda: find(services.stores.photos, query, selection)
-    )
+    photos = services.stores.photos
+    _, after = query.position(by_taken=query.by == TAKEN)
+    if query.by == TAKEN:
+        by_taken = replace(selection_of(query, services), by_taken=True, after_taken=after)
+        find = partial(_count_taken_days, photos, query, by_taken)
+    else:
+        selection = selection_of(query, services) if query.has_terms else None
+        find = partial(_count_some if query.day else _count_days, photos, query, selection)
+    page = await services.recent.get(("days", request.query_string), find)
     return page_response(request, "/days", page, page.next_cursor)
 
 
@@ -102,6 +127,37 @@ async def _count_some(photos: Photos, query: DayQuery, selection: Selection | No
     days, zone = sorted(set(query.day), reverse=True), ZoneInfo(query.zone)
     counted = await asyncio.gather(*(_count(photos, selection, day, zone) for day in days))
     return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
+
+
+async def _count_taken_days(photos: Photos, query: DayQuery, selection: Selection) -> DayPage:
+    if query.day:
+        wanted = sorted(set(query.day), reverse=True)
+        counted = await asyncio.gather(*(_count_taken(photos, selection, day) for day in wanted))
+        return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
+    days: list[Day] = []
+    after = selection.after_taken
+    while latest := await photos.page(replace(selection, after_taken=after), 1):
+        if latest[0].taken_at is None:
+            count = await photos.counts.selected(replace(selection, undated=True, after_taken=None))
+            undated = Undated(photos=count, cursor=TakenKey("").cursor)
+            return DayPage(items=days, next_cursor=None, undated=undated)
+        day = local_time(latest[0].taken_at).date()
+        if len(days) == query.limit:
+            return DayPage(items=days, next_cursor=TakenKey.before_day(day).cursor)
+        days.append(await _count_taken(photos, selection, day))
+        after = TakenKey.before_day(day - _DAY)
+    return DayPage(items=days, next_cursor=None)
+
+
+async def _count_taken(photos: Photos, selection: Selection, day: date) -> Day:
+    text = day.isoformat()
+    first, last = selection.taken_from or "", selection.taken_to or ""
+    if first <= text and text[: len(last)] <= last:
+        one_day = replace(selection, taken_from=text, taken_to=text, after_taken=None)
+        found = await photos.counts.selected(one_day)
+    else:
+        found = 0
+    return Day(day=day, photos=found, cursor=TakenKey.before_day(day).cursor)
 
 
 def _begin(day: date, zone: ZoneInfo) -> str:

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from functools import partial
+from operator import attrgetter
 from typing import Annotated, Any, Final
 
 from aiohttp import web
@@ -11,9 +12,12 @@ from photo_pipeline.api.access.rules import READ
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.ordered_pages import TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.views.summary import PhotoSummary, summary
-from photo_pipeline.http.paging import PhotoPageQuery, page_response, read_page
+from photo_pipeline.http.paging import page_response, read_page
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf, read_query
 
@@ -21,11 +25,13 @@ NEWEST: Final = "newest"
 OLDEST: Final = "oldest"
 
 
-class ListQuery(PhotoTerms, PhotoPageQuery):
+class ListQuery(PhotoTerms, OrderedPageQuery):
     """The query parameters of the list of photos."""
 
-    order: Annotated[str, OneOf((NEWEST, OLDEST))] = Field(
-        NEWEST, description="The sort order, by upload time."
+    order: Annotated[str, OneOf((NEWEST, OLDEST, TAKEN))] = Field(
+        NEWEST,
+        description="The sort order: by upload time, or `taken`: the latest shot first, by local "
+        "time, and photos without a date last.",
     )
     count: bool = Field(default=False, description="`true`: add the `total` of all pages.")
 
@@ -64,12 +70,24 @@ async def list_photos(request: web.Request) -> web.Response:
     query = read_query(request, ListQuery)
     services = request.app[SERVICES]
     photos = services.stores.photos
+    by_taken = query.order == TAKEN
+    before, after_taken = query.position(by_taken=by_taken)
     selection = replace(
-        selection_of(query, services), before=query.cursor, oldest_first=query.order == OLDEST
+        selection_of(query, services),
+        before=before,
+        oldest_first=query.order == OLDEST,
+        by_taken=by_taken,
+        after_taken=after_taken,
     )
     read = partial(photos.page, selection)
-    shown, cursor = await read_page(read, query.limit, lambda photo: photo.sort_key)
+    shown, cursor = await read_page(
+        read, query.limit, _taken_cursor if by_taken else attrgetter("sort_key")
+    )
     items = [summary(photo, request.app[PUBLIC_URL]) for photo in shown]
     total = {"total": await photos.counts.selected(selection)} if query.count else {}
     page = PhotoPage(items=items, next_cursor=cursor, **total)
     return page_response(request, "/photos", page, cursor)
+
+
+def _taken_cursor(photo: Photo) -> str:
+    return TakenKey(photo.taken_at or "", photo.id).cursor
