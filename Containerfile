@@ -51,10 +51,12 @@ LABEL org.opencontainers.image.title="Photo Pipeline" \
       org.opencontainers.image.version="0.2.0" \
       org.opencontainers.image.vendor="The Photo Pipeline developers"
 
-# Pillow needs FriBiDi for watermarks in joined or right-to-left scripts.
+# Pillow needs FriBiDi for watermarks in joined or right-to-left scripts. Noto adds Urdu, Thai and the
+# scripts of India; imaging/watermark/font_files.py uses only its regular weight.
 # hadolint ignore=DL3008
 RUN apt-get update \
- && apt-get install -y --no-install-recommends libfribidi0 \
+ && apt-get install -y --no-install-recommends fonts-noto-core libfribidi0 \
+ && find /usr/share/fonts/truetype/noto -type f ! -name '*-Regular.ttf' -delete \
  && rm -rf /var/lib/apt/lists/*
 
 # In their own layer, because they change less often than the code.

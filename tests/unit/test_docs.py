@@ -223,17 +223,18 @@ def test_every_parameter_of_a_preset_is_in_its_table() -> None:
     fields = {name: set(load(name).parameters.model_fields) for name in PIPELINE}
     presets, detection = page("presets"), page("detection")
     # These come from the photo, not from a preset.
-    metadata = set(MetadataParameters.model_fields) - {"alt_text", "texts"}
-    resize = fields["resize"] - {"focal_point", "faces", "metadata"}
+    metadata = set(MetadataParameters.model_fields) - {"alt_text", "texts", "sidecar"}
+    resize = fields["resize"] - {"edit", "focal_point", "faces", "metadata"}
     resize |= {f"metadata.{name}" for name in metadata}
     assert set(first_cells(presets, "`resize`")) == resize
     assert set(first_cells(presets, "a table in `renditions`")) == set(
         RenditionParameters.model_fields
     )
-    assert set(first_cells(presets, "`watermark`")) == fields["watermark"]
+    watermark = fields["watermark"] - {"placeholder_values", "owner_logo_data"} | {"font_files"}
+    assert set(first_cells(presets, "`watermark`")) == watermark
     assert set(first_cells(detection, "`detect`")) == fields["detect"]
     for stage, name in re.findall(r"`(resize|watermark|detect)\.([a-z_]+)", ALL):
-        assert name in fields[stage], (stage, name)
+        assert name in {*fields[stage], "font_files"}, (stage, name)
 
 
 def test_the_modules_to_rely_on_exist() -> None:
@@ -278,7 +279,7 @@ def test_the_presets_of_the_pages_are_valid() -> None:
     stages = {name: load(name) for name in PIPELINE}
     examples = {name: blocks("toml", text) for name, text in PAGES.items()}
     del examples["docs/extending.md"]  # for a stage that is not installed here
-    assert sum(map(len, examples.values())) == 5
+    assert sum(map(len, examples.values())) == 7
     for example in (one for each in examples.values() for one in each):
         make_presets(tomllib.loads(example), stages)
     (shop,) = examples["docs/presets.md"]

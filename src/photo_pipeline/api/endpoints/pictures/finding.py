@@ -25,10 +25,11 @@ from photo_pipeline.domain.document import VERSION, sidecar_url, version
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import EXTENSION, Credentials
-from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
+from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, sized_picture
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import TERMINAL, PhotoStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL
+from photo_pipeline.urls.signed_urls import SIGNATURE
 
 _MANIFEST_SUFFIX: Final = f".{EXTENSION}"
 
@@ -80,6 +81,8 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
         if left_s is None:  # whoever signs a URL may choose any width
             redirect_to_step(request, photo, wanted.name)
         if picture := sized_picture(photo, size, negotiated_format(size, wanted.accepted)):
+            if left_s is None and SIGNATURE in request.query:
+                _refuse_preview(picture)
             cache_control = SUBSTITUTE_CACHE  # a later stage may watermark or blur its source
             if photo.status in TERMINAL:
                 cache_control = _cache_control(request, photo, left_s, picture.source)
@@ -95,6 +98,21 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
         return manifest_file(photo, rendition, manifest, cache_control)
     url = sidecar_url(photo, rendition, request.app[PUBLIC_URL])
     return replace(rendition_file(photo, rendition, cache_control), manifest_url=url)
+
+
+def _refuse_preview(picture: SizedPicture) -> None:
+    """Raise WithheldError if only a reserved rendition is as large as a signed URL asks for.
+
+    A public width needs no signature, so it was signed for a buyer, who must not get a smaller
+    preview. Nor is it made from the clean picture: a site that signs every URL would publish that.
+    """
+    photo, source = picture.photo, picture.source
+    reserved = (r.width for r in photo.renditions if photo.preset.reserves(r.name, r.stage))
+    if source.width < min(picture.size.width or 0, max(reserved, default=0)):
+        raise errors.WithheldError(
+            f"on-demand sizes are made from {source.name!r}; for a picture without a watermark, "
+            "sign the URL of a rendition or of the original"
+        )
 
 
 def _cache_control(

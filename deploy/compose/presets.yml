@@ -1,0 +1,13 @@
+# Adds your own presets to compose.yml: docs/containers.md#presets.
+
+services:
+  api: &presets
+    environment:
+      PHOTO_PRESETS_FILE: /run/presets/presets.toml
+    volumes:
+      # The whole folder: a mounted file would keep its old content when an editor replaces it.
+      - type: bind
+        source: ${PRESETS_DIR:-./presets}
+        target: /run/presets
+        read_only: true
+  archive: *presets # for `recover`
