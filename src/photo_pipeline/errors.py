@@ -245,6 +245,10 @@ class PresetNotAllowedError(PermanentError, http_status=403):
     """The key may only upload with another preset."""
 
 
+class QuotaExceededError(PermanentError, http_status=403):
+    """The photo would exceed its owner's quota of photos or bytes."""
+
+
 class ForeignOriginError(PermanentError, http_status=403):
     """A web page of another origin sent the request, and PHOTO_ALLOWED_ORIGINS lacks it."""
 
@@ -311,6 +315,10 @@ class WebhookRefusedError(PermanentError):
 
 class UnknownPhotoError(PermanentError, http_status=404):
     """There is no photo with this id."""
+
+
+class UnknownOwnerError(PermanentError, http_status=404):
+    """The owner has never had a photo, a name, a logo or a quota."""
 
 
 class UnknownUploadAddressError(PermanentError, http_status=404):

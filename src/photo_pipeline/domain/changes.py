@@ -19,6 +19,7 @@ from photo_pipeline.domain.moderation import (
     awaiting,
     judged,
 )
+from photo_pipeline.domain.owners import Usage, usage_changes
 from photo_pipeline.domain.photo import (
     DETECT,
     RESIZE,
@@ -68,6 +69,7 @@ class Change:
     only if the document has the values of ``expects``. ``fills_outbox``: a message or a deletion
     must follow, so the same update marks the outbox as pending. ``of_file`` are the facts of
     ``resize``: the store combines their texts with those that the photo has at that moment.
+    ``usage`` says how the usage of each owner changes; the store enforces their quotas.
     """
 
     photo_status: PhotoStatus
@@ -78,6 +80,7 @@ class Change:
     increments: Mapping[str, int] = field(default_factory=dict)
     fills_outbox: bool = False
     expects: Mapping[str, Any] = field(default_factory=dict)
+    usage: Mapping[str, Usage] = field(default_factory=dict)
     of_file: Mapping[str, Any] | None = None
 
     def all_sets(self, photo: Photo | None) -> dict[str, Any]:
@@ -341,6 +344,8 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
         },
         increments={"run": 1},
         fills_outbox=True,
+        expects={"owner": photo.owner},
+        usage=usage_changes(photo.bytes, photo.owner, None),
         entry=TimelineEntry(at=at, type=EventType.PHOTO_DELETED),
     )
 
@@ -424,6 +429,7 @@ def _edited(photo: Photo, sets: Mapping[str, Any], *, by: str | None, at: dateti
         photo_status=photo.status,
         sets=sets,
         expects={"revision": photo.revision},
+        usage=usage_changes(photo.bytes, photo.owner, sets.get("owner", photo.owner)),
         entry=TimelineEntry(at=at, type=EventType.PHOTO_EDITED, by=by),
     )
 

@@ -164,6 +164,7 @@ class Photo(_Facts):
     of a key or a person, None without access control. Photos with the same ``batch`` were uploaded
     together. ``found`` holds search terms for indexes. ``owed_since`` is the time of the oldest
     change whose message or deletion is still pending in the outbox; only the store sets it.
+    A tombstone keeps its ``owner``, for the event and for erasure.
 
     The fields from ``alt_text`` to ``data_mining`` are derived from ``layers``, which are stored in
     ``embedded`` (None until the file is read), ``text_layers`` and, for earlier releases,
@@ -179,6 +180,7 @@ class Photo(_Facts):
     filename: str
     folder: str | None = None
     uploaded_by: str | None = None
+    owner: str | None = Field(None, exclude_if=lambda owner: owner is None)
     batch: str | None = Field(None, exclude_if=lambda batch: batch is None)
     format: str
     content_type: str

@@ -26,7 +26,7 @@ EXPOSED: Final = (
 )
 """Headers of the API that a page may read, besides those that every page may read."""
 
-METHODS: Final = "GET, HEAD, POST, PATCH, DELETE"
+METHODS: Final = "GET, HEAD, POST, PUT, PATCH, DELETE"
 PREFLIGHT_S: Final = 7200  # the longest that Chromium caches a preflight
 
 _READING: Final = frozenset({hdrs.METH_GET, hdrs.METH_HEAD, hdrs.METH_OPTIONS})

@@ -32,6 +32,7 @@ from photo_pipeline.storage.mongo.delivery_log import MongoDeliveryLog
 from photo_pipeline.storage.mongo.downloads import MongoDownloads
 from photo_pipeline.storage.mongo.idempotency import MongoIdempotencyKeys
 from photo_pipeline.storage.mongo.jobs import MongoJobs
+from photo_pipeline.storage.mongo.owners import MongoOwners
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.sessions import MongoSessions
 from photo_pipeline.storage.mongo.upload_counts import MongoUploadCounts
@@ -134,6 +135,7 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
             defaults=defaults,
             stores=Stores(
                 photos=MongoPhotos(database),
+                owners=MongoOwners(database),
                 deliveries=MongoDeliveryLog(database),
                 idempotency=MongoIdempotencyKeys(database),
                 sessions=MongoSessions(database),

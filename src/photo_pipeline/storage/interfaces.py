@@ -67,6 +67,7 @@ class UploadUrl(BaseModel, frozen=True, populate_by_name=True):
     Its photo has the id ``photo_id``. The store of photos accepts an id once, which makes the URL
     valid for one photo at all API processes. ``sender`` is the key or person who requested the URL,
     ``max_per_day`` the limit of that key; earlier releases stored neither, and no ``batch``.
+    ``texts`` are fields of the photo's metadata that the upload cannot change.
     """
 
     photo_id: str = Field(alias="_id")
@@ -78,6 +79,8 @@ class UploadUrl(BaseModel, frozen=True, populate_by_name=True):
     batch: str | None = None
     sender: str = ""
     max_per_day: int | None = None
+    owner: str | None = None
+    texts: Mapping[str, str] = Field(default_factory=dict)
 
 
 class UploadUrls(Protocol):

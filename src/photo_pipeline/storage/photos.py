@@ -56,6 +56,7 @@ class Selection:
     without_alt_text: bool = False
     sha256: tuple[str, ...] | None = None
     ids: tuple[str, ...] | None = None
+    owners: tuple[str, ...] | None = None
     error: str | tuple[str, ...] | None = None
     fingerprint: str | tuple[str, ...] | None = None
     words: tuple[str, ...] = ()
@@ -122,8 +123,13 @@ class PhotoCounts(Protocol):
     async def selected(self, selection: Selection) -> int | None:
         """Count the photos of *selection* on all pages; None if that would take too long."""
 
-    async def of_batches(self, batches: Sequence[str]) -> Mapping[str, Mapping[PhotoStatus, int]]:
+    async def of_batches(
+        self, batches: Sequence[str], *, owners: tuple[str, ...] | None = None
+    ) -> Mapping[str, Mapping[PhotoStatus, int]]:
         """Count the photos of each batch by status, without statuses that none has."""
+
+    async def first_of_batches(self, owners: tuple[str, ...]) -> Mapping[str, str]:
+        """Return the id of the first photo of *owners* in each batch, even of a deleted one."""
 
     async def ended(self, begin: datetime, end: datetime) -> Ended | None:
         """Count the photos that ended from *begin* up to, but not including *end*.
@@ -140,7 +146,9 @@ class PhotoCounts(Protocol):
         At most MAX_COUNTED of each.
         """
 
-    async def by_tag(self, prefix: str, others: Sequence[str] = ()) -> Mapping[str, int]:
+    async def by_tag(
+        self, prefix: str, others: Sequence[str] = (), *, owners: tuple[str, ...] | None = None
+    ) -> Mapping[str, int]:
         """Count the photos of each tag that begins with *prefix*, and of each of the *others*.
 
         At most MAX_TAGS tags; those without photos are left out.
@@ -148,7 +156,10 @@ class PhotoCounts(Protocol):
 
 
 class Photos(Protocol):
-    """The store of status documents. Every method may raise StoreUnavailableError."""
+    """The store of status documents. Every method may raise StoreUnavailableError.
+
+    A parameter *owners*, also in ``counts``, leaves out the photos of all others.
+    """
 
     @property
     def counts(self) -> PhotoCounts:
@@ -181,7 +192,8 @@ class Photos(Protocol):
 
         They share one atomic update, and each adds one revision and one timeline entry. Only the
         first change of the photo, and the first of each stage, may depend on the status before.
-        None is applied if the photo is on another *run*. Raises UnknownPhotoError.
+        None is applied if the photo is on another *run*. Raises UnknownPhotoError, and
+        QuotaExceededError if the photo does not fit its new owner's quota.
         """
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
@@ -199,13 +211,17 @@ class Photos(Protocol):
     async def exact_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
         """Return at most *limit* other undeleted photos with the same SHA-256, newest first."""
 
-    async def near_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
+    async def near_duplicates(
+        self, photo: Photo, limit: int, *, owners: tuple[str, ...] | None = None
+    ) -> list[Photo]:
         """Return at most *limit* photos of other bytes with a similar perceptual hash.
 
         The most similar first, then the newest. Deleted photos are left out.
         """
 
-    def changed_since(self, since: datetime) -> AsyncIterator[Photo]:
+    def changed_since(
+        self, since: datetime, *, owners: tuple[str, ...] | None = None
+    ) -> AsyncIterator[Photo]:
         """Yield the photos whose last change is at *since* or later, in order of that change."""
 
     def revisions_since(self, since: datetime) -> AsyncIterator[tuple[str, int]]:
@@ -291,7 +307,7 @@ async def mark_deleted(photos: Photos, photo_id: str) -> Applied:
     Its files are still to be erased.
     """
     result = Applied(await photos.get(photo_id), applied=False)
-    while result.photo.status is not PhotoStatus.DELETED:  # or a new run has begun meanwhile
+    while result.photo.status is not PhotoStatus.DELETED:  # or its run or owner has changed
         change = photo_deleted(result.photo, at=utc_now())
         result = await photos.apply(photo_id, result.photo.run, change)
     return result

@@ -7,6 +7,7 @@ from photo_pipeline.storage import interfaces
 from photo_pipeline.storage.blocklist import Blocklist
 from photo_pipeline.storage.dead_letters import DeadLetters
 from photo_pipeline.storage.delivery_log import DeliveryLog
+from photo_pipeline.storage.owners import Owners
 from photo_pipeline.storage.photos import Photos
 
 
@@ -15,6 +16,7 @@ class Stores:
     """One store for each collection. Each must have a method ``ensure_indexes``."""
 
     photos: Photos
+    owners: Owners
     deliveries: DeliveryLog
     idempotency: interfaces.IdempotencyKeys
     sessions: interfaces.Sessions

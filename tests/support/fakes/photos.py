@@ -138,6 +138,7 @@ class FakePhotos:
             and not (selection.without_alt_text and photo.alt_text is not None)
             and matches(selection.sha256, [photo.sha256])
             and matches(selection.ids, [photo.id])
+            and matches(selection.owners, [photo.owner])
             and matches(selection.error, [photo.error.code] if photo.error else [])
             and matches(selection.fingerprint, [photo.error.fingerprint] if photo.error else [])
         ]
@@ -158,7 +159,9 @@ class FakePhotos:
     async def exact_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
         return [each for each in await self._others(photo) if each.sha256 == photo.sha256][:limit]
 
-    async def near_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
+    async def near_duplicates(
+        self, photo: Photo, limit: int, *, owners: tuple[str, ...] | None = None
+    ) -> list[Photo]:
         if photo.found is None or photo.found.hash is None:
             return []
         mine, value = set(photo.found.bands), photo.found.hash
@@ -166,7 +169,7 @@ class FakePhotos:
             (hamming(each.found.hash, value), each)
             for each in await self._others(photo)
             if each.sha256 != photo.sha256 and each.found is not None and each.found.hash
-            if mine & set(each.found.bands)
+            if mine & set(each.found.bands) and matches(owners, [each.owner])
         ]
         near = sorted((pair for pair in near if pair[0] <= NEAR), key=lambda pair: pair[0])
         return [each for _, each in near][:limit]
@@ -178,9 +181,11 @@ class FakePhotos:
             if each.id != photo.id and each.status is not PhotoStatus.DELETED
         ]
 
-    async def changed_since(self, since: datetime) -> AsyncIterator[Photo]:
+    async def changed_since(
+        self, since: datetime, *, owners: tuple[str, ...] | None = None
+    ) -> AsyncIterator[Photo]:
         for photo in sorted(await self._all(), key=lambda photo: photo.updated_at):
-            if photo.updated_at >= since:
+            if photo.updated_at >= since and matches(owners, [photo.owner]):
                 yield photo
 
     async def revisions_since(self, since: datetime) -> AsyncIterator[tuple[str, int]]:
@@ -308,10 +313,10 @@ class FakePhotoCounts:
     def __init__(self, photos: FakePhotos) -> None:
         self._photos = photos
 
-    async def by_tag(self, prefix: str, others: Sequence[str] = ()) -> Mapping[str, int]:
-        tags = [
-            tag for photo in await self._photos._all() if photo.found for tag in photo.found.tags
-        ]
+    async def by_tag(
+        self, prefix: str, others: Sequence[str] = (), *, owners: tuple[str, ...] | None = None
+    ) -> Mapping[str, int]:
+        tags = [tag for photo in await self._of(owners) if photo.found for tag in photo.found.tags]
         return Counter(tag for tag in tags if tag.startswith(prefix) or tag in others)
 
     async def selected(self, selection: Selection) -> int:
@@ -331,12 +336,20 @@ class FakePhotoCounts:
         ]
         return sum(begin <= photo.sort_key < end for photo in kept)
 
-    async def of_batches(self, batches: Sequence[str]) -> Mapping[str, Mapping[PhotoStatus, int]]:
-        kept = [each for each in await self._photos._all() if each.status in NOT_DELETED]
+    async def of_batches(
+        self, batches: Sequence[str], *, owners: tuple[str, ...] | None = None
+    ) -> Mapping[str, Mapping[PhotoStatus, int]]:
+        kept = [each for each in await self._of(owners) if each.status in NOT_DELETED]
         return {
             batch: Counter(photo.status for photo in kept if photo.batch == batch)
             for batch in batches
         }
+
+    async def first_of_batches(self, owners: tuple[str, ...]) -> Mapping[str, str]:
+        return {photo.batch: photo.id for photo in await self._of(owners) if photo.batch}
+
+    async def _of(self, owners: tuple[str, ...] | None) -> list[Photo]:
+        return [photo for photo in await self._photos._all() if matches(owners, [photo.owner])]
 
     async def of_uploader(self, name: str) -> Mapping[Verdict, int]:
         return Counter(

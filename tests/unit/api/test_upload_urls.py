@@ -212,7 +212,8 @@ async def test_concurrent_uploads_make_one_whole_photo(
         ({"max_bytes": 0}, "invalid_request", "max_bytes"),
         ({"lifetime_s": "2 days"}, "invalid_request", "lifetime_s: must be less than"),
         ({"metadata": {"$a": 1}}, "invalid_request", "metadata: metadata has a name that begins"),
-        ({"metadata": {"a": "x" * 20_480}}, "body_too_large", "20480"),
+        ({"metadata": {"a": "x" * 20_480}}, "invalid_request", "20480"),
+        ({"metadata": {"a": "x" * 140_000}}, "body_too_large", "135168"),
         ({"lifetime": 5}, "invalid_request", "lifetime: is unknown; known: preset"),
     ],
 )

@@ -16,6 +16,7 @@ EXAMPLES: Final[Json] = json.loads(
 
 # The groups of the documentation.
 PHOTOS: Final = "photos"
+OWNERS: Final = "owners"
 STREAM: Final = "status stream"
 SESSION: Final = "session"
 OPERATION: Final = "operation"

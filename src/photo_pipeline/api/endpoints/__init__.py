@@ -25,6 +25,7 @@ MODULES: Final = (
     "photos.reprocessing",
     "pictures.fetching",
     "pictures.downloads",
+    "owners",
     "review",
     "decisions",
     "blocklist",

@@ -7,6 +7,7 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, Field, WithJson
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.languages import label_names
+from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import first_id
 from photo_pipeline.domain.search.index_keys import (
     batch_key,
@@ -44,7 +45,7 @@ MAX_WORDS: Final = 20
 SHA256: Final = matching("[0-9A-Fa-f]{64}", "64 hexadecimal digits")
 MAX_QUERY_IDS: Final = 100  # with more, the URL would be too long for some servers
 MAX_EXACT_VALUES: Final = 1000
-"""This limits ``folder``, ``batch``, and all ``metadata`` terms together."""
+"""This limits ``owner``, ``folder``, ``batch``, and all ``metadata`` terms together."""
 _ID: Final = matching("[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}", "the id of a photo")
 _CODE: Final = matching(r"[\w-]{1,100}", "an error code, such as unreadable_image")
 _FINGERPRINT: Final = matching("[0-9A-Fa-f]{16}", "16 hexadecimal digits")
@@ -155,6 +156,9 @@ class PhotoTerms(BaseModel, extra="forbid"):
         description="Only photos with this whole name among their creators, in any letter case.",
         examples=["Ada Example"],
     )
+    owner: _Exact[OwnerId] = Field(
+        (), description="Only photos of this owner, compared exactly.", examples=["ada"]
+    )
     folder: _Exact[Annotated[str, BeforeValidator(_parse_folder)]] = Field(
         (), description="Only photos from this folder and those below.", examples=["1890"]
     )
@@ -240,6 +244,7 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     presets = [find_word(name, versions) or clean(name) for name in query.preset]
     return Selection(
         statuses=tuple(map(PhotoStatus, query.status)) or NOT_DELETED,
+        owners=query.owner or None,
         stage=stages or None,
         tag=(query.label or None) if one_of_them else None,
         faces=query.faces or None,

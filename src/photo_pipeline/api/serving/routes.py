@@ -35,7 +35,8 @@ def _pattern(path: str, paths: Sequence[str]) -> str:
     words = [other for parent, _, other in others if parent == folder and "{" not in other]
     if words and name.startswith("{"):
         return f"{folder}/{name[:-1]}:(?!(?:{'|'.join(map(re.escape, words))})(?:/|$))[^/]+}}"
-    return path.rstrip("/") or "/"
+    # By default, aiohttp's variables match no braces.
+    return path.replace("{owner}", "{owner:[^/]+}").rstrip("/") or "/"
 
 
 def rules(endpoints: Sequence[Endpoint]) -> Mapping[str, Rule]:

@@ -3,11 +3,11 @@
 1. Stream the file into temporary storage, under limits, while hashing it.
 2. Validate the preset and the picture.
 3. Claim the idempotency key, if there is one: the same upload gets the same photo id everywhere.
-4. Give the file its final name.
+4. Reserve the photo's share of its owner's quota, and give the file its final name.
 5. Insert the status document, with the first message in its outbox. This accepts the photo.
 6. Respond, publish the message, clear the outbox. A background upload has no message yet.
 
-An upload URL fixes the preset, metadata and photo id, so the insert also decides which upload wins.
+An upload URL fixes the photo id, so the insert also decides which upload wins.
 
 A refused upload leaves nothing behind. If the process dies, or if the same upload arrives several
 times at once, each repeat writes the same bytes to the same name, and only one insert succeeds.
@@ -29,6 +29,7 @@ from photo_pipeline.api.uploading.form import FileLimits, Form, read_form
 from photo_pipeline.api.uploading.idempotency import REPLAYED, fingerprint_of, idempotency_key
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.blocklist import Likeness
+from photo_pipeline.domain.owners import usage_changes
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.runs.new_photo import new_photo
@@ -37,6 +38,7 @@ from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
 from photo_pipeline.errors import (
     InvalidRequestError,
     PhotoPipelineError,
+    QuotaExceededError,
     StoreUnavailableError,
     UploadAddressUsedError,
 )
@@ -124,16 +126,19 @@ async def receive(
         preset = sender.preset(services.plans, form.preset)
         probed = await upload.examine(partial(probe, max_pixels=settings.work.max_pixels))
         photo_id = new_photo_id() if url is None else url.photo_id
-        if key:  # after validation, so that a refused upload leaves its key free
-            photo_id = await stores.idempotency.claim(key, fingerprint, photo_id, sender.name)
-        photo = await _new_photo(request, photo_id, form, written, probed, preset, sender)
-        if url is not None:  # concurrent uploads may bring different files
-            name = f"{photo.sha256}-{photo.filename}"
-            original = original_key(photo_id, name, photo.format)
-            late = {"original": original, "listed_as": new_photo_id()}
-            photo = photo.model_copy(update=late)
-        if await _store(services, photo, upload, sender, repeatable=bool(key or url)):
-            return photo
+        try:
+            if key:  # after validation, so that a refused upload leaves its key free
+                if form.owner:
+                    await stores.owners.check_quota(form.owner, written.size)
+                photo_id = await stores.idempotency.claim(key, fingerprint, photo_id, sender.name)
+            photo = await _new_photo(request, photo_id, form, written, probed, preset, sender)
+            photo = photo if url is None else _as_direct_upload(photo)
+            if await _store(services, photo, upload, sender, repeatable=bool(key or url)):
+                return photo
+        except QuotaExceededError:  # a concurrent repeat of this upload may have filled the quota
+            if key and (accepted := await _find_accepted(services, key, fingerprint, sender)):
+                return AlreadyAccepted(accepted)
+            raise
     return await _created_before(services, photo, repeatable=bool(key))
 
 
@@ -145,6 +150,19 @@ def _complete(form: Form, url: UploadUrl) -> None:
     if form.batch and form.batch != url.batch:  # other pages may have a field of this name
         form.ignore("batch", "the upload URL decides the batch")
     form.batch = url.batch
+    if form.owner and form.owner != url.owner:
+        form.ignore("owner", "the upload URL decides the owner")
+    form.owner = url.owner
+    for name, text in url.texts.items():
+        if form.texts.get(name, text) != text:
+            form.ignore(name, "the upload URL decides this text")
+        form.texts[name] = text
+
+
+def _as_direct_upload(photo: Photo) -> Photo:
+    """Return *photo* with a blob key of its own: concurrent uploads may bring different files."""
+    original = original_key(photo.id, f"{photo.sha256}-{photo.filename}", photo.format)
+    return photo.model_copy(update={"original": original, "listed_as": new_photo_id()})
 
 
 async def _new_photo(
@@ -172,6 +190,7 @@ async def _new_photo(
         texts=form.texts,
         sidecar=form.sidecar,
         folder=form.folder or form.folder_of_file,
+        owner=form.owner,
         batch=form.batch,
         background=form.background,
         uploaded_by=sender.shown_name,
@@ -188,14 +207,16 @@ async def _new_photo(
 async def _store(
     services: Services, photo: Photo, upload: Upload, sender: Sender, *, repeatable: bool
 ) -> bool:
-    """Commit the file and insert *photo*; only a successful insert counts for the daily limit."""
-    await sender.count(services.stores.upload_counts)
+    """Commit the file and insert *photo*; only a successful insert counts for limits and quotas."""
+    stores, usage = services.stores, usage_changes(photo.bytes, None, photo.owner)
+    await sender.count(stores.upload_counts)
     inserted = False
     try:
-        if photo.batch:  # before the photo, so that no batch with photos is unknown
-            await services.stores.batches.add(photo.batch, sender.shown_name)
-        await upload.commit(photo.original)
-        inserted = await _insert(services, photo, repeatable=repeatable)
+        async with stores.owners.reserve(photo.id, usage) as reservation:
+            if photo.batch:  # before the photo, so that no batch with photos is unknown
+                await stores.batches.add(photo.batch, sender.shown_name)
+            await upload.commit(photo.original)
+            inserted = reservation.applied = await _insert(services, photo, repeatable=repeatable)
         return inserted
     finally:
         if sender.limits.max_per_day is not None and not inserted:

@@ -6,7 +6,7 @@ import re
 import unicodedata
 from typing import Any, Final
 
-from photo_pipeline.domain import capture_time
+from photo_pipeline.domain import capture_time, owners
 from photo_pipeline.domain.stage import KEYWORDS
 from photo_pipeline.domain.texts import TAKEN_AT
 from photo_pipeline.domain.uploads import batch
@@ -84,6 +84,14 @@ def parse_batch(value: str) -> str | None:
         return batch.parse_batch(value)
     except ValueError as error:
         raise InvalidRequestError(f"batch {error}") from None
+
+
+def parse_owner(value: str) -> str:
+    """Return the id of an owner."""
+    try:
+        return owners.parse_owner(value)
+    except ValueError as error:
+        raise InvalidRequestError(f"owner {error}") from None
 
 
 def parse_switch(name: str, value: str) -> bool:

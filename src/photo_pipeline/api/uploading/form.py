@@ -13,6 +13,7 @@ from photo_pipeline.api.uploading.fields import (
     parse_focal_point,
     parse_folder,
     parse_metadata,
+    parse_owner,
     parse_switch,
     parse_text,
 )
@@ -48,7 +49,7 @@ _FILE: Final = ("file", "filepond", "files[]")
 _STRICT: Final = ("preset", "focal_point", "metadata", "alt_text")
 """These fields reject invalid values, repeated values and misspelled names. Add none:
 releases have accepted all other names with any value, so clients may already send them."""
-_LENIENT: Final = ("folder", "batch", "background", SIDECAR, *SENT)
+_LENIENT: Final = ("owner", "folder", "batch", "background", SIDECAR, *SENT)
 """Fields whose unusable values are ignored, and named in the response."""
 _PATHS: Final = ("relativePath", "resumableRelativePath", "flowRelativePath")
 """The path of the file, as Uppy, Resumable.js and Flow.js send it."""
@@ -78,6 +79,7 @@ class Form:
     alt_text: str | None = None
     texts: dict[str, str] = field(default_factory=dict)  # other fields of the photo's metadata
     sidecar: Mapping[str, str] = field(default_factory=dict)
+    owner: str | None = None
     folder: str | None = None
     folder_of_file: str | None = None  # in the path that a browser or widget sends with the file
     batch: str | None = None
@@ -233,23 +235,29 @@ def _set_lenient(form: Form, name: str, value: str) -> None:
     if not value.strip():
         return
     try:
-        match name:
-            case "folder":
-                form.folder = parse_folder(value)
-            case "batch":
-                form.batch = parse_batch(value)
-            case "background":
-                form.background = parse_switch(name, value)
-            case "sidecar":
-                form.sidecar, ignored = parse_sidecar(load_sidecar(value))
-                for each in ignored.items():
-                    form.ignore(*each)
-            case _:
-                if text := parse_text(name, value):
-                    form.texts[name] = text
+        _parse_lenient(form, name, value)
     except (InvalidRequestError, FieldTooLargeError) as error:
         form.ignore(name, error.message)
         return
     if name in form.used:
         form.ignore(name, "sent more than once; only the last value is used")
     form.used.add(name)
+
+
+def _parse_lenient(form: Form, name: str, value: str) -> None:
+    match name:
+        case "owner":
+            form.owner = parse_owner(value)
+        case "folder":
+            form.folder = parse_folder(value)
+        case "batch":
+            form.batch = parse_batch(value)
+        case "background":
+            form.background = parse_switch(name, value)
+        case "sidecar":
+            form.sidecar, ignored = parse_sidecar(load_sidecar(value))
+            for each in ignored.items():
+                form.ignore(*each)
+        case _:
+            if text := parse_text(name, value):
+                form.texts[name] = text

@@ -53,6 +53,8 @@ def fingerprint_of(form: Form, checksum: str) -> str:
     parts = [checksum, form.filename, preset, form.focal_point, form.metadata]
     if form.alt_text:  # left out otherwise, so that earlier fingerprints stay valid
         parts.append(form.alt_text)
+    if form.owner:
+        parts.append({"owner": form.owner})
     if form.folder:
         parts.append({"folder": form.folder})
     if texts := {name: text for name, text in form.texts.items() if name not in _ADDED_LATER}:

@@ -14,6 +14,7 @@ from photo_pipeline.domain.document import (
     UPLOADED_BY_MEANS,
 )
 from photo_pipeline.domain.moderation import CODES, RULES, UNSAFE, WAITING, Moderation, Verdict
+from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, TimelineEntry
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.stage import ORIGINAL
@@ -87,6 +88,7 @@ class ReviewItem(BaseModel, extra="ignore"):
         description="The pictures to judge, because they show all of the photo, with the longest "
         "side of each in pixels.",
     )
+    owner: str | None = Field(None, description=OWNER_MEANS)
     uploaded_by: str | None = Field(None, description=UPLOADED_BY_MEANS)
     same_uploader: OtherPhotos | None = Field(
         None,

@@ -23,6 +23,7 @@ from photo_pipeline.domain.document import (
     srcset,
 )
 from photo_pipeline.domain.moderation import Moderation
+from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, Photo, PhotoError
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.status import PhotoStatus
@@ -40,6 +41,7 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     stage: str | None
     filename: str
     folder: str | None = Field(None, description=FOLDER_MEANS)
+    owner: str | None = Field(None, description=OWNER_MEANS)
     batch: str | None = Field(None, description=BATCH_MEANS)
     content_type: str
     bytes: int

@@ -1,6 +1,7 @@
 """Count photos in MongoDB, by its indexes alone."""
 
 import asyncio
+import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from statistics import median_low
@@ -15,7 +16,13 @@ from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.views.review_item import MAX_COUNTED
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.photo_indexes import BY_END
-from photo_pipeline.storage.mongo.photo_selection import TAGS, distinct_keys, page_bounds, query_for
+from photo_pipeline.storage.mongo.photo_selection import (
+    TAGS,
+    distinct_keys,
+    owned_by,
+    page_bounds,
+    query_for,
+)
 from photo_pipeline.storage.mongo.upload_order import UploadOrder
 from photo_pipeline.storage.photos import MAX_TAGS, Ended, Selection
 
@@ -76,17 +83,32 @@ class MongoPhotoCounts:
         queries = self._order.queries(matching, bounds)
         return sum([await self._collection.count_documents(query) for query, _ in queries])
 
-    async def of_batches(self, batches: Sequence[str]) -> Mapping[str, Mapping[PhotoStatus, int]]:
+    async def of_batches(
+        self, batches: Sequence[str], *, owners: tuple[str, ...] | None = None
+    ) -> Mapping[str, Mapping[PhotoStatus, int]]:
         # A group by status would take four times as long, and too long for a million photos.
         wanted = [(batch, status) for batch in batches for status in NOT_DELETED]
         counts = await self._count_each(
-            [{"batch": batch, "status": status} for batch, status in wanted]
+            [{"batch": batch, "status": status, **owned_by(owners)} for batch, status in wanted]
         )
         found: dict[str, dict[PhotoStatus, int]] = {batch: {} for batch in batches}
         for (batch, status), photos in zip(wanted, counts, strict=True):
             if photos:
                 found[batch][status] = photos
         return found
+
+    async def first_of_batches(self, owners: tuple[str, ...]) -> Mapping[str, str]:
+        first: dict[str, str] = {}
+        for owner in owners:  # one by one, so that MongoDB reads one index key for each batch
+            pipeline: list[Document] = [
+                {"$match": {"owner": owner, "batch": {"$gt": ""}}},
+                {"$sort": {"batch": 1, "_id": 1}},
+                {"$group": {"_id": "$batch", "photo": {"$first": "$_id"}}},
+            ]
+            with mongo_errors():
+                async for each in self._collection.aggregate(pipeline):
+                    first[each["_id"]] = min(each["photo"], first.get(each["_id"], each["photo"]))
+        return first
 
     async def ended(self, begin: datetime, end: datetime) -> Ended | None:
         between = {"finished_at": {"$gte": begin, "$lt": end}}
@@ -118,12 +140,34 @@ class MongoPhotoCounts:
             counts = [await self._collection.count_documents(q, limit=MAX_COUNTED) for q in queries]
         return dict(zip(verdicts, counts, strict=True))
 
-    async def by_tag(self, prefix: str, others: Sequence[str] = ()) -> Mapping[str, int]:
+    async def by_tag(
+        self, prefix: str, others: Sequence[str] = (), *, owners: tuple[str, ...] | None = None
+    ) -> Mapping[str, int]:
+        if owners is not None:
+            return await self._by_tag_of(owners, prefix, others)
         tags = dict.fromkeys(await distinct_keys(self._collection, TAGS, prefix, MAX_TAGS))
         tags |= dict.fromkeys(others)
         names = list(tags)[:MAX_TAGS]
         counts = await self._count_each([{TAGS: name} for name in names])
         return {name: photos for name, photos in zip(names, counts, strict=True) if photos}
+
+    async def _by_tag_of(
+        self, owners: tuple[str, ...], prefix: str, others: Sequence[str]
+    ) -> Mapping[str, int]:
+        """Group the matching photos of *owners*: they are few, compared with everybody's tags."""
+        if "\0" in prefix:  # no tag has one, and a pattern must not
+            return {}
+        wanted = {TAGS: {"$in": [re.compile(f"^{re.escape(prefix)}"), *others]}}
+        pipeline: list[Document] = [
+            {"$match": {**owned_by(owners), **wanted}},
+            {"$unwind": f"${TAGS}"},
+            {"$match": wanted},
+            {"$sortByCount": f"${TAGS}"},
+            {"$limit": MAX_TAGS},
+        ]
+        with mongo_errors():
+            found = await self._collection.aggregate(pipeline).to_list(None)
+        return {each["_id"]: each["count"] for each in found}
 
     async def _count_each(self, queries: Sequence[Document]) -> list[int]:
         """Count the photos of each query, all in one request."""

@@ -59,6 +59,10 @@ INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel("updated_at"),
     IndexModel(["sha256", ("_id", DESCENDING)]),
     *_newest_first("status"),
+    *_newest_first("owner", "status", only=_with("owner")),
+    IndexModel(["owner", "status", "bytes"], partialFilterExpression=_with("owner")),  # recounts
+    IndexModel(["owner", "found.tags"], partialFilterExpression=_with("owner")),
+    IndexModel(["owner", "batch", "_id"], partialFilterExpression=_with("owner")),
     *_newest_first("found.tags", only=_with("found.tags")),
     # Also photos without keys, so that they are found and get some.
     IndexModel([KEYS, (SHORT_SORT_KEY, DESCENDING)], name=BY_KEY),

@@ -34,6 +34,7 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         ("found.faces", selection.faces),
         ("found.colours", selection.colour),
         ("sha256", selection.sha256),
+        ("owner", selection.owners),
         ("error.code", selection.error),
         ("error.fingerprint", selection.fingerprint),
     )
@@ -61,6 +62,11 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
     if conditions:
         matching["$and"] = conditions
     return matching
+
+
+def owned_by(owners: tuple[str, ...] | None) -> Document:
+    """Return the condition for the photos of *owners*; None means all photos."""
+    return {} if owners is None else {"owner": one_or_any(owners)}
 
 
 def page_bounds(selection: Selection, cursor: str | None = None) -> Document:

@@ -33,12 +33,13 @@ from photo_pipeline.storage.mongo.client import (
     mongo_errors,
 )
 from photo_pipeline.storage.mongo.long_values import LongValues
+from photo_pipeline.storage.mongo.owner_usage import OwnerUsage
 from photo_pipeline.storage.mongo.paging import read_pages
 from photo_pipeline.storage.mongo.photo_changes import filter_for, search_fields, update_for
 from photo_pipeline.storage.mongo.photo_counts import UNDER_REVIEW, MongoPhotoCounts
 from photo_pipeline.storage.mongo.photo_ids import MongoPhotoIds
 from photo_pipeline.storage.mongo.photo_indexes import DECIDED, INDEXES
-from photo_pipeline.storage.mongo.photo_selection import page_bounds, query_for
+from photo_pipeline.storage.mongo.photo_selection import owned_by, page_bounds, query_for
 from photo_pipeline.storage.mongo.taken_order import page_by_taken
 from photo_pipeline.storage.mongo.upload_order import UploadOrder, sort_key_of
 from photo_pipeline.storage.mongo.vectors import MongoVectors
@@ -77,6 +78,7 @@ class MongoPhotos:
         self._collection = database["photos"]
         self._long_values = LongValues(database)
         self._order = UploadOrder(database)
+        self._usage = OwnerUsage(database)
         self._ids = MongoPhotoIds(database)
         self.counts = MongoPhotoCounts(database, self._order)
         self.vectors = MongoVectors(database)
@@ -111,6 +113,13 @@ class MongoPhotos:
             return await self._readable(await found.to_list(None))
 
     async def apply(self, photo_id: str, run: int, *changes: Change) -> Applied:
+        usage = {owner: each for change in changes for owner, each in change.usage.items()}
+        async with self._usage.reserve(photo_id, usage) as reservation:
+            result = await self._update(photo_id, run, changes)
+            reservation.applied = result.applied
+        return result
+
+    async def _update(self, photo_id: str, run: int, changes: Sequence[Change]) -> Applied:
         matching = {"_id": photo_id, "run": run, **filter_for(changes)}
         has_texts = any(change.of_file is not None for change in changes)
         # Most photos have no texts before their file is read: assuming that saves a query.
@@ -170,7 +179,9 @@ class MongoPhotos:
             cursor = self._collection.find(duplicates).sort("_id", DESCENDING).limit(limit)
             return await self._readable(await cursor.to_list(limit))
 
-    async def near_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
+    async def near_duplicates(
+        self, photo: Photo, limit: int, *, owners: tuple[str, ...] | None = None
+    ) -> list[Photo]:
         if photo.found is None or photo.found.hash is None or not photo.found.bands:
             return []
         # Read only the hashes first: many photos share a part of the hash, but few are similar.
@@ -188,6 +199,7 @@ class MongoPhotos:
         for start in range(0, len(similar), limit):
             ids = [photo_id for _, photo_id in similar[start : start + limit]]
             other_bytes: Document = {"_id": {"$in": ids}, "sha256": {"$ne": photo.sha256}}
+            other_bytes |= owned_by(owners)
             with mongo_errors():
                 documents = await self._collection.find(other_bytes).to_list(limit)
             by_id = {other.id: other for other in await self._readable(documents)}
@@ -196,8 +208,10 @@ class MongoPhotos:
                 break
         return photos[:limit]
 
-    def changed_since(self, since: datetime) -> AsyncIterator[Photo]:
-        return self._sorted({"updated_at": {"$gte": since}}, "updated_at")
+    def changed_since(
+        self, since: datetime, *, owners: tuple[str, ...] | None = None
+    ) -> AsyncIterator[Photo]:
+        return self._sorted({"updated_at": {"$gte": since}, **owned_by(owners)}, "updated_at")
 
     async def revisions_since(self, since: datetime) -> AsyncIterator[tuple[str, int]]:
         changed = {"updated_at": {"$gte": since}, "revision": {"$type": "number"}}

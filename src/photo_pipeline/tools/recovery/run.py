@@ -10,6 +10,7 @@ from photo_pipeline.storage.identity.notes import other_databases
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation import MongoStorageRecords
+from photo_pipeline.storage.mongo.owner_usage import OwnerUsage
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.tools.recovery.documents import create_documents
 from photo_pipeline.tools.recovery.files import replace_files
@@ -27,6 +28,7 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
             await _require_only_owner(database, blobs)
         archive = await open_verified_archive(settings.archive, database)
         replaced = await replace_files(photos, blobs, archive)
+        await OwnerUsage(database).invalidate()  # a dump reads one collection after another
         created = failed = unknown = 0
         if preset is not None:
             created, failed = await create_documents(photos, blobs, settings, preset=preset)

@@ -16,7 +16,7 @@ from photo_pipeline.api.contract.openapi.operation import (
     operation,
 )
 from photo_pipeline.api.contract.openapi.webhooks import WEBHOOKS
-from photo_pipeline.api.contract.parts import OPERATION, PHOTOS, PROBES, SESSION, STREAM
+from photo_pipeline.api.contract.parts import OPERATION, OWNERS, PHOTOS, PROBES, SESSION, STREAM
 from photo_pipeline.api.contract.schemas import Json, with_schemas
 from photo_pipeline.domain.messages import StatusEvent
 from photo_pipeline.http.middleware import REQUEST_ID
@@ -69,6 +69,7 @@ def openapi_document(
         "security": [],  # by default none; without the field, linters report it as missing
         "tags": [
             {"name": PHOTOS, "description": "Photos, their status and their files."},
+            {"name": OWNERS, "description": "The users of your platform."},
             {"name": STREAM, "description": "Changes of photos, as they happen."},
             {"name": SESSION, "description": "Browser sessions, created with an API key."},
             {"name": OPERATION, "description": "Queues and dead letters."},

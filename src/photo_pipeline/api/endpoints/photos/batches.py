@@ -13,10 +13,12 @@ from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.photo_query import parse_batch_term
+from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import created_at
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.paging import PhotoPageQuery, page_response, read_page
 from photo_pipeline.http.validation import read_query
+from photo_pipeline.storage.owner_views.photos import OwnerPhotos
 
 
 class BatchQuery(PhotoPageQuery):
@@ -24,6 +26,9 @@ class BatchQuery(PhotoPageQuery):
 
     id: tuple[Annotated[str, BeforeValidator(parse_batch_term)], ...] = Field(
         (), max_length=200, description="Only the batch with this id.", examples=["order-7"]
+    )
+    owner: tuple[OwnerId, ...] = Field(
+        (), max_length=200, description="Only count the photos of this owner.", examples=["ada"]
     )
 
 
@@ -60,18 +65,26 @@ class BatchPage(BaseModel):
 async def list_batches(request: web.Request) -> web.Response:
     """List batches."""
     query, services = read_query(request, BatchQuery), request.app[SERVICES]
-    key = ("batches", query.id, query.cursor, query.limit)
+    key = ("batches", query.id, query.owner, query.cursor, query.limit)
     page = await services.recent.get(key, lambda: _page(services, query))
     return page_response(request, "/batches", page, page.next_cursor)
 
 
 async def _page(services: Services, query: BatchQuery) -> BatchPage:
-    read = partial(services.stores.batches.page, query.cursor, only=query.id)
+    stores = services.stores
+    own = OwnerPhotos(stores.photos, query.owner) if query.owner else None
+    read = partial(own.batches if own else stores.batches.page, query.cursor, only=query.id)
     shown, cursor = await read_page(read, query.limit, lambda batch: batch.sort_key)
-    counts = await services.stores.photos.counts.of_batches([batch.id for batch in shown])
+    ids = [batch.id for batch in shown]
+    counts = await (own or stores.photos).counts.of_batches(ids)
+    records = await stores.batches.page(None, len(ids), ids) if own and ids else shown
+    senders = {batch.id: batch.by for batch in records}
     items = [
         BatchDocument(
-            id=batch.id, created_at=created_at(batch.sort_key), by=batch.by, photos=counts[batch.id]
+            id=batch.id,
+            created_at=created_at(batch.sort_key),
+            by=senders.get(batch.id, ()),
+            photos=counts[batch.id],
         )
         for batch in shown
     ]

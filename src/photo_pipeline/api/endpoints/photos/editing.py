@@ -31,6 +31,7 @@ from photo_pipeline.api.uploading.fields import (
 from photo_pipeline.domain.changes import photo_edited
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import latest_event
+from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
 from photo_pipeline.domain.status import PhotoStatus
@@ -70,6 +71,9 @@ class Edits(PictureEdits, frozen=True, extra="forbid"):
         description="Replaces all of your own data about the photo, or is merged into it with "
         f"`{MERGE_PATCH}`. The result has the same limits as in uploads.",
     )
+    owner: OwnerId | None = Field(
+        None, description="Gives the photo to this owner, within the quota. Needs `operate`."
+    )
 
     def merged_into(self, photo: Photo) -> Self:
         """Return these edits with ``metadata`` applied to that of *photo* as a merge patch."""
@@ -96,6 +100,7 @@ class Edits(PictureEdits, frozen=True, extra="forbid"):
             "alt_text": parse_alt_text(self.alt_text or ""),
             "keywords": words or None,
             "metadata": metadata,
+            "owner": self.owner,
         }
         return {name: value for name, value in values.items() if name in self.model_fields_set}
 
@@ -150,6 +155,7 @@ _MERGING: Final = json_body(
     errors=(
         errors.PhotoDeletedError,
         errors.FieldTooLargeError,
+        errors.QuotaExceededError,
         errors.PreconditionFailedError,
         errors.NotFinishedError,
         errors.DetectionUnavailableError,

@@ -15,6 +15,7 @@ from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.languages import label_names
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.search.terms import Tag
+from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.http.paging import PageQuery
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import matching, read_query
@@ -93,14 +94,17 @@ async def _find(
     """Count the photos of each label that starts with *prefix* in *language*."""
     names = label_names()
     translated = names.labels_like(language, prefix)[:MAX_TRANSLATED]
-    counts = await services.stores.photos.counts.by_tag(prefix, translated)
+    owners = None if selection is None else selection.owners
+    counts = await services.stores.photos.counts.by_tag(prefix, translated, owners=owners)
     # A Spanish user who types "ca" means "caballo", not "cat".
     found = {
         name: photos
         for name, photos in counts.items()
         if name in translated or name == prefix or names.name(language, name) is None
     }
-    return found if selection is None else await _recount(services, found, selection)
+    if selection is None or selection == Selection(statuses=NOT_DELETED, owners=owners):
+        return found
+    return await _recount(services, found, selection)
 
 
 async def _recount(

@@ -35,8 +35,8 @@ from photo_pipeline.domain.presets.metadata import SENT
     f"fields. Its response equals the first one, with `{REPLAYED}: true`, even if the photo has "
     "been processed or deleted since. A refused upload does not use up its key.\n\n"
     "The parts may come in any order; fields that browsers and upload widgets add are ignored. "
-    "Other unknown fields, and unusable values of `folder`, `batch` and `background`, are ignored "
-    "too, and the response lists them in `ignored`. "
+    "Other unknown fields, and unusable values of `owner`, `folder`, `batch` and `background`, are "
+    "ignored too, and the response lists them in `ignored`. "
     "The format is detected from the file's content; its name and declared type do not matter. "
     f"Supported formats: {SUPPORTED}. The operator sets the limits on bytes and pixels.",
     parameters=(

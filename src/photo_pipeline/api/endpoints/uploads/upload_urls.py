@@ -5,6 +5,7 @@ photo, and ids are unique in the store. So at most one photo is created, whichev
 reaches.
 """
 
+import json
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Annotated, Any, Final
@@ -40,19 +41,23 @@ from photo_pipeline.api.uploading.acceptance import accept
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, check_metadata
 from photo_pipeline.api.uploading.idempotency import KEY
 from photo_pipeline.api.uploading.sender import Sender
+from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
-from photo_pipeline.domain.presets.metadata import SENT
+from photo_pipeline.domain.presets.metadata import MAX_FIELD, SENT
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.uploads.batch import MAX_BATCH_LENGTH, parse_batch
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.settings.field_types import Bytes, Seconds
 from photo_pipeline.storage.interfaces import FOLLOWED, UploadUrl
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.urls.public_url import PublicUrl
 
-CREATE_BODY_BYTES: Final = FIELD_BYTES + BODY_BYTES  # metadata as in an upload, and the rest
+FIXED_TEXTS: Final = ("creator", "credit", "copyright", "usage_terms")
+CREATE_BODY_BYTES: Final = 8 * FIELD_BYTES + BODY_BYTES  # metadata, owner and texts, with escapes
+MAX_METADATA_BYTES: Final = FIELD_BYTES + BODY_BYTES
 DEFAULT_LIFETIME_S: Final = 3600
 MAX_LIFETIME_S: Final = 86_400
 """A page rarely stays open for more than a day."""
@@ -63,7 +68,19 @@ def _checked(metadata: dict[str, Any]) -> dict[str, Any]:
         check_metadata(metadata)
     except errors.InvalidRequestError as error:
         raise ValueError(error.message) from None
+    if (
+        len(json.dumps(metadata, ensure_ascii=False, separators=(",", ":")).encode())
+        > MAX_METADATA_BYTES
+    ):
+        raise ValueError(f"must have at most {MAX_METADATA_BYTES} bytes")
     return metadata
+
+
+def _fixed_text() -> Any:
+    return Field(None, description="As in `/upload/`. If it is set, the upload cannot change it.")
+
+
+_Text = Annotated[str, Field(max_length=MAX_FIELD), AfterValidator(one_line)]
 
 
 class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
@@ -76,6 +93,11 @@ class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     batch: Annotated[str | None, AfterValidator(lambda text: parse_batch(text or ""))] = Field(
         None, description=f"As in `/upload/`: at most {MAX_BATCH_LENGTH} characters."
     )
+    owner: OwnerId | None = Field(None, description="The user to whom the photo will belong.")
+    creator: _Text | None = _fixed_text()
+    credit: _Text | None = _fixed_text()
+    copyright: _Text | None = _fixed_text()
+    usage_terms: _Text | None = _fixed_text()
     max_bytes: Annotated[Bytes, Field(ge=1)] | None = Field(
         None, description="The largest file; by default what the operator allows."
     )
@@ -132,6 +154,8 @@ _QUERY: Final = f"?{TOKEN}=Vb3…"
             "preset": "web",
             "metadata": {"album": "Iceland"},
             "batch": "order-7",
+            "owner": "ada",
+            "creator": "Ada Lovelace",
             "max_bytes": 20_000_000,
             "lifetime_s": 900,
         },
@@ -147,6 +171,7 @@ _QUERY: Final = f"?{TOKEN}=Vb3…"
         errors.UnknownPresetError,
         errors.PresetNotAllowedError,
         errors.DailyLimitError,
+        errors.QuotaExceededError,
         errors.DetectionUnavailableError,
     ),
 )
@@ -162,6 +187,8 @@ async def create_upload_address(request: web.Request) -> web.Response:
     sender = Sender.of_caller(caller_of(request))
     preset = sender.preset(services.plans, body.preset)
     await sender.check_daily_limit(services.stores.upload_counts)
+    if body.owner:
+        await services.stores.owners.check_quota(body.owner, 1)
     token, digest = make_token()
     url = UploadUrl(
         photo_id=new_photo_id(),
@@ -169,6 +196,8 @@ async def create_upload_address(request: web.Request) -> web.Response:
         preset=preset.name,
         metadata=body.metadata,
         batch=body.batch,
+        owner=body.owner,
+        texts=body.model_dump(include=set(FIXED_TEXTS), exclude_none=True),
         max_bytes=body.max_bytes or largest,
         expires_at=utc_now() + timedelta(seconds=body.lifetime_s),
         sender=sender.name,
@@ -190,8 +219,8 @@ async def create_upload_address(request: web.Request) -> web.Response:
     "POST /uploads/{id}",
     PUBLIC,  # the URL contains a secret
     PHOTOS,
-    "Accept the one photo of an upload URL. The URL determines its preset, metadata "
-    "and batch. "
+    "Accept the one photo of an upload URL. The URL determines its preset, metadata, batch and "
+    "owner, and the texts that were set with it. "
     "A refused or interrupted upload does not use up the URL. It accepts one upload at a time. "
     f"To be able to repeat an upload whose response was lost, send an `{KEY}`.",
     parameters=(
@@ -199,7 +228,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
         {**in_query(TOKEN, "The token of the upload URL.", TEXT), "required": True},
         IDEMPOTENCY_KEY,
     ),
-    body=form_body("file", "focal_point", "alt_text", *SENT, "folder"),
+    body=form_body("file", "focal_point", "alt_text", *SENT, "sidecar", "folder"),
     responses={
         202: Response(
             "Accepted.",

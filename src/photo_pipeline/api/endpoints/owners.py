@@ -1,0 +1,186 @@
+"""Set the name, logo and quotas of owners, and report their usage."""
+
+from base64 import b64decode, urlsafe_b64decode, urlsafe_b64encode
+from functools import partial
+from io import BytesIO
+from typing import Annotated, Any, Final, Self
+
+from aiohttp import hdrs, web
+from pydantic import AfterValidator, BaseModel, BeforeValidator, Field, WithJsonSchema
+
+from photo_pipeline import errors
+from photo_pipeline.api.access.rules import OPERATE, READ
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
+from photo_pipeline.api.contract.parts import (
+    NO_CACHE,
+    OWNERS,
+    documented_page,
+    in_path,
+    json_body,
+)
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.domain.owners import MAX_NAME_LENGTH, Owner, parse_owner
+from photo_pipeline.http.paging import CURSOR, EXPECTED_CURSOR, PageQuery, page_response, read_page
+from photo_pipeline.http.problems import json_response
+from photo_pipeline.http.validation import read_body, read_query
+from photo_pipeline.imaging.decode.probe import probe
+from photo_pipeline.imaging.metadata.items import one_line
+from photo_pipeline.settings import MIB
+from photo_pipeline.settings.field_types import Bytes
+
+MAX_LOGO_BYTES: Final = MIB
+MAX_LOGO_PIXELS: Final = 4096 * 4096
+MAX_QUOTA: Final = 2**53  # the largest integer that every JSON parser keeps
+OWNER_BODY_BYTES: Final = 2 * MAX_LOGO_BYTES  # base64 with line breaks, and the other fields
+
+OWNER: Final = in_path("owner", "The owner's id, percent-encoded.", "ada")
+
+
+def _parse_logo(text: Any) -> bytes:
+    """Return the PNG file in base64 or in a data URL. Only the sandbox decodes its pixels."""
+    try:
+        data = "".join(text.rpartition("base64,")[2].split()).rstrip("=")
+        logo = b64decode(data + "=" * (-len(data) % 4), altchars=b"-_", validate=True)
+    except (AttributeError, ValueError):
+        raise ValueError("must be a PNG file in base64") from None
+    if len(logo) > MAX_LOGO_BYTES:
+        raise ValueError(f"has {len(logo)} bytes; at most {MAX_LOGO_BYTES} are allowed")
+    try:
+        found = probe(BytesIO(logo), MAX_LOGO_PIXELS).format
+    except errors.BadInputError as error:
+        raise ValueError(f"must be a PNG file: {error.message}") from None
+    if found != "png":
+        raise ValueError(f"must be a PNG file, not {found.upper()}")
+    return logo
+
+
+_Name = Annotated[
+    str, Field(max_length=MAX_NAME_LENGTH), AfterValidator(lambda name: one_line(name) or None)
+]
+_Logo = Annotated[bytes, BeforeValidator(_parse_logo), WithJsonSchema({"type": "string"})]
+
+
+class OwnerBody(BaseModel, frozen=True, extra="forbid"):
+    """New values; null removes one, and a missing field stays as it is."""
+
+    name: _Name | None = Field(None, description="The name that watermarks show.")
+    logo: _Logo | None = Field(
+        None, description=f"A PNG file of at most {MAX_LOGO_BYTES // MIB} MiB, in base64."
+    )
+    max_photos: int | None = Field(
+        None, ge=0, le=MAX_QUOTA, description="The quota for the number of photos."
+    )
+    max_bytes: Annotated[Bytes, Field(ge=0, le=MAX_QUOTA)] | None = Field(
+        None, description="The quota for the total size of the originals."
+    )
+
+
+class OwnerDocument(BaseModel):
+    """An owner's profile, quotas and usage. Deleted photos do not count."""
+
+    owner: str
+    name: str | None
+    logo: bool = Field(description="Whether the owner has a logo.")
+    max_photos: int | None
+    max_bytes: int | None
+    photos: int
+    bytes: int = Field(description="The total size of the originals.")
+
+    @classmethod
+    def of(cls, owner: Owner) -> Self:
+        """Return the document about *owner*."""
+        logo, usage = owner.logo is not None, owner.usage
+        fields = {**dict(owner), "logo": logo, "photos": usage.photos, "bytes": usage.bytes}
+        return cls(owner=owner.id, **fields)
+
+
+class OwnerPage(BaseModel):
+    """A page of owners, sorted by id; ``next_cursor`` leads to the next page."""
+
+    items: list[OwnerDocument]
+    next_cursor: str | None
+
+
+def _cursor(owner: Owner) -> str:
+    return urlsafe_b64encode(owner.id.encode()).decode().rstrip("=")
+
+
+def _parse_cursor(cursor: str) -> str:
+    try:
+        return urlsafe_b64decode(f"{cursor}==").decode()
+    except ValueError:
+        raise ValueError(f"must be {EXPECTED_CURSOR}") from None
+
+
+class OwnerQuery(PageQuery):
+    """The query parameters of the list of owners."""
+
+    cursor: Annotated[str | None, BeforeValidator(_parse_cursor)] = Field(None, description=CURSOR)
+
+
+def owner_in_path(request: web.Request) -> str:
+    """Return the owner that the path names, or raise InvalidRequestError."""
+    try:
+        return parse_owner(request.match_info["owner"])
+    except ValueError as error:
+        raise errors.InvalidRequestError(f"the owner {error}") from None
+
+
+@Endpoint(
+    "GET /owners",
+    READ,
+    OWNERS,
+    "Return the owners who have had a photo or were set up with `PUT`, sorted by id.",
+    query=OwnerQuery,
+    responses={200: documented_page(OwnerPage, "/owners")},
+)
+async def list_owners(request: web.Request) -> web.Response:
+    """List owners."""
+    query = read_query(request, OwnerQuery)
+    read = partial(request.app[SERVICES].stores.owners.page, query.cursor)
+    shown, cursor = await read_page(read, query.limit, _cursor)
+    page = OwnerPage(items=list(map(OwnerDocument.of, shown)), next_cursor=cursor)
+    return page_response(request, "/owners", page, cursor)
+
+
+@Endpoint(
+    "GET /owners/{owner}",
+    READ,
+    OWNERS,
+    "Return an owner's name, quotas and usage.",
+    parameters=(OWNER,),
+    responses={200: Response("The owner.", OwnerDocument, NO_CACHE)},
+    errors=(errors.InvalidRequestError, errors.UnknownOwnerError),
+)
+async def get_owner(request: web.Request) -> web.Response:
+    """Read an owner."""
+    owner = await request.app[SERVICES].stores.owners.describe(owner_in_path(request))
+    if owner is None:
+        raise errors.UnknownOwnerError
+    return json_response(OwnerDocument.of(owner), headers={hdrs.CACHE_CONTROL: "no-cache"})
+
+
+@Endpoint(
+    "PUT /owners/{owner}",
+    OPERATE,
+    OWNERS,
+    "Set an owner's name and logo, which watermarks can show, and quotas. A missing field stays "
+    "as it is, and `null` removes a value. Uploads need no such request first. A quota below the "
+    "current usage deletes nothing, but refuses further photos.",
+    parameters=(OWNER,),
+    body=json_body(
+        OwnerBody,
+        OWNER_BODY_BYTES,
+        required=True,
+        name_and_quotas={"name": "Ada Lovelace", "max_photos": 1000, "max_bytes": 5_000_000_000},
+        remove_a_quota={"max_photos": None},
+    ),
+    responses={200: Response("The owner.", OwnerDocument, NO_CACHE)},
+)
+async def put_owner(request: web.Request) -> web.StreamResponse:
+    """Set up an owner."""
+    owner = owner_in_path(request)
+    body = await read_body(request, OwnerBody, limit=OWNER_BODY_BYTES)
+    fields = {name: getattr(body, name) for name in body.model_fields_set}
+    await request.app[SERVICES].stores.owners.put(owner, fields)
+    return await get_owner.handler(request)

@@ -1,0 +1,73 @@
+"""Owners: the users of the platform, to whom photos belong."""
+
+from dataclasses import dataclass
+from hashlib import sha256
+from typing import Annotated, Final
+
+from pydantic import AfterValidator, BaseModel, Field
+
+from photo_pipeline.errors import QuotaExceededError
+
+MAX_OWNER_BYTES: Final = 16 * 1024  # like every form field
+MAX_NAME_LENGTH: Final = 1000  # characters, like a photo's creator
+
+OWNER_MEANS: Final = "The platform's id of the user to whom the photo belongs. Null if it has none."
+
+
+def parse_owner(text: str) -> str:
+    """Return *text* unchanged, because ids are compared exactly; raise ValueError if it is none."""
+    if not text.strip():
+        raise ValueError("must not be empty")
+    if "\0" in text or any("\ud800" <= character <= "\udfff" for character in text):
+        raise ValueError("must not have a NUL or an unpaired surrogate")
+    if len(text.encode()) > MAX_OWNER_BYTES:
+        raise ValueError(f"must have at most {MAX_OWNER_BYTES} bytes")
+    return text
+
+
+OwnerId = Annotated[str, AfterValidator(parse_owner)]
+
+
+def owner_hash(owner: str) -> str:
+    """Return a stand-in for *owner* in records that may outlive the owner's erasure."""
+    return sha256(owner.encode()).hexdigest()
+
+
+@dataclass(frozen=True, slots=True)
+class Usage:
+    """A number of photos and the size of their originals; negative in a decrease."""
+
+    photos: int = 0
+    bytes: int = 0
+
+
+def usage_changes(size: int, before: str | None, after: str | None) -> dict[str, Usage]:
+    """Return how each owner's usage changes when a photo of *size* bytes changes hands."""
+    changes = ((after, Usage(1, size)), (before, Usage(-1, -size)))
+    return {owner: usage for owner, usage in changes if owner is not None and before != after}
+
+
+class Owner(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
+    """An owner's profile, quotas and usage. ``logo`` is a PNG file that nobody has decoded yet."""
+
+    id: str = Field(alias="_id")
+    name: str | None = None
+    logo: bytes | None = Field(None, repr=False)
+    max_photos: int | None = None
+    max_bytes: int | None = None
+    usage: Usage = Usage()
+
+    def refusal(self, size: int, pending: Usage | None = None) -> QuotaExceededError | None:
+        """Return the error if a photo of *size* bytes exceeds a quota, after *pending* uploads."""
+        pending = pending or Usage()
+        photos, used = self.usage.photos + pending.photos, self.usage.bytes + pending.bytes
+        if self.max_photos is not None and photos >= self.max_photos:
+            return QuotaExceededError(
+                f"the owner has {photos} photos, and max_photos is {self.max_photos}"
+            )
+        if self.max_bytes is not None and used + size > self.max_bytes:
+            return QuotaExceededError(
+                f"the photo does not fit: the owner has {used} bytes, and max_bytes is "
+                f"{self.max_bytes}"
+            )
+        return None

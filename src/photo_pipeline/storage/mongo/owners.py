@@ -1,0 +1,47 @@
+"""Store owners in MongoDB."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from photo_pipeline.domain.owners import Owner
+from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
+from photo_pipeline.storage.mongo.owner_usage import WITHOUT_LOGO, OwnerUsage
+
+
+class MongoOwners:
+    """The owners in the collection ``owners``."""
+
+    def __init__(self, database: Database) -> None:
+        self._collection = database["owners"]
+        self._usage = OwnerUsage(database)
+        self.reserve = self._usage.reserve
+
+    async def ensure_indexes(self) -> None:
+        """Do nothing: every query is by id."""
+
+    async def get(self, owner: str) -> Owner | None:
+        with mongo_errors():
+            found = await self._collection.find_one({"_id": owner})
+        return None if found is None else Owner.model_validate(found)
+
+    async def describe(self, owner: str) -> Owner | None:
+        if (found := await self._usage.read(owner)) is None:
+            return None
+        return Owner.model_validate(await self._usage.verify(found, also_old=True))
+
+    async def page(self, after: str | None, limit: int) -> list[Owner]:
+        matching: Document = {} if after is None else {"_id": {"$gt": after}}
+        with mongo_errors():
+            cursor = self._collection.find(matching, WITHOUT_LOGO).sort("_id").limit(limit)
+            found = await cursor.to_list(limit)
+        return [Owner.model_validate(await self._usage.verify(each)) for each in found]
+
+    async def put(self, owner: str, fields: Mapping[str, Any]) -> None:
+        await self._usage.create(owner)
+        if fields:
+            with mongo_errors():
+                await self._collection.update_one({"_id": owner}, {"$set": dict(fields)})
+
+    async def check_quota(self, owner: str, size: int) -> None:
+        if found := await self._usage.read(owner):
+            await self._usage.check(found, size)

@@ -1,0 +1,1 @@
+"""Views of the stores that contain only what belongs to certain owners."""

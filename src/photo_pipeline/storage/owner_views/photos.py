@@ -1,0 +1,138 @@
+"""Restrict the store of photos to certain owners.
+
+A view has only the methods that are written here. So a new method of a store is unavailable to
+tokens until somebody has decided how to restrict it.
+"""
+
+import asyncio
+from collections.abc import AsyncIterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from operator import attrgetter
+
+from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.uploads.batch import Batch
+from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
+from photo_pipeline.storage.photos import Applied, PhotoCounts, Photos, Selection
+
+Ids = tuple[str, ...]
+
+
+def narrowed(selection: Selection, owners: Ids) -> Selection:
+    """Return *selection* without the photos of others than *owners*."""
+    return replace(selection, owners=_both(selection.owners, owners))
+
+
+def _both(wanted: Ids | None, allowed: Ids) -> Ids:
+    return allowed if wanted is None else tuple(owner for owner in wanted if owner in allowed)
+
+
+@dataclass(frozen=True, slots=True)
+class OwnerCounts:
+    """The ``PhotoCounts`` of the photos of *owners*."""
+
+    _counts: PhotoCounts
+    _owners: Ids
+
+    async def selected(self, selection: Selection) -> int | None:
+        return await self._counts.selected(narrowed(selection, self._owners))
+
+    async def by_status(self) -> Mapping[PhotoStatus, int]:
+        counts = (self._count(Selection(statuses=(status,))) for status in NOT_DELETED)
+        return dict(zip(NOT_DELETED, await asyncio.gather(*counts), strict=True))
+
+    async def between(self, begin: str, end: str) -> int:
+        return await self._count(Selection(statuses=NOT_DELETED, begin=begin, end=end))
+
+    async def of_batches(
+        self, batches: Sequence[str], *, owners: Ids | None = None
+    ) -> Mapping[str, Mapping[PhotoStatus, int]]:
+        return await self._counts.of_batches(batches, owners=_both(owners, self._owners))
+
+    async def first_of_batches(self, owners: Ids) -> Mapping[str, str]:
+        return await self._counts.first_of_batches(_both(owners, self._owners))
+
+    async def by_tag(
+        self, prefix: str, others: Sequence[str] = (), *, owners: Ids | None = None
+    ) -> Mapping[str, int]:
+        return await self._counts.by_tag(prefix, others, owners=_both(owners, self._owners))
+
+    async def _count(self, selection: Selection) -> int:
+        if (count := await self.selected(selection)) is None:
+            raise StoreUnavailableError("counting an owner's photos takes too long")
+        return count
+
+
+@dataclass(frozen=True, slots=True)
+class OwnerPhotos:
+    """The ``Photos`` of *owners*. All others are unknown."""
+
+    _photos: Photos
+    _owners: Ids
+
+    @property
+    def counts(self) -> OwnerCounts:
+        return OwnerCounts(self._photos.counts, self._owners)
+
+    async def insert(self, photo: Photo) -> bool:
+        return await self._photos.insert(self._own(photo))
+
+    async def remove(self, photo_id: str) -> bool:
+        return bool(await self.get_all([photo_id])) and await self._photos.remove(photo_id)
+
+    async def get(self, photo_id: str) -> Photo:
+        return self._own(await self._photos.get(photo_id))
+
+    async def get_all(self, photo_ids: Sequence[str]) -> list[Photo]:
+        return [p for p in await self._photos.get_all(photo_ids) if p.owner in self._owners]
+
+    async def apply(self, photo_id: str, run: int, *changes: Change) -> Applied:
+        first, *others = changes
+        owner = (await self.get(photo_id)).owner  # expected, because an operator may change it
+        first = replace(first, expects={**first.expects, "owner": owner})
+        result = await self._photos.apply(photo_id, run, first, *others)
+        self._own(result.photo)
+        return result
+
+    async def page(self, selection: Selection, limit: int) -> list[Photo]:
+        return await self._photos.page(narrowed(selection, self._owners), limit)
+
+    def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
+        return self._photos.ids(narrowed(selection, self._owners))
+
+    async def runs(self, photo_ids: Sequence[str]) -> Mapping[str, tuple[int, PhotoStatus]]:
+        return {photo.id: (photo.run, photo.status) for photo in await self.get_all(photo_ids)}
+
+    async def newest_id(self, before: str | None) -> str | None:
+        found = await self.page(Selection(statuses=NOT_DELETED, before=before), 1)
+        return found[0].sort_key if found else None
+
+    async def exact_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
+        same = await self.page(Selection(statuses=NOT_DELETED, sha256=(photo.sha256,)), limit + 1)
+        return [other for other in same if other.id != photo.id][:limit]
+
+    async def near_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
+        return await self._photos.near_duplicates(photo, limit, owners=self._owners)
+
+    def changed_since(self, since: datetime) -> AsyncIterator[Photo]:
+        return self._photos.changed_since(since, owners=self._owners)
+
+    async def batches(self, before: str | None, limit: int, only: Sequence[str]) -> list[Batch]:
+        """Return a page as ``Batches.page`` does, but without senders.
+
+        Several owners may use the same batch id, so their photos are the only source.
+        """
+        first = await self._photos.counts.first_of_batches(self._owners)
+        found = [
+            Batch(id=batch, sort_key=sort_key)
+            for batch, sort_key in first.items()
+            if (before is None or sort_key < before) and (not only or batch in only)
+        ]
+        return sorted(found, key=attrgetter("sort_key"), reverse=True)[:limit]
+
+    def _own(self, photo: Photo) -> Photo:
+        if photo.owner not in self._owners:
+            raise UnknownPhotoError(f"no photo {photo.id}")  # as if it did not exist
+        return photo

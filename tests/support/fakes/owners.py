@@ -1,0 +1,52 @@
+"""The owners in memory."""
+
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager
+from typing import Any
+
+from photo_pipeline.domain.owners import Owner, Usage
+from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.storage.owners import Reservation
+from photo_pipeline.storage.photos import Selection
+from support.fakes.photos import FakePhotos
+
+
+class FakeOwners:
+    """The owners in memory; their usage is counted in *photos* each time."""
+
+    def __init__(self, photos: FakePhotos | None = None) -> None:
+        self._photos = photos or FakePhotos()
+        self.owners: dict[str, Owner] = {}
+
+    async def ensure_indexes(self) -> None:
+        return None
+
+    async def get(self, owner: str) -> Owner | None:
+        return self.owners.get(owner)
+
+    async def describe(self, owner: str) -> Owner | None:
+        if owner not in self.owners:
+            return None
+        own = await self._photos.page(Selection(statuses=NOT_DELETED, owners=(owner,)), 10_000)
+        usage = Usage(len(own), sum(photo.bytes for photo in own))
+        return self.owners[owner].model_copy(update={"usage": usage})
+
+    async def page(self, after: str | None, limit: int) -> list[Owner]:
+        ids = sorted(owner for owner in self.owners if after is None or owner > after)
+        return [found for owner in ids[:limit] if (found := await self.describe(owner))]
+
+    async def put(self, owner: str, fields: Mapping[str, Any]) -> None:
+        self.owners[owner] = self.owners.get(owner, Owner(id=owner)).model_copy(update=fields)
+
+    async def check_quota(self, owner: str, size: int) -> None:
+        if (found := await self.describe(owner)) and (refusal := found.refusal(size)):
+            raise refusal
+
+    @asynccontextmanager
+    async def reserve(
+        self, photo_id: str, changes: Mapping[str, Usage]
+    ) -> AsyncIterator[Reservation]:
+        for owner, change in changes.items():
+            await self.put(owner, {})
+            await self.check_quota(owner, change.bytes)
+        yield Reservation()
