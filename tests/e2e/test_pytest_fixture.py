@@ -1,11 +1,14 @@
 """The fixture ``photo_pipeline`` in an application's own run of pytest."""
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
 
 import psutil
+
+from support.paths import ROOT
 
 INI = """
 [pytest]
@@ -35,7 +38,7 @@ detect.rendition = "100"
 def test_sync(photo_pipeline: Service):
     photo = photo_pipeline.add_photo(metadata={"album": "a"})
     assert photo.status == "done"
-    assert photo.detection["detectors"].get("tags", {}).get("status") != "run"
+    assert photo.detection["detectors"]["tags"]["reason"].startswith("turned off")
     with urllib.request.urlopen(photo.renditions[0].url) as response:
         assert len(response.read()) == photo.renditions[0].bytes
     webhook = photo_pipeline.wait_for_webhook(photo.id)
@@ -102,8 +105,11 @@ def run_pytest(folder: Path, tests: str) -> str:
 
 
 def test_application_tests_get_a_service_each(tmp_path: Path) -> None:
+    guide = (ROOT / "docs" / "build-an-app.md").read_text()
+    (example,) = re.findall(r"```python\n(import pytest.*?)```", guide, flags=re.DOTALL)
+    (tmp_path / "test_guide.py").write_text(example)
     output = run_pytest(tmp_path, APPLICATION_TESTS)
-    assert "2 passed, 1 error" in output, output
+    assert "3 passed, 1 error" in output, output
     assert "photo_pipeline cannot start: photo-pipeline ended" in output
     assert "sises" in output.partition("cannot start")[2]
     folders = (process.info["cwd"] or "" for process in psutil.process_iter(["cwd"]))

@@ -57,6 +57,7 @@ class UploadFields(_Attribution, total=False):
 
     focal_point: tuple[float, float]
     alt_text: str
+    title: str
     headline: str
     caption: str
     keywords: Sequence[str]
@@ -95,6 +96,15 @@ class Changes(TypedDict, total=False):
     creator: str | None
     copyright: str | None
     taken_at: datetime | str | None
+
+
+class OwnerSettings(TypedDict, total=False):
+    """The fields of ``PUT /owners/{owner}``; ``logo`` is a PNG file, and None removes a value."""
+
+    name: str | None
+    logo: bytes | None
+    max_photos: int | None
+    max_bytes: int | None
 
 
 def query_of(terms: Mapping[str, object], prefix: str = "") -> Iterator[tuple[str, str]]:

@@ -17,6 +17,7 @@ import aiohttp
 
 from photo_pipeline.client.arguments import (
     Changes,
+    OwnerSettings,
     Terms,
     UploadFields,
     UploadUrlFields,
@@ -196,18 +197,11 @@ class Client:
         body = {"owner": owner, "scopes": scopes, **_given(preset=preset, lifetime_s=lifetime_s)}
         return parse(Token, await self.call("POST", "tokens", body=body))
 
-    async def set_owner(
-        self,
-        owner: str,
-        *,
-        name: str | None = None,
-        logo: bytes | None = None,
-        max_photos: int | None = None,
-        max_bytes: int | None = None,
-    ) -> Owner:
-        """Set the name, the PNG *logo* and the quotas of *owner*."""
-        encoded = None if logo is None else b64encode(logo).decode()
-        body = _given(name=name, logo=encoded, max_photos=max_photos, max_bytes=max_bytes)
+    async def set_owner(self, owner: str, **settings: Unpack[OwnerSettings]) -> Owner:
+        """Change the name, the logo or the quotas of *owner*, who need not exist yet."""
+        body: dict[str, object] = {**settings}
+        if logo := settings.get("logo"):
+            body["logo"] = b64encode(logo).decode()
         return parse(Owner, await self.call("PUT", "owners", owner, body=body))
 
     async def owner(self, owner: str) -> Owner:

@@ -1,0 +1,104 @@
+"""A photo site with accounts. Browsers upload and list photos directly at the service."""
+
+from collections.abc import Awaitable, Callable
+from os import environ
+from pathlib import Path
+from typing import Annotated
+
+import accounts
+from fastapi import Cookie, Depends, FastAPI, Form, Request, Response
+from fastapi.concurrency import run_in_threadpool
+from fastapi.responses import RedirectResponse
+from fastapi.staticfiles import StaticFiles
+from fastapi.templating import Jinja2Templates
+
+from photo_pipeline.client import Client, InvalidWebhookError, verify_webhook
+
+HERE = Path(__file__).parent
+
+photos = Client(environ["PHOTO_URL"], environ["PHOTO_API_KEY"])
+templates = Jinja2Templates(HERE / "templates")  # escapes every value
+app = FastAPI(openapi_url=None)
+app.mount("/static", StaticFiles(directory=HERE / "static"))
+app.add_exception_handler(InvalidWebhookError, lambda *_: Response(status_code=401))
+
+
+def current_user(session: Annotated[str, Cookie()] = "") -> accounts.User | None:
+    """Return who is signed in."""
+    return accounts.user_of_session(session)
+
+
+User = Annotated[accounts.User | None, Depends(current_user)]
+Text = Annotated[str, Form(max_length=200)]
+
+
+@app.middleware("http")
+async def protect(request: Request, handle: Callable[[Request], Awaitable[Response]]) -> Response:
+    """Refuse forms of other sites, and keep personal pages out of caches and frames."""
+    foreign = request.headers.get("Sec-Fetch-Site") in {"cross-site", "same-site"}
+    if foreign and request.method == "POST":
+        return Response(status_code=403)
+    response = await handle(request)
+    response.headers["Cache-Control"] = "no-store"
+    response.headers["Content-Security-Policy"] = "script-src 'self'; frame-ancestors 'none'"
+    return response
+
+
+@app.exception_handler(accounts.AccountError)
+def show_error(request: Request, error: accounts.AccountError) -> Response:
+    """Explain why a form was refused."""
+    return templates.TemplateResponse(request, "error.html", {"error": error}, status_code=400)
+
+
+@app.get("/")
+async def home(request: Request, user: User) -> Response:
+    """Show the user's gallery. Its token reaches only this user's photos, for an hour."""
+    if user is None:
+        return templates.TemplateResponse(request, "welcome.html")
+    page = {"user": user, "notices": await run_in_threadpool(accounts.notices, user)}
+    page["token"] = await photos.create_token(user.id, ["upload", "read"], preset="gallery")
+    page["service"] = environ["PHOTO_URL"]
+    return templates.TemplateResponse(request, "gallery.html", page)
+
+
+@app.post("/sign-up")
+async def sign_up(request: Request, name: Text, email: Text, password: Text) -> Response:
+    """Create an account."""
+    await run_in_threadpool(accounts.create, name, email, password)
+    return await sign_in(request, email, password)
+
+
+@app.post("/sign-in")
+async def sign_in(request: Request, email: Text, password: Text) -> Response:
+    """Start a session, and keep the name for the watermark and the quota up to date."""
+    user = await run_in_threadpool(accounts.authenticate, email, password)
+    await photos.set_owner(user.id, name=user.name, max_photos=1000)
+    session = await run_in_threadpool(accounts.start_session, user)
+    response = RedirectResponse("/", status_code=303)
+    response.set_cookie("session", session, httponly=True, secure=request.url.scheme == "https")
+    return response
+
+
+@app.post("/sign-out")
+def sign_out(session: Annotated[str, Cookie()] = "") -> Response:
+    """End the session."""
+    accounts.end_session(session)
+    return RedirectResponse("/", status_code=303)
+
+
+@app.post("/delete-account")
+async def delete_account(user: User, password: Text) -> Response:
+    """Start the erasure first: if that fails, the user still has an account and can try again."""
+    if user is not None:
+        await run_in_threadpool(accounts.authenticate, user.email, password)
+        await photos.erase_owner(user.id)
+        await run_in_threadpool(accounts.delete, user)
+    return RedirectResponse("/", status_code=303)
+
+
+@app.post("/webhook", status_code=204)
+async def receive_webhook(request: Request) -> None:
+    """Note the outcome of a photo for its owner, who may have closed the page meanwhile."""
+    event = verify_webhook(await request.body(), request.headers, environ["PHOTO_WEBHOOK_SECRET"])
+    text = f"{event.photo.filename}: {event.photo.status}"
+    await run_in_threadpool(accounts.add_notice, event.event_id, event.photo.owner, text)

@@ -1,0 +1,60 @@
+"""Start the service with embedded servers, and the example site in front of it."""
+
+import argparse
+import json
+import os
+import secrets
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import uvicorn
+
+HERE = Path(__file__).resolve().parent
+COMMAND = (sys.executable, "-m", "photo_pipeline")
+
+
+def main(data: Path, port: int, service_port: int) -> None:
+    """Serve until ^C. The key and the webhook secret are new at each start."""
+    new_key = (*COMMAND, "key", "site", "--scope", "upload,read,operate", "--json")
+    key = json.loads(subprocess.check_output(new_key))  # noqa: S603
+    shared = {
+        "PHOTO_URL": f"http://127.0.0.1:{service_port}",
+        "PHOTO_WEBHOOK_SECRET": f"whsec_{secrets.token_hex(16)}",
+    }
+    settings = {
+        "PHOTO_HTTP_PORT": str(service_port),
+        "PHOTO_PUBLIC_URL": shared["PHOTO_URL"],
+        "PHOTO_API_KEYS": key["line"],
+        "PHOTO_PRESETS_FILE": str(HERE / "presets.toml"),
+        "PHOTO_ALLOWED_ORIGINS": f"http://localhost:{port} http://127.0.0.1:{port}",
+        "PHOTO_WEBHOOK_URLS": f"http://127.0.0.1:{port}/webhook",
+        "PHOTO_WEBHOOK_ALLOWED_NETWORKS": "127.0.0.1/32",
+    }
+    quiet = {"PHOTO_UNDERSTANDING": "off", "PHOTO_LOG_LEVEL": "warning"}
+    print("starting RabbitMQ, MongoDB and the service", flush=True)
+    with subprocess.Popen(  # noqa: S603
+        (*COMMAND, "--role", "all", "--embedded", "--data", data),
+        env=quiet | dict(os.environ) | shared | settings,
+        stdout=subprocess.PIPE,
+        process_group=0,  # ^C reaches only this process, which then stops the service
+    ) as service:
+        try:
+            if not any(line.startswith(b"ready") for line in service.stdout):
+                sys.exit("the service did not start")
+            os.environ.update(shared, PHOTO_API_KEY=key["key"], SITE_DATABASE=str(data / "site.db"))
+            print(f"the site is on http://localhost:{port}; stop with ^C", flush=True)
+            uvicorn.run("app:app", app_dir=str(HERE), port=port, log_level="warning")
+        finally:
+            service.terminate()
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("data", type=Path, help="folder for accounts, photos and servers")
+    parser.add_argument("--port", type=int, default=3000)
+    parser.add_argument("--service-port", type=int, default=8000)
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, lambda *_: sys.exit())
+    main(**vars(parser.parse_args()))
