@@ -186,6 +186,7 @@ def test_upload_form_has_all_parts(document: dict[str, Any]) -> None:
         "alt_text",
         *SENT,
         "sidecar",
+        "owner",
         "folder",
         "batch",
         "background",

@@ -68,6 +68,10 @@ _FIELDS: Final[Json] = {
         f"Names: `{'`, `'.join(sorted(sidecar.FIELDS))}`.",
         "default": {},
     },
+    "owner": _text(
+        "Your id of the user to whom the photo belongs. It is compared exactly, and the owner's "
+        "quotas apply."
+    ),
     "folder": _text(
         "The path of the file's folder, such as `Iceland/day 1`, relative to the "
         f"selected folder. At most {MAX_FOLDER_LENGTH} characters."
@@ -130,6 +134,7 @@ REFUSALS: Final = (
     errors.OverloadedError,
     errors.StorageFullError,
     errors.DailyLimitError,
+    errors.QuotaExceededError,
 )
 IDEMPOTENCY_KEY: Final = in_header(
     KEY,

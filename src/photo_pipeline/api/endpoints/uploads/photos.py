@@ -54,7 +54,7 @@ from photo_pipeline.domain.presets.metadata import SENT
     ),
     body=form_body(
         *("file", "preset", "focal_point", "alt_text", *SENT, "sidecar", "folder", "batch"),
-        *("metadata", "background"),
+        *("owner", "metadata", "background"),
     ),
     responses={202: Response("Accepted.", Accepted, {**STATUS_LOCATION, **REPLAYED_HEADER})},
     errors=(*REFUSALS, errors.RequestInProgressError, errors.PresetNotAllowedError),
