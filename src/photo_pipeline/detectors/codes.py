@@ -1,7 +1,9 @@
 """Read QR codes and barcodes with zxing-cpp."""
 
+import math
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Iterator
+from types import ModuleType
 from typing import Any, Final
 
 import numpy as np
@@ -19,14 +21,34 @@ MAX_TEXT_LENGTH: Final = 1000
 _UNPRINTABLE: Final = re.compile(r"[\0-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 """Control characters command terminals, and those for the writing direction disguise URLs."""
 
-Reader = Callable[[Image.Image], Sequence[Any]]
+SCAN_LINES: Final = 96
+"""Rows, and columns, in which to look for barcodes. One must cross two of them."""
+MAX_MATRIX_SIDE: Final = 640  # pixels, for the rarer two-dimensional formats
 
 
-def detect(read: Reader, picture: Image.Image, _: Thresholds) -> Facts:
+def detect(zxing: ModuleType, picture: Image.Image, _: Thresholds) -> Facts:
     """Return ``codes``, the largest first, with format (such as ``qr_code``), text and box."""
-    codes = [_describe(code, picture.size) for code in read(picture.convert("L"))]
+    codes: list[dict[str, Any]] = []
+    for grey, options in _searches(zxing.BarcodeFormat, picture.convert("L")):
+        known = {(code["format"], code["text"]) for code in codes}
+        found = (_describe(code, grey.size) for code in zxing.read_barcodes(grey, **options))
+        codes += [code for code in found if (code["format"], code["text"]) not in known]
     codes.sort(key=lambda code: -code["box"][2] * code["box"][3])
     return {"codes": codes[:MAX_CODES]}
+
+
+def _searches(formats: Any, grey: Image.Image) -> Iterator[tuple[Image.Image, dict[str, Any]]]:
+    """Yield pictures and the options to search them with.
+
+    One search for all formats in all pixels would take four times as long, a fifth of the pipeline.
+    """
+    yield grey, {"formats": formats.QRCode}
+    quick = {"try_invert": False, "try_downscale": False}
+    width, height = grey.size
+    for size in ((width, min(height, SCAN_LINES)), (min(width, SCAN_LINES), height)):
+        yield grey.resize(size, Image.Resampling.NEAREST), {"formats": formats.AllLinear, **quick}
+    rarer = [formats.DataMatrix, formats.Aztec, formats.PDF417]
+    yield grey.reduce(math.ceil(max(grey.size) / MAX_MATRIX_SIDE)), {"formats": rarer, **quick}
 
 
 def _describe(code: Any, size: tuple[int, int]) -> dict[str, Any]:
@@ -41,12 +63,12 @@ def _describe(code: Any, size: tuple[int, int]) -> dict[str, Any]:
     }
 
 
-def _load() -> Loaded[Reader]:
+def _load() -> Loaded[ModuleType]:
     if reason := code_reader_problem():
         raise ModelUnavailableError(reason)
-    from zxingcpp import read_barcodes  # noqa: PLC0415  # optional
+    import zxingcpp  # noqa: PLC0415  # optional
 
-    return Loaded(read_barcodes, None)
+    return Loaded(zxingcpp, None)
 
 
 CODES: Final = Detector(
