@@ -61,7 +61,7 @@ class Selection:
     fingerprint: str | tuple[str, ...] | None = None
     words: tuple[str, ...] = ()
     labels: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    tags: tuple[str, ...] = ()
+    tags: tuple[str | tuple[str, ...], ...] = ()
     colours: tuple[str, ...] = ()
     keys: tuple[tuple[str, ...], ...] = ()
     folders: tuple[str, ...] = ()

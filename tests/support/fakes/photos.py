@@ -378,7 +378,7 @@ class FakePhotoCounts:
 def _has(found: SearchTerms, selection: Selection) -> bool:
     return (
         matches(selection.tag, found.tags)
-        and set(selection.tags) <= set(found.tags)
+        and all(matches(tag, found.tags) for tag in selection.tags)
         and set(selection.colours) <= set(found.colours)
         and matches(selection.faces, [found.faces])
         and matches(selection.colour, found.colours)

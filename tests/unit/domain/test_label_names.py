@@ -61,6 +61,15 @@ def test_words_of_any_language_match_labels(word: str, labels: set[str]) -> None
     assert set(SOME.labels_of(word)) == labels
 
 
+def test_a_whole_name_also_means_its_label() -> None:
+    assert SOME.meant_by("sarten") == ("sarten", "frying pan")
+    assert [SOME.meant_by(text) for text in ("cat", "gat", "minino")] == [
+        ("cat",),
+        ("gat",),
+        ("minino",),
+    ]
+
+
 def test_names_in_one_language() -> None:
     assert set(SOME.labels_like("es", "Gato a")) == {"tabby"}
     assert set(SOME.labels_like("es", "campana tienda")) == {"mountain tent"}

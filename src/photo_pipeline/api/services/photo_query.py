@@ -1,6 +1,7 @@
 """The search terms of photos in a query, and what they select."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Annotated, Final, TypeVar
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, Field, WithJsonSchema
@@ -198,8 +199,8 @@ class PhotoTerms(BaseModel, extra="forbid"):
     )
     label: Several[Tag] = Field(
         (),
-        description="Only photos in which detection found this label, synonym of a label, group "
-        "or object. Case does not matter.",
+        description="Only photos in which detection found this tag, label, synonym of a label, "
+        "group or object, also by its Spanish name. Case does not matter.",
         examples=["cat"],
     )
     faces: Several[Annotated[int, Field(ge=0, le=9999), WHOLE_NUMBER]] = Field(
@@ -240,16 +241,17 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     if query.match == ALL and not (query.label or query.color):  # a deletion would have all photos
         raise InvalidRequestError("invalid query: match: needs a label or a color")
     one_of_them = query.match == ANY
+    labels = tuple(map(label_names().meant_by, query.label))
     versions = {preset.name: preset.version for preset in services.plans.presets}
     presets = [find_word(name, versions) or clean(name) for name in query.preset]
     return Selection(
         statuses=tuple(map(PhotoStatus, query.status)) or NOT_DELETED,
         owners=query.owner or None,
         stage=stages or None,
-        tag=(query.label or None) if one_of_them else None,
+        tag=(tuple(chain(*labels)) or None) if one_of_them else None,
         faces=query.faces or None,
         colour=(query.color or None) if one_of_them else None,
-        tags=() if one_of_them else query.label,
+        tags=() if one_of_them else labels,
         colours=() if one_of_them else query.color,
         ai=bool(query.source),
         without_alt_text=bool(query.alt_text),

@@ -31,19 +31,26 @@ class LabelNames:
             language: {label: next(_each(known)) for label, known in names.items()}
             for language, names in languages.items()
         }
+        self._named = {
+            fold(name): label for names in self._shown.values() for label, name in names.items()
+        }
+        self._labels = {label for names in languages.values() for label in names}
         self._words = {language: _by_word(names) for language, names in languages.items()}
         self._stop_words = {code: _frequent(words) for code, words in self._words.items()}
         self._significant = {
             code: [each for each in words if each[0] not in self._stop_words[code]]
             for code, words in self._words.items()
         }
-        self._english = {
-            word for names in languages.values() for label in names for word in split_words(label)
-        }
+        self._english = {word for label in self._labels for word in split_words(label)}
 
     def name(self, language: str, label: str) -> str | None:
         """Return the name of *label* in *language*."""
         return self._shown.get(language, {}).get(label)
+
+    def meant_by(self, text: str) -> tuple[str, ...]:
+        """Return *text*, and the label that has it as its name, unless it is a label itself."""
+        label = None if text in self._labels else self._named.get(fold(text))
+        return (text, label) if label else (text,)
 
     def labels_of(self, word: str) -> tuple[str, ...]:
         """Return the labels whose names contain *word*, or a word with that prefix.

@@ -49,7 +49,7 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
     if selection.without_alt_text:
         matching |= WITHOUT_ALT_TEXT
     conditions: list[Document] = [{KEYS: _any_of(each)} for each in selection.keys]
-    conditions += [{TAGS: tag} for tag in selection.tags]
+    conditions += [{TAGS: one_or_any(tag)} for tag in selection.tags]
     conditions += [{"found.colours": colour} for colour in selection.colours]
     if selection.folders:
         conditions.append(_in_folders(selection.folders))
