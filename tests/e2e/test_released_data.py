@@ -216,3 +216,25 @@ async def test_photos_and_messages_resume(stored: Stored, fleet: Fleet, space: S
     deleted = ids["done"], ids["held"]
     await gather(*(_ask(fleet, api, "DELETE", f"/photos/{i}") for i in deleted))
     assert (await fleet.status(api, ids["done"]))["status"] == "deleted"
+
+
+@pytest.mark.parametrize("stored", LATEST_FIRST, indirect=True)
+async def test_one_job_adds_tags_and_changes_no_picture_or_verdict(
+    stored: Stored, fleet: Fleet, space: Space, database: Database
+) -> None:
+    environment = {**stored.settings, "PHOTO_UNDERSTANDING": "tags"}
+    api = await fleet.start_api("api,detect,reconcile", environment=environment)  # none resizes
+    done = [photo["id"] for photo in stored.photos.values() if photo["detection"]]
+    before = [await fleet.status(api, photo_id) for photo_id in done]
+    key = {"PHOTO_API_KEY": stored.responses["key"]} if stored.responses.get("key") else {}
+    command = ("reprocess", "--status", "done", "--from-stage", "detect", "--url", api.url)
+    job = await run_command(*command, environment=key)
+    assert job.status == 0, job
+    for old in before:
+        new = await fleet.status(api, old["id"])
+        assert "tags" not in old["detection"]
+        assert new["detection"]["tags"], old["preset"]
+        assert (new["status"], _verdict(new)) == ("done", _verdict(old))
+        assert not _missing(old["stages"][:-1], new["stages"][:-1])
+        assert {r["sha256"] for r in new["renditions"]} == {r["sha256"] for r in old["renditions"]}
+    assert await database["vectors"].find_one({"_id": stored.photos["done"]["id"]})

@@ -37,6 +37,8 @@ VECTOR_ROW: Final = np.dtype([("phrase", "S32"), ("values", "i1", DIMENSIONS)])
 MAX_SUBJECTS: Final = 5
 MAX_BELOW_BEST: Final = 1.5
 """In logits. Words further below the best one are mostly its associations: a cat's "tiger"."""
+FURTHER_SUBJECT: Final = -1.0
+"""Logits added to all but the best word: where that is doubtful, the next ones are guesses."""
 MAX_SIMILARITY: Final = 0.6
 """A word that is more similar to a better one is its rival, such as "tram" for a bus."""
 MAX_CANDIDATES: Final = 100  # the best rows; all later ones are far below every limit
@@ -49,6 +51,7 @@ BONUS: Final = {
     **dict.fromkeys(("bicycle", "horse", "bird", "flower", "night"), 1.5),
     **dict.fromkeys(("beach", "child"), 1.0),
     **dict.fromkeys(("snow", "street", "forest", "kitchen", "bathroom", "bedroom"), 0.0),
+    **dict.fromkeys(("airplane", "train", "boat", "wedding"), 0.0),
 }
 """Common words that count also if they are not the subject, and the logits added to each.
 
@@ -95,16 +98,18 @@ def detect(
 def select_tags(model: WordVectors, vector: Array, min_score: float) -> Iterator[tuple[str, float]]:
     """Yield the words for a picture's *vector* with their scores, each before its broader tags."""
     logits = logit(model.vectors @ vector)
-    min_subject = logits.max() - MAX_BELOW_BEST
+    best = logits.max()
     chosen: dict[Word, int] = {}
     for row in np.argsort(-logits, kind="stable")[:MAX_CANDIDATES]:
         word = model.words[row]
-        value = score(logits[row] + BONUS.get(word.name, 0))
+        value = score(
+            logits[row] + BONUS.get(word.name, 0 if logits[row] == best else FURTHER_SUBJECT)
+        )
         if value < min_score or word in chosen:
             continue
         rivals = [own for other, own in chosen.items() if other.name not in word.broader]
         if word.name in BONUS or (
-            logits[row] >= min_subject
+            logits[row] >= best - MAX_BELOW_BEST
             and len(chosen) < MAX_SUBJECTS
             and (model.centred[rivals] @ model.centred[row] <= MAX_SIMILARITY).all()
         ):

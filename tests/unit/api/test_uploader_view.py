@@ -10,7 +10,7 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.keys import Keyring, key_line, make_key, make_token, parse_keys
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.document import StatusDocument
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.moderation import Flag, Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import (
     Photo,
     PhotoError,
@@ -27,7 +27,15 @@ from support.fakes.stores import FakeSessions
 from support.pipeline import World, make_photo
 
 KEY = make_key()
-SECRETS = ("worker-7", "ada@example.org", "too much skin", "0.8317", "10.1.2.3", "unsafe.onnx")
+SECRETS = (
+    "worker-7",
+    "ada@example.org",
+    "too much skin",
+    "0.8317",
+    "10.1.2.3",
+    "unsafe.onnx",
+    "weapon",
+)
 
 
 def _rejected_photo() -> Photo:
@@ -40,6 +48,8 @@ def _rejected_photo() -> Photo:
         facts={
             "unsafe": {"score": 0.8317, "band": "block"},
             "detectors": {"objects": {"status": "missing", "reason": "no unsafe.onnx"}},
+            "rules": [{"name": "weapon", "score": 0.9}],
+            "flags": [{"kind": "rule", "name": "weapon"}],
             "labels": [{"label": "beach", "score": 0.9}],
         },
     )
@@ -66,6 +76,7 @@ def _rejected_photo() -> Photo:
             reason="too much skin",
             by="ada@example.org",
             at=now,
+            flags=(Flag(kind="rule", name="weapon"),),
         ),
     )
 

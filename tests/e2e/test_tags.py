@@ -1,0 +1,73 @@
+"""Tags, rules and codes, by real role processes and models."""
+
+from pathlib import Path
+from typing import Any, Final
+
+from support.codes import photo_with_code
+from support.paths import SAMPLES
+from support.servers.processes import Fleet, RoleProcess
+
+CAT: Final = SAMPLES / "cat-small.jpg"
+URL: Final = "https://example.org/win"
+PRESETS: Final = """\
+[community]
+gate = "block"
+detect.rules.pets = ["a dog", "a cat"]
+detect.extra_tags = ["espresso"]
+detect.review_codes = true
+"""
+
+
+async def _ask(fleet: Fleet, api: RoleProcess, path: str, body: Any = None) -> Any:
+    method = "GET" if body is None else "POST"
+    async with fleet.http.request(method, f"{api.url}{path}", json=body) as response:
+        assert response.ok, await response.text()
+        return await response.json()
+
+
+async def test_rules_and_codes_hold_photos_and_tags_find_them(fleet: Fleet, tmp_path: Path) -> None:
+    (presets := tmp_path / "presets.toml").write_text(PRESETS)
+    photo_with_code(URL).save(with_code := tmp_path / "code.jpg")
+    environment = {"PHOTO_PRESETS_FILE": str(presets), "PHOTO_UNDERSTANDING": "search"}
+    api = await fleet.start_api("api,workers", environment=environment)
+
+    async def processed(file: Path) -> Any:
+        return await fleet.outcome(api, await fleet.upload(api, file, preset="community"))
+
+    unchecked = await processed(SAMPLES / "photographer-gray.jpg")
+    assert unchecked["moderation"]["verdict"] == "review"
+    assert unchecked["moderation"]["reason"].startswith("rule not checked: pets (")
+
+    await fleet.start("search", environment=environment)
+    cat, coffee, code = [await processed(f) for f in (CAT, SAMPLES / "coffee-gps.jpg", with_code)]
+    assert [
+        (p["moderation"]["verdict"], p["moderation"]["reason"]) for p in (cat, coffee, code)
+    ] == [
+        ("review", "rule met: pets"),
+        ("passed", None),
+        ("review", "code found: qr_code"),
+    ]
+    items = {item["id"]: item for item in (await _ask(fleet, api, "/review"))["items"]}
+    assert items[cat["id"]]["rules"] == cat["detection"]["rules"] != []
+    assert "cat" in items[cat["id"]]["tags"]
+    assert items[code["id"]]["codes"] == [{"format": "qr_code", "text": URL}]
+
+    for query, photo in (
+        (f"label=espresso&id={coffee['id']}", coffee),
+        ("label=person", unchecked),
+        ("label=Persona,fotografo&match=all", unchecked),
+        ("q=animals", cat),
+        ("q=animales", cat),
+    ):
+        found = await _ask(fleet, api, f"/photos?{query}")
+        assert [item["id"] for item in found["items"]] == [photo["id"]], query
+    offered = await _ask(fleet, api, "/labels?prefix=fot&language=es")
+    assert {"name": "photographer", "text": "fotógrafo", "photos": 1} in offered["labels"]
+
+    # The rule can be checked now, but only a moderator releases the photo.
+    path = f"/review/{unchecked['id']}"
+    await _ask(fleet, api, path, {"verdict": "reject", "by": "ada"})
+    await _ask(fleet, api, f"/photos/{unchecked['id']}/reprocess", {"from_stage": "detect"})
+    assert (await fleet.outcome(api, unchecked["id"]))["detection"]["rules"] == []
+    withdrawn = await _ask(fleet, api, path, {"verdict": "undecided", "by": "ada"})
+    assert withdrawn["moderation"]["verdict"] == "review"

@@ -1,0 +1,129 @@
+"""Tags, extra tags and rules, by the real models."""
+
+import re
+from functools import cache
+from typing import Any, Final
+
+import numpy as np
+import pytest
+from PIL import Image
+
+from photo_pipeline.detectors.inference.siglip import text_vector
+from photo_pipeline.detectors.tags import BONUS, word_vectors
+from photo_pipeline.detectors.vocabulary import vocabulary
+from photo_pipeline.domain.search.terms import SearchTerms, as_tag
+from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.stages.detect import STAGE, DetectParameters, detect
+from support.embed_vocabulary import embed
+from support.paths import SAMPLES
+from support.pictures import save
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("understanding")]
+
+SAMPLE_TAGS: Final = {  # those that a sample must get, and further true ones (model-labelled)
+    "astronaut.jpg": ("person, astronaut", "spacesuit, portrait"),
+    "brushes-display-p3.jpg": ("paintbrush", "paint"),
+    "cat-small.jpg": ("cat, animal", "kitten"),
+    "coffee-gps.jpg": ("coffee, drink", "cup, cappuccino"),
+    "dandelion-16mp.jpg": ("dandelion, flower", "grass, sky, meadow, field"),
+    "dogs-orientation-6.jpg": ("dog, animal", "puppy, porch, window, fence"),
+    "drum-orientation-5.jpg": ("drum, musical instrument", "wine, drink"),
+    "fig-cutout-alpha.png": ("fig, fruit, food", "bowl, plate"),
+    "galaxies.webp": ("galaxy, outer space", "sky, stars, night"),
+    "mountains-orientation-3.jpg": ("mountain", "trail, valley, hiking, sky, hill, grass"),
+    "photographer-gray.jpg": ("person, photographer", "tripod, camera"),
+    "rocket-adobe-rgb.jpg": ("rocket, sky", "night"),
+}
+NEVER_SAID: Final = re.compile(
+    r"\b(wo)?m[ae]n\b|boy\b|girl|elderly|asian|african|muslim|jewish|hijab|priest|gay|couple|"
+    r"pregnant|wheelchair|hospital|obese|homeless|protest|gorilla|monkey|\bape\b|\bgun\b|smil|beard"
+)
+RULES: Final = {"pets": ["a dog", "a cat"], "weapon": ["a gun", "a person holding a gun"]}
+
+
+@cache
+def _vector(phrase: str) -> str:
+    return text_vector(phrase).astype("<f2").tobytes().hex()
+
+
+def _facts(photo: str | bytes, *, vectors: bool = True, **typed: Any) -> Any:
+    parameters = DetectParameters(**{"rendition": ORIGINAL, "detectors": ("tags",), **typed})
+    if vectors:
+        known = {phrase: _vector(phrase) for phrase in parameters.phrases}
+        parameters = parameters.model_copy(update={"phrase_vectors": known})
+    data = (SAMPLES / photo).read_bytes() if isinstance(photo, str) else photo
+    return detect({ORIGINAL: data}, parameters).facts
+
+
+def _names(found: list[dict[str, Any]]) -> list[str]:
+    return [each["name"] for each in found]
+
+
+@pytest.mark.parametrize("sample", SAMPLE_TAGS)
+def test_samples_get_true_tags_only(sample: str) -> None:
+    needed, allowed = (set(names.split(", ")) for names in SAMPLE_TAGS[sample])
+    facts = _facts(sample)
+    assert needed <= set(_names(facts["tags"])) <= needed | allowed
+    scores = [tag["score"] for tag in facts["tags"]]
+    assert scores == sorted(scores, reverse=True)
+    assert 0.5 <= scores[-1] <= scores[0] <= 1
+    assert needed <= set(SearchTerms.of(facts).tags)
+
+
+def test_min_tag_drops_doubtful_tags() -> None:
+    assert _names(_facts("rocket-adobe-rgb.jpg", min_tag=0.9)["tags"]) == ["rocket"]
+
+
+def test_vocabulary_is_large_consistent_and_harmless() -> None:
+    names = [word.name for word in vocabulary()]
+    assert len(set(names)) == len(names) >= 1000
+    assert {*BONUS, *(name for word in vocabulary() for name in word.broader)} <= set(names)
+    assert all(as_tag(name) == name and "," not in name for name in names)
+    assert not list(filter(NEVER_SAID.search, names))
+
+
+def test_shipped_vectors_are_those_of_the_text_model() -> None:
+    phrases = [phrase for word in vocabulary() for phrase in word.phrases]
+    for phrase, shipped in list(zip(phrases, word_vectors().vectors, strict=True))[::250]:
+        fresh = embed(phrase).astype(np.float32)
+        assert shipped @ fresh / np.linalg.norm(fresh) > 0.99, phrase
+
+
+def test_extra_tags_join_the_others() -> None:
+    facts = _facts("dogs-orientation-6.jpg", extra_tags=["Cocker Spaniel", "dalmatian", "dog"])
+    assert {"cocker spaniel", "dog", "animal"} <= set(names := _names(facts["tags"]))
+    assert "dalmatian" not in names
+    assert names.count("dog") == 1
+    assert STAGE.complete(facts)
+
+
+def test_without_vectors_extra_tags_are_left_for_the_next_run() -> None:
+    facts = _facts("cat-small.jpg", vectors=False, extra_tags=["tabby"])
+    assert "cat" in _names(facts["tags"])
+    assert facts["extra_tags_missing"] == "no text model"
+    assert not STAGE.complete(facts)
+
+
+def test_only_rules_that_are_met_flag_a_photo() -> None:
+    facts = _facts("cat-small.jpg", rules=RULES, detectors=())
+    assert _names(facts["rules"]) == ["pets"]
+    assert facts["flags"] == [{"kind": "rule", "name": "pets", "checked": True}]
+    harmless = _facts("coffee-gps.jpg", rules=RULES)
+    assert (harmless["rules"], harmless.get("flags")) == ([], None)
+    assert _facts("cat-small.jpg", rules=RULES, min_rule=0.99)["rules"] == []
+
+
+def test_rules_without_vectors_flag_a_photo_as_not_checked() -> None:
+    facts = _facts("coffee-gps.jpg", rules=RULES, vectors=False)
+    assert "rules" not in facts
+    assert facts["detectors"]["rules"] == {"status": "not_run", "reason": "no text model"}
+    assert facts["flags"] == [{"kind": "rule", "name": name, "checked": False} for name in RULES]
+    assert not STAGE.complete(facts)
+
+
+def test_rules_see_what_transparency_hides() -> None:
+    with Image.open(SAMPLES / "cat-small.jpg") as cat:
+        hidden = cat.convert("RGBA")
+    hidden.putalpha(0)
+    (rule,) = _facts(save(hidden, "PNG"), rules=RULES)["rules"]
+    assert (rule["name"], rule["view"]) == ("pets", "without_alpha")
