@@ -75,10 +75,13 @@ async def download_missing_models(
     log lines. A start calls this only if a detector cannot run, so an unreachable hub does not
     delay every start of a machine that has YuNet from a package.
     """
+    wanted = detector_models() if models is None else models
     with progress_bars() if show_bars else nullcontext() as bars:
         async with asyncio.TaskGroup() as group:
-            for model in detector_models() if models is None else models:
-                group.create_task(_download_if_missing(model, bars))
+            tasks = {each: group.create_task(_download_if_missing(each, bars)) for each in wanted}
+    for model, task in tasks.items():  # only now, because a line would garble the bars
+        if error := task.result():
+            log.warning("model.download_failed", **_names(model), error=error)
     face_model_sha256.cache_clear()
 
 
@@ -89,19 +92,21 @@ def copy_packaged_models() -> None:
             model.copy_to_folder()
 
 
-async def _download_if_missing(model: HubModel, bars: "Progress | None") -> None:
+def _names(model: HubModel) -> dict[str, str]:
+    return {"repository": model.repository, "model": model.name}
+
+
+async def _download_if_missing(model: HubModel, bars: "Progress | None") -> str | None:
+    """Return the reason if *model* is missing and cannot be downloaded."""
     try:
         await asyncio.to_thread(model.verify)
     except ModelUnavailableError as reason:
-        if str(reason) == NOT_INSTALLED:
-            return
-        names = {"repository": model.repository, "model": model.name}
-        if bars is None:
-            log.info("model.downloading", **names, size=model.size)
-        async with run_in_background(report_progress(model, bars)):
-            error = await _download(model)
-        if error:
-            log.warning("model.download_failed", **names, error=error)
+        if str(reason) != NOT_INSTALLED:
+            if bars is None:
+                log.info("model.downloading", **_names(model), size=model.size)
+            async with run_in_background(report_progress(model, bars)):
+                return await _download(model)
+    return None
 
 
 async def _download(model: HubModel) -> str | None:
