@@ -29,6 +29,7 @@ from photo_pipeline.domain.status import EventType
 from photo_pipeline.imaging.decode import header, limited_reads
 from photo_pipeline.imaging.decode.animation import MAX_DECODED_PIXELS
 from photo_pipeline.imaging.decode.readers import gif, jpeg, profiles
+from photo_pipeline.imaging.watermark.style import PhotoInputs
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.roles import GROUPS, ROLES
 from photo_pipeline.settings import SECTIONS, read_settings
@@ -230,7 +231,7 @@ def test_every_parameter_of_a_preset_is_in_its_table() -> None:
     assert set(first_cells(presets, "a table in `renditions`")) == set(
         RenditionParameters.model_fields
     )
-    watermark = fields["watermark"] - {"placeholder_values", "owner_logo_data"} | {"font_files"}
+    watermark = fields["watermark"] - set(PhotoInputs._fields) | {"font_files"}
     assert set(first_cells(presets, "`watermark`")) == watermark
     assert set(first_cells(detection, "`detect`")) == fields["detect"]
     for stage, name in re.findall(r"`(resize|watermark|detect)\.([a-z_]+)", ALL):
@@ -282,7 +283,7 @@ def test_the_presets_of_the_pages_are_valid() -> None:
     assert sum(map(len, examples.values())) == 7
     for example in (one for each in examples.values() for one in each):
         make_presets(tomllib.loads(example), stages)
-    (shop,) = examples["docs/presets.md"]
+    shop = examples["docs/presets.md"][0]
     sizes = make_presets(tomllib.loads(shop), stages).named("shop").stages["resize"]["sizes"]
     assert list(sizes) == [2048, 640]
     (held,) = examples["docs/moderation.md"]

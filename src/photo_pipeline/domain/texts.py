@@ -9,9 +9,17 @@ from typing import Any, Final
 from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.capture_time import refine
-from photo_pipeline.domain.presets.metadata import FIELDS, Group
+from photo_pipeline.domain.presets.metadata import FIELDS, Group, MetadataParameters, with_implied
 from photo_pipeline.domain.provenance import AI_SOURCE_TYPES, make_origin
-from photo_pipeline.domain.stage import ALT_TEXT, CAPTION, DATA_MINING, HEADLINE, KEYWORDS, ORIGIN
+from photo_pipeline.domain.stage import (
+    ALT_TEXT,
+    CAPTION,
+    DATA_MINING,
+    HEADLINE,
+    KEYWORDS,
+    ORIGIN,
+    Subject,
+)
 
 Texts = Mapping[str, str]
 
@@ -154,6 +162,21 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
             "mixed": self.mixed and not sidecar,
         }
         return self.model_copy(update=update)
+
+
+def with_texts(metadata: MetadataParameters, subject: Subject) -> MetadataParameters:
+    """Add those texts of *subject* to *metadata* that renditions keep."""
+    groups = with_implied(metadata.keep)
+    kept = {name for name, group in GROUPS.items() if group in groups}
+    given = {**subject.texts, **({} if subject.taken_at is None else {TAKEN_AT: subject.taken_at})}
+    if metadata.data_mining:
+        kept.add(DATA_MINING)
+    found = {
+        "alt_text": Group.ALT_TEXT in groups and subject.alt_text,
+        "texts": {name: text for name, text in given.items() if name in kept},
+        "sidecar": {name: text for name, text in subject.sidecar.items() if name in kept},
+    }
+    return metadata.model_copy(update={name: value for name, value in found.items() if value})
 
 
 def embedded_layer(facts: Mapping[str, Any], stored: Texts | None) -> dict[str, str]:

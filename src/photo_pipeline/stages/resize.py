@@ -6,11 +6,10 @@ from typing import Any, Final
 from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED
 from photo_pipeline.detectors.models import FACE_MODEL, FACES_VERSION, can_find_faces, chosen
 from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.presets.metadata import Group, MetadataParameters, with_implied
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.stage import CREDENTIALS, DATA_MINING, ORIGINAL, Output, Stage, Subject
-from photo_pipeline.domain.texts import GROUPS, TAKEN_AT
+from photo_pipeline.domain.stage import CREDENTIALS, ORIGINAL, Output, Stage, Subject
+from photo_pipeline.domain.texts import with_texts
 
 CROPS: Final = "5"
 """Bump this, instead of the stage's version, if only crops change: other results stay valid."""
@@ -66,7 +65,8 @@ def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParamete
 
     Otherwise the recipe hash would depend on values that affect no picture.
     """
-    parameters = parameters.model_copy(update={"metadata": _texts(parameters.metadata, subject)})
+    metadata = with_texts(parameters.metadata, subject)
+    parameters = parameters.model_copy(update={"metadata": metadata})
     if subject.edit:
         parameters = parameters.model_copy(update={"edit": subject.edit})
     if not parameters.crops:
@@ -76,20 +76,6 @@ def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParamete
         "faces": () if can_find_faces() else subject.faces,  # of an earlier run
     }
     return parameters.model_copy(update={name: value for name, value in known.items() if value})
-
-
-def _texts(metadata: MetadataParameters, subject: Subject) -> MetadataParameters:
-    groups = with_implied(metadata.keep)
-    kept = {name for name, group in GROUPS.items() if group in groups}
-    given = {**subject.texts, **({} if subject.taken_at is None else {TAKEN_AT: subject.taken_at})}
-    if metadata.data_mining:
-        kept.add(DATA_MINING)
-    found = {
-        "alt_text": Group.ALT_TEXT in groups and subject.alt_text,
-        "texts": {name: text for name, text in given.items() if name in kept},
-        "sidecar": {name: text for name, text in subject.sidecar.items() if name in kept},
-    }
-    return metadata.model_copy(update={name: value for name, value in found.items() if value})
 
 
 def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:

@@ -16,10 +16,12 @@ from pydantic import (
 from pydantic_core import InitErrorDetails
 
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.placeholders import placeholder_values, placeholders
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage, Subject
+from photo_pipeline.domain.texts import with_texts
 from photo_pipeline.imaging.watermark.font_files import font_stack
 from photo_pipeline.imaging.watermark.lettering import system_dependencies
 from photo_pipeline.imaging.watermark.placement import Position
@@ -30,6 +32,7 @@ from photo_pipeline.imaging.watermark.style import (
     Line,
     Margin,
     Opacity,
+    PhotoInputs,
     Scale,
     Tiling,
     ToneWanted,
@@ -98,6 +101,7 @@ class WatermarkParameters(WatermarkStyle):
       (``served``), clients with a signed URL (``signed``), or nobody (``withheld``).
     - ``placeholder_values``, ``owner_logo_data``: set by the worker for each photo. They come from
       users, so only the sandbox draws or decodes them.
+    - ``original_metadata``: set by the worker too: the photo's texts for a copy of the original.
 
     The lower limits keep the watermark visible: an invisible one is always a mistake.
     """
@@ -106,6 +110,9 @@ class WatermarkParameters(WatermarkStyle):
     unmarked: Literal["served", "signed", "withheld"] = "served"
     placeholder_values: Mapping[str, str] = Field({}, exclude_if=lambda values: not values)
     owner_logo_data: str | None = Field(None, exclude_if=lambda logo: logo is None)
+    original_metadata: MetadataParameters = Field(
+        MetadataParameters(), exclude_if=lambda metadata: metadata == MetadataParameters()
+    )
 
     @model_validator(mode="before")
     @classmethod
@@ -159,8 +166,7 @@ def watermark(inputs: Mapping[str, bytes], parameters: WatermarkParameters) -> O
         inputs,
         looks(parameters),
         must_mark=parameters.unmarked != "served",
-        values=parameters.placeholder_values,
-        logo=parameters.owner_logo_data,
+        photo=_photo_inputs(parameters),
     )
 
 
@@ -170,12 +176,12 @@ def check(
     """Watermark the inputs again, compare the stored copies with them, and return receipts."""
     from photo_pipeline.transforms import watermark as work
 
-    return work.check(
-        inputs,
-        outputs,
-        looks(parameters),
-        parameters.placeholder_values,
-        parameters.owner_logo_data,
+    return work.check(inputs, outputs, looks(parameters), _photo_inputs(parameters))
+
+
+def _photo_inputs(parameters: WatermarkParameters) -> PhotoInputs:
+    return PhotoInputs(
+        parameters.placeholder_values, parameters.owner_logo_data, parameters.original_metadata
     )
 
 
@@ -231,7 +237,16 @@ def _for_photo(parameters: WatermarkParameters, subject: Subject) -> WatermarkPa
     attribution = subject.attribution
     values = placeholder_values(_placeholders(parameters), attribution)
     logo = attribution.owner_logo if _uses_owner_logo(parameters) else None
-    return parameters.model_copy(update={"placeholder_values": values, "owner_logo_data": logo})
+    metadata = MetadataParameters()
+    if ORIGINAL in _reads(parameters):
+        metadata = with_texts(metadata, subject)
+    return parameters.model_copy(
+        update={
+            "placeholder_values": values,
+            "owner_logo_data": logo,
+            "original_metadata": metadata,
+        }
+    )
 
 
 def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:

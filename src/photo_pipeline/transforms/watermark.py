@@ -2,10 +2,9 @@
 
 from collections.abc import Mapping
 from dataclasses import asdict, replace
-from typing import Any
+from typing import Any, Final
 
 from photo_pipeline.domain.presets.encoding import Encoding
-from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Note, Output
 from photo_pipeline.imaging.checks.fidelity import Made
@@ -25,24 +24,20 @@ from photo_pipeline.imaging.watermark.marking import (
     unmarked,
 )
 from photo_pipeline.imaging.watermark.personal import choose
-from photo_pipeline.imaging.watermark.style import WatermarkStyle, marked_name
+from photo_pipeline.imaging.watermark.style import PhotoInputs, WatermarkStyle, marked_name
 
 Styles = Mapping[str, WatermarkStyle]
 """The style of each rendition's watermark, by rendition name."""
 
+_NO_INPUTS: Final = PhotoInputs()
+
 
 def watermark(
-    inputs: Mapping[str, bytes],
-    styles: Styles,
-    *,
-    must_mark: bool,
-    values: Mapping[str, str] | None = None,
-    logo: str | None = None,
+    inputs: Mapping[str, bytes], styles: Styles, *, must_mark: bool, photo: PhotoInputs = _NO_INPUTS
 ) -> Output:
     """Make a watermarked copy of each rendition, named ``<rendition>-watermarked``.
 
-    Unless *must_mark*, an illegible watermark is omitted. *values* are those of the placeholders,
-    *logo* is the owner's.
+    Unless *must_mark*, an illegible watermark is omitted.
 
     Copies keep size, format, metadata and gain map, which has no effect below the watermark. The
     copy of an original has only the metadata that renditions keep by default. Each has a receipt.
@@ -53,16 +48,19 @@ def watermark(
 
     Raises UnreadableImageError, TooManyPixelsError, and the errors of ``certified``.
     """
-    pictures, marks, expected, notes = [], {}, {}, []
+    pictures, expected, notes = [], {}, []
+    marks: dict[str, dict[str, Any]] = {}
     facts: dict[str, Any] = {}
     for name, wanted in styles.items():
         data, copy = without_gain_map(inputs[name]), marked_name(name)
-        style, text, reasons = choose(wanted, displayed_size(data), values or {}, logo)
+        style, text, reasons = choose(
+            wanted, displayed_size(data), photo.placeholder_values, photo.owner_logo_data
+        )
         # In a JPEG made by ``resize``, encode only the rows below the watermark: the others stay as
         # they are, bit for bit. Any other file, or another ``encoding``, is encoded as a whole.
         omitted = not must_mark and not is_legible(displayed_size(data), style)
         marked: MarkedRows | MarkedFrames | None = None if omitted else mark_rows(data, style)
-        metadata, encoding = _metadata(name, data), like(data, style.encoding)
+        metadata, encoding = _metadata(name, data, photo), like(data, style.encoding)
         picture = marked.encoded(copy, encoding, metadata.fields) if marked else None
         if marked is None or picture is None:
             marked = unmarked(data, style) if omitted else mark_all(data, style)
@@ -98,8 +96,7 @@ def check(
     inputs: Mapping[str, bytes],
     outputs: Mapping[str, bytes],
     styles: Styles,
-    values: Mapping[str, str] | None = None,
-    logo: str | None = None,
+    photo: PhotoInputs = _NO_INPUTS,
 ) -> dict[str, Receipt]:
     """Watermark the inputs again, compare the stored copies with them, and return receipts."""
     expected = {}
@@ -107,10 +104,12 @@ def check(
         source, copy = inputs.get(name), marked_name(name)
         if source is not None and (data := outputs.get(copy)) is not None:
             source = without_gain_map(source)
-            style = choose(wanted, displayed_size(source), values or {}, logo).style
+            style = choose(
+                wanted, displayed_size(source), photo.placeholder_values, photo.owner_logo_data
+            ).style
             marked = mark_rows(source, style) or mark_all(source, style)
             encoding = like(source, style.encoding)
-            expected[copy] = _expected(data, marked, encoding, _metadata(name, source))
+            expected[copy] = _expected(data, marked, encoding, _metadata(name, source, photo))
     return receipts(expected)
 
 
@@ -121,12 +120,12 @@ def _expected(
     return Expected(made, metadata, metadata.fields)
 
 
-def _metadata(name: str, data: bytes) -> Metadata:
+def _metadata(name: str, data: bytes, photo: PhotoInputs) -> Metadata:
     """Read the metadata of the picture *name*, with only those fields that its copy may carry."""
     if name != ORIGINAL:
         return read_metadata(data)  # ``resize`` has chosen already
-    metadata = read_upload(data).metadata
-    return replace(metadata, fields=metadata.kept(MetadataParameters().keep))
+    upload = read_upload(data)
+    return replace(upload.metadata, fields=upload.fields_to_write(photo.original_metadata))
 
 
 def _box(size: tuple[int, int], mark: Mark) -> list[float]:

@@ -9,6 +9,7 @@ import pytest
 from PIL import Image, ImageChops
 
 from photo_pipeline.domain.stage import Attribution, Output, Subject
+from photo_pipeline.imaging.metadata.file_metadata import read_metadata
 from photo_pipeline.imaging.watermark import personal
 from photo_pipeline.imaging.watermark.arrangement import arrange
 from photo_pipeline.imaging.watermark.lettering import fitting_size
@@ -194,3 +195,12 @@ def test_stored_copies_are_checked_with_the_same_watermark() -> None:
     assert STAGE.check(INPUTS, {picture.name: picture.data}, typed) == {
         picture.name: picture.receipt
     }
+
+
+def test_copy_of_the_original_has_the_texts_of_upload_and_sidecar() -> None:
+    texts, sidecar = {"creator": "Ann"}, {"digital_source_type": "trainedAlgorithmicMedia"}
+    subject = Subject(texts=texts, sidecar=sidecar)
+    typed = STAGE.for_photo(STAGE.typed({"renditions": ["original"]}), subject)
+    (picture,) = STAGE.transform({"original": save(GREY, "JPEG")}, typed).pictures
+    assert read_metadata(picture.data).fields == texts | sidecar
+    assert STAGE.for_photo(STAGE.typed({}), subject) == STAGE.typed({})

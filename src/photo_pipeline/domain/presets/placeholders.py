@@ -43,15 +43,14 @@ def shorten(text: str, length: int) -> str:
 
 def _sources(name: str, attribution: Attribution) -> tuple[Any, ...]:
     """Return what the placeholder *name* may stand for, by precedence."""
-    match name:
-        case "year":
-            return (attribution.year,)
-        case "creator":
-            return attribution.creator, attribution.owner_name, attribution.embedded_creator
-        case "copyright":
-            return (attribution.copyright,)
-        case "owner":
-            return (attribution.owner_name,)
+    named = {
+        "year": (attribution.year,),
+        "creator": (attribution.creator, attribution.owner_name, attribution.embedded_creator),
+        "copyright": (attribution.copyright,),
+        "owner": (attribution.owner_name,),
+    }
+    if name in named:
+        return named[name]
     key = name.removeprefix(_METADATA)
     nested: Any = attribution.metadata
     for part in key.split("."):

@@ -1,12 +1,13 @@
 """The parameters of a watermark."""
 
 import unicodedata
-from collections.abc import Sequence
-from typing import Annotated, Any, Final, Literal
+from collections.abc import Mapping, Sequence
+from typing import Annotated, Any, Final, Literal, NamedTuple
 
 from pydantic import AfterValidator, BeforeValidator, Discriminator, Field, Tag, ValidationInfo
 
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.placeholders import fill, placeholders
 from photo_pipeline.domain.stage import Parameters
 from photo_pipeline.imaging.watermark.font_files import read_font
@@ -116,6 +117,14 @@ Tiling = Annotated[
 def marked_name(rendition: str) -> str:
     """Return the name of the copy of *rendition* with a watermark."""
     return f"{rendition}-watermarked"
+
+
+class PhotoInputs(NamedTuple):
+    """What one photo adds to the styles; ``stages/watermark.py`` describes each field."""
+
+    placeholder_values: Mapping[str, str] = {}
+    owner_logo_data: str | None = None
+    original_metadata: MetadataParameters = MetadataParameters()
 
 
 class WatermarkStyle(Parameters):
