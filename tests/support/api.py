@@ -1,7 +1,7 @@
 """Build the API with fake stores and a fake broker."""
 
 from types import SimpleNamespace
-from typing import Any, cast
+from typing import Any, Never, cast
 
 from aiohttp import web
 from aiohttp.test_utils import TestClient
@@ -22,7 +22,7 @@ from photo_pipeline.broker.topology import Names, Topology
 from photo_pipeline.domain.messages import DryRunResponse
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.errors import TrialUnansweredError
+from photo_pipeline.errors import SearchUnavailableError, TrialUnansweredError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import read_settings
@@ -74,6 +74,10 @@ async def _no_response(*_: object) -> DryRunResponse:
     raise TrialUnansweredError
 
 
+async def _no_search(_: object) -> Never:
+    raise SearchUnavailableError
+
+
 def api_over(
     world: World,
     keys: FakeIdempotencyKeys | None = None,
@@ -102,6 +106,7 @@ def api_over(
             blobs=world.blobs,
             remove_dead_messages=_nothing_there,
             ask_worker=_no_response,
+            ask_search=_no_search,
             stage_pauses=FakeStagePauses(),
             publisher=world.publisher,
             hint_router=HintRouter(),

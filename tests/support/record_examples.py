@@ -102,6 +102,7 @@ async def record(http: aiohttp.ClientSession) -> dict[str, Any]:
     await api.upload("dogs-small.webp", smaller.getvalue())
     await api.upload("dogs-copy.jpg", dogs)
     await api.record("listDuplicates", "GET", f"/photos/{photo}/duplicates")
+    await api.record("listSimilarPhotos", "GET", f"/photos/{photo}/similar?limit=1")
     await api.record("getStatus", "GET", f"/status/{photo}")
     await api.record("listPhotos", "GET", "/photos?limit=1")
     await api.record("listBatches", "GET", "/batches?id=order-7")

@@ -104,3 +104,9 @@ def test_a_misspelt_command_is_reported(capsys: pytest.CaptureFixture[str]) -> N
     with pytest.raises(SystemExit):
         app(["sumbit", "photo.jpg"])
     assert "sumbit" in capsys.readouterr().err
+
+
+def test_subscriber_of_a_package_keeps_the_name_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("photo_pipeline.extensions.subscriber_names", lambda: ("search",))
+    assert expand_roles("search") == expand_roles("subscribers") == ("search",)
+    assert expand_roles("all")[-3:] == ("search", "reconcile", "built-in-search")

@@ -9,7 +9,7 @@ from aio_pika.abc import AbstractChannel, AbstractIncomingMessage
 
 from photo_pipeline.broker.connection import Link, amqp_errors
 from photo_pipeline.broker.publisher import CONFIRM_TIMEOUT_S, as_message
-from photo_pipeline.broker.queue_counts import count_messages
+from photo_pipeline.broker.queue_counts import QueueCount, count_messages
 from photo_pipeline.broker.topology import SEARCH, SEARCH_TIMEOUT_S, Names, Topology
 from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
 from photo_pipeline.domain.trace_context import trace_of
@@ -21,7 +21,9 @@ from photo_pipeline.errors import (
 from photo_pipeline.running.lifecycle import run_in_background
 
 CONNECT_TIMEOUT_S: Final = 3.0
-CHECK_INTERVAL_S: Final = 0.25  # how soon a request notices that no process consumes the queue
+CHECK_INTERVAL_S: Final = 0.25  # how often a waiting request checks that the queue has a consumer
+RECONNECT_S: Final = 1.5
+"""How long requests wait for a consumer that may be reconnecting, until one has waited in vain."""
 MAX_TRIES: Final = 3  # another replica may have the text model that one still downloads
 
 NOT_RUNNING: Final = (
@@ -43,6 +45,8 @@ class SearchClient:
         self._names = names
         self._needed = asyncio.Event()
         self._reply_queue = ""
+        self._is_absent = False
+        self._counting: asyncio.Task[dict[str, QueueCount]] | None = None
         self._pending: dict[str, asyncio.Future[SearchResponse]] = {}
 
     async def ask(self, request: SearchRequest) -> SearchResponse:
@@ -64,20 +68,20 @@ class SearchClient:
             request.encode(), headers=trace_of({}).headers(), reply_to=self._reply_queue
         )
         response = self._pending[request.request_id] = loop.create_future()
-        deadline, queue = loop.time() + SEARCH_TIMEOUT_S, self._names.search
+        started = loop.time()
         try:
             with amqp_errors():
                 exchange = await channel.get_exchange(self._names.work, ensure=False)
                 await exchange.publish(message, SEARCH, timeout=CONFIRM_TIMEOUT_S)
-            # No timeout around this loop: aiormq closes the channel when a call is cancelled.
-            while loop.time() < deadline:
+            while loop.time() - started < SEARCH_TIMEOUT_S:
                 await asyncio.wait([response], timeout=CHECK_INTERVAL_S)
                 if response.done():
                     return response.result()
                 if channel.is_closed:
                     raise BrokerUnavailableError("the connection was dropped")
-                counts = await asyncio.shield(count_messages(self._link, [queue]))
-                if not counts[queue].consumers and not response.done():
+                expired = self._is_absent or loop.time() - started > RECONNECT_S
+                if expired and not await self._has_consumer() and not response.done():
+                    self._is_absent = True
                     raise SearchUnavailableError(NOT_RUNNING)
         finally:
             del self._pending[request.request_id]
@@ -85,6 +89,16 @@ class SearchClient:
             f"the role search did not respond within {SEARCH_TIMEOUT_S:g} s; if it is overloaded, "
             "add a replica"
         )
+
+    async def _has_consumer(self) -> bool:
+        """Ask RabbitMQ; requests that wait at the same time share the call.
+
+        It is shielded, because aiormq closes the channel when a call is cancelled.
+        """
+        queue = self._names.search
+        if self._counting is None or self._counting.done():
+            self._counting = asyncio.create_task(count_messages(self._link, [queue]))
+        return (await asyncio.shield(self._counting))[queue].consumers > 0
 
     async def keep_up(self) -> None:
         """Stay connected from the first request on, until cancelled."""
@@ -97,6 +111,7 @@ class SearchClient:
         self._reply_queue = replies.name
 
     async def _on_response(self, message: AbstractIncomingMessage) -> None:
+        self._is_absent = False
         with suppress(MalformedMessageError):
             response = SearchResponse.decode(message.body)
             # It may be late, or the second one after a redelivery.

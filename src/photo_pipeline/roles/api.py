@@ -48,6 +48,7 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
             blobs=resources.blobs,
             remove_dead_messages=DeadLetterQueues(url, names).remove_dead_messages,
             ask_worker=partial(ask_worker, url, names),
+            ask_search=resources.search.ask,
             publisher=resources.publisher,
             hint_router=hint_router,
             change_feed=change_feed,

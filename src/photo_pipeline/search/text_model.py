@@ -85,6 +85,7 @@ class TextModel:
                 *([str(self._models_dir)] if self._models_dir else []),
                 stdin=PIPE,
                 stdout=PIPE,
+                start_new_session=True,  # Ctrl-C is for the parent
             )
         except OSError as error:
             return str(error)

@@ -5,7 +5,7 @@ Each delivery goes through these steps, in this order:
 1. consume: parse the message and read the status document
 2. load: open the files that the first stage reads
 3. transform: run the stages in a child process
-4. store: write all renditions durably
+4. store: write all renditions durably, and the vector
 5. record: update the status document once, with everything that has happened
 6. forward: publish the message for the next stage, or the outcome after the last
 7. acknowledge
@@ -43,6 +43,7 @@ from photo_pipeline.worker.progress import Progress
 from photo_pipeline.worker.recorder import Recorder
 from photo_pipeline.worker.result import Result
 from photo_pipeline.worker.stage_runner import Results, StageRunner
+from photo_pipeline.worker.vectors import prepare_run, store_vector
 
 log = structlog.get_logger()
 
@@ -142,6 +143,8 @@ class StageConsumer:
         if message.attempt == 1 and not progress.redelivered:  # else show which stage is the cause
             here = self.runner.stages.keys() - self.pauses.stages  # others wait in their queues
             stages += takewhile(here.__contains__, message.remaining)
+        vectors = self.recorder.photos.vectors
+        photo = await prepare_run(photo, vectors)
         async with aclosing(self.runner.run(photo, stages)) as run:
             for stage in stages:
                 with self.metrics.stage_running.labels(stage).track_inprogress():
@@ -151,6 +154,7 @@ class StageConsumer:
                     self._count(progress, progress.result)
                 blocklist_label = None
                 if stage == DETECT:
+                    await store_vector(results, vectors)
                     blocklist_label = await label_to_hold(results.photo, self.blocklist)
                 progress.finish(results, stays=stays, blocklist_label=blocklist_label)
 

@@ -33,6 +33,7 @@ class Results:
     pictures: Mapping[str, bytes] = field(default_factory=dict)
     replaced: frozenset[str] = frozenset()
     reused: bool = False
+    vector: bytes | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -169,6 +170,7 @@ class StageRunner:
             with_slot(photo, name, renditions=tuple(renditions)),
             pictures=pictures,
             replaced=old.union(before.discarded) - {*pictures},
+            vector=output.vector,
         )
 
 

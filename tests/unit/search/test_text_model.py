@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.detectors.inference.model_folder import stored_path
 from photo_pipeline.detectors.models import TEXT_MODELS
 from photo_pipeline.errors import SearchUnavailableError
 from photo_pipeline.running.lifecycle import run_in_background
@@ -32,8 +31,8 @@ async def test_serves_after_the_download_and_after_a_crash(tmp_path: Path) -> No
     async def download() -> None:
         downloading.set()
         await may_end.wait()
-        for each in TEXT_MODELS:
-            (tmp_path / each.name).symlink_to(str(stored_path(each.name)))
+        for path in (each.path() for each in TEXT_MODELS):
+            (tmp_path / path.name).symlink_to(path)
 
     with pytest.raises(SearchUnavailableError, match="set PHOTO_UNDERSTANDING=search"):
         await model.embed("a cat")

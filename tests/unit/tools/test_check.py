@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from photo_pipeline.detectors.inference.model_folder import CONFIGURED
 from photo_pipeline.settings import read_settings, setting_sources
 from photo_pipeline.tools.check.finding import Verdict
 from photo_pipeline.tools.check.run import checks
@@ -74,3 +75,22 @@ async def test_refused_formats_are_shown() -> None:
     finding = await dict(checks(("api",), settings))["formats"]()
     assert finding.text == "uploads are refused in HEIC, JPEG 2000"
     assert "formats" not in dict(checks(("api",), read_settings({})))
+
+
+@pytest.mark.parametrize(
+    ("level", "verdict", "text"),
+    [
+        ("off", Verdict.OK, "turned off"),
+        ("tags", Verdict.OK, "about needs PHOTO_UNDERSTANDING=search"),
+        ("search", Verdict.WARNING, "wait for the text model"),
+    ],
+)
+async def test_search_reports_what_works_without_the_text_model(
+    level: str, verdict: Verdict, text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(CONFIGURED, "folder", tmp_path)
+    finding = await dict(checks(["search"], read_settings({"PHOTO_UNDERSTANDING": level})))[
+        "search"
+    ]()
+    assert finding.verdict is verdict
+    assert text in finding.text

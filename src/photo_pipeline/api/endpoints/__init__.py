@@ -21,6 +21,7 @@ MODULES: Final = (
     "photos.labels",
     "photos.deletion",
     "photos.duplicates",
+    "photos.similar",
     "photos.editing",
     "photos.reprocessing",
     "pictures.fetching",

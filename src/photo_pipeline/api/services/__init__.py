@@ -18,6 +18,7 @@ from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.broker.topology import Names, Topology
 from photo_pipeline.domain.messages import DryRunMessage, DryRunResponse
 from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.search.messages import AskSearch
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.health.checks import Health
@@ -40,6 +41,7 @@ class Services:
     stage_pauses: StagePauses
     remove_dead_messages: Callable[[str, Collection[str]], Awaitable[int]]
     ask_worker: Callable[[DryRunMessage, Trace], Awaitable[DryRunResponse]]
+    ask_search: AskSearch
     publisher: Publisher
     hint_router: HintRouter
     change_feed: ChangeFeed

@@ -11,7 +11,7 @@ from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.validation import parse_query
 from photo_pipeline.storage.photos import Photos, Selection
-from photo_pipeline.text.typed_text import clean
+from photo_pipeline.text.typed_text import clean, find_word
 
 MAX_IDS: Final = 10_000
 SHOWN_IDS: Final = 100
@@ -61,6 +61,8 @@ def _chosen_ids(photos: Terms) -> list[str]:
 
 
 def _selection(terms: Terms, services: Services) -> Selection:
+    if any(find_word(name, ["about"]) for name in terms):
+        raise _invalid(f"about: best matches are not exact; list them, and send their {_IDS}")
     try:
         query = parse_query(_parameters(terms), PhotoTerms, exact=True)
         selection = selection_of(query, services)

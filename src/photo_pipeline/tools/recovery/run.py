@@ -14,6 +14,7 @@ from photo_pipeline.storage.mongo.owner_usage import OwnerUsage
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.tools.recovery.documents import create_documents
 from photo_pipeline.tools.recovery.files import replace_files
+from photo_pipeline.tools.recovery.vectors import replace_vectors
 
 
 async def recover(settings: Settings, *, preset: str | None, yes: bool = False) -> int:
@@ -28,6 +29,7 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
             await _require_only_owner(database, blobs)
         archive = await open_verified_archive(settings.archive, database)
         replaced = await replace_files(photos, blobs, archive)
+        without_vector = await replace_vectors(photos)
         await OwnerUsage(database).invalidate()  # a dump reads one collection after another
         created = failed = unknown = 0
         if preset is not None:
@@ -40,6 +42,7 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
     results = {
         "originals copied from the archive": replaced.originals,
         "photos to process again, because renditions were missing": replaced.runs,
+        "photos to process again, because their vector was missing": without_vector,
         "photos that have lost their original": len(replaced.lost),
         "status documents created": created,
         "stored photos that cannot be read": failed,

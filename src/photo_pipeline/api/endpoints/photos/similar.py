@@ -1,0 +1,69 @@
+"""List the photos that show something similar to a photo."""
+
+from dataclasses import replace
+from typing import Annotated
+
+from aiohttp import web
+from pydantic import BaseModel, Field, WithJsonSchema
+
+from photo_pipeline import errors
+from photo_pipeline.api.access.rules import READ
+from photo_pipeline.api.contract.endpoint import Endpoint
+from photo_pipeline.api.contract.parts import ID, PHOTOS, documented_page
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.best_matches import BestMatches
+from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
+from photo_pipeline.domain.search.messages import SearchRequest
+from photo_pipeline.domain.search.vectors import is_searchable
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.views.summary import PhotoSummary
+from photo_pipeline.http.paging import CURSOR, PageQuery, page_response
+from photo_pipeline.http.path_prefix import PUBLIC_URL
+from photo_pipeline.http.validation import read_query
+
+
+class SimilarQuery(PhotoTerms, PageQuery):
+    """The query parameters of the list of similar photos."""
+
+    cursor: Annotated[str | None, WithJsonSchema({"type": "string"})] = Field(
+        None, description=CURSOR
+    )
+
+
+class SimilarPhotos(BaseModel):
+    """A page of similar photos; ``next_cursor`` leads to the next one."""
+
+    items: list[PhotoSummary]
+    next_cursor: str | None
+
+
+@Endpoint(
+    "GET /photos/{id}/similar",
+    READ,
+    PHOTOS,
+    "Return other photos that show something similar, best first, each with a `score`. It takes "
+    "the search terms of `GET /photos`. Photos that are held, rejected, deleted or have blurred "
+    "faces are never listed.\n\n"
+    "The list is empty if the photo has blurred faces, or if the detector `tags` has not seen it. "
+    "This needs the role `search`.",
+    parameters=(ID,),
+    query=SimilarQuery,
+    responses={200: documented_page(SimilarPhotos, "/photos/{id}/similar", "listSimilarPhotos")},
+    errors=(errors.PhotoDeletedError, errors.HeldError, errors.SearchUnavailableError),
+)
+async def list_similar_photos(request: web.Request) -> web.Response:
+    """List similar photos."""
+    query = read_query(request, SimilarQuery)
+    services = request.app[SERVICES]
+    selection = selection_of(query, services)
+    photo = await services.stores.photos.get(request.match_info["id"])
+    if photo.status is PhotoStatus.DELETED:
+        raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
+    if photo.held:
+        raise errors.HeldError(f"photo {photo.id} is held: see moderation in its status document")
+    if not is_searchable(photo):
+        selection = replace(selection, ids=())  # the request still shows whether search works
+    matches = BestMatches(services, selection, SearchRequest(similar_to=photo.id))
+    items, cursor = await matches.page(query.cursor, query.limit, request.app[PUBLIC_URL])
+    page = SimilarPhotos(items=items, next_cursor=cursor)
+    return page_response(request, f"/photos/{photo.id}/similar", page, cursor)

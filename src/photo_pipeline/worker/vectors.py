@@ -1,0 +1,33 @@
+"""Keep the vector of a photo in step with its runs."""
+
+from photo_pipeline.domain.photo import DETECT, Photo
+from photo_pipeline.domain.search.vectors import VECTOR_BYTES, expects_vector
+from photo_pipeline.errors import UnexpectedError
+from photo_pipeline.storage.vectors import Vectors, lacking_vectors
+from photo_pipeline.worker.stage_runner import Results, with_slot
+
+
+async def prepare_run(photo: Photo, vectors: Vectors) -> Photo:
+    """Return *photo* for its stages: if its vector is lost, detection must not be reused.
+
+    A vector that no longer belongs to the photo, as after an edit or with blurred faces, is removed
+    now, because the run may fail before detection.
+    """
+    if photo.run > 1 and not expects_vector(photo):
+        await vectors.remove(photo.id, photo.run - 1)  # another worker may be further on
+    if await lacking_vectors([photo], vectors):
+        return with_slot(photo, DETECT, recipe=None)
+    return photo
+
+
+async def store_vector(results: Results, vectors: Vectors) -> None:
+    """Store or remove the vector, before the *results* of detection are recorded."""
+    photo, vector = results.photo, results.vector
+    if results.reused:
+        return
+    if vector is not None and expects_vector(photo):
+        if len(vector) != VECTOR_BYTES:  # from a process that has decoded untrusted files
+            raise UnexpectedError(f"a vector of {len(vector)} bytes")
+        await vectors.put(photo.id, photo.run, vector, recipe=photo.stages[DETECT].recipe)
+    elif photo.run > 1:
+        await vectors.remove(photo.id, photo.run)
