@@ -20,6 +20,7 @@ from photo_pipeline.domain import changes
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.search.index_keys import folder_key, preset_key
+from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.search.terms import BANDS
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus, StageStatus
 from photo_pipeline.storage.mongo.client import Database, open_database
@@ -28,7 +29,7 @@ from photo_pipeline.storage.mongo.photo_selection import KEYS_PER_READ
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import DecisionSelection, Selection
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
-from support.many_photos import fill
+from support.many_photos import SCANNED, fill
 from support.pipeline import make_photo
 from support.servers.processes import new_space
 
@@ -39,6 +40,11 @@ NOW = utc_now()
 LATELY = NOW - timedelta(seconds=60)
 EVER = NOW + timedelta(days=1)
 PENDING, FAILED = StageStatus.PENDING, (PhotoStatus.FAILED,)
+OWN_DAYS: dict[str, Any] = {
+    "owners": ("owner-3",),
+    "taken_from": "2012-03-01",
+    "taken_to": "2016-08-31",
+}
 
 log = logging.getLogger(__name__)
 
@@ -108,6 +114,21 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "all with words": (
         "counts.selected",
         lambda _: (Selection(statuses=NOT_DELETED, words=("harb",)),),
+    ),
+    "by date taken": ("page", listed(by_taken=True)),
+    "by date taken, of an owner and some days": ("page", listed(by_taken=True, **OWN_DAYS)),
+    "by date taken, of an owner and some days, behind": (
+        "page",
+        listed(by_taken=True, after_taken=TakenKey("2014-01-01T00:00:00"), **OWN_DAYS),
+    ),
+    "by date taken, within one time": (
+        "page",
+        listed(by_taken=True, after_taken=TakenKey(SCANNED)),
+    ),
+    "by date taken, undated": ("page", listed(by_taken=True, after_taken=TakenKey(""))),
+    "by date taken, counted": (
+        "counts.selected",
+        lambda _: (Selection(statuses=NOT_DELETED, **OWN_DAYS),),
     ),
     "ids": ("ids", lambda _: (Selection(statuses=NOT_DELETED, words=("harb",)),)),
     "runs": ("runs", lambda photo: ([photo.id],)),
@@ -217,6 +238,16 @@ async def test_no_query_costs_more_than_it_finds(question: str, crowd: Crowd) ->
         assert not (plan.get("hasSortStage") and plan.get("keysExamined")), details
     assert documents <= 2 * found + 1
     assert keys <= 2 * (found + len(NOT_DELETED)) + ALLOWED.get(question, 0)
+
+
+async def test_indexes_by_date_taken_are_small(crowd: Crowd) -> None:
+    await crowd.database.client.admin.command("fsync")
+    sizes = (await crowd.database.command("collStats", "photos"))["indexSizes"]
+    total, taken = sum(sizes.values()), sizes["by_taken"] + sizes["by_owner_taken"]
+    log.info(
+        "index bytes per photo: %d, without date taken %d", total / MANY, (total - taken) / MANY
+    )
+    assert taken / MANY < 200
 
 
 async def _ask(crowd: Crowd, method: str, arguments: Arguments) -> int:

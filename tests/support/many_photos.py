@@ -26,6 +26,8 @@ FILLED_WITHIN_S = 3600  # a million takes minutes; the service's own limit is 5 
 INTERVAL = timedelta(seconds=1)  # from one photo to the next
 TAGS = [f"tag-{n}" for n in range(100)]
 COLOURS = ("black", "white", "grey", "blue", "green", "red")
+OWNERS = 7
+SCANNED = "1974-01-01T00:00:00"
 LOOK = "0f1e2d3c4b5a6978"
 SAME = "a" * 64
 RARE = SearchTerms(tags=("rare",), faces=9, colours=("pink",), hash=LOOK, bands=bands(LOOK))
@@ -118,11 +120,19 @@ def _documents(
             "updated_at": at,
             "finished_at": at,
             "found": found,
+            "owner": f"owner-{n % OWNERS}",
+            "taken_at": _taken_at(n, chance),
             **own,
         }
         sort_key = short_sort_key(document["_id"])
         fields = search_fields(document) if own else {"found_by": usual, SHORT_SORT_KEY: sort_key}
         yield {**document, **fields}
+
+
+def _taken_at(n: int, chance: random.Random) -> str | None:
+    """Return a time within twenty years; one photo in ten has none, and one that of all scans."""
+    time = datetime(2005, 1, 1, tzinfo=UTC) + timedelta(seconds=chance.randrange(20 * 365 * 86400))
+    return {0: None, 1: SCANNED}.get(n % 10, time.isoformat())
 
 
 def _id(at: datetime, chance: random.Random) -> str:
