@@ -33,24 +33,33 @@ async def test_job_fills_the_fields_and_writes_no_rendition(
     api = await fleet.start_api("api,workers,reconcile")
     uploaded = await fleet.outcome(api, await fleet.upload(api, path, copyright="Museum"))
     assert (uploaded["taken_at"], uploaded["creator"]) == ("2009-06-15T23:50:00", "Ada Example")
-    async with open_database(space.environment["PHOTO_MONGO_URL"]) as database:
-        await database["photos"].update_many({}, {"$unset": dict.fromkeys(ADDED, "")})
-    assert (await fleet.status(api, uploaded["id"]))["taken_at"] is None
+
+    async def forget() -> None:
+        async with open_database(space.environment["PHOTO_MONGO_URL"]) as database:
+            await database["photos"].update_many({}, {"$unset": dict.fromkeys(ADDED, "")})
+        assert (await fleet.status(api, uploaded["id"]))["taken_at"] is None
 
     def files() -> dict[str, object]:
         return {str(file): (file.stat().st_ino, file.stat().st_mtime_ns) for file in space.files()}
 
-    async def run_job(*terms: str) -> tuple[int, int]:
-        ended = await run_command("read-metadata", *terms, "--url", api.url, "--json")
+    async def run_job(*arguments: str) -> tuple[int, int]:
+        ended = await run_command(*arguments, "--url", api.url, "--json")
         job = json.loads(ended.output)
         return job["done"], job["skipped"]
 
     before = files()
-    assert await run_job() == (1, 0)
+    await forget()
+    assert await run_job("read-metadata") == (1, 0)
     filled = await fleet.status(api, uploaded["id"])
     changed = {name for name in uploaded if uploaded[name] != filled[name]}
     assert changed == {"revision", "updated_at", "timeline"}
     assert files() == before
     assert len(before) > len(uploaded["renditions"]) > 0
     terms = ("--taken-from", "2009-06-15", "--taken-to", "2009-06-15", "--creator", "ada example")
-    assert await run_job(*terms) == (0, 1)
+    assert await run_job("read-metadata", *terms) == (0, 1)
+
+    await forget()
+    assert await run_job("reprocess") == (1, 0)
+    again = await fleet.status(api, uploaded["id"])
+    assert (again["taken_at"], again["copyright"]) == (uploaded["taken_at"], "Museum")
+    assert files() == before

@@ -7,11 +7,12 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from photo_pipeline.content_credentials.manifest import Certificate
-from photo_pipeline.domain.photo import Photo, Rendition
+from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import Credentials
 from photo_pipeline.domain.pictures.detection_inputs import needs_original
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.stage import ORIGINAL, Output, Picture, Stage
+from photo_pipeline.domain.texts import EMBEDDED
 from photo_pipeline.errors import UnexpectedError
 from photo_pipeline.storage.blobs import Blobs, rendition_key
 from photo_pipeline.storage.edit_files import edit_files
@@ -100,6 +101,8 @@ class StageRunner:
             )
             needed = stage.reads(parameters)
             if made.isdisjoint(needed) and await self._reusable(photo, step):
+                if name == RESIZE and photo.embedded is None:  # reused from an earlier release
+                    photo = await self._with_metadata(photo)
                 continue
             vectors = (
                 await self.phrase_vectors.for_sandbox(parameters) if self.phrase_vectors else {}
@@ -125,6 +128,12 @@ class StageRunner:
                         yield results
                     else:
                         yield Results(photo, reused=True)
+
+    async def _with_metadata(self, photo: Photo) -> Photo:
+        """Add the original's texts to the facts of ``resize``, without making renditions."""
+        with await self.blobs.open(photo.original) as original:
+            embedded = await self.executor.read_metadata(original)
+        return with_slot(photo, RESIZE, facts={**photo.facts(RESIZE), EMBEDDED: embedded})
 
     async def _reusable(self, photo: Photo, step: Step) -> bool:
         """Return whether the stage has results of an earlier run that are still right."""

@@ -5,10 +5,11 @@ from collections import Counter, defaultdict, deque
 from collections.abc import AsyncGenerator, Mapping, Sequence
 from contextlib import aclosing
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, BinaryIO
 
 from photo_pipeline.content_credentials.embedding import removed
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
+from photo_pipeline.imaging.metadata.upload import read_upload
 from photo_pipeline.worker.sandbox.executor import Input, Sandbox, Step
 from photo_pipeline.worker.sandbox.inputs import step_inputs
 from support.fakes.faults import FaultInjector
@@ -47,6 +48,9 @@ class InlineExecutor:
                 raise outcome
             yield outcome
             await self._pause()
+
+    async def read_metadata(self, original: BinaryIO) -> dict[str, str]:
+        return read_upload(original.read()).embedded
 
     async def _pause(self) -> None:
         for _ in range(10 if self.slow else 0):  # turns of the event loop

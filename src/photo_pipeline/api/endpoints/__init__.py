@@ -23,6 +23,7 @@ MODULES: Final = (
     "photos.duplicates",
     "photos.similar",
     "photos.editing",
+    "photos.upload_texts",
     "photos.reprocessing",
     "pictures.fetching",
     "pictures.downloads",

@@ -36,6 +36,13 @@ class Plans:
             if name in preset.stages or (is_usual(name, stage) and name not in preset.left_out)
         )
 
+    def draws_attribution(self, preset: Preset) -> bool:
+        """Return whether a stage of *preset* uses each photo's creator, copyright or year."""
+        stages = ((self._stages.get(name), values) for name, values in preset.stages.items())
+        return any(
+            stage and stage.needs_attribution(stage.typed(values)) for stage, values in stages
+        )
+
     def usable(self, preset: Preset) -> Preset:
         """Return *preset*, or raise DetectionUnavailableError if its gate could never open."""
         if preset.gate is Gate.OFF:

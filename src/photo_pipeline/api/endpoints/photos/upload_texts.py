@@ -1,0 +1,148 @@
+"""Correct the texts that came with an upload, for an import that runs again."""
+
+from typing import Any, Final
+
+import structlog
+from aiohttp import web
+from pydantic import BaseModel, Field
+
+from photo_pipeline import errors
+from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
+from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, json_body
+from photo_pipeline.api.endpoints.photos import editing
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.runs import Ignored, IgnoredField
+from photo_pipeline.api.uploading.fields import parse_alt_text, parse_text
+from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, parse_sidecar
+from photo_pipeline.domain.changes import texts_replaced
+from photo_pipeline.domain.messages import latest_event
+from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
+from photo_pipeline.domain.presets.metadata import MetadataParameters, with_implied
+from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.stage import ALT_TEXT
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.texts import GROUPS, TOLD_BY, TextLayers, Texts
+from photo_pipeline.http.problems import json_response
+from photo_pipeline.http.validation import read_body, read_query
+
+log = structlog.get_logger()
+
+BODY_BYTES: Final = 2 * SIDECAR_BYTES
+_DRAWN: Final = ("creator", "copyright", "taken_at")
+
+
+class UploadTexts(BaseModel, frozen=True, extra="forbid"):
+    """Fields as in the upload's form; null withdraws one, and a missing field stays as it is."""
+
+    alt_text: str | None = None
+    title: str | None = None
+    headline: str | None = None
+    caption: str | None = None
+    keywords: str | list[str] | None = None
+    creator: str | None = None
+    credit: str | None = None
+    copyright: str | None = None
+    usage_terms: str | None = None
+    taken_at: str | None = None
+    sidecar: dict[str, Any] | None = Field(None, description="Replaces the whole earlier sidecar.")
+
+    def parse(self) -> tuple[Texts, Texts | None, dict[str, str]]:
+        """Return the form fields, the sidecar if it was sent, and why values are ignored."""
+        sidecar, ignored = parse_sidecar(self.sidecar or {})
+        texts = {}
+        for name in sorted(self.model_fields_set - {SIDECAR}):
+            value = getattr(self, name) or ""
+            text = f"{';'.join(value)};" if isinstance(value, list) else value
+            try:
+                texts[name] = (
+                    (parse_alt_text(text) or "") if name == ALT_TEXT else parse_text(name, text)
+                )
+            except (errors.InvalidRequestError, errors.FieldTooLargeError) as error:
+                ignored[name] = error.message
+        return texts, sidecar if SIDECAR in self.model_fields_set else None, ignored
+
+
+class UploadTextsQuery(BaseModel, extra="forbid"):
+    """The query parameters of a correction."""
+
+    dry_run: bool = Field(default=False, description="`true`: respond, but change nothing.")
+
+
+class UploadTextsResult(BaseModel):
+    """What a correction has changed."""
+
+    changed: list[str] = Field(description="The fields that have another value now.")
+    kept: list[str] = Field(description="The sent fields that keep an edited value instead.")
+    renditions_outdated: bool = Field(
+        description="Whether renditions contain or may show a changed field. They keep the old "
+        "value until the photo is reprocessed."
+    )
+    ignored: Ignored = ()
+
+
+@Endpoint(
+    "PATCH /photos/{id}/upload",
+    editing.edit_photo.access,
+    PHOTOS,
+    "Correct the texts and the sidecar that came with the upload, for example when an import runs "
+    "again. Unlike `PATCH /photos/{id}`, this never overrides an edit, and a withdrawn field falls "
+    "back to the sidecar or the file. Repeating the request changes nothing. Unusable values are "
+    "listed in `ignored`, as for uploads.",
+    parameters=(ID,),
+    query=UploadTextsQuery,
+    body=json_body(
+        UploadTexts,
+        BODY_BYTES,
+        required=True,
+        texts={"caption": "Tall ships", "sidecar": {"title": "Harbour", "keywords": ["sails"]}},
+    ),
+    responses={200: Response("What has changed.", UploadTextsResult, NO_CACHE)},
+    errors=(errors.PhotoDeletedError,),
+)
+async def correct_upload(request: web.Request) -> web.Response:
+    """Correct the texts of an upload."""
+    dry_run = read_query(request, UploadTextsQuery).dry_run
+    texts, sidecar, ignored = (await read_body(request, UploadTexts, limit=BODY_BYTES)).parse()
+    services, by = request.app[SERVICES], caller_of(request).name
+    photo = await services.stores.photos.get(request.match_info["id"])
+    while True:
+        if photo.status is PhotoStatus.DELETED:
+            raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
+        before = photo.layers
+        after = before.with_upload(texts, sidecar)
+        if dry_run or after == before:
+            break
+        change = texts_replaced(photo, after, by=by, at=utc_now())
+        result = await services.stores.photos.apply(photo.id, photo.run, change)
+        photo = result.photo
+        if result.applied:  # else the photo has changed meanwhile: decide again
+            log.info("photo.edited", photo_id=photo.id, fields=_differences(before, after))
+            hint = services.publisher.status(latest_event(photo), trace=photo.trace)
+            services.background.spawn(f"edit {photo.id}", hint)
+            break
+    changed = _differences(before, after)
+    overridden = _differences(after.model_copy(update={"edits": {}}), after)
+    return json_response(
+        UploadTextsResult(
+            changed=changed,
+            kept=[name for name in overridden if name in texts or name in (sidecar or ())],
+            renditions_outdated=_are_in_renditions(changed, photo, services.plans),
+            ignored=[IgnoredField(field=name, reason=why) for name, why in ignored.items()],
+        ),
+        headers={"Cache-Control": "no-cache"},
+    )
+
+
+def _differences(first: TextLayers, second: TextLayers) -> list[str]:
+    return sorted(
+        {name for name, _ in first.resolved.items() ^ second.resolved.items()} - {TOLD_BY}
+    )
+
+
+def _are_in_renditions(names: list[str], photo: Photo, plans: Plans) -> bool:
+    """Return whether renditions keep one of the fields *names*, or a watermark may show it."""
+    keep = photo.preset.stages.get(RESIZE, {}).get("metadata", {}).get("keep")
+    groups = with_implied(MetadataParameters().keep if keep is None else keep)
+    is_personal = plans.draws_attribution(photo.preset)
+    return any(GROUPS.get(name) in groups or (is_personal and name in _DRAWN) for name in names)
