@@ -329,6 +329,10 @@ class UploadAddressUsedError(PermanentError, http_status=409):
     """A photo was already uploaded to this URL."""
 
 
+class OwnerErasedError(PermanentError, http_status=410):
+    """The photo's owner was erased during the upload."""
+
+
 class UploadAddressExpiredError(PermanentError, http_status=410):
     """The upload URL has expired."""
 

@@ -30,7 +30,7 @@ from photo_pipeline.storage.stores import Stores
 from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.jobs import FakeJobs
-from support.fakes.owners import FakeOwners
+from support.fakes.owners import FakeOwners, FakeTokens
 from support.fakes.stores import (
     FakeBatches,
     FakeDeliveries,
@@ -92,6 +92,7 @@ def api_over(
             stores=Stores(
                 photos=world.photos,
                 owners=FakeOwners(world.photos),
+                tokens=FakeTokens(),
                 deliveries=FakeDeliveries(),
                 idempotency=keys or FakeIdempotencyKeys(world.injector),
                 sessions=FakeSessions(),

@@ -2,7 +2,7 @@
 
 import http
 import json
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Final
 
 import structlog
@@ -17,6 +17,8 @@ log = structlog.get_logger()
 
 PROBLEM_JSON: Final = "application/problem+json"
 CLIENT_GONE: Final = 499
+
+_MODEL: Final = web.ResponseKey("model", BaseModel)
 
 Headers = Mapping[str, str] | Mapping[istr, str]
 
@@ -99,9 +101,21 @@ def json_response(
             text = body
         case _:
             text = json.dumps(body)
-    return web.Response(
+    response = web.Response(
         status=status, text=_with_line_end(text), content_type="application/json", headers=headers
     )
+    if isinstance(body, BaseModel):
+        response[_MODEL] = body
+    return response
+
+
+def map_json(
+    response: web.StreamResponse, change: Callable[[BaseModel], BaseModel]
+) -> web.StreamResponse:
+    """Apply *change* to the model from which ``json_response`` has made *response*, if any."""
+    if isinstance(response, web.Response) and _MODEL in response:
+        response.text = _with_line_end(change(response[_MODEL]).model_dump_json())
+    return response
 
 
 def _with_line_end(text: str) -> str:

@@ -35,6 +35,7 @@ from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners import MongoOwners
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.sessions import MongoSessions
+from photo_pipeline.storage.mongo.tokens import MongoTokens
 from photo_pipeline.storage.mongo.upload_counts import MongoUploadCounts
 from photo_pipeline.storage.mongo.upload_urls import MongoUploadUrls
 from photo_pipeline.storage.stores import Stores
@@ -136,6 +137,7 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
             stores=Stores(
                 photos=MongoPhotos(database),
                 owners=MongoOwners(database),
+                tokens=MongoTokens(database),
                 deliveries=MongoDeliveryLog(database),
                 idempotency=MongoIdempotencyKeys(database),
                 sessions=MongoSessions(database),

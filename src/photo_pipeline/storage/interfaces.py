@@ -100,6 +100,7 @@ class Download(BaseModel, frozen=True, populate_by_name=True):
     photos: tuple[str, ...]
     picture: str
     expires_at: datetime
+    owner_hash: str | None = None  # of the owner whose token has prepared it
 
 
 class Downloads(Protocol):

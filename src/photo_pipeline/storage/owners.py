@@ -1,9 +1,12 @@
-"""The interface of the store of owners."""
+"""The interfaces of the stores of owners and their tokens."""
 
 from collections.abc import Mapping
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any, Protocol
+
+from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.owners import Owner, Usage
 
@@ -43,3 +46,42 @@ class Owners(Protocol):
 
         Concurrent reservations for the same photo count once. Raises QuotaExceededError.
         """
+
+    async def revoke(self, owner: str) -> None:
+        """End the owner's tokens, their sessions and streams, upload URLs and uploads in progress.
+
+        An upload that is past its last check is ``busy`` until its photo is stored. Idempotent.
+        """
+
+    async def revoked_since(self, owner: str, since: datetime) -> bool:
+        """Return whether ``revoke`` was called at *since* or later."""
+
+    async def busy(self, owner: str) -> bool:
+        """Return whether a reservation for the owner is in progress."""
+
+
+class Token(BaseModel, frozen=True, populate_by_name=True):
+    """An owner's token; ``digest`` is its SHA-256, in hex.
+
+    ``issuer`` is the name of the key or person that made it, None without access control.
+    ``max_per_day`` is the limit of that key.
+    """
+
+    digest: str = Field(alias="_id")
+    owner: str
+    scopes: tuple[str, ...]
+    preset: str | None
+    expires_at: datetime
+    issuer: str | None
+    by_person: bool
+    max_per_day: int | None
+
+
+class Tokens(Protocol):
+    """The tokens of owners, until they expire or are revoked."""
+
+    async def add(self, token: Token) -> None:
+        """Store a new token."""
+
+    async def find(self, digest: str) -> Token | None:
+        """Return a token, or None if there is none (any more)."""

@@ -7,7 +7,7 @@ from photo_pipeline.storage import interfaces
 from photo_pipeline.storage.blocklist import Blocklist
 from photo_pipeline.storage.dead_letters import DeadLetters
 from photo_pipeline.storage.delivery_log import DeliveryLog
-from photo_pipeline.storage.owners import Owners
+from photo_pipeline.storage.owners import Owners, Tokens
 from photo_pipeline.storage.photos import Photos
 
 
@@ -17,6 +17,7 @@ class Stores:
 
     photos: Photos
     owners: Owners
+    tokens: Tokens
     deliveries: DeliveryLog
     idempotency: interfaces.IdempotencyKeys
     sessions: interfaces.Sessions

@@ -2,11 +2,13 @@
 
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
+from datetime import datetime
 from typing import Any
 
 from photo_pipeline.domain.owners import Owner, Usage
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.storage.owners import Reservation
+from photo_pipeline.storage.owners import Reservation, Token
 from photo_pipeline.storage.photos import Selection
 from support.fakes.photos import FakePhotos
 
@@ -50,3 +52,23 @@ class FakeOwners:
             await self.put(owner, {})
             await self.check_quota(owner, change.bytes)
         yield Reservation()
+
+    async def revoked_since(self, owner: str, since: datetime) -> bool:
+        return False
+
+
+class FakeTokens:
+    """The tokens in memory."""
+
+    def __init__(self) -> None:
+        self.tokens: dict[str, Token] = {}
+
+    async def ensure_indexes(self) -> None:
+        return None
+
+    async def add(self, token: Token) -> None:
+        self.tokens[token.digest] = token
+
+    async def find(self, digest: str) -> Token | None:
+        token = self.tokens.get(digest)
+        return token if token and token.expires_at > utc_now() else None

@@ -8,7 +8,7 @@ from typing import Final
 
 from aiohttp import hdrs, web
 
-from photo_pipeline.api.access.keys import ApiKey, Keyring, digest_of, make_token
+from photo_pipeline.api.access.keys import digest_of, make_token
 from photo_pipeline.storage.interfaces import SESSION_LIFETIME, Sessions
 
 COOKIE: Final = "photo_pipeline_session"
@@ -18,20 +18,21 @@ no sibling subdomain can replace the session."""
 
 
 async def begin_session(
-    request: web.Request, response: web.Response, sessions: Sessions, key: ApiKey
+    request: web.Request, response: web.Response, sessions: Sessions, key: bytes
 ) -> None:
-    """Begin a session for *key* in place of the browser's earlier one, and set its cookie.
+    """Begin a session in place of the browser's earlier one, and set its cookie.
 
+    *key* is the SHA-256 of an API key or an owner's token.
     An earlier session for the same key is renewed instead, because streams of other tabs use it.
     """
     token, digest = make_token()
     for sent in _tokens(request):
         earlier = digest_of(sent).hex()
-        if await sessions.key_of(earlier) == key.digest.hex():
+        if await sessions.key_of(earlier) == key.hex():
             token, digest = sent, earlier
         else:
             await sessions.end(earlier)
-    await sessions.begin(digest, key.digest.hex())
+    await sessions.begin(digest, key.hex())
     secure = _is_encrypted(request)
     # COOKIE is for API processes of release 0.1.0, which still run during a rolling upgrade.
     for name in (SECURE_COOKIE, COOKIE) if secure else (COOKIE,):
@@ -54,13 +55,11 @@ async def end_session(request: web.Request, response: web.Response, sessions: Se
         response.del_cookie(name, httponly=True, samesite="Strict", secure=secure)
 
 
-async def key_of_session(
-    request: web.Request, sessions: Sessions, keyring: Keyring
-) -> ApiKey | None:
-    """Return the key that began the session of *request*, if both are still valid."""
+async def key_of_session(request: web.Request, sessions: Sessions) -> bytes | None:
+    """Return the SHA-256 of the key that began the session of *request*, or None."""
     for token in _tokens(request):
         if digest := await sessions.key_of(digest_of(token).hex()):
-            return keyring.find(bytes.fromhex(digest))
+            return bytes.fromhex(digest)
     return None
 
 

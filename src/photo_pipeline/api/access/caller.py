@@ -13,8 +13,9 @@ class Scope(StrEnum):
 
     UPLOAD = "upload"  #: upload photos
     READ = "read"  #: status documents, lists, streams and originals
+    EDIT = "edit"  #: change and delete photos
     REVIEW = "review"  #: see held photos, approve and reject them
-    OPERATE = "operate"  #: delete and reprocess photos; dead letters, queues and metrics
+    OPERATE = "operate"  #: as ``edit``; reprocess photos; owners, jobs, dead letters, queues
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,15 +23,17 @@ class Caller:
     """Who sent a request, and what it may do.
 
     ``name`` names a key, or a *person* that a proxy has authenticated. Only keys have ``limits``.
+    A token has the name and limits of its issuer, and acts for an ``owner``.
     """
 
     name: str | None
     scopes: frozenset[Scope]
     person: bool = False
     limits: KeyLimits = UNLIMITED
+    owner: str | None = None
 
 
-ANYBODY: Final = Caller(None, frozenset(Scope))
+ANYBODY: Final = Caller(None, frozenset(Scope) - {Scope.EDIT})  # which ``operate`` includes
 """Every caller of an API without access control."""
 
 UNKNOWN: Final = Caller(None, frozenset())

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Final
 
 import structlog
@@ -13,10 +14,13 @@ from photo_pipeline.api.access.browser_sessions import key_of_session
 from photo_pipeline.api.access.caller import ANYBODY, UNKNOWN, Caller, Scope
 from photo_pipeline.api.access.keyless import KeylessAccess
 from photo_pipeline.api.access.keys import Keyring, digest_of
+from photo_pipeline.api.access.owner_scope import acting_for, current_owner, shown
+from photo_pipeline.api.access.owner_tokens import TOKEN_PREFIX, TOKENS, token_caller
 from photo_pipeline.api.access.proxies import TrustedProxies
 from photo_pipeline.api.access.rules import PUBLIC, READ, rule_of
 from photo_pipeline.api.access.signatures import seconds_left
-from photo_pipeline.api.access.upload_tokens import may_follow
+from photo_pipeline.api.access.upload_tokens import TOKEN, may_follow
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import (
     AccessError,
     InvalidSignatureError,
@@ -25,12 +29,14 @@ from photo_pipeline.errors import (
     SignatureExpiredError,
     StoreUnavailableError,
 )
+from photo_pipeline.http.problems import map_json
 from photo_pipeline.storage.interfaces import Sessions
 from photo_pipeline.urls.signed_urls import SIGNATURE
 
 log = structlog.get_logger()
 
 RECHECK_INTERVAL_S: Final = 30.0  # how long a stream can outlive its key
+TOKEN_RECHECK_INTERVAL_S: Final = 2.0  # the same for an owner's token, which erasure revokes
 MAX_PROXY_STREAM_S: Final = 900.0  # for a user that a proxy has authenticated
 KEY_HEADER: Final = "X-API-Key"
 _BEARER: Final = "bearer"
@@ -58,11 +64,17 @@ class AccessControl:
 ACCESS: Final = web.AppKey("access", AccessControl)
 _CALLER: Final = web.RequestKey("caller", Caller)
 _BY_TOKEN: Final = web.RequestKey("by_token", bool)
+_RECEIVED_AT: Final = web.RequestKey("received_at", datetime)
 
 
 def caller_of(request: web.Request) -> Caller:
     """Return the caller of a request to an endpoint that needs a scope."""
     return request[_CALLER]
+
+
+def received_at(request: web.Request) -> datetime:
+    """Return when *request* arrived, which is before its credentials were checked."""
+    return request[_RECEIVED_AT]
 
 
 def follows_by_token(request: web.Request) -> bool:
@@ -78,7 +90,10 @@ async def identify(request: web.Request) -> Caller:
     access = request.app[ACCESS]
     if not access.enabled:
         access.keyless.check(request)
-        return ANYBODY
+    if token := _sent_token(request):
+        return await authenticate(request, token)
+    if not access.enabled:
+        return await _caller_of_session(request) or ANYBODY
     sent = sent_key(request.headers)
     if sent and (key := access.keyring.find(digest_of(sent))):
         return key.caller
@@ -87,17 +102,49 @@ async def identify(request: web.Request) -> Caller:
         return person
     if sent:
         raise NotAuthenticatedError("the key is not valid")
-    key = await key_of_session(request, access.sessions, access.keyring)
-    return UNKNOWN if key is None else key.caller
+    return await _caller_of_session(request) or UNKNOWN
 
 
-async def has_key_to_read(request: web.Request) -> bool:
-    """Return whether a key, session or proxy grants the scope ``read``, on a public endpoint."""
+async def authenticate(request: web.Request, secret: str) -> Caller:
+    """Return the caller that has this key or token, or raise NotAuthenticatedError."""
+    if caller := await _find_caller(request, digest_of(secret)):
+        return caller
+    if secret.startswith(TOKEN_PREFIX):
+        raise NotAuthenticatedError("the token is not valid, or has expired")
+    raise NotAuthenticatedError("the key is not valid" if secret else "the request has no key")
+
+
+async def _caller_of_session(request: web.Request) -> Caller | None:
+    digest = await key_of_session(request, request.app[ACCESS].sessions)
+    return None if digest is None else await _find_caller(request, digest)
+
+
+async def _find_caller(request: web.Request, digest: bytes) -> Caller | None:
+    access = request.app[ACCESS]
+    if key := access.keyring.find(digest):
+        return key.caller
+    token = await request.app[TOKENS].find(digest.hex())
+    return token and token_caller(token, access.keyring if access.enabled else None)
+
+
+def _sent_token(request: web.Request) -> str | None:
+    """Return the owner's token in a header, or in the query of a GET.
+
+    A WebSocket, an EventSource or a link on another site can send neither headers nor the cookie.
+    """
+    in_query = request.query.get(TOKEN, "") if request.method == hdrs.METH_GET else ""
+    sent = (sent_key(request.headers), in_query)
+    return next((each for each in sent if each.startswith(TOKEN_PREFIX)), None)
+
+
+async def has_key_to_read(request: web.Request, owner: str | None) -> bool:
+    """Return whether the caller of a public endpoint may read the photos of *owner*."""
     try:
         caller = await identify(request)
     except AccessError:
         return False
-    return caller is not ANYBODY and bool(caller.scopes & READ.scopes)
+    reads = caller is not ANYBODY and bool(caller.scopes & READ.scopes)
+    return reads and caller.owner in (None, owner)
 
 
 async def wait_until_refused(request: web.Request) -> bool:
@@ -106,16 +153,18 @@ async def wait_until_refused(request: web.Request) -> bool:
     It may not if its key or session has ended. Only the proxy knows whether a user is still signed
     in, and it checks that on the next request.
     """
-    needed = rule_of(request).scopes
+    needed, owner = rule_of(request).scopes, current_owner()
     loop = asyncio.get_running_loop()
     ends_at = loop.time() + MAX_PROXY_STREAM_S
     while True:
-        await asyncio.sleep(RECHECK_INTERVAL_S)
+        await asyncio.sleep(TOKEN_RECHECK_INTERVAL_S if owner else RECHECK_INTERVAL_S)
         try:
             caller = await identify(request)
-            if not (caller.scopes & needed or await may_follow(request)):
+            if not (
+                (caller.scopes & needed and caller.owner == owner) or await may_follow(request)
+            ):
                 return False
-            if caller.person and loop.time() > ends_at:
+            if caller.person and not owner and loop.time() > ends_at:
                 return True
         except NotAuthenticatedError:
             return False
@@ -126,6 +175,7 @@ async def wait_until_refused(request: web.Request) -> bool:
 @web.middleware
 async def authorize(request: web.Request, handler: Handler) -> web.StreamResponse:
     """Call *handler* if the caller has a scope that the endpoint needs."""
+    request[_RECEIVED_AT] = utc_now()
     rule = rule_of(request)
     needed, refused = rule.scopes, None
     if rule.by_signature and SIGNATURE in request.query:
@@ -134,26 +184,31 @@ async def authorize(request: web.Request, handler: Handler) -> web.StreamRespons
             needed = PUBLIC.scopes
         except (InvalidSignatureError, SignatureExpiredError) as error:
             refused = error  # unless a key allows the request
-    if not needed:
+    # A session restricts nothing that is public: the browser sends its cookie with every picture.
+    if not needed and not (rule.for_owners and _sent_token(request)):
         return await handler(request)
     caller = await identify(request)
-    if not caller.scopes & needed:
-        if refused:
-            raise refused
-        if not await may_follow(request):
-            raise _refusal(caller, needed)
+    if caller.owner and not rule.for_owners:
+        raise MissingScopeError("this endpoint is not made for owners: it needs a key, not a token")
+    lacks_scope = bool(needed) and not caller.scopes & needed
+    if (lacks_scope or caller.owner) and await may_follow(request):
         request[_BY_TOKEN] = True
+        caller = UNKNOWN if caller.owner else caller
+    elif lacks_scope:
+        raise refused or _refusal(caller, needed)
     request[_CALLER] = caller
-    if caller.name is None:
-        return await handler(request)
-    with structlog.contextvars.bound_contextvars(caller=caller.name):
-        return await handler(request)
+    named = {} if caller.name is None else {"caller": caller.name}
+    with structlog.contextvars.bound_contextvars(**named), acting_for(caller.owner):
+        response = await handler(request)
+        return map_json(response, shown) if caller.owner else response
 
 
 def _refusal(caller: Caller, needed: frozenset[Scope]) -> AccessError:
     scopes = " or ".join(scope for scope in Scope if scope in needed)
     if caller is UNKNOWN:
         return NotAuthenticatedError(f"this request needs a key with the scope {scopes}")
+    if caller.owner:
+        return MissingScopeError(f"the token lacks the scope {scopes}")
     who = "you lack" if caller.person else f"the key {caller.name!r} lacks"
     return MissingScopeError(f"{who} the scope {scopes}")
 

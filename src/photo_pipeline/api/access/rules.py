@@ -1,7 +1,7 @@
 """Who may call an endpoint."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from aiohttp import hdrs, web
@@ -14,16 +14,26 @@ class Rule:
     """A caller needs one of *scopes*; without scopes, everybody may call the endpoint.
 
     *by_token*: the token of the photo's upload URL is enough, too. *by_signature*: a signed
-    URL is enough, too.
+    URL is enough, too. *for_owners*: an owner's token may call it, if it has such a scope.
     """
 
     scopes: frozenset[Scope] = frozenset()
     by_token: bool = False
     by_signature: bool = False
+    for_owners: bool = False
+
+
+def for_owners(rule: Rule) -> Rule:
+    """Return *rule* for an endpoint that is made for owners; see ``owner_scope``."""
+    return replace(rule, for_owners=True)
 
 
 PUBLIC: Final = Rule()
-UPLOAD, READ, REVIEW, OPERATE = (Rule(frozenset({scope})) for scope in Scope)
+UPLOAD: Final = Rule(frozenset({Scope.UPLOAD}))
+READ: Final = Rule(frozenset({Scope.READ}))
+EDIT: Final = Rule(frozenset({Scope.EDIT, Scope.OPERATE}))
+REVIEW: Final = Rule(frozenset({Scope.REVIEW}))
+OPERATE: Final = Rule(frozenset({Scope.OPERATE}))
 ANY_KEY: Final = Rule(frozenset(Scope))
 FOLLOW: Final = Rule(READ.scopes, by_token=True)
 READ_OR_SIGNED: Final = Rule(READ.scopes, by_signature=True)

@@ -28,6 +28,7 @@ MODULES: Final = (
     "pictures.fetching",
     "pictures.downloads",
     "owners",
+    "tokens",
     "review",
     "decisions",
     "blocklist",

@@ -7,7 +7,8 @@ from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.control import caller_of
-from photo_pipeline.api.access.rules import ANY_KEY
+from photo_pipeline.api.access.owner_scope import current_owner
+from photo_pipeline.api.access.rules import ANY_KEY, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_CACHE, PHOTOS
 from photo_pipeline.api.services import SERVICES
@@ -28,7 +29,8 @@ class PresetDocument(BaseModel):
     description: str
     default: bool = Field(description="Whether uploads that name no preset get this one.")
     stages: Mapping[str, Mapping[str, Any]] = Field(
-        description="The parameters of each stage. Long data, such as a logo, is left out."
+        description="The parameters of each stage. Long data, such as a logo, is left out; for an "
+        "owner's token, all are."
     )
     gate: Gate = Field(description="What happens to photos that detection flags as unsafe.")
     serve: Serve = Field(description="Whether renditions need a signed URL.")
@@ -45,7 +47,7 @@ class PresetsDocument(BaseModel):
 
 @Endpoint(
     "GET /presets",
-    ANY_KEY,
+    for_owners(ANY_KEY),
     PHOTOS,
     "Return the presets that an upload can name, with all parameters of all stages. A photo keeps "
     "the version of the preset that it was uploaded with.",
@@ -67,12 +69,14 @@ async def get_presets(request: web.Request) -> web.Response:
 
 
 def _document(preset: Preset, default: str | None) -> PresetDocument:
+    # The parameters have the rules of moderation, and perhaps the names of other owners.
+    stages = {name: {} for name in preset.stages} if current_owner() else preset.stages
     return PresetDocument(
         name=preset.name,
         version=preset.version,
         description=preset.description,
         default=preset.name == default,
-        stages=map_texts(preset.stages, _without_data),
+        stages=map_texts(stages, _without_data),
         gate=preset.gate,
         serve=preset.serve,
         withheld=tuple(name for name in preset.withheld if preset.withholds(name)),

@@ -8,8 +8,9 @@ from pydantic import BaseModel, Field
 from photo_pipeline import errors
 from photo_pipeline.api.access import browser_sessions
 from photo_pipeline.api.access.caller import Caller, Scope
-from photo_pipeline.api.access.control import ACCESS, identify, sent_key
+from photo_pipeline.api.access.control import ACCESS, authenticate, identify, sent_key
 from photo_pipeline.api.access.keys import digest_of
+from photo_pipeline.api.access.owner_tokens import TOKEN_PREFIX
 from photo_pipeline.api.access.rules import PUBLIC
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, SESSION, header, json_body
@@ -30,6 +31,9 @@ class CallerDocument(BaseModel):
 
     name: str | None = Field(description="Null without a key.")
     scopes: list[Scope]
+    owner: str | None = Field(
+        None, exclude_if=lambda owner: owner is None, description="The owner of a token."
+    )
     notice: str | None = Field(
         None,
         exclude_if=lambda notice: notice is None,
@@ -59,8 +63,9 @@ async def get_session(request: web.Request) -> web.Response:
     "POST /session",
     PUBLIC,
     SESSION,
-    "Exchange an API key for a cookie, which a browser also sends with WebSockets, an "
-    "`EventSource` and pictures. Send the key in the body, or in a header as with other requests. "
+    "Exchange an API key or an owner's token for a cookie, which a browser also sends with "
+    "WebSockets, an `EventSource` and pictures. Send it in the body, or in a header as with other "
+    "requests. "
     f"The session lasts {SESSION_LIFETIME // timedelta(hours=1)} hours, and ends with the key, or "
     "when the browser sends another key. With HTTPS the cookie is called "
     f"`{browser_sessions.SECURE_COOKIE}`.",
@@ -78,15 +83,11 @@ async def begin_session(request: web.Request) -> web.Response:
     """Begin a session."""
     access = request.app[ACCESS]
     body = await read_body(request, SessionBody)
-    if not access.enabled:
-        return _response(request, await identify(request))
     sent = (body.key or "").strip() or sent_key(request.headers)
-    key = access.keyring.find(digest_of(sent))
-    if key is None:
-        reason = "the key is not valid" if sent else "the request has no key"
-        raise errors.NotAuthenticatedError(reason)
-    response = _response(request, key.caller)
-    await browser_sessions.begin_session(request, response, access.sessions, key)
+    if not access.enabled and not sent.startswith(TOKEN_PREFIX):
+        return _response(request, await identify(request))
+    response = _response(request, await authenticate(request, sent))
+    await browser_sessions.begin_session(request, response, access.sessions, digest_of(sent))
     return response
 
 
@@ -108,5 +109,5 @@ async def end_session(request: web.Request) -> web.Response:
 def _response(request: web.Request, caller: Caller) -> web.Response:
     scopes = [scope for scope in Scope if scope in caller.scopes]
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
-    document = CallerDocument(name=caller.name, scopes=scopes, notice=notice)
+    document = CallerDocument(name=caller.name, scopes=scopes, owner=caller.owner, notice=notice)
     return json_response(document, headers={hdrs.CACHE_CONTROL: "no-store"})

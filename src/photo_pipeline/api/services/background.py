@@ -6,6 +6,7 @@ from typing import Any, Final
 
 import structlog
 
+from photo_pipeline.api.access.owner_scope import acting_for
 from photo_pipeline.errors import RetryableError
 
 log = structlog.get_logger()
@@ -27,7 +28,8 @@ class BackgroundTasks:
 
         A failure is only logged, so the reconcile role must be able to repeat the work.
         """
-        task = asyncio.create_task(self._run(name, work), name=name)
+        with acting_for(None):  # it returns nothing to the caller
+            task = asyncio.create_task(self._run(name, work), name=name)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 

@@ -6,6 +6,7 @@ from typing import Annotated, Final, TypeVar
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, Field, WithJsonSchema
 
+from photo_pipeline.api.access.owner_scope import current_owner
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.languages import label_names
 from photo_pipeline.domain.owners import OwnerId
@@ -34,6 +35,7 @@ from photo_pipeline.http.validation import (
     splitting,
 )
 from photo_pipeline.imaging.metadata.items import one_line
+from photo_pipeline.storage.owner_views.photos import narrowed
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.text.typed_text import clean, find_word, parse_word
 from photo_pipeline.text.typed_times import parse_times
@@ -244,7 +246,7 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     labels = tuple(map(label_names().meant_by, query.label))
     versions = {preset.name: preset.version for preset in services.plans.presets}
     presets = [find_word(name, versions) or clean(name) for name in query.preset]
-    return Selection(
+    selection = Selection(
         statuses=tuple(map(PhotoStatus, query.status)) or NOT_DELETED,
         owners=query.owner or None,
         stage=stages or None,
@@ -270,6 +272,8 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         taken_from=query.taken_from,
         taken_to=query.taken_to,
     )
+    # The store does the same, but a search by meaning must rank only that owner's photos.
+    return narrowed(selection, (owner,)) if (owner := current_owner()) else selection
 
 
 def _keys(query: PhotoTerms, presets: Sequence[str]) -> Iterator[tuple[str, ...]]:

@@ -7,6 +7,8 @@ from collections.abc import Awaitable, Callable, Hashable
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeVar
 
+from photo_pipeline.api.access.owner_scope import current_owner
+
 MIN_TTL_S: Final = 1.0
 TTL_FACTOR: Final = 20
 """Cache a result for this multiple of its query time. So the query keeps one MongoDB connection
@@ -25,7 +27,7 @@ class _Entry:
 
 
 class RecentResponses:
-    """An LRU cache of query results."""
+    """An LRU cache of query results; each owner's tokens have their own."""
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
@@ -63,6 +65,7 @@ class RecentResponses:
 
     def _latest(self, key: Hashable) -> _Entry:
         """Return the entry for *key*, or an empty one, and evict the oldest."""
+        key = (current_owner(), key)
         entry = self._entries.setdefault(key, _Entry())
         self._entries.move_to_end(key)
         if len(self._entries) > _MAX_ENTRIES:

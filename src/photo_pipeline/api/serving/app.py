@@ -3,12 +3,15 @@
 import asyncio
 from collections.abc import AsyncIterator, Collection
 from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
 from typing import Final
 
 import structlog
 from aiohttp import web
 
 from photo_pipeline.api.access.control import ACCESS, AccessControl, authorize
+from photo_pipeline.api.access.owner_scope import scoped
+from photo_pipeline.api.access.owner_tokens import TOKENS
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.access.upload_tokens import UPLOAD_URLS
 from photo_pipeline.api.endpoints import all_endpoints
@@ -50,7 +53,8 @@ def make_app(
     app[PUBLIC_URL] = public_url
     app[ACCESS] = access
     app[UPLOAD_URLS] = services.stores.upload_urls
-    app[SERVICES] = services
+    app[TOKENS] = services.stores.tokens
+    app[SERVICES] = replace(services, stores=scoped(services.stores))
     app[UPLOAD_LIMITER] = UploadLimiter(services.settings.http, services.blobs)
     app[HEALTH] = services.health
     app[METRICS] = services.metrics

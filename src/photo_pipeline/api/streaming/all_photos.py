@@ -8,6 +8,7 @@ from typing import Final
 
 from pydantic import TypeAdapter, ValidationError
 
+from photo_pipeline.api.access.owner_scope import shown
 from photo_pipeline.api.streaming.change_feed import OVERLAP, SWEEP_INTERVAL_S, ClientTooSlow, Inbox
 from photo_pipeline.api.streaming.frames import Frame, SnapshotOfAll, change_frame
 from photo_pipeline.api.streaming.summaries import RecentSummaries
@@ -128,4 +129,4 @@ async def read_snapshot(photos: Photos, public_url: PublicUrl) -> FirstFrame:
     newest = await photos.page(Selection(statuses=NOT_DELETED), SNAPSHOT_PHOTOS)
     all_of_them = SnapshotOfAll(at=at, photos=[summary(photo, public_url) for photo in newest])
     revisions = {photo.id: photo.revision for photo in newest}
-    return revisions, Frame(0, all_of_them.model_dump_json())
+    return revisions, Frame(0, shown(all_of_them).model_dump_json())

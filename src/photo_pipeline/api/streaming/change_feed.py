@@ -16,6 +16,7 @@ from typing import Final
 import structlog
 from pydantic import ValidationError
 
+from photo_pipeline.api.access.owner_scope import current_owner
 from photo_pipeline.domain.messages import StatusEvent, status_events
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import RetryableError, UnknownPhotoError
@@ -48,22 +49,22 @@ class ChangeFeed:
     def __init__(self, photos: Photos) -> None:
         self._photos = photos
         self._hints: asyncio.Queue[StatusEvent] = asyncio.Queue(_MAX_HINTS)
-        self._inboxes: set[Inbox] = set()
+        self._inboxes: dict[Inbox, str | None] = {}  # with the owner that it is restricted to
         self._delivered: OrderedDict[str, int] = OrderedDict()  # revision by photo id
         self._complete_until = utc_now()  # all changes in MongoDB by then have been delivered
 
     @contextmanager
     def subscribe(self) -> Iterator[Inbox]:
-        """Yield the inbox of a new client."""
+        """Yield the inbox of a new client; one with a token gets only its owner's changes."""
         if not self._inboxes:  # without clients nothing was delivered, so start afresh
             self._delivered.clear()
             self._complete_until = utc_now()
         inbox: Inbox = asyncio.Queue(_INBOX + 1)
-        self._inboxes.add(inbox)
+        self._inboxes[inbox] = current_owner()
         try:
             yield inbox
         finally:
-            self._inboxes.discard(inbox)
+            self._inboxes.pop(inbox, None)
 
     def offer(self, hint: StatusEvent) -> None:
         """Queue a hint, unless there are no clients or the queue is full."""
@@ -153,10 +154,11 @@ class ChangeFeed:
     def _deliver(self, changes: list[StatusEvent]) -> None:
         for change in changes:
             self._remember(change.photo_id, change.revision)
-            for inbox in tuple(self._inboxes):
+            entitled = (None, change.owner)
+            for inbox in [each for each, owner in self._inboxes.items() if owner in entitled]:
                 inbox.put_nowait(change)
                 if inbox.qsize() == _INBOX:
-                    self._inboxes.discard(inbox)
+                    del self._inboxes[inbox]
                     inbox.put_nowait(None)
 
     def _remember(self, photo_id: str, revision: int) -> None:

@@ -6,6 +6,7 @@ from typing import Literal
 
 from pydantic import BaseModel
 
+from photo_pipeline.api.access.owner_scope import shown
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import StatusEvent
 from photo_pipeline.domain.photo import Photo
@@ -49,7 +50,7 @@ def change_frame(change: StatusEvent, *, for_uploader: bool = False) -> Frame:
     """Return the frame for one change."""
     if for_uploader:
         change = uploader_event(change)
-    return Frame(change.revision, change.encode().decode())
+    return Frame(change.revision, shown(change).encode().decode())
 
 
 def snapshot_frame(photo: Photo, public_url: PublicUrl, *, for_uploader: bool = False) -> Frame:
@@ -58,4 +59,4 @@ def snapshot_frame(photo: Photo, public_url: PublicUrl, *, for_uploader: bool = 
     if for_uploader:
         document = uploader_document(document)
     snapshot = Snapshot(photo_id=photo.id, revision=photo.revision, photo=document)
-    return Frame(photo.revision, snapshot.model_dump_json())
+    return Frame(photo.revision, shown(snapshot).model_dump_json())

@@ -72,7 +72,8 @@ async def stream_photo(
         if ended or closed():
             return
         hint = await next_hint(inbox, POLL_INTERVAL_S)
-        if hint is not None and hint.revision <= seen + 1:
+        # After a change of owner, only the store knows whether the client may still follow.
+        if hint is not None and hint.revision <= seen + 1 and hint.owner == photo.owner:
             changes = [hint] if hint.revision > seen else []
             ended = bool(changes) and hint.ends_photo and hint.type not in WITHOUT_STATUS
         else:

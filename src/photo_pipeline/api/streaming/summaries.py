@@ -5,6 +5,7 @@ from collections import OrderedDict
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from photo_pipeline.api.access.owner_scope import shown
 from photo_pipeline.api.streaming.frames import Frame, change_frame
 from photo_pipeline.domain.messages import OUTCOMES, StatusEvent
 from photo_pipeline.domain.photo import Photo
@@ -70,12 +71,12 @@ class RecentSummaries:
     def _remember(self, photos: Sequence[Photo]) -> None:
         for photo in photos:
             if photo.revision > self._revision(photo.id):
-                shown = summary(photo, self._public_url).model_dump_json()
-                self._summaries[photo.id] = (photo.revision, shown)
+                text = shown(summary(photo, self._public_url)).model_dump_json()
+                self._summaries[photo.id] = (photo.revision, text)
                 self._summaries.move_to_end(photo.id)
 
 
 def _with_photo(change: StatusEvent, photo: str) -> Frame:
     # Joined as text, so that a summary is written once for all clients.
-    text = change.encode().decode().removesuffix("}")
+    text = change_frame(change).text.removesuffix("}")
     return Frame(change.revision, f'{text},"photo":{photo}}}')

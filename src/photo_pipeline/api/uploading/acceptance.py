@@ -22,6 +22,7 @@ from functools import partial
 import structlog
 from aiohttp import web
 
+from photo_pipeline.api.access.control import received_at
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.runs import Ignored, IgnoredField, start_processing
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
@@ -29,7 +30,7 @@ from photo_pipeline.api.uploading.form import FileLimits, Form, read_form
 from photo_pipeline.api.uploading.idempotency import REPLAYED, fingerprint_of, idempotency_key
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.blocklist import Likeness
-from photo_pipeline.domain.owners import usage_changes
+from photo_pipeline.domain.owners import owner_hash, usage_changes
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.runs.new_photo import new_photo
@@ -37,6 +38,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
 from photo_pipeline.errors import (
     InvalidRequestError,
+    OwnerErasedError,
     PhotoPipelineError,
     QuotaExceededError,
     StoreUnavailableError,
@@ -98,23 +100,24 @@ async def receive(
     services = request.app[SERVICES]
     settings, stores = services.settings, services.stores
     max_bytes = settings.http.max_upload_bytes
-    key = idempotency_key(request.headers)
-    if url is not None:
-        max_bytes = min(max_bytes, url.max_bytes)
-        key = key and f"{url.photo_id}/{key}"  # each upload URL has its own key space
+    max_bytes = min(max_bytes, url.max_bytes) if url else max_bytes
+    key = _scoped_key(request, sender, url)
     if not key:  # otherwise it may be a retry of an upload that was accepted
         await sender.check_daily_limit(stores.upload_counts)
+        if owner := url.owner if url else sender.owner:  # a full quota needs no body to refuse it
+            await stores.owners.check_quota(owner, 1)
     async with (
         request.app[UPLOAD_LIMITER].admit(
             request.content,
             request.content_length,
-            sender=sender.name,
+            sender=f"{sender.name}\n{sender.owner}" if sender.owner else sender.name,
             upload_url=None if url is None else url.photo_id,
         ) as body,
         services.blobs.upload() as upload,
     ):
         limits = FileLimits(max_bytes, services.refused_formats)
         await read_form(request, body, form, upload, limits)
+        sender.complete(form)
         if url is not None:
             _complete(form, url)
         written = await upload.written()
@@ -133,13 +136,20 @@ async def receive(
                 photo_id = await stores.idempotency.claim(key, fingerprint, photo_id, sender.name)
             photo = await _new_photo(request, photo_id, form, written, probed, preset, sender)
             photo = photo if url is None else _as_direct_upload(photo)
-            if await _store(services, photo, upload, sender, repeatable=bool(key or url)):
+            if await _store(request, photo, upload, sender, repeatable=bool(key or url)):
                 return photo
         except QuotaExceededError:  # a concurrent repeat of this upload may have filled the quota
             if key and (accepted := await _find_accepted(services, key, fingerprint, sender)):
                 return AlreadyAccepted(accepted)
             raise
     return await _created_before(services, photo, repeatable=bool(key))
+
+
+def _scoped_key(request: web.Request, sender: Sender, url: UploadUrl | None) -> str | None:
+    """Return the idempotency key; each upload URL, and each owner's tokens, have their own keys."""
+    key = idempotency_key(request.headers)
+    scope = url.photo_id if url else sender.owner and owner_hash(sender.owner)
+    return f"{scope}/{key}" if key and scope else key
 
 
 def _complete(form: Form, url: UploadUrl) -> None:
@@ -205,10 +215,13 @@ async def _new_photo(
 
 
 async def _store(
-    services: Services, photo: Photo, upload: Upload, sender: Sender, *, repeatable: bool
+    request: web.Request, photo: Photo, upload: Upload, sender: Sender, *, repeatable: bool
 ) -> bool:
     """Commit the file and insert *photo*; only a successful insert counts for limits and quotas."""
+    services = request.app[SERVICES]
     stores, usage = services.stores, usage_changes(photo.bytes, None, photo.owner)
+    if await _owner_erased(request, photo):  # a reservation would create the owner again
+        raise OwnerErasedError
     await sender.count(stores.upload_counts)
     inserted = False
     try:
@@ -216,12 +229,21 @@ async def _store(
             if photo.batch:  # before the photo, so that no batch with photos is unknown
                 await stores.batches.add(photo.batch, sender.shown_name)
             await upload.commit(photo.original)
+            if await _owner_erased(request, photo):  # a later erasure waits for the reservation
+                await services.blobs.delete(photo.original)
+                raise OwnerErasedError
             inserted = reservation.applied = await _insert(services, photo, repeatable=repeatable)
         return inserted
     finally:
         if sender.limits.max_per_day is not None and not inserted:
             undo = services.stores.upload_counts.undo_add(sender.name)
             services.background.spawn("uncount upload", undo)
+
+
+async def _owner_erased(request: web.Request, photo: Photo) -> bool:
+    """Return whether the erasure of the photo's owner has begun during this upload."""
+    owners = request.app[SERVICES].stores.owners
+    return photo.owner is not None and await owners.revoked_since(photo.owner, received_at(request))
 
 
 async def _find_accepted(

@@ -1,4 +1,4 @@
-"""What an uploader without an API key may see of a photo.
+"""What an uploader without an API key, and an owner with a token, may see of a photo.
 
 Visible are its status, renditions, error codes and verdict. Hidden are the names of machines and
 keys, the moderator, the reason, and the unsafe score and rules, which would help to tune a picture
@@ -7,11 +7,14 @@ until it passes. The title, creator, date taken, camera and details need the sco
 
 from typing import Any, Final, TypeVar
 
+from pydantic import BaseModel
+
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.messages import StatusEvent
-from photo_pipeline.domain.moderation import FLAGS, RULES, UNSAFE
+from photo_pipeline.domain.moderation import FLAGS, RULES, UNSAFE, Moderation
 from photo_pipeline.domain.photo import PhotoError, StageError
 from photo_pipeline.domain.presets.detect import EXTRA_TAGS_MISSING
+from photo_pipeline.domain.views.summary import PhotoSummary
 from photo_pipeline.errors import error_class
 
 _HIDDEN: Final = {"worker": None, "by": None, "reason": None}
@@ -27,11 +30,40 @@ E = TypeVar("E", PhotoError, StageError)
 
 def uploader_document(document: StatusDocument) -> StatusDocument:
     """Return *document* without what its uploader may not know."""
-    moderation, detection = document.moderation, document.detection
+    return _owner_document(document).model_copy(update=_FOR_READERS)
+
+
+def owner_view(value: Any) -> Any:
+    """Return *value* without what owners may not know of the photos in it, at any depth."""
+    match value:
+        case StatusDocument():
+            return _owner_document(value)
+        case PhotoSummary():
+            return value.model_copy(update=_outcome(value.moderation, value.error))
+        case StatusEvent():
+            return uploader_event(value)
+        case list():
+            return list(map(owner_view, value))
+        case BaseModel():
+            nested = {k: owner_view(v) for k, v in value if isinstance(v, BaseModel | list)}
+            return value.model_copy(update=nested)
+        case _:
+            return value
+
+
+def _outcome(moderation: Moderation | None, error: PhotoError | None) -> dict[str, Any]:
     hidden = {"score": None, "band": None, "reason": None, "by": None, "flags": ()}
+    return {
+        "moderation": moderation and moderation.model_copy(update=hidden),
+        "error": _general(error),
+    }
+
+
+def _owner_document(document: StatusDocument) -> StatusDocument:
+    detection = document.detection
     return document.model_copy(
         update={
-            **_FOR_READERS,
+            **_outcome(document.moderation, document.error),
             "uploaded_by": None,
             "stages": [
                 stage.model_copy(update={"worker": None, "error": _general(stage.error)})
@@ -41,10 +73,8 @@ def uploader_document(document: StatusDocument) -> StatusDocument:
                 entry.model_copy(update={**_HIDDEN, "error": _general(entry.error)})
                 for entry in document.timeline
             ],
-            "moderation": moderation and moderation.model_copy(update=hidden),
             "detection": detection
             and {k: v for k, v in detection.items() if k not in _HIDDEN_FACTS},
-            "error": _general(document.error),
         }
     )
 

@@ -36,6 +36,11 @@ WITHOUT_LOGO: Final[Document] = {
 }
 
 
+def is_busy(document: Document) -> bool:
+    """Return whether a write is in progress that changes the usage in an owner's *document*."""
+    return any(each["at"] > utc_now() - PENDING_LIFETIME for each in document["pending"])
+
+
 class OwnerUsage:
     """The counters in the collection ``owners``; ``version`` changes whenever they do."""
 
@@ -59,7 +64,7 @@ class OwnerUsage:
         """Return *document*, recounted if its counters are in doubt and no write is in progress."""
         now, pending, counted_at = utc_now(), document["pending"], document["counted_at"]
         in_doubt = pending or not counted_at or (also_old and counted_at < now - RECOUNT_INTERVAL)
-        if not in_doubt or any(each["at"] > now - PENDING_LIFETIME for each in pending):
+        if not in_doubt or is_busy(document):
             return document
         counted = await self._count(document["_id"])
         unchanged = {"_id": document["_id"], "version": document["version"]}

@@ -1,11 +1,15 @@
 """Store owners in MongoDB."""
 
 from collections.abc import Mapping
-from typing import Any
+from datetime import datetime, timedelta
+from typing import Any, Final
 
-from photo_pipeline.domain.owners import Owner
-from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
-from photo_pipeline.storage.mongo.owner_usage import WITHOUT_LOGO, OwnerUsage
+from photo_pipeline.domain.owners import Owner, owner_hash
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.storage.mongo.client import Database, Document, expire, mongo_errors
+from photo_pipeline.storage.mongo.owner_usage import WITHOUT_LOGO, OwnerUsage, is_busy
+
+REVOCATION_LIFETIME: Final = timedelta(days=1)  # longer than any upload takes
 
 
 class MongoOwners:
@@ -13,11 +17,13 @@ class MongoOwners:
 
     def __init__(self, database: Database) -> None:
         self._collection = database["owners"]
+        self._revocations = database["revocations"]
+        self._grants = database["tokens"], database["upload_addresses"]
         self._usage = OwnerUsage(database)
         self.reserve = self._usage.reserve
 
     async def ensure_indexes(self) -> None:
-        """Do nothing: every query is by id."""
+        await expire(self._revocations, "at", REVOCATION_LIFETIME)
 
     async def get(self, owner: str) -> Owner | None:
         with mongo_errors():
@@ -45,3 +51,20 @@ class MongoOwners:
     async def check_quota(self, owner: str, size: int) -> None:
         if found := await self._usage.read(owner):
             await self._usage.check(found, size)
+
+    async def revoke(self, owner: str) -> None:
+        with mongo_errors():
+            for grants in self._grants:
+                await grants.delete_many({"owner": owner})
+            # Last, so that every request that was authorized by one of them arrived before.
+            revoked = {"$max": {"at": utc_now()}}
+            await self._revocations.update_one({"_id": owner_hash(owner)}, revoked, upsert=True)
+
+    async def revoked_since(self, owner: str, since: datetime) -> bool:
+        revoked = {"_id": owner_hash(owner), "at": {"$gte": since}}
+        with mongo_errors():
+            return await self._revocations.find_one(revoked) is not None
+
+    async def busy(self, owner: str) -> bool:
+        found = await self._usage.read(owner)
+        return found is not None and is_busy(found)

@@ -1,8 +1,10 @@
 """Store upload URLs in MongoDB."""
 
+from pymongo import IndexModel
+
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.interfaces import FOLLOWED, UploadUrl
-from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, create_indexes, expire, mongo_errors
 
 
 class MongoUploadUrls:
@@ -13,6 +15,8 @@ class MongoUploadUrls:
 
     async def ensure_indexes(self) -> None:
         await expire(self._collection, "expires_at", FOLLOWED)
+        owned = IndexModel("owner", partialFilterExpression={"owner": {"$gt": ""}})
+        await create_indexes(self._collection, [owned])
 
     async def add(self, upload_url: UploadUrl) -> None:
         with mongo_errors():

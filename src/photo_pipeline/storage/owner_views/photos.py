@@ -16,6 +16,7 @@ from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.uploads.batch import Batch
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
 from photo_pipeline.storage.photos import Applied, PhotoCounts, Photos, Selection
+from photo_pipeline.storage.vectors import Vectors
 
 Ids = tuple[str, ...]
 
@@ -75,6 +76,11 @@ class OwnerPhotos:
     @property
     def counts(self) -> OwnerCounts:
         return OwnerCounts(self._photos.counts, self._owners)
+
+    @property
+    def vectors(self) -> Vectors:
+        """The vectors of all photos: they are read by the id of a photo from this view."""
+        return self._photos.vectors
 
     async def insert(self, photo: Photo) -> bool:
         return await self._photos.insert(self._own(photo))

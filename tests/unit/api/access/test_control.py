@@ -115,7 +115,7 @@ async def test_a_refusal_names_the_missing_scope() -> None:
         response = await client.delete("/photos/a", headers=bearer(READER))
         problem = await response.json()
     assert (response.status, problem["code"]) == (403, "missing_scope")
-    assert problem["detail"] == "the key 'reader' lacks the scope operate"
+    assert problem["detail"] == "the key 'reader' lacks the scope edit or operate"
     assert 'error="insufficient_scope"' in response.headers["WWW-Authenticate"]
 
 

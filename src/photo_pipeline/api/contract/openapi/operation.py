@@ -76,7 +76,8 @@ SECURITY_SCHEMES: Final[Json] = {
         "type": "http",
         "scheme": "bearer",
         "description": f"An API key, also accepted in `{KEY_HEADER}`. It grants some of these "
-        f"scopes: {', '.join(f'`{scope}`' for scope in Scope)}.",
+        f"scopes: {', '.join(f'`{scope}`' for scope in Scope)}. Where an operation says "
+        "so, an owner's token from `POST /tokens` is accepted too.",
     },
     _UPLOAD: {
         "type": "apiKey",
@@ -111,6 +112,8 @@ def operation(endpoint: Endpoint, *, with_keys: bool) -> Json:
         scopes = [scope for scope in Scope if scope in endpoint.access.scopes]
         described["description"] += f"\n\nScope: {' or '.join(f'`{scope}`' for scope in scopes)}."
         described["security"] = [{_KEY: [scope]} for scope in scopes]  # one of them is enough
+        if endpoint.access.for_owners:
+            described["description"] += " An owner's token is accepted, for that owner's photos."
         if endpoint.access.by_signature:
             described["description"] += " A signed URL needs none."
             described["security"].append({})

@@ -7,7 +7,8 @@ from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import caller_of
-from photo_pipeline.api.access.rules import Rule
+from photo_pipeline.api.access.owner_scope import current_owner
+from photo_pipeline.api.access.rules import Rule, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OPERATION
 from photo_pipeline.api.services import SERVICES, Services
@@ -34,7 +35,7 @@ class Counts(BaseModel):
 
 @Endpoint(
     "GET /counts",
-    Rule(frozenset({Scope.READ, Scope.REVIEW, Scope.OPERATE})),  # one for each number
+    for_owners(Rule(frozenset({Scope.READ, Scope.REVIEW, Scope.OPERATE}))),  # one for each number
     OPERATION,
     "Return how many photos have each status, how many wait for a moderator, and how many dead "
     "letters are open. This is for dashboards that poll: the numbers are cached for at least "
@@ -54,6 +55,9 @@ async def get_counts(request: web.Request) -> web.Response:
 
 
 async def _count(services: Services) -> Counts:
+    if current_owner():
+        own = PhotoCounts.model_validate(await services.stores.photos.counts.by_status())
+        return Counts(photos=own, review=None, dead_letters=None)
     photos, review, dead_letters = await asyncio.gather(
         services.stores.photos.counts.by_status(),
         services.stores.photos.counts.under_review(),

@@ -8,7 +8,7 @@ from typing import Annotated
 from aiohttp import web
 from pydantic import BaseModel, BeforeValidator, Field, WithJsonSchema
 
-from photo_pipeline.api.access.rules import READ
+from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES, Services
@@ -55,7 +55,7 @@ class BatchPage(BaseModel):
 
 @Endpoint(
     "GET /batches",
-    READ,
+    for_owners(READ),
     PHOTOS,
     "Return the batches (photos uploaded with the same `batch`), newest first: who sent each, "
     "when, and how many of its photos are ready. `GET /photos?batch=…` lists the photos.",

@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo, available_timezones
 from aiohttp import web
 from pydantic import BaseModel, BeforeValidator, Field
 
-from photo_pipeline.api.access.rules import READ
+from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
@@ -86,7 +86,7 @@ class DayPage(BaseModel):
 
 @Endpoint(
     "GET /days",
-    READ,
+    for_owners(READ),
     PHOTOS,
     "Return the days on which photos were uploaded or taken, newest first, with the number of "
     "photos that are not deleted. While `next_cursor` is not null there are more. With search "

@@ -4,7 +4,7 @@ import structlog
 from aiohttp import web
 from pydantic import BaseModel
 
-from photo_pipeline.api.access.rules import OPERATE
+from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, PHOTOS
 from photo_pipeline.api.services import SERVICES
@@ -25,7 +25,7 @@ class Deleted(BaseModel):
 
 @Endpoint(
     "DELETE /photos/{id}",
-    OPERATE,
+    for_owners(EDIT),
     PHOTOS,
     "Delete a photo in any state. From then on, only its status document is served; its "
     "files and the texts of its dead letters are erased right after, and then the event "

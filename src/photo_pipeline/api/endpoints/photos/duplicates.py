@@ -7,7 +7,7 @@ from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.rules import READ
+from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS
 from photo_pipeline.api.services import SERVICES
@@ -50,7 +50,7 @@ class Duplicates(BaseModel):
 
 @Endpoint(
     "GET /photos/{id}/duplicates",
-    READ,
+    for_owners(READ),
     PHOTOS,
     "Return other photos with the same bytes (`exact`), and photos that look alike (`near`): "
     f"their perceptual hashes differ in at most {NEAR} of {HASH_BITS} bits, as after a change of "

@@ -9,8 +9,9 @@ from aiohttp import ETag, hdrs, web
 from pydantic import Field
 
 from photo_pipeline import errors
+from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import caller_of
-from photo_pipeline.api.access.rules import OPERATE
+from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
 from photo_pipeline.api.services import SERVICES
@@ -138,7 +139,7 @@ _MERGING: Final = json_body(
 
 @Endpoint(
     "PATCH /photos/{id}",
-    OPERATE,
+    for_owners(EDIT),
     PHOTOS,
     "Change texts and metadata of a photo in any state but `deleted`, without another run. Edits "
     "override the embedded metadata, in later runs too. Renditions that contain these texts keep "
@@ -164,6 +165,8 @@ _MERGING: Final = json_body(
 async def edit_photo(request: web.Request) -> web.Response:
     """Edit a photo."""
     body = await read_body(request, Edits, limit=EDITS_BYTES)
+    if "owner" in body.model_fields_set and Scope.OPERATE not in caller_of(request).scopes:
+        raise errors.MissingScopeError("changing the owner needs the scope operate")
     merging = request.content_type == MERGE_PATCH
     edits = {} if merging else body.values()
     services, by = request.app[SERVICES], caller_of(request).name

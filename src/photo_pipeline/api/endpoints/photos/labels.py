@@ -8,7 +8,7 @@ from typing import Annotated, Final
 from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
 
-from photo_pipeline.api.access.rules import READ
+from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_CACHE, PHOTOS
 from photo_pipeline.api.services import SERVICES, Services
@@ -64,7 +64,7 @@ class Labels(BaseModel):
 
 @Endpoint(
     "GET /labels",
-    READ,
+    for_owners(READ),
     PHOTOS,
     "Return the labels, synonyms, groups and objects that detection has found and that begin with "
     "`prefix`, the most frequent first, for autocompletion. Pass one as `label` "

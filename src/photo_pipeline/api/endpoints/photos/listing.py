@@ -8,7 +8,7 @@ from typing import Annotated, Any, Final
 from aiohttp import web
 from pydantic import BaseModel, Field, SerializerFunctionWrapHandler, model_serializer
 
-from photo_pipeline.api.access.rules import READ
+from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
@@ -57,7 +57,7 @@ class PhotoPage(BaseModel):
 
 @Endpoint(
     "GET /photos",
-    READ,
+    for_owners(READ),
     PHOTOS,
     "Return a page of photos, newest first. While `next_cursor` is not null there are more: pass "
     "it as `cursor`. New uploads do not shift the pages, so no photo is repeated or skipped.\n\n"

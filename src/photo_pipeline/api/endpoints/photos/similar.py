@@ -7,7 +7,7 @@ from aiohttp import web
 from pydantic import BaseModel, Field, WithJsonSchema
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.rules import READ
+from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import ID, PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
@@ -39,7 +39,7 @@ class SimilarPhotos(BaseModel):
 
 @Endpoint(
     "GET /photos/{id}/similar",
-    READ,
+    for_owners(READ),
     PHOTOS,
     "Return other photos that show something similar, best first, each with a `score`. It takes "
     "the search terms of `GET /photos`. Photos that are held, rejected, deleted or have blurred "

@@ -10,7 +10,7 @@ from pydantic import BaseModel, BeforeValidator, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import follows_by_token
-from photo_pipeline.api.access.rules import FOLLOW
+from photo_pipeline.api.access.rules import FOLLOW, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import EXAMPLES, ID, NO_CACHE, PHOTOS, header, in_header
 from photo_pipeline.api.services import SERVICES
@@ -62,7 +62,7 @@ _CACHED: Final = {
 
 @Endpoint(
     "GET /status/{id}",
-    FOLLOW,
+    for_owners(FOLLOW),
     PHOTOS,
     "Return everything about a photo: its status, stages, renditions and timeline. Each change "
     "increments `revision`.\n\n"

@@ -18,7 +18,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.caller import ANYBODY
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.keys import make_token
-from photo_pipeline.api.access.rules import READ
+from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, PHOTO_ID, PHOTOS, header, in_path, json_body
 from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, find_picture
@@ -98,7 +98,7 @@ _ERRORS: Final = (
 
 @Endpoint(
     "POST /photos/download",
-    READ,
+    for_owners(READ),
     PHOTOS,
     "Return a picture of each photo in one ZIP file, which is streamed. Files keep their uploaded "
     "names and folders. The access rules are the same as for single pictures. `missing photos.txt` "
@@ -116,7 +116,7 @@ async def download_photos(request: web.Request) -> web.StreamResponse:
 
 @Endpoint(
     "POST /downloads",
-    READ,
+    for_owners(READ),
     PHOTOS,
     "Return a URL for the ZIP file of `POST /photos/download`, so that a browser can "
     "save gigabytes without keeping them in memory. The URL needs a key or session with the "
@@ -147,7 +147,7 @@ async def prepare_download(request: web.Request) -> web.Response:
 
 @Endpoint(
     "GET /downloads/{id}",
-    READ,
+    for_owners(READ),
     PHOTOS,
     "Return the ZIP file of a prepared download, as `POST /photos/download` does.",
     parameters=(in_path("id", "The last part of the URL.", _EXAMPLE),),

@@ -9,7 +9,7 @@ from aiohttp import hdrs, web
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import has_key_to_read
-from photo_pipeline.api.access.rules import PUBLIC, READ_OR_SIGNED, REVIEW
+from photo_pipeline.api.access.rules import PUBLIC, READ_OR_SIGNED, REVIEW, for_owners
 from photo_pipeline.api.access.signatures import seconds_left
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, PHOTO_ID, PHOTOS, TEXT, header, in_path, in_query
@@ -56,7 +56,7 @@ _SIGNED: Final = (
 
 @Endpoint(
     "GET /photos/{id}/original",
-    READ_OR_SIGNED,
+    for_owners(READ_OR_SIGNED),
     PHOTOS,
     f"Return the uploaded file, unchanged and with its metadata. {_DATES}",
     parameters=(ID, *_SIGNED, *CONDITIONAL_HEADERS),
@@ -76,7 +76,7 @@ async def get_original(request: web.Request) -> web.StreamResponse:
 
 @Endpoint(
     "GET /photos/{id}/{rendition}",
-    PUBLIC,  # websites show them
+    for_owners(PUBLIC),  # websites show them
     PHOTOS,
     "Return a rendition. The status document lists them, each with its `url`; the preset "
     "decides which there are. If a rendition has Content Credentials in a sidecar file, "
@@ -170,7 +170,7 @@ async def _find_picture(request: web.Request, photo: Photo) -> StoredFile:
     name = request.match_info.get("rendition", ORIGINAL)
     accepted = request.headers.get(hdrs.ACCEPT, "")
     return await find_picture(
-        PictureRequest(request, name, partial(_signed_for_s, request), accepted), photo
+        PictureRequest(request, name, partial(_signed_for_s, request, photo), accepted), photo
     )
 
 
@@ -186,7 +186,7 @@ async def _find_reviewed(request: web.Request, photo: Photo) -> StoredFile:
     return rendition_file(photo, rendition, REVIEW_CACHE)
 
 
-async def _signed_for_s(request: web.Request) -> int:
+async def _signed_for_s(request: web.Request, photo: Photo) -> int:
     """Return how many seconds the signed URL is valid; 0 if only a key allows the request.
 
     Raises InvalidSignatureError or SignatureExpiredError.
@@ -194,6 +194,6 @@ async def _signed_for_s(request: web.Request) -> int:
     try:
         return seconds_left(request)
     except _UNSIGNED:
-        if await has_key_to_read(request):
+        if await has_key_to_read(request, photo.owner):
             return 0
         raise

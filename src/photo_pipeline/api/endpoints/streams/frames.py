@@ -30,7 +30,7 @@ def _close_codes(*more: str) -> str:
         (
             *more,
             f"| 1001 | this replica shuts down, or a proxy must authenticate you again | {again} |",
-            "| 1008 | the key or the session has ended | connect with a valid key |",
+            "| 1008 | the key, the token or the session has ended | connect with a valid key |",
             f"| 1011 | an unexpected error | {again} |",
             f"| 1013 | {slow} | {again} |",
         )

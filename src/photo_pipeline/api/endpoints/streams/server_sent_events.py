@@ -13,7 +13,7 @@ from aiohttp_sse import EventSourceResponse, sse_response
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import follows_by_token, wait_until_refused
-from photo_pipeline.api.access.rules import FOLLOW
+from photo_pipeline.api.access.rules import FOLLOW, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, STREAM, in_header
 from photo_pipeline.api.endpoints.streams.frames import SINCE
@@ -46,7 +46,7 @@ class _EventStream(EventSourceResponse):
 
 @Endpoint(
     "GET /events/{id}",
-    FOLLOW,
+    for_owners(FOLLOW),
     STREAM,
     "Send the same frames as the photo's WebSocket, as Server-Sent Events (WHATWG HTML, 9.2): for "
     "the `EventSource` of browsers, and for clients behind proxies that block WebSockets.\n\n"
@@ -135,7 +135,7 @@ async def _send(
                 for_uploader=follows_by_token(request),
             ):
                 await response.send(frame.text, id=str(frame.revision))
-    except (TimeoutError, ConnectionError) as error:
+    except (TimeoutError, ConnectionError, errors.UnknownPhotoError) as error:
         log.debug("stream.gone", error=str(error) or type(error).__name__)
     except errors.RetryableError as error:
         # Too late for an error status; the client reconnects RECONNECT_MS after the end.

@@ -10,7 +10,8 @@ from aiohttp import WSCloseCode, web
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import follows_by_token, wait_until_refused
-from photo_pipeline.api.access.rules import FOLLOW, READ
+from photo_pipeline.api.access.owner_scope import current_owner
+from photo_pipeline.api.access.rules import FOLLOW, READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, STREAM, in_query
 from photo_pipeline.api.endpoints.streams.frames import ALL_PHOTOS, ONE_PHOTO, SINCE
@@ -32,6 +33,7 @@ from photo_pipeline.api.streaming.one_photo import (
     stream_photo,
 )
 from photo_pipeline.api.streaming.open_files import refuse_near_fd_limit
+from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.running.lifecycle import cancel_all
 
@@ -45,7 +47,7 @@ _OPEN: Final = {101: Response("The WebSocket is open.")}
 
 @Endpoint(
     "GET /ws/{id}",
-    FOLLOW,
+    for_owners(FOLLOW),
     STREAM,
     ONE_PHOTO,
     parameters=(ID, SINCE),
@@ -77,7 +79,7 @@ async def stream_status(request: web.Request) -> web.WebSocketResponse:
 
 @Endpoint(
     "GET /ws",
-    READ,
+    for_owners(READ),
     STREAM,
     ALL_PHOTOS,
     parameters=(
@@ -103,6 +105,8 @@ async def stream_all(request: web.Request) -> web.WebSocketResponse:
     since = read_since(request.query.get("since"))
     with_photos = read_flag(request.query.get("photos"), "photos")
     summaries = services.summaries if with_photos else None
+    if with_photos and current_owner():  # the shared ones are unrestricted
+        summaries = RecentSummaries(services.stores.photos, public_url)
     with services.change_feed.subscribe() as inbox:
         # A hundred tabs that reconnect after a restart need one snapshot, not a hundred.
         read = partial(read_snapshot, services.stores.photos, public_url)
@@ -146,6 +150,8 @@ async def _send(
                 await socket.send_str(frame.text)
     except (TimeoutError, ClientTooSlow):
         code, reason = WSCloseCode.TRY_AGAIN_LATER, "too slow; resume with since"
+    except errors.UnknownPhotoError:
+        code, reason = WSCloseCode.POLICY_VIOLATION, "the photo is not available any more"
     except errors.RetryableError as error:
         code, reason = WSCloseCode.TRY_AGAIN_LATER, error.code
     except ConnectionError as error:

@@ -135,6 +135,7 @@ REFUSALS: Final = (
     errors.StorageFullError,
     errors.DailyLimitError,
     errors.QuotaExceededError,
+    errors.OwnerErasedError,
 )
 IDEMPOTENCY_KEY: Final = in_header(
     KEY,

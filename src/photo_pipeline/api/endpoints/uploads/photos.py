@@ -6,7 +6,7 @@ from aiohttp import web
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
-from photo_pipeline.api.access.rules import UPLOAD
+from photo_pipeline.api.access.rules import UPLOAD, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import PHOTOS, STATUS_LOCATION, in_header
 from photo_pipeline.api.endpoints.uploads.description import (
@@ -25,7 +25,7 @@ from photo_pipeline.domain.presets.metadata import SENT
 
 @Endpoint(
     "POST /upload/",
-    UPLOAD,
+    for_owners(UPLOAD),
     PHOTOS,
     "Accept one photo. `202` means that the file and its status document are stored durably, and "
     "that the photo will be processed even if RabbitMQ is down now. A refused upload leaves "

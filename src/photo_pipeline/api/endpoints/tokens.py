@@ -1,0 +1,101 @@
+"""Issue tokens, with which a browser or an app acts for one owner."""
+
+from datetime import datetime, timedelta
+from typing import Annotated, Final
+
+from aiohttp import hdrs, web
+from pydantic import BaseModel, Field
+
+from photo_pipeline import errors
+from photo_pipeline.api.access.caller import Scope
+from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.keys import digest_of, make_token
+from photo_pipeline.api.access.owner_tokens import TOKEN_PREFIX, TOKEN_SCOPES, may_grant
+from photo_pipeline.api.access.rules import Rule
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
+from photo_pipeline.api.contract.parts import NO_STORE, OWNERS, json_body
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.uploading.sender import Sender
+from photo_pipeline.domain.owners import MAX_OWNER_BYTES, OwnerId
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.http.problems import json_response
+from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body
+from photo_pipeline.settings.field_types import Seconds
+from photo_pipeline.storage.owners import Token
+
+DEFAULT_LIFETIME_S: Final = 3600
+MAX_LIFETIME_S: Final = 86_400
+TOKEN_BODY_BYTES: Final = 6 * MAX_OWNER_BYTES + BODY_BYTES  # JSON may write one byte as six
+
+
+class TokenBody(BaseModel, frozen=True, extra="forbid"):
+    """For whom the token acts, what it may do, and for how long."""
+
+    owner: OwnerId
+    scopes: list[Annotated[str, OneOf(TOKEN_SCOPES)]] = Field(
+        min_length=1, description="`edit` changes and deletes photos."
+    )
+    preset: str | None = Field(
+        None,
+        max_length=100,
+        description="The preset of all its uploads. Without it, an upload may name any preset "
+        "that the caller may use.",
+    )
+    lifetime_s: Seconds = Field(
+        DEFAULT_LIFETIME_S, ge=1, le=MAX_LIFETIME_S, description="How long the token is valid."
+    )
+
+
+class TokenDocument(BaseModel):
+    """A new token. The service stores only its hash."""
+
+    token: str
+    expires_at: datetime
+
+
+@Endpoint(
+    "POST /tokens",
+    Rule(frozenset({*TOKEN_SCOPES, Scope.OPERATE})),
+    OWNERS,
+    "Return a token that a browser or an app sends like a key. Its uploads get its owner and "
+    "preset, and it sees only that owner's photos: others are `404`, and endpoints that are not "
+    "made for owners are `403`. The caller needs the requested scopes itself; `operate` includes "
+    "`edit`. The limits of the caller's key also apply to the token.",
+    body=json_body(
+        TokenBody,
+        TOKEN_BODY_BYTES,
+        required=True,
+        own_gallery={"owner": "ada", "scopes": ["upload", "read", "edit"]},
+        uploads_only={"owner": "ada", "scopes": ["upload"], "preset": "web", "lifetime_s": 900},
+    ),
+    responses={201: Response("Created.", TokenDocument, NO_STORE)},
+    errors=(
+        errors.UnknownPresetError,
+        errors.PresetNotAllowedError,
+        errors.DetectionUnavailableError,
+    ),
+)
+async def create_token(request: web.Request) -> web.Response:
+    """Create a token for an owner."""
+    body = await read_body(request, TokenBody, limit=TOKEN_BODY_BYTES)
+    services, caller = request.app[SERVICES], caller_of(request)
+    scopes = tuple(scope for scope in TOKEN_SCOPES if scope in body.scopes)
+    if lacking := [scope for scope in scopes if not may_grant(caller, scope)]:
+        raise errors.MissingScopeError(f"the caller lacks the scope {lacking[0]} itself")
+    preset = caller.limits.preset
+    if body.preset:
+        preset = Sender.of_caller(caller).preset(services.plans, body.preset).name
+    secret = TOKEN_PREFIX + make_token()[0]
+    token = Token(
+        digest=digest_of(secret).hex(),
+        owner=body.owner,
+        scopes=tuple(map(str, scopes)),
+        preset=preset,
+        expires_at=utc_now() + timedelta(seconds=body.lifetime_s),
+        issuer=caller.name,
+        by_person=caller.person,
+        max_per_day=caller.limits.max_per_day,
+    )
+    await services.stores.tokens.add(token)
+    document = TokenDocument(token=secret, expires_at=token.expires_at)
+    return json_response(document, status=201, headers={hdrs.CACHE_CONTROL: "no-store"})

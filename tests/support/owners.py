@@ -1,0 +1,73 @@
+"""Call a running API with a key, an owner's token or a session."""
+
+import io
+from dataclasses import dataclass, replace
+from typing import Any, Self
+
+import aiohttp
+
+from photo_pipeline.api.access.browser_sessions import COOKIE
+from photo_pipeline.api.access.caller import Scope
+from photo_pipeline.api.access.keys import key_line
+
+OPERATOR = "photo_operator"
+KEYS = key_line("operator", set(Scope) - {Scope.EDIT}, OPERATOR)
+
+
+@dataclass(frozen=True, slots=True)
+class Caller:
+    """A client of the API at *url* that sends *secret*, or the session in *cookie*."""
+
+    http: aiohttp.ClientSession
+    url: str
+    secret: str = ""
+    cookie: str = ""
+
+    @property
+    def headers(self) -> dict[str, str]:
+        if self.cookie:
+            return {"Cookie": f"{COOKIE}={self.cookie}"}
+        return {"Authorization": f"Bearer {self.secret}"} if self.secret else {}
+
+    def request(self, method: str, path: str, **more: Any) -> Any:
+        headers = self.headers | more.pop("headers", {})
+        return self.http.request(method, self.url + path, headers=headers, **more)
+
+    def stream(self, path: str) -> Any:
+        return self.http.ws_connect(self.url + path, headers=self.headers)
+
+    async def status(self, path: str, method: str = "GET", **more: Any) -> int:
+        async with self.request(method, path, **more) as response:
+            return int(response.status)
+
+    async def json(self, path: str, method: str = "GET", status: int = 200, **more: Any) -> Any:
+        """Return the body of a response that must have *status*."""
+        async with self.request(method, path, **more) as response:
+            assert response.status == status, await response.text()
+            return await response.json()
+
+    async def token(self, owner: str, **fields: Any) -> Self:
+        """Return a caller with a new token, by default with all scopes."""
+        body = {"owner": owner, "scopes": ["upload", "read", "edit"], **fields}
+        return replace(self, secret=(await self.json("/tokens", "POST", 201, json=body))["token"])
+
+    async def session(self) -> Self:
+        """Return a caller with a new session."""
+        async with self.request("POST", "/session") as response:
+            assert response.status == 200
+            return replace(self, secret="", cookie=response.cookies[COOKIE].value)
+
+    async def upload(
+        self, data: Any, *, path: str = "/upload/", key: str = "", **fields: str
+    ) -> tuple[int, Any]:
+        """Upload bytes, or what an async iterator yields; return status and body."""
+        form = aiohttp.FormData()
+        filename = fields.pop("filename", "photo.jpg")
+        form.add_field(
+            "file", io.BytesIO(data) if isinstance(data, bytes) else data, filename=filename
+        )
+        for name, value in fields.items():
+            form.add_field(name, value)
+        headers = {"Idempotency-Key": key} if key else {}
+        async with self.request("POST", path, data=form, headers=headers) as response:
+            return response.status, await response.json()
