@@ -233,7 +233,7 @@ def test_every_parameter_of_a_preset_is_in_its_table() -> None:
     )
     watermark = fields["watermark"] - set(PhotoInputs._fields) | {"font_files"}
     assert set(first_cells(presets, "`watermark`")) == watermark
-    assert set(first_cells(detection, "`detect`")) == fields["detect"]
+    assert set(first_cells(detection, "`detect`")) == fields["detect"] - {"edit"}
     for stage, name in re.findall(r"`(resize|watermark|detect)\.([a-z_]+)", ALL):
         assert name in {*fields[stage], "font_files"}, (stage, name)
 

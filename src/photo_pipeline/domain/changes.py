@@ -174,7 +174,7 @@ def stage_done(
                 before = awaiting(before.gate, before, known=blocklist_label, at=at)
             verdict = after_detection(before, facts, at, moves=moves, known=blocklist_label)
             sets["moderation"] = verdict.model_dump(mode="python") if verdict else None
-            expects = _same_verdict(moderation)
+            expects = same_verdict(moderation)
     if next_stage is None:  # until ``photo_done``, before which the worker may crash
         sets |= _position(stage, StageStatus.DONE, at)
     else:
@@ -297,7 +297,7 @@ def photo_requeued(
         },
         increments={"run": 1},
         fills_outbox=True,
-        expects=_same_verdict(photo.moderation),
+        expects=same_verdict(photo.moderation),
         entry=TimelineEntry(at=at, type=EventType.PHOTO_QUEUED),
     )
 
@@ -310,7 +310,7 @@ def _stays_passed(photo: Photo, preset: Preset) -> bool:
     )
 
 
-def _same_verdict(moderation: Moderation | None) -> dict[str, Any]:
+def same_verdict(moderation: Moderation | None) -> dict[str, Any]:
     """Return the precondition that protects a moderator's concurrent decision."""
     return {
         "moderation.verdict": moderation and moderation.verdict,
@@ -333,6 +333,7 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
             **cleared,
             "metadata": {},
             "focal_point": None,
+            "edit": None,
             "folder": None,
             "uploaded_by": None,
             **NO_TEXTS,  # also if *photo* has none: an edit may precede this update

@@ -15,10 +15,11 @@ import pytest
 from PIL import Image, ImageCms
 from pillow_heif import from_pillow
 
+from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.stages.resize import ResizeParameters, resize
-from support.hdr_photos import SIZE, scene, shown_light, spot
+from support.hdr_photos import SIZE, brightest, scene, shown_light, spot
 from support.pictures import save
 
 Array = np.ndarray[Any, np.dtype[np.float64]]
@@ -146,6 +147,15 @@ def test_large_jpegs_keep_highlights_in_a_gain_map(
     assert np.median(shown[light > WHITE]) == pytest.approx(3.5, rel=0.05)
     assert np.median(shown[light < WHITE]) == pytest.approx(np.median(dark) / WHITE, rel=0.1)
     assert output.facts["hdr"] == pytest.approx(np.log2(3.5), abs=0.2)
+
+
+def test_highlights_follow_an_edit() -> None:
+    dark = np.asarray(scene().convert("L"), np.float64) / 255 * WHITE / 2
+    light = np.where(np.asarray(spot(SIZE)) > 128, 3.5 * WHITE, dark)
+    image = Image.fromarray(np.rint(pq(light) * 255).astype(np.uint8)).convert("RGB")
+    parameters = ResizeParameters(sizes=(800,), edit=PhotoEdit(rotate=90, crop=(0.5, 0, 0.5, 1)))
+    output = resize({ORIGINAL: with_cicp(image, 16)}, parameters)
+    assert brightest(output.pictures[0].data) == pytest.approx((0.4, 0.7), abs=0.02)
 
 
 def test_hdr_picture_without_highlights_has_no_gain_map() -> None:

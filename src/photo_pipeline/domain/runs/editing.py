@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
-from photo_pipeline.domain.changes import Change, _same_verdict
+from photo_pipeline.domain.changes import Change, same_verdict
 from photo_pipeline.domain.moderation import after_edit
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, StageSlot
 from photo_pipeline.domain.pictures.edit import UNEDITED, LastEdit, PhotoEdit, Point
@@ -96,7 +96,7 @@ def run_edited(
             for name, slot in sets["stages"].items()
         }
         sets["stages"][pipeline[0]]["discarded"] += outdated
-    return replace(change, sets=sets, expects=_same_verdict(photo.moderation))
+    return replace(change, sets=sets, expects=same_verdict(photo.moderation))
 
 
 def _without_picture(stage: str, slot: StageSlot) -> dict[str, Any]:

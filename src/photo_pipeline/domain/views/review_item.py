@@ -19,6 +19,7 @@ from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, TimelineEntry
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import VERDICT_EVENTS
+from photo_pipeline.domain.views.uncropped import is_uncropped
 from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_COUNTED: Final = 1000
@@ -149,15 +150,11 @@ def review_item(
 
 def _whole(photo: Photo) -> dict[str, int]:
     """Return the sizes of the pictures to judge; crops and stills may lack what matters."""
-    same = [
-        r
-        for r in photo.renditions
-        if abs(r.width * photo.height - r.height * photo.width) <= max(photo.width, photo.height)
-    ]
+    same = [r for r in photo.renditions if is_uncropped(r, photo)]
     clean = [r for r in same if r.stage == RESIZE] or same
     found = [r for r in clean if r.moving] if photo.moves else clean
     if not found and photo.format in SHOWN_BY_BROWSERS:
-        return {ORIGINAL: max(photo.width, photo.height)}
+        return {ORIGINAL: max(photo.original_size)}
     return {r.name: max(r.width, r.height) for r in found or clean}
 
 
