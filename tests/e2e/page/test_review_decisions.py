@@ -47,6 +47,40 @@ async def _decided(held: PageService, number: int) -> None:
     await until(sent)
 
 
+@pytest.mark.parametrize(
+    ("language", "sentences"),
+    [
+        ("en", ("It meets the rule “weapon”. The match is 0.87", "It contains a QR code")),
+        ("es", ("Cumple la regla «weapon». La coincidencia es de 0,87", "Contiene un código QR")),
+    ],
+)
+async def test_held_photo_shows_its_rules_and_codes(
+    held: PageService, page: Page, seen: Seen, language: str, sentences: tuple[str, ...]
+) -> None:
+    text = 'https://example.org/<a href="/">win</a>'
+    flags = [("rule", "weapon"), ("code", "qr_code")]
+    held.extra_fields = {
+        "moderation": {
+            "verdict": "review",
+            "score": 0.01,
+            "band": "ok",
+            "reason": "rule met: weapon; code found: qr_code",
+            "by": None,
+            "flags": [{"kind": kind, "name": name, "checked": True} for kind, name in flags],
+        },
+        "rules": [{"name": "weapon", "score": 0.87}],
+        "codes": [{"format": "qr_code", "text": text}],
+    }
+    await page.add_init_script(
+        f"Object.defineProperty(navigator, 'languages', {{value: ['{language}']}})"
+    )
+    await page.goto(f"{held.url}/#/review")
+    await expect(page.locator(".why p")).to_contain_text([*sentences, text])
+    await expect(page.locator(".why p")).to_have_count(3)
+    await expect(page.locator(".why a")).to_have_count(0)
+    assert seen.complaints == []
+
+
 async def test_held_photo_shows_its_uploader_and_can_be_zoomed(
     held: PageService, page: Page, seen: Seen
 ) -> None:

@@ -8,6 +8,7 @@ import { ANONYMOUS } from "./verdicts.js";
 const BLOCKLISTED = "known picture: ";
 const NOT_RUN = "detection did not run: ";
 const UNCHECKED = "detection did not check: ";
+const FLAG_REASONS = /(^|; )(rule|code) (met|found|not checked): .*/s;
 const VIEW = /\(view: (\w+)\)$/;
 
 const MAX_METADATA_LINES = 8; // lines of the client's metadata
@@ -15,20 +16,47 @@ const MAX_METADATA_LINES = 8; // lines of the client's metadata
 const score = (value) => format("NumberFormat", { minimumFractionDigits: 2, maximumFractionDigits: 2 }).format(value);
 
 /**
- * The reason for the review: the detection score on its scale, or a sentence.
+ * The reasons for the review: rules and codes, and what the detector of unsafe content found.
  * @param {Api.ReviewItem} item
  */
-export function why({ moderation, thresholds }) {
-  const blocked = moderation.verdict === "blocked" && el("p", {}, t("review.why.blocked"));
-  const title = el("h2", {}, t("review.why.title"));
-  const words = inWords(moderation);
-  if (words) return el("section", { class: "why" }, title, el("p", {}, words), blocked);
-  const from = thresholds?.review;
-  const mark = (share, kind) => el("i", { class: kind, size: { insetInlineStart: `${share * 100}%` } });
+export function why(item) {
+  const { moderation } = item;
+  const { flags = [], band, by } = moderation;
+  const reason = by ? moderation.reason : moderation.reason?.replace(FLAG_REASONS, "");
+  const onlyFlags = flags.length > 0 && band === "ok" && (by || !reason);
   return el(
     "section",
     { class: "why" },
-    title,
+    el("h2", {}, t("review.why.title")),
+    !onlyFlags && rating({ ...moderation, reason }, item.thresholds),
+    flags.map((flag) => flagged(flag, item)),
+    moderation.verdict === "blocked" && el("p", {}, t("review.why.blocked")),
+  );
+}
+
+/**
+ * A rule or code that holds the photo. The text of a code is the uploader's, so it is never a link.
+ * @param {Api.Flag} flag
+ * @param {Api.ReviewItem} item
+ */
+function flagged({ kind, name, checked }, { rules = [], codes = [] }) {
+  if (!checked) return el("p", {}, t(`review.why.${kind}NotChecked`, { name }));
+  if (kind === "code")
+    return [
+      el("p", {}, t(name.includes("qr") ? "review.why.qrCode" : "review.why.barcode")),
+      codes.filter((code) => code.format === name).map(({ text }) => el("p", { class: "code-text" }, text)),
+    ];
+  const met = rules.find((rule) => rule.name === name);
+  return el("p", {}, t("review.why.rule", { name }), met && ` ${t("review.why.match", { score: score(met.score) })}`);
+}
+
+/** The detection score on its scale, or a sentence. */
+function rating(moderation, thresholds) {
+  const words = inWords(moderation);
+  if (words) return el("p", {}, words);
+  const from = thresholds?.review;
+  const mark = (share, kind) => el("i", { class: kind, size: { insetInlineStart: `${share * 100}%` } });
+  return [
     el(
       "p",
       {},
@@ -42,8 +70,7 @@ export function why({ moderation, thresholds }) {
       mark(moderation.score, "score"),
     ),
     el("p", { class: "ends", "aria-hidden": "true" }, el("span", {}, "0"), el("span", {}, "1")),
-    blocked,
-  );
+  ];
 }
 
 /** The reason, unless it is the score. After an Undo, `reason` is still that of the moderator. */
@@ -63,7 +90,8 @@ function inWords(/** @type {Api.Moderation} */ { score: rated, reason, band, by,
  * @param {Api.ReviewItem} item
  */
 export function facts(item) {
-  const { created_at: at, uploaded_by: by, same_uploader: others, origin, labels = [], keywords = [] } = item;
+  const { created_at: at, uploaded_by: by, same_uploader: others, origin, tags = [], labels = [], keywords = [] } = item;
+  const shown = [...new Set([...tags, ...labels].map((name) => labelName(name).split(",")[0]))];
   const row = (name, ...text) => text.some(Boolean) && [el("dt", {}, name), el("dd", {}, text)];
   const known = (name, text) => row(t(`review.facts.${name}`), text);
   const written = (name, text) => row(t(`photo.texts.${name}.name`), text);
@@ -79,7 +107,7 @@ export function facts(item) {
       others && known("others", othersOf(others)),
       known("at", t("review.when", { day: shortDay(at), time: clock(at) })),
       known("folder", item.folder),
-      known("labels", labels.length > 0 && listed(labels.map((name) => labelName(name).split(",")[0]))),
+      known("labels", shown.length > 0 && listed(shown)),
       ["headline", "caption", "alt_text"].map((name) => written(name, item[name])),
       written("keywords", keywords.length > 0 && keywords.join(", ")),
       known("origin", origin?.ai && t("photo.ai")),
