@@ -223,12 +223,12 @@ async def test_one_job_adds_tags_and_changes_no_picture_or_verdict(
     stored: Stored, fleet: Fleet, space: Space, database: Database
 ) -> None:
     environment = {**stored.settings, "PHOTO_UNDERSTANDING": "tags"}
-    api = await fleet.start_api("api,detect,reconcile", environment=environment)  # none resizes
+    api = await fleet.start_api("api,workers,reconcile", environment=environment)
     done = [photo["id"] for photo in stored.photos.values() if photo["detection"]]
     before = [await fleet.status(api, photo_id) for photo_id in done]
     key = {"PHOTO_API_KEY": stored.responses["key"]} if stored.responses.get("key") else {}
     command = ("reprocess", "--status", "done", "--from-stage", "detect", "--url", api.url)
-    job = await run_command(*command, environment=key)
+    job = await run_command(*command, environment=key, within_s=60)
     assert job.status == 0, job
     for old in before:
         new = await fleet.status(api, old["id"])

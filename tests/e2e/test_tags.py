@@ -6,6 +6,7 @@ from typing import Any, Final
 from support.codes import photo_with_code
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess
+from support.waiting import until
 
 CAT: Final = SAMPLES / "cat-small.jpg"
 URL: Final = "https://example.org/win"
@@ -38,7 +39,12 @@ async def test_rules_and_codes_hold_photos_and_tags_find_them(fleet: Fleet, tmp_
     assert unchecked["moderation"]["verdict"] == "review"
     assert unchecked["moderation"]["reason"].startswith("rule not checked: pets (")
 
+    async def has_text_model() -> bool:
+        async with fleet.http.get(f"{api.url}/photos?about=a+cat") as response:
+            return response.ok
+
     await fleet.start("search", environment=environment)
+    await until(has_text_model)
     cat, coffee, code = [await processed(f) for f in (CAT, SAMPLES / "coffee-gps.jpg", with_code)]
     assert [
         (p["moderation"]["verdict"], p["moderation"]["reason"]) for p in (cat, coffee, code)

@@ -1,5 +1,7 @@
 """Get the vectors of a preset's phrases from the role ``search``, which has the text model."""
 
+import asyncio
+import time
 from collections import OrderedDict
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
@@ -10,6 +12,9 @@ from photo_pipeline.domain.search.messages import MAX_PHRASES, AskSearch, Search
 from photo_pipeline.errors import SearchUnavailableError
 
 MAX_CACHED: Final = 10_000  # 15 MB
+STARTUP_WAIT_S: Final = 10.0
+"""After a restart of all roles, the queued photos must not be held while ``search`` loads."""
+RETRY_INTERVAL_S: Final = 0.5
 
 
 class PhraseVectors:
@@ -18,6 +23,7 @@ class PhraseVectors:
     def __init__(self, ask: AskSearch) -> None:
         self._ask = ask
         self._cached = OrderedDict[str, bytes]()
+        self._patient_until = time.monotonic() + STARTUP_WAIT_S
 
     async def __call__(self, phrases: Iterable[str]) -> dict[str, bytes]:
         """Return the vector of each phrase; raise SearchUnavailableError with the reason."""
@@ -37,14 +43,18 @@ class PhraseVectors:
     async def for_sandbox(self, parameters: object) -> Mapping[str, Any]:
         """Return what the sandbox needs beside a stage's *parameters*: vectors, or why it has none.
 
-        A photo does not wait for them: rules that cannot be checked hold it for review.
+        A photo waits for them only at the start of the process. Later, unchecked rules hold it.
         """
         if not isinstance(parameters, DetectParameters) or not parameters.phrases:
             return {}
         if understanding() == "off":
             return {"phrase_vectors": TURNED_OFF}
-        try:
-            vectors = await self(parameters.phrases)
-        except SearchUnavailableError as error:
-            return {"phrase_vectors": error.message}
-        return {"phrase_vectors": {phrase: vector.hex() for phrase, vector in vectors.items()}}
+        while True:
+            try:
+                vectors = await self(parameters.phrases)
+            except SearchUnavailableError as error:
+                if time.monotonic() >= self._patient_until:
+                    return {"phrase_vectors": error.message}
+                await asyncio.sleep(RETRY_INTERVAL_S)
+            else:
+                return {"phrase_vectors": {text: vector.hex() for text, vector in vectors.items()}}

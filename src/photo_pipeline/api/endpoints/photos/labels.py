@@ -21,8 +21,8 @@ from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import matching, read_query
 from photo_pipeline.storage.photos import Selection
 
-MAX_TRANSLATED: Final = 100
-"""At most this many labels match a prefix by translation; in Spanish only "ca", "co" exceed it."""
+MAX_TRANSLATED: Final = 400
+"""At most this many labels match a prefix by translation; in Spanish, "ca" has the most."""
 
 MAX_RECOUNTED: Final = 12
 """At most this many labels, the most frequent ones, are counted again within a search."""

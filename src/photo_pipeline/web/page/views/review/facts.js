@@ -90,7 +90,15 @@ function inWords(/** @type {Api.Moderation} */ { score: rated, reason, band, by,
  * @param {Api.ReviewItem} item
  */
 export function facts(item) {
-  const { created_at: at, uploaded_by: by, same_uploader: others, origin, tags = [], labels = [], keywords = [] } = item;
+  const {
+    created_at: at,
+    uploaded_by: by,
+    same_uploader: others,
+    origin,
+    tags = [],
+    labels = [],
+    keywords = [],
+  } = item;
   const shown = [...new Set([...tags, ...labels].map((name) => labelName(name).split(",")[0]))];
   const row = (name, ...text) => text.some(Boolean) && [el("dt", {}, name), el("dd", {}, text)];
   const known = (name, text) => row(t(`review.facts.${name}`), text);
