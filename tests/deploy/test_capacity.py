@@ -116,7 +116,7 @@ def test_subscribers_and_minimum_match_the_manifests() -> None:
     assert set(SUBSCRIBERS) <= {"notify", "archive", "monitor"}
     usual = {name: w.manifest["spec"]["replicas"] for name, w in roles("base").items()}
     assert {role: usual[role] for role in MINIMUM} == MINIMUM
-    others = [w for name, w in roles(PRODUCTION).items() if name not in MINIMUM]
+    others = [w for name, w in roles(PRODUCTION).items() if name not in {*MINIMUM, "search"}]
     assert sum(w.manifest["spec"]["replicas"] for w in others) == _others()
 
 

@@ -179,7 +179,7 @@ class SearchSettings(Section):
     """The role ``search``; ``min_match`` is a logit of the model, ``min_similar`` a cosine."""
 
     search_max_photos: int = Field(1_000_000, ge=1)
-    min_match: float = Field(-7, ge=-16, le=10)
+    min_match: float = Field(-8, ge=-16, le=10)
     min_similar: float = Field(0.75, ge=0, le=1)
 
 

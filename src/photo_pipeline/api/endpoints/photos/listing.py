@@ -12,11 +12,14 @@ from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.best_matches import BestMatches, Description
 from photo_pipeline.api.services.ordered_pages import TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.views.summary import PhotoSummary, summary
+from photo_pipeline.errors import InvalidRequestError, SearchUnavailableError
 from photo_pipeline.http.paging import page_response, read_page
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf, read_query
@@ -28,6 +31,13 @@ OLDEST: Final = "oldest"
 class ListQuery(PhotoTerms, OrderedPageQuery):
     """The query parameters of the list of photos."""
 
+    about: Description = Field(
+        None,
+        description="What the photos show, in your own words and in any common language. The best "
+        "matches come first, each with a `score`. Photos that are held, rejected, deleted or have "
+        "blurred faces are never listed. Excludes `order`, and needs the role `search`.",
+        examples=["a dog on a beach"],
+    )
     order: Annotated[str, OneOf((NEWEST, OLDEST, TAKEN))] = Field(
         NEWEST,
         description="The sort order: by upload time, or `taken`: the latest shot first, by local "
@@ -64,10 +74,13 @@ class PhotoPage(BaseModel):
     "Deleted photos are only listed with `status=deleted`.",
     query=ListQuery,
     responses={200: documented_page(PhotoPage, "/photos")},
+    errors=(SearchUnavailableError,),
 )
 async def list_photos(request: web.Request) -> web.Response:
     """List photos."""
     query = read_query(request, ListQuery)
+    if query.about is not None:
+        return await _list_best_matches(request, query)
     services = request.app[SERVICES]
     photos = services.stores.photos
     by_taken = query.order == TAKEN
@@ -85,6 +98,17 @@ async def list_photos(request: web.Request) -> web.Response:
     )
     items = [summary(photo, request.app[PUBLIC_URL]) for photo in shown]
     total = {"total": await photos.counts.selected(selection)} if query.count else {}
+    page = PhotoPage(items=items, next_cursor=cursor, **total)
+    return page_response(request, "/photos", page, cursor)
+
+
+async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Response:
+    if "order" in query.model_fields_set:
+        raise InvalidRequestError("invalid query: order: with about, the best matches come first")
+    services = request.app[SERVICES]
+    matches = BestMatches(services, selection_of(query, services), SearchRequest(about=query.about))
+    items, cursor = await matches.page(query.cursor, query.limit, request.app[PUBLIC_URL])
+    total = {"total": await matches.count()} if query.count else {}
     page = PhotoPage(items=items, next_cursor=cursor, **total)
     return page_response(request, "/photos", page, cursor)
 

@@ -1,0 +1,181 @@
+"""``about`` and similar photos: the real index and endpoints, with chosen vectors."""
+
+from collections.abc import AsyncIterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from typing import Any
+
+import numpy as np
+import pytest
+from aiohttp.test_utils import TestClient, TestServer
+
+from photo_pipeline.api.services import SERVICES, best_matches
+from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.photo import StageSlot
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
+from photo_pipeline.domain.search.vectors import DIMENSIONS
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.search.index import VectorIndex
+from photo_pipeline.search.live_index import LiveIndex
+from photo_pipeline.search.server import SearchServer
+from photo_pipeline.settings.sections import SearchSettings
+from support.api import Client, api_over
+from support.pipeline import World, make_photo
+from support.vectors import detection, vector
+
+HIDDEN: dict[str, dict[str, Any]] = {
+    **{
+        verdict: {"moderation": Moderation(gate=Gate.HOLD, verdict=verdict)}
+        for verdict in (Verdict.PENDING, Verdict.REVIEW, Verdict.BLOCKED, Verdict.REJECTED)
+    },
+    "deleted": {"status": PhotoStatus.DELETED},
+    "blurred": {"preset": Preset(name="blurred", stages={"detect": {"blur_faces": ["640"]}})},
+    "edited": {"stages": {"detect": StageSlot()}},
+}
+
+
+@dataclass
+class Library:
+    world: World
+    client: Client
+
+    async def add(self, cosine: float, **changes: Any) -> str:
+        """Store a photo whose vector has this *cosine* to that of every text."""
+        done = {"status": PhotoStatus.DONE, "stages": {"detect": StageSlot(facts=detection())}}
+        photo = make_photo(("detect",), **done | changes)
+        await self.world.photos.insert(photo)
+        await self.world.photos.vectors.put(photo.id, 1, vector(cosine), recipe=None)
+        return photo.id
+
+    async def get(self, path: str, status: int = 200) -> Any:
+        async with self.client.get(path) as response:
+            assert response.status == status, await response.text()
+            return await response.json()
+
+    async def ids(self, path: str) -> list[str]:
+        """Return the ids on all pages."""
+        page = await self.get(path)
+        items = page["items"]
+        while page["next_cursor"]:
+            page = await self.get(f"{path}&cursor={page['next_cursor']}")
+            items += page["items"]
+        return [item["id"] for item in items]
+
+
+@pytest.fixture
+async def library() -> AsyncIterator[Library]:
+    async def embed(_: str) -> bytes:
+        return vector()
+
+    async def ask(request: SearchRequest) -> SearchResponse:
+        response = await server.respond(SearchRequest.decode(request.encode()))
+        return SearchResponse.decode(response.encode())
+
+    world = World()
+    with ThreadPoolExecutor(1) as thread:
+        index = VectorIndex(np.zeros(DIMENSIONS, np.float32), 1000)
+        server = SearchServer(
+            index=LiveIndex(index, world.photos.vectors, thread),
+            vectors=world.photos.vectors,
+            embed=embed,
+            publisher=world.publisher,
+            settings=SearchSettings(),
+            metrics=world.metrics,
+        )
+        app = api_over(world)
+        app[SERVICES] = replace(app[SERVICES], ask_search=ask)
+        async with run_in_background(server.index.follow()), TestClient(TestServer(app)) as client:
+            yield Library(world, client)
+
+
+async def test_about_lists_matches_best_first_with_score_and_total(library: Library) -> None:
+    good, _, best = [await library.add(cosine) for cosine in (0.2, 0.05, 0.3)]
+    page = await library.get("/photos?about=a+dog&count=true")
+    assert [item["id"] for item in page["items"]] == [best, good]
+    assert [item["score"] for item in page["items"]] == pytest.approx([0.3, 0.2], abs=0.01)
+    assert (page["total"], page["next_cursor"]) == (2, None)
+    assert all("score" not in item for item in (await library.get("/photos"))["items"])
+
+
+async def test_paging_survives_the_deletion_of_the_last_item(library: Library) -> None:
+    ids = [await library.add(cosine) for cosine in (0.2, 0.3, 0.3, 0.3, 0.4)][::-1]
+    assert await library.ids("/photos?about=dog&limit=2") == ids
+    cursor = (await library.get("/photos?about=dog&limit=2"))["next_cursor"]
+    async with library.client.delete(f"/photos/{ids[1]}"):
+        await library.world.photos.vectors.remove(ids[1], 2)
+    assert await library.ids(f"/photos?about=dog&cursor={cursor}") == ids[2:]
+
+
+async def test_hidden_photos_are_neither_listed_nor_counted(library: Library) -> None:
+    first, second = await library.add(0.9), await library.add(0.8)
+    hidden = {name: await library.add(0.95, **changes) for name, changes in HIDDEN.items()}
+    assert await library.ids("/photos?about=dog&limit=1") == [first, second]
+    assert (await library.get("/photos?about=dog&count=true"))["total"] == 2
+    assert await library.ids(f"/photos?about=dog&id={','.join(hidden.values())}") == []
+    assert await library.ids("/photos?about=dog&status=deleted") == []
+    assert await library.ids(f"/photos/{first}/similar?limit=1") == [second]
+    for name, photo_id in hidden.items():
+        if name in {"blurred", "edited"}:
+            assert await library.ids(f"/photos/{photo_id}/similar") == []
+        else:
+            await library.get(f"/photos/{photo_id}/similar", 410 if name == "deleted" else 403)
+
+
+@pytest.mark.parametrize(
+    ("max_among", "rounds"), [(3, (4,)), (2, (4, 9, 9))], ids=["few selected", "many selected"]
+)
+async def test_terms_find_photos_below_many_better_hits(
+    library: Library, monkeypatch: pytest.MonkeyPatch, max_among: int, rounds: tuple[int, ...]
+) -> None:
+    monkeypatch.setattr(best_matches, "MAX_AMONG", max_among)
+    monkeypatch.setattr(best_matches, "HITS_PER_ROUND", rounds)
+    others = [await library.add(1) for _ in range(15)]
+    ours = [await library.add(cosine, folder="ours") for cosine in (0.9, 0.85, 0.8)]
+    assert await library.ids("/photos?about=dog&folder=ours&limit=2") == ours
+    assert await library.ids(f"/photos/{others[0]}/similar?folder=ours") == ours
+
+
+async def test_total_is_null_for_many_matches(
+    library: Library, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(best_matches, "MAX_COUNTED", 1)
+    for _ in range(2):
+        await library.add(0.5)
+    assert (await library.get("/photos?about=dog&count=true"))["total"] is None
+
+
+@pytest.mark.parametrize(
+    ("query", "named"),
+    [
+        ("about=", "about"),
+        ("about=+%E2%80%8B", "about"),
+        (f"about={'x' * 1001}", "1000 characters"),
+        ("about=dog&order=oldest", "order"),
+        ("about=dog&cursor=0193d6f2-6f0a-7000-8000-000000000000", "cursor"),
+        ("cursor=5_0193d6f2-6f0a-7000-8000-000000000000", "cursor"),
+    ],
+    ids=lambda value: value[:30],
+)
+async def test_unusable_query_is_refused(library: Library, query: str, named: str) -> None:
+    assert named in (await library.get(f"/photos?{query}", 400))["detail"]
+
+
+@pytest.mark.parametrize("text", ["%F0%9F%90%B6", "%ED%A0%80x", "a%00b%0A", "%22perro%22"])
+async def test_any_text_is_accepted(library: Library, text: str) -> None:
+    photo_id = await library.add(0.5)
+    assert await library.ids(f"/photos?about={text}") == [photo_id]
+
+
+@pytest.mark.parametrize(
+    ("path", "more"),
+    [("/jobs", {"action": "delete"}), ("/downloads", {}), ("/photos/download", {})],
+)
+async def test_jobs_and_downloads_refuse_about(
+    library: Library, path: str, more: dict[str, str]
+) -> None:
+    body = {"photos": {"about": "a dog", "folder": "ours"}, **more}
+    async with library.client.post(path, json=body) as response:
+        assert response.status == 400
+        assert "send their ids" in (await response.json())["detail"]
