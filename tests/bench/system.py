@@ -165,7 +165,7 @@ async def with_models(bench: Bench) -> dict[str, Any]:
     photos = photo_files(WITH_MODELS, PHOTOS[WITH_MODELS], bench.folder)
     async with AsyncExitStack() as stack:
         running = await bench.start_ours("models", stack, PHOTO_PRESETS_FILE="")
-        own = replace(bench, sources={f"{report.OURS}, understanding off": SOURCE})
+        own = replace(bench, sources={f"{report.OURS}-understanding-off": SOURCE})
         running |= await own.start_ours(
             "off", stack, PHOTO_PRESETS_FILE="", PHOTO_UNDERSTANDING="off"
         )
