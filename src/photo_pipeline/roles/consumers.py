@@ -56,6 +56,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
     pauses.downloading = frozenset(incomplete) - {RESIZE}  # it crops without faces meanwhile
     async with sandbox(names, work) as executor, AsyncExitStack() as stack:
         runner = StageRunner(
+            owners=resources.stores.owners,
             stages=stages,
             blobs=resources.blobs,
             executor=executor,

@@ -1,17 +1,26 @@
 """Collect who made and owns a photo, for the stages that ask for it."""
 
+from base64 import b64encode
 from dataclasses import replace
 from typing import Any
 
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.stage import Attribution, Parameters, Stage, Subject
 from photo_pipeline.domain.texts import CREATOR, TAKEN_AT
+from photo_pipeline.storage.owners import Owners
 
 
-async def subject_for(stage: Stage[Any], parameters: Parameters, photo: Photo) -> Subject:
-    """Return the subject of *photo*, with its attribution if *stage* needs that."""
+async def subject_for(
+    stage: Stage[Any], parameters: Parameters, photo: Photo, owners: Owners | None
+) -> Subject:
+    """Return the subject of *photo*, with its attribution if *stage* needs that.
+
+    The owner is read for each run and never copied to the photo, so a new name or logo applies to
+    the next run.
+    """
     if not stage.needs_attribution(parameters):
         return photo.subject
+    owner = await owners.get(photo.owner) if owners and photo.owner is not None else None
     layers = photo.layers
     texts = layers.resolved
     attribution = Attribution(
@@ -21,5 +30,7 @@ async def subject_for(stage: Stage[Any], parameters: Parameters, photo: Photo) -
         embedded_creator=None if layers.given.get(CREATOR) == "" else layers.of_file.get(CREATOR),
         copyright=texts.get("copyright"),
         metadata=photo.metadata,
+        owner_name=owner.name if owner else None,
+        owner_logo=b64encode(owner.logo).decode() if owner and owner.logo else None,
     )
     return replace(photo.subject, attribution=attribution)

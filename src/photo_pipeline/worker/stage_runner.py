@@ -16,6 +16,7 @@ from photo_pipeline.domain.texts import EMBEDDED
 from photo_pipeline.errors import UnexpectedError
 from photo_pipeline.storage.blobs import Blobs, rendition_key
 from photo_pipeline.storage.edit_files import edit_files
+from photo_pipeline.storage.owners import Owners
 from photo_pipeline.worker.attribution import subject_for
 from photo_pipeline.worker.phrase_vectors import PhraseVectors
 from photo_pipeline.worker.recipe import edit_of_input, recipe_hash, source
@@ -46,6 +47,7 @@ class StageRunner:
     executor: Sandbox
     signer: Certificate | None = None
     phrase_vectors: PhraseVectors | None = None
+    owners: Owners | None = None
 
     async def run(self, photo: Photo, names: Sequence[str]) -> AsyncGenerator[Results, None]:
         """Yield the results of each of the stages *names*, without storing them.
@@ -93,7 +95,8 @@ class StageRunner:
         made: set[str] = set()
         for name in names:
             stage, preset = self.stages[name], self._preset(photo, name)
-            parameters = stage.for_photo(preset, await subject_for(stage, preset, photo))
+            subject = await subject_for(stage, preset, photo, self.owners)
+            parameters = stage.for_photo(preset, subject)
             step = Step(
                 name,
                 parameters.model_dump(mode="json"),

@@ -244,11 +244,13 @@ def test_apple_gain_map_is_kept(
 
 
 @pytest.mark.parametrize("name", ["800", ORIGINAL])
-def test_a_watermark_does_not_glare(name: str) -> None:
+@pytest.mark.parametrize("of_owner", [False, True])
+def test_a_watermark_does_not_glare(name: str, *, of_owner: bool) -> None:
     photo = phone_photo()
     inputs = {ORIGINAL: photo, **pictures(made(photo))}
     logo = base64.b64encode(save(Image.new("RGBA", (90, 60), "white"))).decode()
-    style = {"image": logo, "position": "top-right", "scale": 0.15, "margin": 0.2, "tone": "light"}
+    style = {"position": "top-right", "scale": 0.15, "margin": 0.2, "tone": "light"}
+    style |= {"owner_logo": True, "owner_logo_data": logo} if of_owner else {"image": logo}
     parameters = WatermarkParameters(renditions=[name], opacity=0.6, contrast=1, **style)
     output = watermark(inputs, parameters)
     left, top, width, height = output.facts["marks"][name]["box"]

@@ -16,6 +16,7 @@ from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, PhotoP
 from photo_pipeline.imaging.metadata.manifests import find_manifests
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.inventory import incomplete_files, recorded_files
+from photo_pipeline.storage.owners import Owners
 from photo_pipeline.tools.verify.report import Checked, Violation
 from photo_pipeline.worker.attribution import subject_for
 from photo_pipeline.worker.recipe import edit_of_input, recipe_hash
@@ -29,6 +30,7 @@ class PhotoCheck:
     blobs: Blobs
     stages: Mapping[str, Stage[Any]]
     sandbox: Sandbox
+    owners: Owners | None = None
 
     async def __call__(self, photo: Photo) -> Checked:
         """Return all violations of *photo*; raise BlobUnavailableError if the storage is down."""
@@ -132,7 +134,7 @@ class PhotoCheck:
         signed = (r.credentials.signer for r in photo.stages[name].renditions if r.credentials)
         signer = next(signed, None)
         parameters: Mapping[str, Any] = {}
-        now = await subject_for(stage, preset, photo)
+        now = await subject_for(stage, preset, photo, self.owners)
         for faces, alt_text in product((now.faces, ()), (now.alt_text, photo.alt_text)):
             subject = replace(now, faces=faces, alt_text=alt_text)
             parameters = stage.for_photo(preset, subject).model_dump(mode="json")

@@ -23,7 +23,9 @@ from photo_pipeline.storage.identity.notes import other_databases
 from photo_pipeline.storage.inventory import all_photos, unknown_photos
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation import MongoStorageRecords
+from photo_pipeline.storage.mongo.owners import MongoOwners
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.owners import Owners
 from photo_pipeline.storage.photos import Photos, find_photo
 from photo_pipeline.tools.verify.photo_check import PhotoCheck, check_sizes
 from photo_pipeline.tools.verify.report import Checked, VerificationReport
@@ -52,7 +54,8 @@ async def verify(
         if quick:
             check, jobs = partial(check_sizes, blobs), SIZE_JOBS
         else:
-            check = await stack.enter_async_context(_photo_check(blobs, settings.work, jobs))
+            checking = _photo_check(blobs, MongoOwners(database), settings.work, jobs)
+            check = await stack.enter_async_context(checking)
         report = VerificationReport()
         others: list[str] = []
         with _progress(report):
@@ -85,12 +88,12 @@ async def verify(
 
 @asynccontextmanager
 async def _photo_check(
-    blobs: Blobs, settings: WorkSettings, jobs: int
+    blobs: Blobs, owners: Owners, settings: WorkSettings, jobs: int
 ) -> AsyncIterator[PhotoCheck]:
     stages = {name: stage for name in stage_names() if (stage := load(name)).check is not None}
     work = settings.model_copy(update={"concurrency": jobs})
     async with sandbox(tuple(stages), work) as checks:
-        yield PhotoCheck(blobs=blobs, stages=stages, sandbox=checks)
+        yield PhotoCheck(blobs=blobs, stages=stages, sandbox=checks, owners=owners)
 
 
 async def check_all(
