@@ -194,8 +194,9 @@ export function openDialog(props, ...children) {
   dialog.addEventListener("click", (event) => {
     if (event.target === dialog) dialog.close();
   });
-  // The second click of a double click was not meant for the dialog.
-  dialog.addEventListener("click", (event) => event.detail > 1 && event.stopImmediatePropagation(), true);
+  // The second click of a double click was not meant for the dialog, except within `data-repeats`.
+  const isStray = ({ detail, target }) => detail > 1 && !target.closest("[data-repeats]");
+  dialog.addEventListener("click", (event) => isStray(event) && event.stopImmediatePropagation(), true);
   document.getElementById("layer").append(dialog);
   dialog.showModal();
   return dialog;

@@ -1,17 +1,22 @@
-// The actions for a photo: reprocess, download the original, delete.
+// The actions for a photo: edit, reprocess, download the original, delete.
 
 import { openPresetDialog } from "../../parts/preset-dialog.js";
 import { t } from "../../parts/text.js";
 import { button, el, linkButton, toast } from "../../parts/ui.js";
 import { apiUrl, post } from "../../service/api.js";
-import { inProgress } from "../../service/photos.js";
+import { held, inProgress } from "../../service/photos.js";
 import { may } from "../../service/session.js";
+import { openEditor } from "./editor/editor.js";
 
 /** @param {Api.StatusDocument} photo */
-export const actions = (photo, remove) =>
+export const actions = (photo, remove, edited) =>
   el(
     "footer",
     {},
+    !inProgress(photo) &&
+      !held(photo) &&
+      (may("operate") || may("edit")) &&
+      button(t("editor.open"), { "data-name": "edit", onclick: () => openEditor(photo, edited) }, "crop"),
     !inProgress(photo) &&
       may("operate") &&
       button(t("photo.again"), { "data-name": "again", onclick: () => reprocess(photo) }, "again"),

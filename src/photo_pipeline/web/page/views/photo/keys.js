@@ -20,6 +20,7 @@ export const photoKeys = (state, renderer, { turnTo, remove }) => ({
   ArrowRight: () => turnTo(OLDER),
   f: handled(() => renderer.control("faces")?.click()),
   t: handled(() => renderer.focus("alt_text")),
+  e: handled(() => renderer.control("edit")?.click()),
   p: handled(() => renderer.control("again")?.click()),
   Delete: () => Boolean(state.document) && may("operate") && remove(),
 });

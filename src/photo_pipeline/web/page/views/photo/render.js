@@ -107,7 +107,10 @@ export class PhotoRenderer {
           shows(photo, this.node, state),
           timeline(photo),
           !held(photo) && alikeNode(state.alike),
-          actions(photo, this.#remove),
+          actions(photo, this.#remove, (edited) => {
+            state.accept(edited);
+            this.focus("name"); // the button is hidden during the run
+          }),
         ].filter(Boolean),
       );
     });
