@@ -1,6 +1,7 @@
 """The client against the API with fake stores."""
 
 import asyncio
+import json
 import subprocess
 import sys
 from datetime import date
@@ -9,7 +10,9 @@ from pathlib import Path
 import pytest
 from aiohttp import web
 
-from photo_pipeline.client import Client, RefusedError, UnreachableError
+from photo_pipeline.api.contract.openapi.document import openapi_document
+from photo_pipeline.api.endpoints import all_endpoints
+from photo_pipeline.client import Client, RefusedError, UnreachableError, arguments
 from photo_pipeline.client.arguments import query_of
 from support.api import PHOTO, api_over
 from support.pipeline import World
@@ -28,6 +31,20 @@ def test_import_loads_neither_pillow_nor_a_driver() -> None:
     heavy = {"PIL", "numpy", "motor", "pymongo", "bson", "aio_pika", "aiormq", "obstore", "rich"}
     assert "aiohttp" in loaded
     assert not heavy.intersection(loaded)
+
+
+def test_api_knows_every_keyword_argument() -> None:
+    document = json.loads(openapi_document(all_endpoints()))
+    paths, schemas = document["paths"], document["components"]["schemas"]
+    form = paths["/upload/"]["post"]["requestBody"]["content"]["multipart/form-data"]["schema"]
+    for keywords, known in (
+        (arguments.Terms, [each["name"] for each in paths["/photos"]["get"]["parameters"]]),
+        (arguments.UploadFields, form["properties"]),
+        (arguments.UploadUrlFields, schemas["UploadAddressBody"]["properties"]),
+        (arguments.Changes, schemas["Edits"]["properties"]),
+        (arguments.OwnerSettings, schemas["OwnerBody"]["properties"]),
+    ):
+        assert {name.removesuffix("_") for name in keywords.__annotations__} <= set(known)
 
 
 async def test_upload_sends_python_values(client: Client) -> None:

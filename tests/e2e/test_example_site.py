@@ -1,0 +1,146 @@
+"""The example application, started as ``make example`` does, in a real browser."""
+
+import asyncio
+import re
+import sys
+from collections.abc import AsyncIterator
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import NamedTuple
+
+import pytest
+from playwright.async_api import Browser, Page, expect
+
+from photo_pipeline.client import Client, RefusedError
+from photo_pipeline.tools.embedded.launch import die_with_parent
+from photo_pipeline.tools.embedded.ports import is_free
+from support.browser import chromium, watch
+from support.paths import ROOT, SAMPLES
+from support.servers.ports import own_ports
+from support.waiting import until
+
+EXAMPLE = ROOT / "docs" / "example"
+PASSWORD = "correct horse"  # noqa: S105
+MARKUP = "<b>Zoë</b> & Co"
+ADAS_PHOTOS = ("mountains-orientation-3.jpg", "rocket-adobe-rgb.jpg", "coffee-gps.jpg")
+OF_THE_SERVICE = re.compile(
+    r'photo_pipeline|PHOTO_|photos?\.|[Ww]ebhook|event\b|token|call\(|response\.json|cursor|"file"'
+)
+
+
+class Site(NamedTuple):
+    url: str
+    service: str
+    data: Path
+
+
+@pytest.fixture
+async def site(tmp_path: Path) -> AsyncIterator[Site]:
+    port, service_port = next(own_ports()), next(own_ports())
+    command = [sys.executable, EXAMPLE / "run.py", tmp_path / "data"]
+    command += ["--port", port, "--service-port", service_port]
+    process = await asyncio.create_subprocess_exec(*die_with_parent([*map(str, command)]))
+
+    async def listening() -> bool:
+        assert process.returncode is None
+        return not is_free(port)
+
+    try:
+        await until(listening, within_s=120)
+        yield Site(
+            f"http://localhost:{port}", f"http://127.0.0.1:{service_port}", tmp_path / "data"
+        )
+    finally:
+        process.terminate()
+        await process.wait()
+    assert is_free(service_port)
+
+
+async def sign_up(browser: Browser, site: Site, name: str, email: str) -> Page:
+    page = await browser.new_page(base_url=site.url)
+    await page.goto("/")
+    form = page.locator("[action='/sign-up']")
+    for label, text in {"Name": name, "Email": email, "Password": PASSWORD}.items():
+        await form.get_by_label(label).fill(text)
+    await form.get_by_role("button").click()
+    await expect(page.get_by_role("heading", level=1)).to_have_text(f"Photos by {name}")
+    return page
+
+
+async def add_photos(page: Page, site: Site, *names: str) -> Client:
+    """Upload samples, wait until the gallery shows them, and return a client with its token."""
+    await page.get_by_label("Add photos").set_input_files([SAMPLES / name for name in names])
+    await expect(page.locator("#gallery img")).to_have_count(len(names))
+    await page.locator("#gallery img").evaluate_all("all => Promise.all(all.map(i => i.decode()))")
+    return Client(site.service, await page.locator("#gallery").get_attribute("data-token"))
+
+
+async def leave(page: Page, password: str) -> None:
+    await page.goto("/")
+    await page.get_by_label("Password").fill(password)
+    await page.get_by_role("button", name="Delete my account").click()
+
+
+async def test_users_publish_their_own_photos_and_leave(site: Site, tmp_path: Path) -> None:
+    async with chromium() as browser:
+        ada = await sign_up(browser, site, "Ada Lovelace", "ada@example.org")
+        zoe = await sign_up(browser, site, MARKUP, "zoe@example.org")
+        seen, requested = watch(ada), []
+        ada.on("request", lambda request: requested.append(request.url))
+        clients = {
+            "Ada Lovelace": await add_photos(ada, site, *ADAS_PHOTOS),
+            MARKUP: await add_photos(zoe, site, "cat-small.jpg"),
+        }
+        assert not seen.complaints
+        assert all(url.startswith(site.service) for url in requested)  # nothing is proxied
+        for name, client in clients.items():
+            photo = await client.status((await client.search()).items[0].id)
+            year = re.match(r"\d{4}", photo.taken_at or f"{datetime.now(UTC)}")[0]
+            assert photo.facts["watermark"]["text"] == f"© {year} {name}"
+        srcset = await ada.locator("#gallery img").last.get_attribute("srcset")
+        assert len(re.findall(r"-watermarked\S* \d+w", srcset)) == srcset.count(",") + 1 > 1
+
+        async def has_notice() -> bool:
+            return "coffee-gps.jpg: done" in await (await ada.request.get("/")).text()
+
+        await until(has_notice, interval_s=0.2)
+        assert (await ada.request.post("/webhook", data="{}")).status == 401
+        foreign = await ada.request.post("/sign-out", headers={"Sec-Fetch-Site": "cross-site"})
+        assert foreign.status == 403
+        await ada.reload()
+        await expect(ada.locator("#gallery img")).to_have_count(len(ADAS_PHOTOS))
+        await ada.wait_for_load_state("networkidle")
+        await ada.screenshot(path=tmp_path / "gallery.png")
+        assert PASSWORD.encode() not in (site.data / "site.db").read_bytes()
+
+        await leave(ada, "a wrong password")
+        await expect(ada.get_by_role("alert")).to_contain_text("Wrong")
+        await leave(ada, PASSWORD)
+        await expect(ada.get_by_role("button", name="Sign up")).to_be_visible()
+        assert b"ada@example.org" not in (site.data / "site.db").read_bytes()
+        with pytest.raises(RefusedError, match="check PHOTO_API_KEY"):
+            await clients["Ada Lovelace"].search()
+
+        async def only_one_original_is_left() -> bool:
+            files = (site.data / "photos" / "originals").rglob("*")
+            return sum(path.is_file() for path in files) == 1
+
+        await until(only_one_original_is_left, interval_s=0.2)
+        assert not (await ada.request.get(srcset.split()[0])).ok
+        await zoe.reload()
+        await expect(zoe.locator("#gallery img")).to_have_count(1)
+
+
+def test_at_most_30_lines_concern_the_service() -> None:
+    def statements(*patterns: str) -> list[str]:
+        lines = [
+            line.strip()
+            for pattern in patterns
+            for path in EXAMPLE.glob(pattern)
+            for line in path.read_text().splitlines()
+        ]
+        return [line for line in lines if line and not line.startswith(("#", "//", '"""'))]
+
+    code = statements("app.py", "accounts.py", "static/*.js", "templates/*")
+    own = [line for line in code if OF_THE_SERVICE.search(line) and "secrets." not in line]
+    assert 20 < len(own + statements("presets.toml")) <= 30, "\n".join(own)
