@@ -16,5 +16,5 @@ spec:
         - name: photo-pipeline
           args: [--role, detect]
           resources:
-            requests: {cpu: 250m, memory: 512Mi}
+            requests: {cpu: 250m, memory: 768Mi}
             limits: {cpu: "2", memory: 2560Mi}
