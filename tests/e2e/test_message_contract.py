@@ -14,11 +14,13 @@ from aio_pika.abc import AbstractIncomingMessage
 from photo_pipeline.broker.deliveries import Delivery
 from photo_pipeline.broker.dry_run import ask_worker
 from photo_pipeline.broker.publisher import Publisher, open_publisher
-from photo_pipeline.broker.topology import Names, Topology
+from photo_pipeline.broker.search_client import open_search_client
+from photo_pipeline.broker.topology import Names, Topology, build_topology
 from photo_pipeline.domain.messages import DryRunMessage, OutcomeEvent, WorkMessage
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.trace_context import Trace
-from photo_pipeline.errors import BlobUnavailableError, MissingBlobError
+from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, SearchUnavailableError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.settings import Settings
 from photo_pipeline.worker.event_failures import EventFailures
@@ -60,6 +62,7 @@ async def test_every_message_matches_the_contract(
         await fleet.start("workers,subscribers")
         await _succeed_and_fail(fleet, api, tmp_path)
         await _try_out(url, names, work)
+        await _search(url, names)
         event = OutcomeEvent.decode(_first(captured, names.outcomes).body)
         await _let_a_subscriber_fail(publisher, names, event)
         await _send_what_cannot_be_parsed(url, names)
@@ -82,6 +85,13 @@ async def test_every_message_matches_the_contract(
     assert {m.exchange for m in captured} == {exchange for exchange, _ in contract.exchanges()} - {
         names.retry(delay) for delay in settings.broker.retry_delays_s[1:]
     }
+
+
+async def _search(url: str, names: Names) -> None:
+    topology = build_topology(names, retry_delays_s=())
+    async with open_search_client(url, name="test", names=names, topology=topology) as client:
+        with pytest.raises(SearchUnavailableError):  # no process has the role
+            await client.ask(SearchRequest(about="a cat", among=("a",), after=(0.5, "b")))
 
 
 def _all_seen(

@@ -101,7 +101,8 @@ class Contract:
         except ValueError:
             return [*faults, "no JSON"]
         # The document describes only one correlation id, in words.
-        assert described["correlationId"]["location"] == "$message.payload#/photo_id"
+        if "correlationId" in described:
+            assert described["correlationId"]["location"] == "$message.payload#/photo_id"
         if isinstance(payload, dict) and payload.get("photo_id") != sent.get("correlation_id"):
             faults.append("correlation id")
         return [*faults, *self._against(described["payload"], payload, "payload")]

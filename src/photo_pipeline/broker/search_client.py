@@ -52,14 +52,15 @@ class SearchClient:
     async def ask(self, request: SearchRequest) -> SearchResponse:
         """Return the response to *request*; raise SearchUnavailableError with cause and remedy."""
         self._needed.set()
+        reason = None
         for _ in range(MAX_TRIES):
             try:
                 response = await self._ask_once(request)
             except BrokerUnavailableError as error:
                 raise SearchUnavailableError(f"search needs RabbitMQ: {error.message}") from error
-            if response.unavailable is None:
+            if (reason := response.unavailable) is None:
                 return response
-        raise SearchUnavailableError(response.unavailable)
+        raise SearchUnavailableError(reason)
 
     async def _ask_once(self, request: SearchRequest) -> SearchResponse:
         loop = asyncio.get_running_loop()
@@ -67,7 +68,7 @@ class SearchClient:
         message = as_message(
             request.encode(), headers=trace_of({}).headers(), reply_to=self._reply_queue
         )
-        response = self._pending[request.request_id] = loop.create_future()
+        response = self._pending[request.request_id] = asyncio.Future[SearchResponse]()
         started = loop.time()
         try:
             with amqp_errors():

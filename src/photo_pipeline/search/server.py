@@ -14,7 +14,7 @@ from photo_pipeline.detectors.inference.siglip import LOGIT_BIAS, LOGIT_SCALE
 from photo_pipeline.domain.search.messages import Hit, SearchRequest, SearchResponse
 from photo_pipeline.errors import MalformedMessageError, RetryableError
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.search.index import Vector, VectorIndex, as_array
+from photo_pipeline.search.index import Vector, as_array
 from photo_pipeline.search.live_index import LiveIndex
 from photo_pipeline.settings.sections import SearchSettings
 from photo_pipeline.storage.vectors import Vectors
@@ -76,7 +76,12 @@ class SearchServer:
             query, min_score = as_array(found[request.similar_to]), self.settings.min_similar
         else:
             return []
-        bounds = {"limit": request.limit, "among": request.among, "after": request.after}
         return await self.index.read(
-            partial(VectorIndex.nearest, query=query, min_score=min_score, **bounds)
+            lambda index: index.nearest(
+                query,
+                min_score=min_score,
+                limit=request.limit,
+                among=request.among,
+                after=request.after,
+            )
         )
