@@ -18,8 +18,9 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from http import HTTPStatus
+from importlib import import_module
 from pathlib import Path
-from typing import BinaryIO, Final
+from typing import Any, BinaryIO, Final
 
 from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.model_files import ModelUnavailableError
@@ -112,7 +113,9 @@ def _mapped(file: BinaryIO) -> memoryview:
 
 def _download(model: HubModel, partial: BinaryIO, interval_s: float) -> None:
     """Append the missing bytes to *partial*. Once the hub has responded, reconnect as needed."""
-    from huggingface_hub import constants, hf_hub_url, utils  # noqa: PLC0415  # optional
+    from huggingface_hub import constants, hf_hub_url  # noqa: PLC0415  # optional
+
+    utils: Any = import_module("huggingface_hub.utils")  # mypy does not see its lazy exports
 
     url = hf_hub_url(model.repository, model.file, revision=model.revision)
     headers = utils.build_hf_headers() | {"Accept-Encoding": "identity"}
