@@ -156,7 +156,8 @@ def _search(network: Session, image: Image.Image, min_score: float, effort: Effo
 
 
 def _scores(outputs: Array) -> Array:
-    return 1 / (1 + np.exp(STEEPNESS * (MIDDLE - outputs)))
+    scores: Array = 1 / (1 + np.exp(STEEPNESS * (MIDDLE - outputs)))
+    return scores
 
 
 def _scan(network: Session, image: Image.Image, min_score: float) -> Candidates:
