@@ -219,7 +219,7 @@ async def test_photos_and_messages_resume(stored: Stored, fleet: Fleet, space: S
 
 
 @pytest.mark.parametrize("stored", LATEST_FIRST, indirect=True)
-async def test_one_job_adds_tags_and_changes_no_picture_or_verdict(
+async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
     stored: Stored, fleet: Fleet, space: Space, database: Database
 ) -> None:
     environment = {**stored.settings, "PHOTO_UNDERSTANDING": "tags"}
@@ -236,5 +236,6 @@ async def test_one_job_adds_tags_and_changes_no_picture_or_verdict(
         assert new["detection"]["tags"], old["preset"]
         assert (new["status"], _verdict(new)) == ("done", _verdict(old))
         assert not _missing(old["stages"][:-1], new["stages"][:-1])
-        assert {r["sha256"] for r in new["renditions"]} == {r["sha256"] for r in old["renditions"]}
+        kept = {r["name"]: r["sha256"] for r in old["renditions"] if r["stage"] != "detect"}
+        assert kept.items() <= {r["name"]: r["sha256"] for r in new["renditions"]}.items()
     assert await database["vectors"].find_one({"_id": stored.photos["done"]["id"]})

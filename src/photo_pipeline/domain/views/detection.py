@@ -1,5 +1,6 @@
 """The schema of ``detection`` in a status document, for the API's contracts and for clients.
 
+from photo_pipeline.domain.moderation import Flag
 The status document itself keeps a mapping, as the stage has returned it.
 """
 
@@ -121,6 +122,10 @@ class Detection(_Result):
     faces: list[DetectedFace] = Field(default_factory=list)
     objects: list[DetectedObject] = Field(default_factory=list)
     codes: list[DetectedCode] = Field(default_factory=list)
+    flags: list[Flag] = Field(
+        default_factory=list, description="The rules and codes for which a gate holds the photo."
+    )
+    extra_tags_missing: str | None = Field(None, description="Why they were not checked.")
     unsafe: UnsafeScore | None = None
     views: list[DetectedView] = Field(default_factory=list)
     unchecked: list[str] = Field(
