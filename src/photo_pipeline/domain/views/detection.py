@@ -1,6 +1,5 @@
 """The schema of ``detection`` in a status document, for the API's contracts and for clients.
 
-from photo_pipeline.domain.moderation import Flag
 The status document itself keeps a mapping, as the stage has returned it.
 """
 
@@ -8,6 +7,8 @@ from collections.abc import Mapping
 from typing import Annotated, Any, Literal
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+
+from photo_pipeline.domain.moderation import Flag
 
 Score = Annotated[float, Field(description="From 0 to 1.")]
 Box = Annotated[
