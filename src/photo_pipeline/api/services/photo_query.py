@@ -243,17 +243,17 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     if query.match == ALL and not (query.label or query.color):  # a deletion would have all photos
         raise InvalidRequestError("invalid query: match: needs a label or a color")
     one_of_them = query.match == ANY
-    labels = tuple(map(label_names().meant_by, query.label))
+    tags = tuple(map(label_names().meant_by, query.label))
     versions = {preset.name: preset.version for preset in services.plans.presets}
     presets = [find_word(name, versions) or clean(name) for name in query.preset]
     selection = Selection(
         statuses=tuple(map(PhotoStatus, query.status)) or NOT_DELETED,
         owners=query.owner or None,
         stage=stages or None,
-        tag=(tuple(chain(*labels)) or None) if one_of_them else None,
+        tag=(tuple(chain(*tags)) or None) if one_of_them else None,
         faces=query.faces or None,
         colour=(query.color or None) if one_of_them else None,
-        tags=() if one_of_them else labels,
+        tags=() if one_of_them else tags,
         colours=() if one_of_them else query.color,
         ai=bool(query.source),
         without_alt_text=bool(query.alt_text),
