@@ -18,12 +18,15 @@ import pytest
 
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.moderation import Verdict
+from photo_pipeline.domain.owners import usage_changes
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.search.index_keys import folder_key, preset_key
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.search.terms import BANDS
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus, StageStatus
+from photo_pipeline.errors import QuotaExceededError
 from photo_pipeline.storage.mongo.client import Database, open_database
+from photo_pipeline.storage.mongo.owners import MongoOwners
 from photo_pipeline.storage.mongo.photo_counts import MongoPhotoCounts
 from photo_pipeline.storage.mongo.photo_selection import KEYS_PER_READ
 from photo_pipeline.storage.mongo.photos import MongoPhotos
@@ -58,6 +61,10 @@ def listed(**wanted: Any) -> Arguments:
 
 QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "all": ("page", listed()),
+    "of a large owner": ("page", listed(owners=("owner-3",))),
+    "of a small owner": ("page", listed(owners=("user-77",))),
+    "of an owner without photos": ("page", listed(owners=("nobody",))),
+    "batches of an owner": ("counts.first_of_batches", lambda _: (("owner-3",),)),
     "behind": ("page", lambda photo: (Selection(statuses=NOT_DELETED, before=photo.id), PAGE)),
     "of a status": ("page", listed(statuses=FAILED)),
     "deleted": ("page", listed(statuses=(PhotoStatus.DELETED,))),
@@ -238,6 +245,26 @@ async def test_no_query_costs_more_than_it_finds(question: str, crowd: Crowd) ->
         assert not (plan.get("hasSortStage") and plan.get("keysExamined")), details
     assert documents <= 2 * found + 1
     assert keys <= 2 * (found + len(NOT_DELETED)) + ALLOWED.get(question, 0)
+
+
+async def test_quota_check_reads_no_photo(crowd: Crowd) -> None:
+    database, owners = crowd.database, MongoOwners(crowd.database)
+    await owners.put("owner-3", {"max_bytes": 2**50})
+    await owners.put("owner-4", {"max_photos": 1})
+    others = [{"_id": f"user-{n}"} for n in range(MANY // 10)]
+    for start in range(0, len(others), 5000):
+        await database["owners"].insert_many(others[start : start + 5000])
+    await database.command("profile", 2)
+    async with owners.reserve("a photo", usage_changes(5, None, "owner-3")) as reservation:
+        reservation.applied = True
+    with pytest.raises(QuotaExceededError):
+        await owners.check_quota("owner-4", 5)
+    await database.command("profile", 0)
+    plans = await database["system.profile"].find({"keysExamined": {"$exists": True}}).to_list(None)
+    await database["system.profile"].drop()
+    log.info("quota: %d keys in %d queries", sum(p["keysExamined"] for p in plans), len(plans))
+    assert {plan["ns"] for plan in plans} == {f"{database.name}.owners"}
+    assert all(plan["keysExamined"] <= 1 and plan["docsExamined"] <= 1 for plan in plans)
 
 
 async def test_indexes_by_date_taken_are_small(crowd: Crowd) -> None:

@@ -27,6 +27,7 @@ INTERVAL = timedelta(seconds=1)  # from one photo to the next
 TAGS = [f"tag-{n}" for n in range(100)]
 COLOURS = ("black", "white", "grey", "blue", "green", "red")
 OWNERS = 7
+"""These have half of the photos. The rest belong to one user for every ten photos."""
 SCANNED = "1974-01-01T00:00:00"
 LOOK = "0f1e2d3c4b5a6978"
 SAME = "a" * 64
@@ -120,7 +121,7 @@ def _documents(
             "updated_at": at,
             "finished_at": at,
             "found": found,
-            "owner": f"owner-{n % OWNERS}",
+            "owner": f"user-{n // 2 % (many // 10)}" if n % 2 else f"owner-{n % OWNERS}",
             "taken_at": _taken_at(n, chance),
             **own,
         }

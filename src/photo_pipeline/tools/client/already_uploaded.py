@@ -45,10 +45,10 @@ class UploadedPhotos:
         """
         if not self._can_search:
             return None
+        owned = {"owner": given["owner"]} if "owner" in given else {}
         try:
-            page = await service.call(
-                "GET", "photos", query={"sha256": sha256, "limit": _MAX_ITEMS}
-            )
+            query = {"sha256": sha256, "limit": _MAX_ITEMS, **owned}
+            page = await service.call("GET", "photos", query=query)
         except BusyError:
             raise
         except (RefusedError, UnexpectedAnswerError):  # earlier releases lack this filter

@@ -22,7 +22,7 @@ from photo_pipeline.tools.client.sources import Source, normalize_s3_url
 SUFFIXES: Final = frozenset({".csv", ".json", ".jsonl", ".ndjson", ".tsv"})
 
 _LOCATIONS: Final = ("url", "path", "file")  # Columns with the URL or path of a photo.
-_FIELDS: Final = ("preset", "focal_point", "metadata", "alt_text", *SENT, "folder")
+_FIELDS: Final = ("preset", "focal_point", "metadata", "alt_text", *SENT, "folder", "owner")
 """Columns with fields of the upload form."""
 _COLUMNS: Final = (*_LOCATIONS, "filename", *_FIELDS)
 _METADATA: Final = "metadata."  # The prefix of columns that each hold one metadata value.

@@ -15,7 +15,8 @@ from typing import Final
 from rich.console import Console
 
 from photo_pipeline.client import UnreachableError
-from photo_pipeline.errors import SettingsError
+from photo_pipeline.domain.owners import parse_owner
+from photo_pipeline.errors import SettingsError, reading_setting
 from photo_pipeline.text.typed_text import split_list
 from photo_pipeline.tools.client.already_uploaded import UploadedPhotos
 from photo_pipeline.tools.client.batch import CONCURRENCY, Watch, new_series, submit_each
@@ -171,6 +172,7 @@ def form_fields(
     focal_point: str | None,
     metadata: str | None,
     alt_text: str | None = None,
+    owner: str | None = None,
 ) -> dict[str, str]:
     """Return the form fields of uploads; raise SettingsError if one has the wrong form."""
     fields = {} if preset is None else {"preset": preset}
@@ -189,6 +191,9 @@ def form_fields(
         fields["metadata"] = metadata
     if alt_text:
         fields["alt_text"] = alt_text
+    if owner is not None:
+        with reading_setting("--owner"):  # an unset variable must not leave the photos ownerless
+            fields["owner"] = parse_owner(owner)
     return fields
 
 

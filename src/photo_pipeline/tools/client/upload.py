@@ -44,7 +44,7 @@ BACKGROUND_TRIES: Final = 150  # about ten minutes, so that an overnight import 
 MAX_RETRY_AFTER_S: Final = 300.0  # report a longer outage instead of waiting
 REPAIR_S: Final = 30.0  # the service asks for shorter pauses when it is only busy or restarting
 
-IDENTIFYING: Final = ("preset", "folder", "metadata")
+IDENTIFYING: Final = ("preset", "owner", "folder", "metadata")
 """Fields of a source that identify its photo. The others, such as a caption, only describe it."""
 
 _UNCHECKED: Final = "earlier uploads are not checked, because the key lacks the scope read"
