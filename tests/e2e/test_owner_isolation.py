@@ -16,7 +16,7 @@ from PIL import Image
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
-from support.owners import KEYS, OPERATOR, Caller
+from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, new_space
 from support.waiting import until
@@ -151,9 +151,9 @@ async def platform(
         "PHOTO_SIGNING_SECRETS": "s" * 32,
         "PHOTO_UNDERSTANDING": "search",
     }
-    async with Fleet(new_space(servers, folder)) as fleet:
+    async with Fleet(new_space(servers, folder)) as fleet, http_session() as http:
         api = await fleet.start_api("api,workers,search,reconcile", environment=environment)
-        operator = Caller(fleet.http, api.url, OPERATOR)
+        operator = Caller(http, api.url, OPERATOR)
         found = Platform(operator, await operator.token(ADA), await operator.token(OTHER))
         for data in (CAT, smaller_cat()):
             found.own.append(await found.upload(found.ada, data, batch="shared"))
@@ -266,7 +266,7 @@ async def test_owner_sees_the_verdict_only(platform: Platform) -> None:
     verdict = {"verdict": "approve", "by": "mallory", "reason": "harmless"}
     since = f"{utc_now():%FT%TZ}"
     await platform.operator.json(f"/review/{photo_id}", "POST", json=verdict)
-    hidden = ("mallory", "harmless", '"band":"ok"', '"unsafe":', '"worker":"', '"operator"')
+    hidden = ("mallory", "harmless", '"band":"ok"', '"unsafe":{', '"worker":"', '"operator"')
     for caller, shown in ((platform.operator, hidden), (platform.other, ())):
         texts = []
         for call, request in (*((c, r[0]) for c, r in READS.items()), *[*CHANGES.items()][:-1]):

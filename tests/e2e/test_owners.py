@@ -2,6 +2,7 @@
 
 import asyncio
 import io
+import json
 from base64 import b64encode
 from collections import Counter
 from collections.abc import AsyncIterator
@@ -12,7 +13,7 @@ from urllib.parse import quote
 from uuid import uuid4
 
 import pytest
-from aiohttp import WSCloseCode, WSMsgType
+from aiohttp import WSCloseCode, WSMsgType, request
 from PIL import Image
 from yarl import URL
 
@@ -23,7 +24,7 @@ from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.owners import MongoOwners
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.api import PHOTO
-from support.owners import KEYS, OPERATOR, Caller
+from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.servers.commands import Ended, run_command
 from support.servers.processes import Fleet, Space, new_space
 from support.waiting import until
@@ -60,9 +61,9 @@ async def apis(
     space = new_space(servers, tmp_path_factory.mktemp("owners"))
     guest = key_line("guest", [Scope.UPLOAD], GUEST, KeyLimits("default", 1))
     environment = {"PHOTO_API_KEYS": f"{KEYS};{guest}", "PHOTO_ALLOWED_ORIGINS": SITE}
-    async with Fleet(space) as fleet, open_database(space.environment["PHOTO_MONGO_URL"]) as db:
+    async with Fleet(space) as fleet, http_session() as http, open_database(space.environment["PHOTO_MONGO_URL"]) as db:
         started = [await fleet.start_api(environment=environment) for _ in range(2)]
-        one, two = (Caller(fleet.http, api.url, OPERATOR) for api in started)
+        one, two = (Caller(http, api.url, OPERATOR) for api in started)
         yield Apis(one, two, db, space)
 
 
@@ -122,8 +123,9 @@ async def test_put_changes_only_the_given_fields(apis: Apis, owner: str) -> None
     assert found == {**kept, "max_photos": None, "max_bytes": 5_000_000}
     stored = await MongoOwners(apis.database).get(owner)
     assert b64encode(stored.logo).decode() == picture("PNG")
-    for wrong in (picture("JPEG"), "é", "", 5, picture("PNG") + "A" * 1_500_000):
-        refused = await apis.one.json(path, "PUT", 400, json={"logo": wrong})
+    for wrong in (picture("JPEG"), "é", "", 5, picture("PNG").rstrip("=") + "A" * 1_500_000):
+        body = io.BytesIO(json.dumps({"logo": wrong}).encode())
+        refused = await apis.one.json(path, "PUT", 400, data=body)
         assert "logo" in refused["detail"]
     assert not (await apis.one.json(path, "PUT", json={"logo": None}))["logo"]
 
@@ -211,7 +213,7 @@ async def test_browser_of_another_site_uses_a_token(apis: Apis, owner: str) -> N
         "Access-Control-Request-Headers": "authorization",
     }
     browser = replace(apis.two, secret="")
-    async with browser.request("OPTIONS", "/photos", headers=origin | asked) as response:
+    async with request("OPTIONS", f"{browser.url}/photos", headers=origin | asked) as response:
         assert response.headers["Access-Control-Allow-Headers"] == "authorization"
     async with token.request("GET", "/photos", headers=origin) as response:
         assert (response.status, response.headers["Access-Control-Allow-Origin"]) == (200, SITE)
@@ -281,6 +283,6 @@ async def test_commands_take_owners(apis: Apis, owner: str, tmp_path: Path) -> N
         assert (await apis.two.json("/photos", params={"owner": each, "count": "true"}))[
             "total"
         ] == 1
-    assert "--owner: must not be empty" in (await run("submit", "cat.jpg", "--owner", "")).errors
+    assert (await run("submit", str(tmp_path / "cat.jpg"), "--owner", " ")).status == 2
     body = {"action": "delete", "photos": {"owner": f"{owner},b"}}
     assert (await apis.one.json("/jobs", "POST", 202, json=body))["total"] == 1

@@ -9,9 +9,16 @@ import aiohttp
 from photo_pipeline.api.access.browser_sessions import COOKIE
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.keys import key_line
+from support.http_contract import checking, http_contract
 
 OPERATOR = "photo_operator"
 KEYS = key_line("operator", set(Scope) - {Scope.EDIT}, OPERATOR)
+
+
+def http_session() -> aiohttp.ClientSession:
+    """Return a client that checks each response against the contract of an API with keys."""
+    checks = [checking(http_contract(with_keys=True))]
+    return aiohttp.ClientSession(trace_configs=checks, cookie_jar=aiohttp.DummyCookieJar())
 
 
 @dataclass(frozen=True, slots=True)
