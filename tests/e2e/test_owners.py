@@ -61,7 +61,11 @@ async def apis(
     space = new_space(servers, tmp_path_factory.mktemp("owners"))
     guest = key_line("guest", [Scope.UPLOAD], GUEST, KeyLimits("default", 1))
     environment = {"PHOTO_API_KEYS": f"{KEYS};{guest}", "PHOTO_ALLOWED_ORIGINS": SITE}
-    async with Fleet(space) as fleet, http_session() as http, open_database(space.environment["PHOTO_MONGO_URL"]) as db:
+    async with (
+        Fleet(space) as fleet,
+        http_session() as http,
+        open_database(space.environment["PHOTO_MONGO_URL"]) as db,
+    ):
         started = [await fleet.start_api(environment=environment) for _ in range(2)]
         one, two = (Caller(http, api.url, OPERATOR) for api in started)
         yield Apis(one, two, db, space)

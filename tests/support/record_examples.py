@@ -93,6 +93,7 @@ async def record(http: aiohttp.ClientSession) -> dict[str, Any]:
         alt_text="Two spaniels look out of a window",
         folder="Summer/day 1",
         batch="order-7",
+        owner="ada",
     )
     accepted = api.examples["uploadPhoto 202"]
 
@@ -110,6 +111,7 @@ async def record(http: aiohttp.ClientSession) -> dict[str, Any]:
     await api.record("listLabels", "GET", "/labels?prefix=d")
     presets = await api.record("getPresets", "GET", "/presets")
     presets["presets"] = [each for each in presets["presets"] if each["default"]]
+    await record_owners(api)
     await record_operation(api)
 
     api.examples["streamStatus"] = await frames_of(http, f"/ws/{photo}?since=1")
@@ -175,6 +177,14 @@ async def record_review(api: Recorder) -> None:
     await api.record("listKnown", "GET", "/known?limit=1")
     await api.record("removeKnown", "DELETE", f"/known/{flagged[1]}")
     await api.record("removeKnownWithLabel", "DELETE", "/known?label=list-a")
+
+
+async def record_owners(api: Recorder) -> None:
+    """Set up an owner, and create a token."""
+    await api.record("putOwner", "PUT", "/owners/ada", json={"name": "Ada", "max_photos": 1000})
+    await api.record("getOwner", "GET", "/owners/ada")
+    await api.record("listOwners", "GET", "/owners")
+    await api.record("createToken", "POST", "/tokens", json={"owner": "ada", "scopes": ["read"]})
 
 
 async def record_operation(api: Recorder) -> None:
@@ -250,7 +260,7 @@ def shorten(value: Any, name: str = "") -> Any:
         return f"{first}\n  …\n{last}"
     if isinstance(value, str):
         text = re.sub(r"worker-a-\d+", "worker-a-17", value)
-        text = re.sub(r"(?<=token=)[\w-]+", "Vb3…", text)
+        text = re.sub(r"(?<=token[=_])[\w-]+", "Vb3…", text)
         return text[:60] if text.startswith("data:") else text
     return value
 
