@@ -233,7 +233,7 @@ def test_every_parameter_of_a_preset_is_in_its_table() -> None:
     )
     watermark = fields["watermark"] - set(PhotoInputs._fields) | {"font_files"}
     assert set(first_cells(presets, "`watermark`")) == watermark
-    assert set(first_cells(detection, "`detect`")) == fields["detect"] - {"edit"}
+    assert set(first_cells(detection, "`detect`")) == fields["detect"] - {"edit", "phrase_vectors"}
     for stage, name in re.findall(r"`(resize|watermark|detect)\.([a-z_]+)", ALL):
         assert name in {*fields[stage], "font_files"}, (stage, name)
 
@@ -280,13 +280,13 @@ def test_the_presets_of_the_pages_are_valid() -> None:
     stages = {name: load(name) for name in PIPELINE}
     examples = {name: blocks("toml", text) for name, text in PAGES.items()}
     del examples["docs/extending.md"]  # for a stage that is not installed here
-    assert sum(map(len, examples.values())) == 7
+    assert sum(map(len, examples.values())) == 8
     for example in (one for each in examples.values() for one in each):
         make_presets(tomllib.loads(example), stages)
     shop = examples["docs/presets.md"][0]
     sizes = make_presets(tomllib.loads(shop), stages).named("shop").stages["resize"]["sizes"]
     assert list(sizes) == [2048, 640]
-    (held,) = examples["docs/moderation.md"]
+    held, _ = examples["docs/moderation.md"]
     assert make_presets(tomllib.loads(held), stages).named("community").gate is Gate.HOLD
     signed, sold = examples["docs/access.md"]
     assert make_presets(tomllib.loads(sold), stages).named("agency").reserved
