@@ -8,9 +8,9 @@ from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, json_body
-from photo_pipeline.api.endpoints.photos import editing
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.runs import Ignored, IgnoredField
 from photo_pipeline.api.uploading.fields import parse_alt_text, parse_text
@@ -83,7 +83,7 @@ class UploadTextsResult(BaseModel):
 
 @Endpoint(
     "PATCH /photos/{id}/upload",
-    editing.edit_photo.access,
+    for_owners(EDIT),
     PHOTOS,
     "Correct the texts and the sidecar that came with the upload, for example when an import runs "
     "again. Unlike `PATCH /photos/{id}`, this never overrides an edit, and a withdrawn field falls "
