@@ -31,6 +31,7 @@ UNREACHABLE = "mongodb://127.0.0.1:1/none"
 UNPROVOKED = {
     ("uploadPhoto", 408): "takes a minute of silence",
     ("uploadPhoto", 409): "reserved: a repeat does not wait for the first upload",
+    ("uploadPhoto", 410): "needs an erasure during the upload, as in test_owners.py",
     ("uploadPhoto", 429): "needs a key with a limit, as in test_sender.py",
     ("addKnown", 409): "needs a million pictures, as in test_blocklist.py",
     ("streamAll", 503): "needs more streams than the process has descriptors for",

@@ -124,7 +124,7 @@ async def _find_caller(request: web.Request, digest: bytes) -> Caller | None:
     if key := access.keyring.find(digest):
         return key.caller
     token = await request.app[TOKENS].find(digest.hex())
-    return token and token_caller(token, access.keyring if access.enabled else None)
+    return token_caller(token, access.keyring if access.enabled else None) if token else None
 
 
 def _sent_token(request: web.Request) -> str | None:

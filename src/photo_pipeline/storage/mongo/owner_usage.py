@@ -17,7 +17,7 @@ from bson import ObjectId
 from photo_pipeline.domain.owners import Owner, Usage
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.errors import StoreUnavailableError
+from photo_pipeline.errors import QuotaExceededError, StoreUnavailableError
 from photo_pipeline.storage.mongo.client import Database, Document, insert, mongo_errors
 from photo_pipeline.storage.owners import Reservation
 
@@ -82,18 +82,11 @@ class OwnerUsage:
 
         With a *photo_id*, the pending uploads of other photos count too.
         """
-        for also_old in (False, True):
-            document = await self.verify(document, also_old=also_old)
-            others = {
-                each["photo"]: each["bytes"]
-                for each in document["pending"]
-                if photo_id and each["photo"] != photo_id and each["bytes"] > 0
-            }
-            pending = Usage(len(others), sum(others.values()))
-            refusal = Owner.model_validate(document).refusal(size, pending)
-            if refusal is None:
-                return
-        raise refusal
+        document = await self.verify(document)
+        if _refusal(document, size, photo_id):
+            document = await self.verify(document, also_old=True)
+        if refusal := _refusal(document, size, photo_id):
+            raise refusal
 
     @asynccontextmanager
     async def reserve(
@@ -158,8 +151,17 @@ class OwnerUsage:
 _IN_DOUBT: Final[Document] = {"$set": {"counted_at": None}, "$inc": {"version": 1}}
 
 
+def _refusal(document: Document, size: int, photo_id: str | None) -> QuotaExceededError | None:
+    others = {
+        each["photo"]: each["bytes"]
+        for each in document["pending"]
+        if photo_id and each["photo"] != photo_id and each["bytes"] > 0
+    }
+    return Owner.model_validate(document).refusal(size, Usage(len(others), sum(others.values())))
+
+
 def _has_room(photo_id: str, size: int) -> Document:
-    """Return the condition of ``OwnerUsage.check`` as a filter, so that reserving is atomic."""
+    """Return the opposite of ``_refusal`` as a filter, so that reserving is atomic."""
     adds_another = {"$and": [{"$ne": ["$$this.photo", photo_id]}, {"$gt": ["$$this.bytes", 0]}]}
     entries = {"$filter": {"input": "$pending", "cond": adds_another}}
     pairs = {"$map": {"input": entries, "in": {"photo": "$$this.photo", "bytes": "$$this.bytes"}}}
