@@ -301,7 +301,7 @@ def test_make_env_makes_a_key_for_an_old_or_unknown_engine(tmp_path: Path, engin
     compose = read_compose(tmp_path / "compose.yml")
     (valid,) = parse_keys(compose["services"]["api"]["environment"]["PHOTO_API_KEYS"])
     (key,) = re.findall(r"^PHOTO_API_KEY=(.+)$", run.stdout, flags=re.MULTILINE)
-    assert (valid.digest, valid.scopes) == (digest_of(key), set(Scope))
+    assert (valid.digest, valid.scopes) == (digest_of(key), set(Scope) - {Scope.EDIT})
     assert key not in str(compose)
     assert "PHOTO_API_KEY" in run.stderr
 

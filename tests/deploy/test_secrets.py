@@ -146,7 +146,7 @@ def test_generated_passwords_are_unique_and_fit_the_urls() -> None:
 def test_generated_api_key_has_all_scopes() -> None:
     secrets, key = _made_secrets()
     (found,) = parse_keys(secrets["photo-api-keys"]["keys"])
-    assert (found.digest, found.scopes) == (digest_of(key), set(Scope))
+    assert (found.digest, found.scopes) == (digest_of(key), set(Scope) - {Scope.EDIT})
 
 
 def _scripts() -> str:

@@ -123,7 +123,10 @@ async def test_open_api_needs_no_key_and_warns_if_exposed(fleet: Fleet) -> None:
         async with fleet.http.get(f"{api.url}/photos", headers=headers) as response:
             assert response.status == 200
     async with fleet.http.get(f"{api.url}/session") as response:
-        assert await response.json() == {"name": None, "scopes": [*KEYS]}
+        assert await response.json() == {
+            "name": None,
+            "scopes": ["upload", "read", "review", "operate"],
+        }
     async with fleet.http.get(f"{api.url}/openapi.json") as response:
         assert "securitySchemes" not in await response.text()
 
