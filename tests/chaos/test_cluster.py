@@ -1,7 +1,9 @@
 """A RabbitMQ cluster and a MongoDB replica set lose a member each while photos are in progress."""
 
 import asyncio
+import os
 import re
+import signal
 import time
 from collections.abc import AsyncIterator, Sequence
 from pathlib import Path
@@ -13,6 +15,7 @@ import pytest
 from photo_pipeline.broker.topology import Names
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.settings.field_types import each_host
+from photo_pipeline.tools.embedded.conda_forge import install_program
 from photo_pipeline.tools.embedded.rabbitmq import RabbitMQ
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
@@ -112,6 +115,44 @@ async def test_losing_queue_leader_and_primary_loses_no_photo(
     outcomes = await _outcomes(left, f"{space.name}.watcher")
     assert set(outcomes.values()) == set(ids)
     assert len(outcomes) == len(ids), "a photo had two outcomes"
+
+
+@pytest.fixture
+async def cluster_4(tmp_path: Path) -> AsyncIterator[EmbeddedCluster]:
+    """RabbitMQ 3 cannot declare a queue while a node is frozen."""
+    program = await install_program("rabbitmq-server", "rabbitmq-server=4.2")
+    async with embedded_cluster(tmp_path / "cluster", program.parent) as cluster:
+        yield cluster
+        await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))
+
+
+@pytest.mark.long
+@pytest.mark.timeout(400)
+async def test_processing_resumes_while_the_leader_is_frozen(
+    cluster_4: EmbeddedCluster, tmp_path: Path
+) -> None:
+    space = Space.on(cluster_4, name="frozen", storage=tmp_path / "photos")
+    async with Fleet(space) as fleet:
+        api, *_ = await asyncio.gather(
+            fleet.start_api("api,reconcile"), fleet.start("resize"), fleet.start("watermark,detect")
+        )
+        ids = [await fleet.upload(api, PHOTO)]
+        await fleet.outcomes(api, ids, within_s=60)
+        leaders = await _leaders(cluster_4.rabbitmq[0])
+        host = leaders[Names(space.prefix).stage_queue("resize")][0].rpartition("@")[2]
+        frozen = cluster_4.rabbitmq[HOSTS.index(host)]
+
+        os.kill(frozen.pid, signal.SIGSTOP)
+        began = time.monotonic()
+
+        async def a_new_photo_is_done() -> bool:
+            ids.append(await fleet.upload(api, PHOTO))
+            return await _done(fleet, api, ids) > 1
+
+        await until(a_new_photo_is_done, within_s=90, interval_s=1)
+        print(f"resumed after {time.monotonic() - began:.0f} s")
+        documents = await fleet.outcomes(api, ids, within_s=150)
+        assert [document["status"] for document in documents] == ["done"] * len(ids)
 
 
 async def _outcomes(url: str, queue: str) -> dict[str, str]:

@@ -29,8 +29,10 @@ from photo_pipeline.text.connection_errors import plain_reason
 
 log = structlog.get_logger()
 
-HEARTBEAT_S: Final = 10  # detects a dead peer after about 30 s; the default takes 180 s
+HEARTBEAT_S: Final = 5
+"""Detects a frozen node within 20 s. RabbitMQ warns of false alarms with a shorter interval."""
 CONNECT_TIMEOUT_S: Final = 10.0
+NODE_CONNECT_TIMEOUT_S: Final = 3.0  # a frozen node accepts connections; another one may respond
 SET_UP_TIMEOUT_S: Final = 30.0  # a loaded RabbitMQ takes long to declare the whole topology
 CLOSE_TIMEOUT_S: Final = 3.0
 FIRST_PAUSE_S: Final = 0.2
@@ -198,8 +200,10 @@ class Link:
         """Connect and serve one connection; return whether it was up."""
         url = self._next_url()
         self._host = url.host_port_subcomponent or ""
+        # After a failure be patient, so that a slow cluster is reached at all.
+        hurry = len(self._hosts) > 1 and not self._failure
         try:
-            async with asyncio.timeout(CONNECT_TIMEOUT_S):
+            async with asyncio.timeout(NODE_CONNECT_TIMEOUT_S if hurry else CONNECT_TIMEOUT_S):
                 connection = await aio_pika.connect(
                     url,
                     client_properties={"connection_name": self._name},

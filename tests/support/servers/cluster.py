@@ -35,13 +35,18 @@ class EmbeddedCluster:
 
 
 @asynccontextmanager
-async def embedded_cluster(data: Path) -> AsyncIterator[EmbeddedCluster]:
+async def embedded_cluster(
+    data: Path, rabbitmq: Path | None = None
+) -> AsyncIterator[EmbeddedCluster]:
     """Run three nodes and three members with all their files below *data*.
 
     *data* must be a new folder: members find each other by their ports, which change with every
-    run. Raises EmbeddedServerError as ``embedded_servers`` does.
+    run. *rabbitmq* is the folder of another version's scripts. Raises EmbeddedServerError as
+    ``embedded_servers`` does.
     """
     binaries = await find_binaries()
+    if rabbitmq is not None:
+        binaries = replace(binaries, rabbitmq=rabbitmq)
     with exclusive(data) as folder:
         async with AsyncExitStack() as stack:
             running: list[Server] = []
@@ -74,9 +79,16 @@ async def _start_nodes(
         node = RabbitMQ(launch)
         nodes.append(node)
         running.append(node)
-    await nodes[0].start()  # the others join it
-    await asyncio.gather(*(node.start() for node in nodes[1:]))
+    await asyncio.gather(*(node.start() for node in nodes))
+    for node in nodes[1:]:  # the peer discovery of RabbitMQ 4 needs epmd
+        await node.rabbitmqctl("stop_app")
+        await node.rabbitmqctl("join_cluster", _name(HOSTS[0]))
+        await node.rabbitmqctl("start_app")
     return nodes
+
+
+def _name(host: str) -> str:
+    return f"photo-pipeline-{HOSTS.index(host) + 1}@{host}"
 
 
 def _node(scripts: Path, folder: Path, ports: Sequence[int], host: str, secret: str) -> Launch:
@@ -84,10 +96,9 @@ def _node(scripts: Path, folder: Path, ports: Sequence[int], host: str, secret: 
 
     *secret* is the password and the Erlang cookie of all nodes.
     """
-    names = {each: f"photo-pipeline-{HOSTS.index(each) + 1}@{each}" for each in HOSTS}
     # An embedded node creates these files only where they are missing.
     for file, text in {
-        "node": names[host],
+        "node": _name(host),
         "password": secret,
         "home/.erlang.cookie": secret,
     }.items():
@@ -97,12 +108,6 @@ def _node(scripts: Path, folder: Path, ports: Sequence[int], host: str, secret: 
     launch = rabbitmq_node.plan(scripts, folder, ports)
     configuration = folder / "conf/rabbitmq.conf"
     text = configuration.read_text(encoding="ascii").replace(LOOPBACK, host)
-    if host != HOSTS[0]:
-        text += (
-            "cluster_formation.peer_discovery_backend = classic_config\n"
-            f"cluster_formation.classic_config.nodes.1 = {names[HOSTS[0]]}\n"
-            f"cluster_formation.classic_config.nodes.2 = {names[host]}\n"
-        )
     configuration.write_text(text, encoding="ascii")
     key = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"
     arguments = launch.environment[key].replace("-sname", "-name")

@@ -103,6 +103,14 @@ async def test_publish_raises_after_the_time_limit(freezes: bool) -> None:
     assert broker.published == []
 
 
+async def test_second_timeout_in_a_row_leaves_the_node() -> None:
+    slow, frozen = Broker(deque([TimeoutError()])), Broker(freezes=True)
+    await _publish(slow)
+    with pytest.raises(BrokerUnavailableError):
+        await _publish(frozen)
+    assert (slow.rebuilt, frozen.rebuilt) == (0, 1)
+
+
 async def test_an_unroutable_message_is_tried_once_more_on_a_new_connection() -> None:
     gone, recovered = Broker(always_raises=RETURNED), Broker(deque([RETURNED]))
     with pytest.raises(UnroutableError):
