@@ -19,7 +19,7 @@ from photo_pipeline.tools.client.lists import SUFFIXES as LISTS
 from photo_pipeline.tools.client.lists import location_of, read_list
 from photo_pipeline.tools.client.saved import saved_files
 from photo_pipeline.tools.client.sidecars import SUFFIX as SIDECAR
-from photo_pipeline.tools.client.sidecars import without_sidecars
+from photo_pipeline.tools.client.sidecars import with_sidecar, without_sidecars
 from photo_pipeline.tools.client.sources import Source, short_hash
 
 SUFFIXES: Final = frozenset(f".{suffix}" for each in FORMATS.values() for suffix in each.suffixes)
@@ -79,6 +79,11 @@ class PhotoFiles(Iterable[Source]):
             isinstance(location, str) and location.startswith("s3:") for location in self._given
         )
 
+    @property
+    def skipped_count(self) -> int:
+        """The number of files and folders that the latest search has skipped."""
+        return self._count.total()
+
     def __iter__(self) -> Iterator[Source]:
         """Search from the beginning."""
         self.skipped.clear()
@@ -90,7 +95,7 @@ class PhotoFiles(Iterable[Source]):
         for photo in photos:
             if (digest := short_hash(photo.name)) not in found:
                 found.add(digest)
-                yield photo
+                yield with_sidecar(photo)
 
     def _photos_at(self, location: Path | str) -> Iterator[Source]:
         if isinstance(location, str):

@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path
 from typing import Final
@@ -9,9 +10,17 @@ from typing import Final
 from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.domain.stage import ALT_TEXT
 from photo_pipeline.imaging.metadata.xmp import MAX_XMP_BYTES, xmp_items
+from photo_pipeline.tools.client.sources import Source
 
 SUFFIX: Final = ".xmp"
 _FIELDS: Final = frozenset({ALT_TEXT, *SENT})
+
+
+def with_sidecar(source: Source) -> Source:
+    """Return *source* with the fields of the sidecars beside its file."""
+    if not isinstance(source.location, Path):
+        return source
+    return replace(source, sidecar=sidecar_texts(source.location))
 
 
 def sidecar_texts(file: Path) -> dict[str, str]:

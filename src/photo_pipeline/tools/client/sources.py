@@ -17,7 +17,7 @@ class Source:
 
     It may have its own form fields and file name. ``problem`` explains an invalid list entry. With
     ``derived_folder``, the field ``folder`` comes from the path, relative to the command's
-    argument.
+    argument. ``sidecar`` has the fields of the files beside the photo, such as XMP.
     """
 
     location: Path | str
@@ -25,6 +25,7 @@ class Source:
     filename: str = ""
     problem: str = ""
     derived_folder: bool = False
+    sidecar: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def shown(self) -> Path | str:
