@@ -143,14 +143,12 @@ async def test_processing_resumes_while_the_leader_is_frozen(
         frozen = cluster_4.rabbitmq[HOSTS.index(host)]
 
         os.kill(frozen.pid, signal.SIGSTOP)
-        began = time.monotonic()
 
         async def a_new_photo_is_done() -> bool:
             ids.append(await fleet.upload(api, PHOTO))
             return await _done(fleet, api, ids) > 1
 
         await until(a_new_photo_is_done, within_s=90, interval_s=1)
-        print(f"resumed after {time.monotonic() - began:.0f} s")
         documents = await fleet.outcomes(api, ids, within_s=150)
         assert [document["status"] for document in documents] == ["done"] * len(ids)
 
