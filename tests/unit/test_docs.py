@@ -199,11 +199,10 @@ def test_every_problem_code_is_in_the_table_with_its_status() -> None:
 
 
 def every_error(kind: type[errors.PhotoPipelineError]) -> Iterator[str]:
+    """Yield the codes of the service; clients raise errors of their own."""
     yield kind.code
     for each in kind.__subclasses__():
-        if not each.__module__.startswith(
-            "photo_pipeline.tools.client"
-        ):  # other tests may import these
+        if not each.__module__.startswith(("photo_pipeline.client", "photo_pipeline.tools.client")):
             yield from every_error(each)
 
 
