@@ -36,7 +36,9 @@ CHECKS = (
 async def test_no_request_causes_an_undocumented_response(
     fleet: Fleet, tmp_path: Path, ids: str
 ) -> None:
-    api = await fleet.start_api("api,workers,reconcile")
+    environment = {"PHOTO_UNDERSTANDING": "search"}  # or else `about` and `similar` return 503
+    api = await fleet.start_api("api,workers,search,reconcile", environment=environment)
+    await fleet.until_connected(api)  # all checks pass, so the text model is loaded
     photo_id = await fleet.upload(api, SAMPLES / "cat-small.jpg")
     assert (await fleet.outcome(api, photo_id))["status"] == "done"
     # Streams of photos that wait before a paused stage would not end.
