@@ -21,13 +21,15 @@ from photo_pipeline.text.typed_text import find_word
 from photo_pipeline.tools.client.connection import connected
 from photo_pipeline.tools.client.fetching import Fetcher, open_fetcher
 from photo_pipeline.tools.client.progress import Phase, Progress
-from photo_pipeline.tools.client.result import Ending, SubmitResult
+from photo_pipeline.tools.client.result import Change, Ending, SubmitResult
 from photo_pipeline.tools.client.saved import SaveFolder
+from photo_pipeline.tools.client.sidecars import with_sidecar
 from photo_pipeline.tools.client.sources import Source
 from photo_pipeline.tools.client.upload import (
     Order,
     await_outcome,
     confirm,
+    refresh,
     save,
     unreachable,
     upload,
@@ -70,7 +72,7 @@ async def submit_all(
     results = [SubmitResult(file=file) for file in files]
     form = {**({"preset": preset} if preset else {}), **(fields or {})}
     await submit_each(
-        map(Source, files),
+        (with_sidecar(Source(file)) for file in files),
         Order(form, save=save_in, series=new_series() if again else ""),
         results.__setitem__,
         url=url,
@@ -212,7 +214,14 @@ class _Batch:
 
         get_result = await_outcome if self.order.waits else confirm
         while True:
+            change = Change.NEW
+            if uploaded.repeated:
+                updated = await refresh(self.service, source, uploaded, self.order, report)
+                if isinstance(updated, SubmitResult):
+                    return updated
+                change = Change.UPDATED if updated.changed else Change.UNCHANGED
             result = await get_result(self.service, source, uploaded, self.order, report)
+            result = replace(result, change=change)
             # A deleted photo leaves a tombstone, so an unknown one was never here or is lost.
             is_lost = result.error is not None and result.error.code == UnknownPhotoError.code
             if not (uploaded.repeated and (is_lost or result.status is Ending.DELETED)):

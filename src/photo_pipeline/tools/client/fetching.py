@@ -20,6 +20,7 @@ from photo_pipeline import __version__
 from photo_pipeline.client.client import CHUNK_BYTES
 from photo_pipeline.client.errors import REDIRECTS, TRY_AGAIN, connection_error
 from photo_pipeline.client.transport import CONNECT_S, RESPONSE_S
+from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.errors import MissingBlobError, PermanentError, PhotoPipelineError
 from photo_pipeline.http.request_urls import basic_credentials, request_url
 from photo_pipeline.http.retry_after import retry_after_s
@@ -104,7 +105,7 @@ class Fetcher:
                 if response.content_type in _HTML_TYPES:
                     raise FetchError("a web page, no photo")
                 await _write(response.content.iter_chunked(CHUNK_BYTES), file)
-                return _names(response)
+                return _with_extension_first(_names(response), request_url(url).name)
         except (aiohttp.ClientError, TimeoutError) as error:
             raise FetchError(connection_error(error).message, PAUSE_S) from error
         except ValueError as error:
@@ -189,6 +190,14 @@ def _names(response: aiohttp.ClientResponse) -> Sequence[str]:
     # Old sites do not quote names with spaces or brackets. Browsers accept that.
     unquoted = _FILE_NAME.findall(response.headers.get(hdrs.CONTENT_DISPOSITION, ""))
     return [*filter(None, map(str.strip, unquoted)), response.url.name or "photo"]
+
+
+def _with_extension_first(names: Sequence[str], requested: str) -> Sequence[str]:
+    """Prefer the *requested* name if only it has a picture's extension, as before a redirect."""
+    extensions = tuple(f".{suffix}" for each in FORMATS.values() for suffix in each.suffixes)
+    if requested.lower().endswith(extensions) and not names[0].lower().endswith(extensions):
+        return [requested, *names]
+    return names
 
 
 async def _write(chunks: AsyncIterator[bytes], file: IO[bytes]) -> None:

@@ -1,13 +1,15 @@
 """The journal of an import: it maps each file or URL to its photo."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
+from photo_pipeline.client import Uploaded
 from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.errors import PermanentError, SettingsError
-from photo_pipeline.tools.client.already_uploaded import UploadedPhotos
+from photo_pipeline.tools.client.already_uploaded import UploadedPhotos, own_metadata
 from photo_pipeline.tools.client.checksum import checksum
 from photo_pipeline.tools.client.records import SOURCE, Record, Records
 from photo_pipeline.tools.client.sources import Source
@@ -49,11 +51,22 @@ class Journal:
         service = (self.records.get(source.name) or {}).get("service", self.service)
         return None if service == self.service else str(service)
 
-    def add_photo(self, source: Source, photo_id: str, sha256: str, state: Record) -> None:
+    def add_photo(self, source: Source, uploaded: Uploaded, sha256: str, state: Record) -> None:
         """Record the photo of *source* and the *state* of its file. Raises JournalError."""
         own = state if isinstance(source.location, Path) else {}  # a URL has only a temporary file
-        photo = {"id": photo_id, "sha256": sha256, "service": self.service}
+        photo: dict[str, Any] = {"id": uploaded.id, "sha256": sha256, "service": self.service}
+        if not uploaded.repeated and (metadata := own_metadata(source)):
+            photo["metadata"] = metadata
         self._add({SOURCE: source.name, **photo, **own})
+
+    def metadata(self, source: Source) -> Mapping[str, Any]:
+        """Return the metadata that lists have given to the photo of *source*."""
+        return dict((self.records.get(source.name) or {}).get("metadata", {}))
+
+    def add_metadata(self, source: Source) -> None:
+        """Record the metadata of *source*, to recognize later edits. Raises JournalError."""
+        if (own := own_metadata(source)) and (record := self.records.get(source.name)):
+            self._add({**record, "metadata": {**self.metadata(source), **own}})
 
     def add_failure(self, source: Source, error: PhotoError) -> None:
         """Record why *source* has no photo. Raises JournalError."""
@@ -78,6 +91,7 @@ def open_journal(path: Path, uploaded: UploadedPhotos, service: str) -> Iterator
         raise SettingsError(f"--journal: cannot write to {path}: {error.strerror}") from error
     try:
         records.lock()
+        uploaded.has_journal = True
         for record in records.read():
             if record.get("id"):
                 uploaded.assign(str(record["id"]), record[SOURCE])

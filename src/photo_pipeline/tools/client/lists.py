@@ -5,49 +5,68 @@ import csv
 import json
 import re
 import sys
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+import unicodedata
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from io import DEFAULT_BUFFER_SIZE
-from itertools import chain
 from pathlib import Path
 from shutil import copyfileobj
 from tempfile import NamedTemporaryFile
-from typing import Any, Final, TextIO
+from typing import Any, Final
 
-from photo_pipeline.domain.presets.metadata import SENT
+from photo_pipeline.domain import capture_time
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.text.typed_text import find_similar, find_word
-from photo_pipeline.tools.client.sources import Source, normalize_s3_url
+from photo_pipeline.text.typed_text import clean
+from photo_pipeline.tools.client.list_formats import (
+    FIELDS,
+    LOCATIONS,
+    METADATA,
+    NEEDS_HEADER,
+    is_row,
+    read_entries,
+)
+from photo_pipeline.tools.client.sources import Source, normalize_s3_url, short_hash
 
-SUFFIXES: Final = frozenset({".csv", ".json", ".jsonl", ".ndjson", ".tsv"})
-
-_LOCATIONS: Final = ("url", "path", "file")  # Columns with the URL or path of a photo.
-_FIELDS: Final = ("preset", "focal_point", "metadata", "alt_text", *SENT, "folder", "owner")
-"""Columns with fields of the upload form."""
-_COLUMNS: Final = (*_LOCATIONS, "filename", *_FIELDS)
-_METADATA: Final = "metadata."  # The prefix of columns that each hold one metadata value.
+SUFFIXES: Final = frozenset({".csv", ".json", ".jsonl", ".ndjson", ".tsv", ".txt"})
 
 _SCHEME: Final = re.compile(r"(?:https?|s3)://", re.IGNORECASE)
-_SEPARATORS: Final = (";", "\t", ",")  # spreadsheets of many countries write semicolons
-_EMPTY: Final[Sequence[object]] = (None, "", [])
-_BOM: Final = "\ufeff"
 _UTF_16: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
+_REPEATED: Final = (
+    "is named again with other values, which were not imported: "
+    "merge the rows, or import this one with --again for a second photo"
+)
 
 
 def location_of(text: str, folder: Path = Path()) -> Path | str:
     """Return *text* as a URL or a path relative to *folder*; raise ValueError for a bad S3 URL."""
-    scheme = _SCHEME.match(text.strip())
+    cleaned = clean(text)
+    scheme = _SCHEME.match(cleaned)
     if scheme is None:
-        path = folder / text
-        if "\\" in text and not _exists(path):  # a list from Windows
-            other = folder / text.replace("\\", "/")
-            return other if _exists(other) else path
-        return path
+        return _find_file(folder, text)
     if scheme[0].lower() != "s3://":
-        return text.strip()
-    url = f"s3://{text.strip()[scheme.end() :]}"
+        return cleaned
+    url = f"s3://{cleaned[scheme.end() :]}"
     normalize_s3_url(url)  # only to check it: the key may be meant literally
     return url
+
+
+def _find_file(folder: Path, text: str) -> Path:
+    """Return the file that *text* means: as written, or else as people and systems spell it.
+
+    Windows writes backslashes and quotes, and macOS decomposes accented letters.
+    """
+    if _exists(folder / text):
+        return folder / text
+    for spelling in dict.fromkeys((text, clean(text), clean(text).replace("\\", "/"))):
+        path = folder
+        for part in Path(spelling).parts:
+            forms = (part, unicodedata.normalize("NFC", part), unicodedata.normalize("NFD", part))
+            if not (name := next((form for form in forms if _exists(path / form)), None)):
+                break
+            path /= name
+        else:
+            return path if spelling else folder / text
+    return folder / text
 
 
 def _exists(path: Path) -> bool:
@@ -69,28 +88,29 @@ def read_list(path: Path, folder: Path, name: str) -> Iterator[Source]:
             head = binary.read(DEFAULT_BUFFER_SIZE)
         encoding = "utf-16" if head.startswith(_UTF_16) else "utf-8"
         with path.open(encoding=encoding, errors="surrogateescape", newline="") as file:
-            for number, row in enumerate(_rows(file), 1):
+            for position, value in read_entries(file):
                 try:
-                    yield _source(row, folder)
+                    yield _source(value, folder)
                 except (ValueError, RecursionError) as error:
-                    yield Source(f"{name}, photo {number}", problem=str(error))
+                    yield Source(f"{name}, {position}", problem=str(error))
     except OSError as error:
         raise SettingsError(f"cannot read {name}: {error.strerror}") from error
     except (ValueError, RecursionError, csv.Error) as error:
         raise SettingsError(f"{name}: {error}") from error
 
 
-def _rows(file: TextIO) -> Iterator[Mapping[str, Any] | str]:
-    """Yield each entry: a string is a path, a URL or JSON."""
-    first = next(filter(str.strip, file), "").removeprefix(_BOM)
-    lines = chain([first], file)
-    if "\0" in first:
-        return filter(None, _split(lines))
-    if first.lstrip().startswith("["):
-        return iter(json.loads(_readable("".join(lines))))
-    if table := _table(first, lines):
-        return table
-    return (line.rstrip("\r\n") for line in lines if line.strip())
+def without_repeats(sources: Iterable[Source]) -> Iterator[Source]:
+    """Yield each file or URL once. A repetition whose values would be lost gets a ``problem``."""
+    found: dict[bytes, int] = {}
+    for source in sources:
+        name = short_hash(source.name)
+        own = () if source.derived_folder else sorted(source.fields.items())
+        values = hash((source.filename, *own)) if own or source.filename else 0
+        if name not in found:
+            found[name] = values
+            yield source
+        elif values not in (0, found[name]):
+            yield Source(source.location, problem=_REPEATED)
 
 
 @contextmanager
@@ -102,73 +122,46 @@ def standard_input() -> Iterator[Path]:
         yield Path(copy.name)
 
 
-def _split(lines: Iterable[str]) -> Iterator[str]:
-    """Split at NUL, as ``find -print0`` separates paths; they may contain line breaks."""
-    rest = ""
-    for line in lines:
-        *paths, rest = (rest + line).split("\0")
-        yield from paths
-    yield rest
-
-
-def _table(first: str, lines: Iterable[str]) -> Iterator[Mapping[str, Any]] | None:
-    """Return the rows of a table, or None if the line *first* is not a header."""
-    separator = max(_SEPARATORS, key=first.count)
-    names = next(csv.reader([_readable(first)], delimiter=separator), [])
-    if not any(find_word(name, _LOCATIONS) for name in names):
-        return None
-    columns = [name.strip() and _column(name) for name in names]
-    rows = csv.reader(map(_readable, lines), delimiter=separator)
-    next(rows)
-    return (dict(zip(columns, row, strict=False)) for row in rows if any(row))
-
-
-def _column(name: str) -> str:
-    """Return the canonical name of a column, or raise ValueError."""
-    if column := find_word(name, _COLUMNS):
-        return column
-    if name.strip().lower().startswith(_METADATA):
-        return _METADATA + name.strip()[len(_METADATA) :]
-    similar = find_similar(name, _COLUMNS)
-    hint = f"did you mean {similar}?" if similar else f"own data belong to {_METADATA}{name}"
-    raise ValueError(f"unknown column {name!r}; {hint}")
-
-
-def _source(row: Mapping[str, Any] | str, folder: Path) -> Source:
-    """Return the photo that *row* describes, or raise ValueError."""
-    if isinstance(row, str):
-        if not row.lstrip().startswith("{"):
-            return Source(location_of(row, folder))
-        row = json.loads(_readable(row))
-    if not isinstance(row, Mapping):
-        return _source(str(row), folder)
-    given = {_column(name): value for name, value in row.items() if name and value not in _EMPTY}
-    locations = [str(given[name]) for name in _LOCATIONS if name in given]
+def _source(entry: Mapping[str, Any] | str | ValueError, folder: Path) -> Source:
+    """Return the photo that *entry* describes, or raise ValueError."""
+    if isinstance(entry, ValueError):
+        raise entry
+    if isinstance(entry, str):
+        location = location_of(entry, folder)
+        if isinstance(location, Path) and is_row(entry) and not _exists(location):
+            raise ValueError(f"no such file; {NEEDS_HEADER}")
+        return Source(location)
+    locations = [str(entry[name]) for name in LOCATIONS if name in entry]
     if len(locations) != 1:
-        raise ValueError(f"needs one of: {', '.join(_LOCATIONS)}")
-    metadata = given.pop("metadata", {})
+        raise ValueError(f"needs {'only ' if locations else ''}one of: {', '.join(LOCATIONS)}")
+    names = (name for name in FIELDS if name in entry and name != "metadata")
+    fields = {name: _text(name, entry[name]) for name in names}
+    if "taken_at" in fields and not capture_time.parse_capture_time(clean(fields["taken_at"])):
+        raise ValueError(f"taken_at {capture_time.EXPECTED}, not {fields['taken_at']!r}")
+    if metadata := _metadata(entry):
+        fields["metadata"] = json.dumps(metadata)
+    return Source(location_of(locations[0], folder), fields, str(entry.get("filename", "")))
+
+
+def _metadata(entry: Mapping[str, Any]) -> dict[str, Any]:
+    metadata = entry.get("metadata", {})
     if isinstance(metadata, str):
         with suppress(ValueError):
             metadata = json.loads(metadata)
     if not isinstance(metadata, dict):
         raise ValueError(f"metadata must be a JSON object, not {metadata!r}")  # noqa: TRY004  # invalid input
-    metadata |= {
-        name.removeprefix(_METADATA): value
-        for name, value in given.items()
-        if name.startswith(_METADATA)
+    return metadata | {
+        name.removeprefix(METADATA): value
+        for name, value in entry.items()
+        if name.startswith(METADATA)
     }
-    fields: dict[str, str] = {column: _text(given[column]) for column in _FIELDS if column in given}
-    if metadata:
-        fields["metadata"] = json.dumps(metadata)
-    return Source(location_of(locations[0], folder), fields, str(given.get("filename", "")))
 
 
-def _text(value: object) -> str:
-    return "; ".join(map(str, value)) if isinstance(value, list) else str(value)
-
-
-def _readable(text: str) -> str:
-    """Decode what is not UTF-8 as Windows-1252, in which some spreadsheets write tables."""
-    if text.isascii() or not any("\udc80" <= character <= "\udcff" for character in text):
-        return text
-    return text.encode(errors="surrogateescape").decode("cp1252", "replace")
+def _text(name: str, value: object) -> str:
+    if isinstance(value, dict):
+        raise ValueError(f"{name} must be a text, not a JSON object")  # noqa: TRY004  # invalid input
+    if not isinstance(value, list):
+        return str(value)
+    text = "; ".join(map(str, value))
+    # Without a semicolon, the service would split the only keyword at its commas.
+    return f"{text};" if name == "keywords" and "," in text and ";" not in text else text

@@ -26,6 +26,14 @@ class Ending(StrEnum):
     KNOWN = "known"  #: an earlier command has uploaded it; the photo may be deleted since
 
 
+class Change(StrEnum):
+    """What a command has done to the photo of a file."""
+
+    NEW = "new"
+    UPDATED = "updated"  #: an earlier command has uploaded it; texts or metadata have changed
+    UNCHANGED = "unchanged"
+
+
 GOOD: Final = frozenset({Ending.DONE, Ending.UPLOADED, Ending.KNOWN})
 
 
@@ -39,6 +47,7 @@ class SubmitResult:
     error: PhotoError | None = None
     document: StatusDocument | None = None
     seconds: float | None = None
+    change: Change | None = None
 
     @property
     def rendition_bytes(self) -> int:
@@ -89,4 +98,5 @@ def result_object(result: SubmitResult, base: str) -> dict[str, Any]:
         "rendition_bytes": result.rendition_bytes,
         "total_ms": None if result.seconds is None else round(result.seconds * 1000),
         "error": result.error.model_dump() if result.error else None,
+        "change": result.change and result.change.value,
     }

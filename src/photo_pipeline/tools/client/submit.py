@@ -119,6 +119,7 @@ async def submit(
             for index, source in islice(enumerate(photos), started, None):
                 results.add(index, SubmitResult(file=source.shown))
         results.print(out)
+        results.print_summary(out, photos.skipped_count)
     if skipped := photos.describe_skipped():
         print_message(err if as_json else out, skipped)
     if stop.reason is not None:
@@ -147,6 +148,10 @@ class _Results:
             self.json.print(console)
         elif self.tally.statuses:
             print_table(console, self.tally, self.base)
+
+    def print_summary(self, console: Console, skipped: int) -> None:
+        if self.json is None:
+            print_message(console, self.tally.summary(skipped))
 
 
 def _with_messages(console: Console, watch: Watch | None) -> Watch:

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final, Self
 
 from photo_pipeline.domain.photo import PhotoError
-from photo_pipeline.tools.client.result import GOOD, Ending, SubmitResult
+from photo_pipeline.tools.client.result import GOOD, Change, Ending, SubmitResult
 
 MAX_ROWS: Final = 24  # a screenful; more photos are only counted, and JSON lists them all
 MAX_ERRORS: Final = 24
@@ -36,6 +36,7 @@ class Tally:
     """
 
     statuses: Counter[Ending] = field(default_factory=Counter)
+    changes: Counter[Change] = field(default_factory=Counter)
     finished: int = 0
     renditions: int = 0
     rendition_bytes: int = 0
@@ -55,6 +56,8 @@ class Tally:
     def add(self, index: int, result: SubmitResult) -> None:
         """Count the result of the file *index*."""
         self.statuses[result.status] += 1
+        if result.change and result.status in GOOD:
+            self.changes[result.change] += 1
         if result.status is Ending.INTERRUPTED and result.photo_id is None:
             return
         self.finished += 1
@@ -73,6 +76,14 @@ class Tally:
         moderation = result.document and result.document.moderation
         if moderation and not moderation.released:
             self.held.add(index, result.file)
+
+    def summary(self, skipped: int) -> str:
+        """Return the counts of an import that has *skipped* files, in one line."""
+        interrupted = self.statuses[Ending.INTERRUPTED]
+        failed = self.statuses.total() - self.changes.total() - interrupted
+        counts = [f"{self.changes[change]} {change}" for change in Change]
+        counts += f"{skipped} skipped", f"{failed} failed"
+        return ", ".join([*counts, f"{interrupted} interrupted"] if interrupted else counts)
 
     @property
     def exit_status(self) -> int:

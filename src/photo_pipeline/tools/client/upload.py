@@ -27,7 +27,7 @@ from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingScopeError
 from photo_pipeline.running.backoff import backoff_s, with_jitter_s
-from photo_pipeline.tools.client.already_uploaded import UploadedPhotos
+from photo_pipeline.tools.client.already_uploaded import UploadedPhotos, own_metadata
 from photo_pipeline.tools.client.checksum import checksum
 from photo_pipeline.tools.client.console import printable
 from photo_pipeline.tools.client.fetching import Fetcher, FetchError, LocalFile
@@ -36,18 +36,19 @@ from photo_pipeline.tools.client.journal import Journal, JournalError, file_stat
 from photo_pipeline.tools.client.progress import Phase, Progress, Report
 from photo_pipeline.tools.client.result import Ending, SubmitResult, final_result
 from photo_pipeline.tools.client.saved import SaveFolder
-from photo_pipeline.tools.client.sidecars import sidecar_texts
 from photo_pipeline.tools.client.sources import Source
+from photo_pipeline.tools.client.updates import Update, update
 
 UPLOAD_TRIES: Final = 12  # as for the outcome: long enough for a restart of the service
 BACKGROUND_TRIES: Final = 150  # about ten minutes, so that an overnight import survives an upgrade
 MAX_RETRY_AFTER_S: Final = 300.0  # report a longer outage instead of waiting
 REPAIR_S: Final = 30.0  # the service asks for shorter pauses when it is only busy or restarting
 
-IDENTIFYING: Final = ("preset", "owner", "folder", "metadata")
+IDENTIFYING: Final = ("preset", "owner", "folder")
 """Fields of a source that identify its photo. The others, such as a caption, only describe it."""
 
 _UNCHECKED: Final = "earlier uploads are not checked, because the key lacks the scope read"
+_OLD_RENDITIONS: Final = "some renditions keep their old texts until their photos are reprocessed"
 _T = TypeVar("_T")
 
 
@@ -71,9 +72,8 @@ class Order:
     batch: str = field(default_factory=lambda: uuid4().hex)
 
     def form(self, source: Source) -> dict[str, str]:
-        """Return the form fields for *source*: its own override the common ones and its sidecar."""
-        texts = sidecar_texts(source.location) if isinstance(source.location, Path) else {}
-        fields = {**texts, **self.fields, **source.fields}
+        """Return the form fields for *source*: its own override the common ones."""
+        fields = {**self.fields, **source.fields}
         if "metadata" in self.fields and "metadata" in source.fields:
             common, own = map(json.loads, (self.fields["metadata"], source.fields["metadata"]))
             fields["metadata"] = json.dumps({**common, **own})
@@ -83,6 +83,9 @@ class Order:
         """Return the fields of *form* that an existing photo must have to match *source*."""
         common = self.fields.keys() - source.fields.keys()
         fields = {name: form[name] for name in form if name in IDENTIFYING or name in common}
+        if "metadata" in self.fields:
+            metadata, own = json.loads(self.fields["metadata"] or "{}"), own_metadata(source)
+            fields["metadata"] = json.dumps({k: v for k, v in metadata.items() if k not in own})
         return {"preset": self.preset, **fields}
 
 
@@ -152,17 +155,18 @@ async def _upload_file(
     """Upload *file*, the content of *source*, and remember its photo."""
     state = file_state(file.path)  # before the bytes are read, in case they change meanwhile
     sha256 = await asyncio.to_thread(checksum, file.path)
-    fields = await asyncio.to_thread(order.form, source)
+    fields = order.form(source)
     given = order.identity(source, fields)
     names = file.name, *file.other_names
+    notify = partial(_notify, report)
 
     async def find_or_send() -> Uploaded:
         if not order.series:
-            known = await order.known.find(service, source, names, sha256, given)
+            known = await order.known.find(service, source, names, sha256, given, notify)
             if known is not None:
                 return Uploaded(known, key, repeated=True)
-        sent = {"batch": order.batch, **fields}  # not in the key: the next command has another one
         name = printable(file.name)
+        sent = {**_unkeyed_fields(source, order), **fields}
         return await service.upload(file.path, name=name, idempotency_key=key, form=sent)
 
     while True:
@@ -175,12 +179,46 @@ async def _upload_file(
             break
         deleted = uploaded.id  # it belongs to another source with the same bytes
     for name, reason in uploaded.ignored:
-        report(Progress(phase=Phase.ACCEPTED, notice=f"the service ignored {name!r}: {reason}"))
+        notify(f"the service ignored {name!r}: {reason}")
     if order.journal:
-        order.journal.add_photo(source, uploaded.id, sha256, state)
+        order.journal.add_photo(source, uploaded, sha256, state)
     if order.save:
         order.save.remember(source, key, uploaded.id)
     return replace(uploaded, seconds=seconds)
+
+
+def _unkeyed_fields(source: Source, order: Order) -> dict[str, str]:
+    """Return the form fields that may differ in a repetition with the same idempotency key."""
+    sidecar = json.dumps(dict(source.sidecar), ensure_ascii=False)
+    return {"batch": order.batch, **({"sidecar": sidecar} if source.sidecar else {})}
+
+
+def _notify(report: Report, notice: str) -> None:
+    report(Progress(phase=Phase.ACCEPTED, notice=notice))
+
+
+async def refresh(
+    service: Client, source: Source, uploaded: Uploaded, order: Order, report: Report
+) -> Update | SubmitResult:
+    """Update the photo of an earlier command from *source*, and its renditions if they show it.
+
+    Raises JournalError if the journal cannot be written.
+    """
+    notify = partial(_notify, report)
+    attempt = partial(update, service, source, uploaded.id, order.journal, notify)
+    try:
+        tries = UPLOAD_TRIES if order.waits else BACKGROUND_TRIES
+        result, _ = await _with_retries(attempt, report, tries)
+        if result.renditions_outdated and order.waits:
+            document = await follow(service, uploaded.id, report)
+            is_deleted = document.status is PhotoStatus.DELETED
+            if not is_deleted and await _process_again(service, document, report) is document:
+                notify(_OLD_RENDITIONS)
+        elif result.renditions_outdated:  # another run would not yield to new uploads
+            notify(_OLD_RENDITIONS)
+    except (RefusedError, UnexpectedAnswerError, UnreachableError) as error:
+        return replace(_failed(source.shown, *_explain(error), report), photo_id=uploaded.id)
+    return result
 
 
 async def _with_retries(
@@ -231,7 +269,7 @@ async def confirm(
         if code == MissingScopeError.code:
             other = order.journal and order.journal.other_service(source)
             if not other:
-                report(Progress(phase=Phase.ACCEPTED, notice=_UNCHECKED))
+                _notify(report, _UNCHECKED)
                 return result(status=Ending.KNOWN)
             message = f"was imported into {other}; use another journal, or a key with scope read"
     except (UnexpectedAnswerError, UnreachableError) as error:

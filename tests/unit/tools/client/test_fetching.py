@@ -129,6 +129,16 @@ async def test_unquoted_file_name_is_read(name: str, recwarn: pytest.WarningsRec
     assert not [each for each in recwarn if issubclass(each.category, RuntimeWarning)]
 
 
+@pytest.mark.parametrize(
+    ("target", "name"), [("/blobs/9f8c2e71aa", "moved.jpg"), ("/new/pier.png", "pier.png")]
+)
+async def test_name_with_an_extension_survives_a_redirect(target: str, name: str) -> None:
+    async with serving(Fake()) as fake, old_site() as (site, url):
+        site.elsewhere = f"{url}{target}?"
+        assert await submit([f"{url}/moved.jpg"], url=fake.url) == 0
+    assert [*fake.names.values()] == [name]
+
+
 async def test_photo_named_after_its_url_by_an_earlier_release_is_found() -> None:
     async with serving(Fake()) as fake, old_site() as (site, url):
         assert await submit([f"{url}/get.php"], url=fake.url) == 0

@@ -35,7 +35,7 @@ def test_a_folder_is_searched_for_photos(tmp_path: Path) -> None:
 
 
 def test_named_files_are_uploaded_once(tmp_path: Path) -> None:
-    text, photo = files_in(tmp_path, "notes.txt", "a.jpg")
+    text, photo = files_in(tmp_path, "notes.doc", "a.jpg")
     missing = tmp_path / "missing.jpg"
     assert found_paths(text, tmp_path, photo, missing) == [text, photo, missing]
 

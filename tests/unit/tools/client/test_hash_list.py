@@ -22,6 +22,7 @@ BLANK = "0000000000000001"
         f"{FILE}  a photo.jpg\n{DCT_HASH} *other.jpg\n",
         f"SHA256 (a photo.jpg) = {FILE}\n// the rest\n{DCT_HASH} # often\n",
         f'[\n  {{"sha256": "{FILE}"}},\n  {{"value": "{DCT_HASH}"}}\n]\n',
+        f"sep=;\nReported pictures;\n;\nhash;note\n{FILE};\n{DCT_HASH};\n",
         f"{FILE}\n{DCT_HASH}\n{BLANK}\n",
     ],
 )

@@ -10,7 +10,7 @@ import pytest
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.tools.client.files import PhotoFiles
-from photo_pipeline.tools.client.lists import standard_input
+from photo_pipeline.tools.client.lists import read_list, standard_input, without_repeats
 from photo_pipeline.tools.client.sources import Source
 from photo_pipeline.tools.client.submit import submit
 from support.fake_service import Fake, files_in, serving
@@ -101,6 +101,7 @@ def test_windows_paths_are_converted(tmp_path: Path) -> None:
     [
         ("path,colour\na.jpg,red\n", "unknown column 'colour'; own data belong to metadata.colour"),
         ("path,alttext2\na.jpg,red\n", "did you mean alt_text?"),
+        ("filename,caption\na.jpg,x\n", "needs a header with one of the columns url, path, file"),
         ("[1, ", "Expecting value"),
     ],
 )
@@ -116,9 +117,7 @@ def test_a_list_that_cannot_be_used_is_refused_at_once(
 async def test_entry_fields_override_command_fields(tmp_path: Path) -> None:
     files_in(tmp_path, "a.jpg", "b.jpg")
     file = tmp_path / "list.csv"
-    file.write_text(
-        'path,metadata,filename\na.jpg,"{""id"": 7}",z.jpg\nb.jpg,,\na.jpg,,twice.jpg\n'
-    )
+    file.write_text('path,metadata,filename\na.jpg,"{""id"": 7}",z.jpg\nb.jpg,,\na.jpg,,\n')
     async with serving(Fake()) as fake:
         fields = {"metadata": '{"id": 0, "from": "old site"}'}
         assert await submit([file], url=fake.url, fields=fields) == 0
@@ -134,7 +133,7 @@ async def test_entry_fields_override_command_fields(tmp_path: Path) -> None:
     ("column", "values", "photos"),
     [
         ("metadata.owner", ("7", "8"), 2),
-        ("metadata.owner", ("", "8"), 2),
+        ("metadata.owner", ("", "8"), 1),
         ("folder", ("logos", "8/logos"), 2),
         ("folder", ("", "8"), 2),
         ("folder", ("logos", "/logos/"), 1),
@@ -165,6 +164,66 @@ async def test_row_that_overrides_the_command_is_found_again(tmp_path: Path) -> 
             assert await submit([file], url=fake.url, fields=fields) == 0
             fake.photos.clear()
     assert len(fake.names) == 1
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("list.csv", "sep=;\r\npath;caption\r\na.jpg;Ships, boats\r\n"),
+        ("list.csv", 'Summer photos,\n,\npath,caption\na.jpg,"Ships, boats"\n'),
+        ("list.csv", 'path,caption\n a.jpg ,"Ships, boats " \n   \n , \n'),
+        ("list.csv", 'path, caption\na.jpg, "Ships, boats",\n'),
+        ("list.txt", "\ufeff\npath\tcaption\t\na.jpg\tShips, boats\t\n"),
+        ("list.json", '{\n "path": "a.jpg",\n "caption": "Ships, boats"\n}'),
+    ],
+)
+def test_layout_does_not_change_a_row(tmp_path: Path, name: str, text: str) -> None:
+    (photo,) = files_in(tmp_path, "a.jpg")
+    (tmp_path / name).write_text(text)
+    assert listed(tmp_path / name) == [Source(photo, {"caption": "Ships, boats"})]
+
+
+def test_text_file_names_files_in_any_spelling(tmp_path: Path) -> None:
+    photos = files_in(tmp_path, "\xe9t\xe9/Ko\u0308ln.jpg", "a.jpg", "b.jpg", "file")
+    file = tmp_path / "paths.txt"
+    file.write_text('e\u0301te\u0301/K\xf6ln.jpg\na.jpg \n"b.jpg"\nfile\n')
+    assert [each.location for each in listed(file)] == photos
+
+
+@pytest.mark.parametrize(
+    ("text", "position", "problem"),
+    [
+        (
+            "path,caption,title\na.jpg,Ships, boats,Quay\n",
+            "line 2",
+            "4 cells, but the header has 3",
+        ),
+        ("path,caption,title\na.jpg,Ships, boats,\n", "line 2", "4 cells, but the header has 3"),
+        ("Title\n\npath,,caption\na.jpg,7,x\n", "line 4", "'7' is in a column without a name"),
+        ("path,caption,Caption\na.jpg,x,y\n", "line 2", "two values for 'caption'"),
+        ('{"path": "a.jpg", "title": "x", "title": "y"}', "line 1", "two values for 'title'"),
+        ('path,caption\na.jpg,"Ships\nb.jpg,Mill\n', "lines 2 to 3", "invalid quotes"),
+        ("path,taken_at\na.jpg,01/02/2019\n", "line 2", "such as 2019-07-14"),
+        ("a.jpg,Ships\n", "line 1", "a table needs a header"),
+    ],
+)
+def test_row_that_would_lose_a_cell_is_named(
+    tmp_path: Path, text: str, position: str, problem: str
+) -> None:
+    file = tmp_path / "list.csv"
+    file.write_text(text)
+    (row,) = listed(file)
+    assert row.location == f"{file}, {position}"
+    assert problem in row.problem
+
+
+def test_repeated_file_with_other_values_is_named(tmp_path: Path) -> None:
+    file = tmp_path / "list.csv"
+    file.write_text("path,folder\na.jpg,red\na.jpg,red\na.jpg,blue\n")
+    first, other = without_repeats(read_list(file, tmp_path, "list.csv"))
+    assert (first.fields, first.problem) == ({"folder": "red"}, "")
+    assert other.location == tmp_path / "a.jpg"
+    assert "named again with other values" in other.problem
 
 
 def test_deeply_nested_json_is_an_invalid_entry(tmp_path: Path) -> None:

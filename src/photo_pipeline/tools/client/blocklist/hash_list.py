@@ -9,6 +9,7 @@ from typing import Final
 
 from photo_pipeline.domain.blocklist import MAX_BLOCKED, Likeness
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.tools.client.list_formats import MAX_TITLE_LINES
 
 MAX_LINE_LENGTH: Final = 1_000_000  # characters; a longer line is no list, and would fill memory
 MAX_LISTED: Final = 5  # invalid lines to report; the rest are only counted
@@ -17,7 +18,7 @@ _DELIMITERS: Final = re.compile(r"[\s,;|=:*\"'`\\()\[\]{}<>]+")
 """Characters that separate or surround values in tables, JSON and the output of ``sha256sum``."""
 _HASH: Final = re.compile(r"(?:0x)?([0-9a-f]{64}|[0-9a-f]{16})")
 _HASH_LIKE: Final = re.compile(r"(?=.*[0-9])[0-9a-z]{12,}")
-"""In the first line, a word like this is a malformed hash; other words are column names."""
+"""Above the first hash, a word like this is a malformed hash; other words are column names."""
 _COMMENT: Final = ("#", "//", ";")
 
 _WRONG_COLUMNS: Final = ("perceptual_hash", "dhash", "dhash64", "pdq", "md5", "sha1", "photodna")
@@ -32,24 +33,30 @@ def read_hash_list(path: Path) -> list[Hashes]:
     """Return the pictures in the list at *path*; raise SettingsError that names wrong lines.
 
     A line has a SHA-256, the ``dct_hash`` of a status document, or both, anywhere among other
-    values. Blank lines, comments and a header are ignored, and so is the hash of a nearly blank
-    picture, because too many look like it.
+    values. Blank lines, comments, a title and a header are ignored, and so is the hash of a
+    nearly blank picture, because too many look like it.
     """
     found: list[Hashes] = []
     problems: list[str] = []
-    first = True
+    heading: list[str] | None = []  # what is wrong with the first lines if no hash follows
     for number, line in _lines(path):
         words = [word for word in _DELIMITERS.split(line.lower()) if word]
         if not words or line.lstrip().startswith(_COMMENT):
             continue
         hashes = [match[1] for word in words if (match := _HASH.fullmatch(word))]
+        position = f"{path.name}, line {number}"
+        is_heading = heading is not None and len(heading) <= MAX_TITLE_LINES
         if hashes:
             found += _pictures(hashes)
-        elif problem := _problem(words, line, first=first):
-            problems.append(f"{path.name}, line {number}: {problem}")
-        first = False
+            heading = None
+        elif problem := _problem(words, line, first=is_heading):
+            problems.append(f"{position}: {problem}")
+        elif heading is not None:
+            heading.append(f"{position}: {_problem(words, line, first=False)}")
         if len(found) > MAX_BLOCKED:
             raise SettingsError(f"{path.name}: more than {MAX_BLOCKED:,} pictures")
+    if heading and not problems:
+        problems = heading[1:]  # a header alone is an empty list
     if problems:
         more = len(problems) - MAX_LISTED
         also = [f"{path.name}: {more} more wrong lines"] if more > 0 else []
@@ -86,7 +93,7 @@ def _pictures(hashes: list[str]) -> Iterator[Hashes]:
 
 
 def _problem(words: list[str], line: str, *, first: bool) -> str | None:
-    """Return what is wrong with a line without a hash, None if it is the header."""
+    """Return what is wrong with a line without a hash, None for a title or header."""
     if first and not any(_HASH_LIKE.fullmatch(word) for word in words):
         wrong = next((word for word in words if word in _WRONG_COLUMNS), None)
         if wrong is None or any(word in _RIGHT_COLUMNS for word in words):

@@ -1,0 +1,220 @@
+"""Split the text of a list into entries: rows of a table, JSON objects, or plain lines."""
+
+import csv
+import json
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import chain, islice, zip_longest
+from typing import Any, Final, NamedTuple
+
+from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.presets.metadata import SENT
+from photo_pipeline.text.typed_text import clean, find_similar, find_word
+
+LOCATIONS: Final = ("url", "path", "file")
+"""Columns with the URL or path of a photo."""
+FIELDS: Final = ("preset", "focal_point", "metadata", "alt_text", *SENT, "folder", "owner")
+"""Columns with fields of the upload form."""
+METADATA: Final = "metadata."
+"""The prefix of columns that each hold one metadata value."""
+NEEDS_HEADER: Final = f"a table needs a header with one of the columns {', '.join(LOCATIONS)}"
+MAX_TITLE_LINES: Final = 20  # above the header
+
+_COLUMNS: Final = (*LOCATIONS, "filename", *FIELDS)
+_SEPARATORS: Final = (";", "\t", ",", "|")  # spreadsheets of many countries write semicolons
+_SEPARATOR_LINE: Final = re.compile(r'"?sep=(.)"?[;,\s]*', re.IGNORECASE)  # Excel's
+_EXTENSIONS: Final = "|".join(suffix for each in FORMATS.values() for suffix in each.suffixes)
+_PHOTO: Final = re.compile(rf"^\W*(?:https?|s3)://|\.(?:{_EXTENSIONS})\b", re.IGNORECASE)
+_EMPTY: Final[Sequence[object]] = (None, "", [])
+_BOM: Final = "\ufeff"
+
+
+class Entry(NamedTuple):
+    """An entry and its position, such as ``line 7``.
+
+    ``value`` is a path or URL, the values by column, or the reason why the entry is invalid.
+    """
+
+    position: str
+    value: str | Mapping[str, Any] | ValueError
+
+
+def read_entries(file: Iterator[str]) -> Iterator[Entry]:
+    """Yield the entries in the lines of *file*; raise ValueError if the whole list is unusable."""
+    lines = chain([next(file, "").removeprefix(_BOM)], file)
+    numbered = ((number, line) for number, line in enumerate(lines, 1))
+    head: list[tuple[int, str]] = []
+    for number, line in numbered:
+        if line.strip():
+            head = [(number, line), *islice(numbered, MAX_TITLE_LINES)]
+            break
+    first = head[0][1].strip() if head else ""
+    text = (line for _, line in chain(head, numbered))
+    if "\0" in first:
+        yield from _numbered(filter(None, _split(text)))
+    elif first.startswith("[") or first == "{":
+        values = _parse_json("".join(text))
+        yield from _numbered(values if isinstance(values, list) else [values])
+    elif not first.startswith("{") and (header := _find_header([line for _, line in head])):
+        index, separator = header
+        yield from _table(islice(text, index, None), separator, head[index][0])
+    else:
+        for number, line in chain(head, numbered):
+            if clean(line):
+                yield _entry(f"line {number}", _line, line.rstrip("\r\n"))
+
+
+def _entry(position: str, parse: Callable[..., str | Mapping[str, Any]], *raw: Any) -> Entry:
+    try:
+        return Entry(position, parse(*raw))
+    except (ValueError, RecursionError) as error:
+        return Entry(position, ValueError(str(error)))
+
+
+def _numbered(values: Iterable[object]) -> Iterator[Entry]:
+    return (_entry(f"photo {number}", _item, value) for number, value in enumerate(values, 1))
+
+
+def _line(line: str) -> str | Mapping[str, Any]:
+    return _item(_parse_json(line)) if line.lstrip().startswith("{") else line
+
+
+def _item(value: object) -> str | Mapping[str, Any]:
+    if isinstance(value, dict):
+        return _by_column(value.items())
+    if not isinstance(value, str):
+        raise ValueError("must be a path, a URL or a JSON object")  # noqa: TRY004  # invalid input
+    return value
+
+
+def _parse_json(text: str) -> object:
+    try:
+        return json.loads(_readable(text), object_pairs_hook=_unique)
+    except json.JSONDecodeError as error:
+        raise ValueError(f"invalid JSON: {error}") from None
+
+
+def _unique(pairs: Iterable[tuple[str, Any]]) -> dict[str, Any]:
+    values: dict[str, Any] = {}
+    for name, value in pairs:
+        if name in values and values[name] != value:
+            raise ValueError(f"has two values for {name!r}")
+        values[name] = value
+    return values
+
+
+def _by_column(pairs: Iterable[tuple[str, Any]]) -> dict[str, Any]:
+    """Return the values that are not empty, by the canonical names of their columns."""
+    filled = ((name, value) for name, value in pairs if not _is_empty(value))
+    return _unique((_column(name, value), value) for name, value in filled)
+
+
+def _is_empty(value: object) -> bool:
+    return (value.strip() if isinstance(value, str) else value) in _EMPTY
+
+
+def _column(name: str, value: object = None) -> str:
+    """Return the canonical name of the column that has *value*, or raise ValueError."""
+    if column := find_word(name, _COLUMNS):
+        return column
+    if not (name := clean(name)):
+        raise ValueError(f"{value!r} is in a column without a name")
+    if name.lower().startswith(METADATA):
+        return METADATA + name[len(METADATA) :]
+    similar = find_similar(name, _COLUMNS)
+    hint = f"did you mean {similar}?" if similar else f"own data belong to {METADATA}{name}"
+    raise ValueError(f"unknown column {name!r}; {hint}")
+
+
+def _split(lines: Iterable[str]) -> Iterator[str]:
+    """Split at NUL, as ``find -print0`` separates paths; they may contain line breaks."""
+    rest = ""
+    for line in lines:
+        *paths, rest = (rest + line).split("\0")
+        yield from paths
+    yield rest
+
+
+def _find_header(lines: Sequence[str]) -> tuple[int, str] | None:
+    """Return the index of the header among *lines* and its separator; None for a plain list.
+
+    The lines above it are a title, unless one names a photo: that would be lost.
+    """
+    declared, incomplete = "", False
+    for index, line in enumerate(lines):
+        if match := _SEPARATOR_LINE.fullmatch(line):
+            declared = match[1]
+            continue
+        separator = declared or max(_SEPARATORS, key=line.count)
+        names = next(csv.reader([_readable(line)], delimiter=separator), [])
+        known = {find_word(name, _COLUMNS) for name in names} - {None}
+        if known & {*LOCATIONS} and not (index and _PHOTO.search(line)):
+            return index, separator
+        if _PHOTO.search(line):
+            break
+        incomplete |= bool(known) and len(names) > 1
+    if declared or incomplete:
+        raise ValueError(NEEDS_HEADER)
+    return None
+
+
+def is_row(line: str) -> bool:
+    """Return whether *line* of a plain list looks like a photo and more cells."""
+    cells = re.split(f"[{''.join(_SEPARATORS)}]", line)
+    return any(map(_PHOTO.search, cells[:-1]))
+
+
+def _table(lines: Iterator[str], separator: str, start: int) -> Iterator[Entry]:
+    """Yield the rows below the header, which is the first of *lines* and has the number *start*."""
+    header = _readable(next(lines))
+    names = next(csv.reader([header], delimiter=separator, skipinitialspace=True))
+    columns = [clean(name) and _column(name) for name in names]
+    # Strict, because otherwise a quote that is never closed swallows the following rows.
+    rows = csv.reader(
+        map(_trimmed, lines),
+        delimiter=separator,
+        strict=True,
+        skipinitialspace=f"{separator} " in header,
+    )
+    while True:
+        first = start + rows.line_num + 1
+        try:
+            cells = next(rows, None)
+        except csv.Error as error:
+            last = start + rows.line_num
+            position = f"line {first}" if last == first else f"lines {first} to {last}"
+            hint = 'quote the whole cell, and write "" for a quote inside it'
+            yield Entry(position, ValueError(f"invalid quotes ({error}): {hint}"))
+            continue
+        if cells is None:
+            return
+        if any(map(clean, cells)):
+            yield _entry(f"line {first}", _row, columns, cells, separator)
+
+
+def _trimmed(line: str) -> str:
+    """Remove blanks after a closing quote at the end of *line*, which strict CSV forbids."""
+    trimmed = line.rstrip("\r\n ")
+    return _readable(f"{trimmed}\n" if trimmed.endswith('"') else line)
+
+
+def _row(columns: Sequence[str], cells: Sequence[str], separator: str) -> Mapping[str, Any]:
+    surplus = cells[len(columns) :]
+    # An empty surplus is only a separator at the end, unless a text was split as in "a, b".
+    is_split = any(cell.startswith(" ") and cell.strip() for cell in cells)
+    if any(map(clean, surplus)) or (surplus and is_split):
+        raise ValueError(
+            f"has {len(cells)} cells, but the header has {len(columns)}: "
+            f"put a text that contains {separator!r} in quotes"
+        )
+    return _by_column(
+        (column, cell if column in LOCATIONS else cell.strip())
+        for column, cell in zip_longest(columns, cells, fillvalue="")
+    )
+
+
+def _readable(text: str) -> str:
+    """Decode what is not UTF-8 as Windows-1252, in which some spreadsheets write tables."""
+    if text.isascii() or not any("\udc80" <= character <= "\udcff" for character in text):
+        return text
+    return text.encode(errors="surrogateescape").decode("cp1252", "replace")
