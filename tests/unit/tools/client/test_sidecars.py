@@ -1,5 +1,6 @@
 """Send the texts in XMP files beside photos."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -42,7 +43,8 @@ DIGIKAM = """<?xpacket begin="\ufeff" id="W5M0MpCehiHzreSzNTczkc9d"?>
 async def sent(fake: Fake, *paths: Path, fields: dict[str, str] | None = None) -> dict[str, str]:
     assert await submit(paths, url=fake.url, fields=fields, again=True) == 0
     *_, last = fake.fields.values()
-    return {name: text for name, text in last.items() if name != "folder"}
+    texts = {**json.loads(last.get("sidecar", "{}")), **last}  # as the service layers them
+    return {name: text for name, text in texts.items() if name not in ("folder", "sidecar")}
 
 
 @pytest.mark.parametrize("name", ["IMG_1.xmp", "IMG_1.JPG.xmp", "img_1.XMP"])
