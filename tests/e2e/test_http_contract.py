@@ -13,6 +13,8 @@ from pathlib import Path
 import aiohttp
 import pytest
 
+from photo_pipeline.api.access.owner_tokens import TOKEN_PREFIX
+from photo_pipeline.errors import NotAuthenticatedError
 from support.http_contract import HttpContract, RecordedResponse, http_contract
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, Space
@@ -264,7 +266,7 @@ async def test_every_documented_response_is_provoked(
         ids["download"] = (await response.json())["url"].rpartition("/")[2]
     for case in CASES:
         await _ask(fleet, api, case, ids)
-    for case in _under_a_foreign_name(contract):
+    for case in _refused_callers(contract):
         await _ask(fleet, api, case, ids)
     for status, content, fields in UPLOADS:
         assert await _upload(fleet, api, content, fields) == status
@@ -272,15 +274,19 @@ async def test_every_documented_response_is_provoked(
     _check_complete(contract)
 
 
-def _under_a_foreign_name(contract: HttpContract) -> Iterator[Case]:
-    """Yield each call so far that an API without keys refuses for a foreign ``Host``."""
+def _refused_callers(contract: HttpContract) -> Iterator[Case]:
+    """Yield each call so far that is refused for a foreign ``Host``, or for an invalid token."""
     provoked = {operation for operation, _ in contract.seen}
+    refusals = (
+        (403, "foreign_host", {"Host": "rebinding.example"}),
+        (401, NotAuthenticatedError.code, {"Authorization": f"Bearer {TOKEN_PREFIX}invalid"}),
+    )
     for path, item in contract.document["paths"].items():
         for method, operation in item.items():
-            refused = "foreign_host" in str(operation["responses"].get("403"))
-            if refused and operation["operationId"] in provoked:
-                headers = {"Host": "rebinding.example"}
-                yield Case(403, re.sub("{.*?}", "any", path), headers, method.upper())
+            for status, code, headers in refusals:
+                refused = code in str(operation["responses"].get(str(status)))
+                if refused and operation["operationId"] in provoked:
+                    yield Case(status, re.sub("{.*?}", "any", path), headers, method.upper())
 
 
 async def _ask(fleet: Fleet, api: RoleProcess, case: Case, ids: Mapping[str, str]) -> None:

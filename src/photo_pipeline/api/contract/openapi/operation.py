@@ -145,8 +145,9 @@ def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
         errors.BodyTooLargeError: endpoint.body,
         errors.UnknownPhotoError: ID in endpoint.parameters,
         errors.StoreUnavailableError: needs_scope,  # browser sessions are in MongoDB
-        errors.NotAuthenticatedError: needs_scope and with_keys,
-        errors.MissingScopeError: needs_scope and with_keys,
+        # An API without keys checks owners' tokens too.
+        errors.NotAuthenticatedError: needs_scope or endpoint.access.for_owners,
+        errors.MissingScopeError: needs_scope,
         errors.ForeignHostError: checks_key and not with_keys,
         # Pages of other origins may not change anything, nor open a WebSocket.
         errors.ForeignOriginError: endpoint.method != "GET" or upgrades,
