@@ -5,9 +5,13 @@ the outbox at once. If RabbitMQ or the storage is down, or the process dies, ``r
 later.
 """
 
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Collection
+
 import structlog
 
 from photo_pipeline.broker.publisher import Publisher
+from photo_pipeline.domain.dead_letters.case_file import CaseState
 from photo_pipeline.domain.messages import (
     deletion_event,
     first_message,
@@ -16,11 +20,15 @@ from photo_pipeline.domain.messages import (
 )
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import UNFINISHED
+from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
-from photo_pipeline.storage.dead_letters import DeadLetters
+from photo_pipeline.storage.dead_letters import CaseSelection, DeadLetters
+from photo_pipeline.storage.erasures import Erasures
 from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
+
+RemoveDeadMessages = Callable[[str, Collection[str]], Awaitable[int]]
 
 
 async def begin_run(photo: Photo, photos: Photos, publisher: Publisher) -> None:
@@ -68,10 +76,10 @@ async def erase_deleted(
     blobs: Blobs,
     publisher: Publisher,
     dead_letters: DeadLetters,
-) -> None:
-    """Publish that *photo* was marked as deleted, then erase it; raises what ``erase`` does."""
+) -> str | None:
+    """Publish that *photo* was marked as deleted, then ``erase`` it."""
     await publisher.status(latest_event(photo), trace=photo.trace)
-    await erase(photo, photos, blobs, publisher, dead_letters)
+    return await erase(photo, photos, blobs, publisher, dead_letters)
 
 
 async def erase(
@@ -80,24 +88,40 @@ async def erase(
     blobs: Blobs,
     publisher: Publisher,
     dead_letters: DeadLetters,
-) -> None:
+) -> str | None:
     """Erase dead letters, vector and blobs of a deleted photo, publish that, clear the outbox.
 
-    Raises BlobUnavailableError, BrokerUnavailableError or StoreUnavailableError; the outbox then
-    stays pending.
+    Return what ``erase_bytes`` does. Raises BlobUnavailableError, BrokerUnavailableError or
+    StoreUnavailableError; the outbox then stays pending.
     """
     await dead_letters.erase([photo.id], utc_now())
     await photos.vectors.remove(photo.id, photo.run)
-    await erase_bytes(photo.id, blobs)
+    kept = await erase_bytes(photo.id, blobs)
     await publisher.outcome(deletion_event(photo, publisher.public_url), trace=photo.trace)
     await photos.clear_outbox(photo.id, photo.run)
     log.info("photo.erased", photo_id=photo.id)
+    return kept
 
 
-async def erase_bytes(photo_id: str, blobs: Blobs) -> None:
-    """Delete all blobs of a photo."""
-    for prefix in photo_prefixes(photo_id):
-        await blobs.delete_under(prefix)
+async def erase_bytes(photo_id: str, blobs: Blobs) -> str | None:
+    """Delete all blobs of a photo; return why versions of some remain, or None."""
+    kept = [await blobs.delete_under(prefix) for prefix in photo_prefixes(photo_id)]
+    return next(filter(None, kept), None)
+
+
+async def erase_dead_letters(
+    photo_id: str, dead_letters: DeadLetters, erasures: Erasures, remove: RemoveDeadMessages
+) -> None:
+    """Remove the dead letters of an erased photo from RabbitMQ, then their case files."""
+    by_stage: defaultdict[str, list[str]] = defaultdict(list)
+    async for case in dead_letters.oldest(CaseSelection(state=CaseState.OPEN, photo_id=photo_id)):
+        by_stage[case.stage].append(case.id)
+    for stage, case_ids in by_stage.items():
+        try:
+            await remove(stage, case_ids)
+        except BrokerUnavailableError as error:  # the queue of a removed subscriber never returns
+            log.warning("dead_letter.not_taken_out", stage=stage, error=error.message)
+    await erasures.erase_case_files(photo_id)
 
 
 async def send_verdicts(photo: Photo, photos: Photos, publisher: Publisher) -> None:

@@ -80,7 +80,7 @@ WITHOUT_PHOTOS = {
 }
 REFUSED = {
     *("POST /uploads", "POST /tokens", "POST /photos/{id}/reprocess"),
-    *("GET /owners", "GET /owners/{owner}", "PUT /owners/{owner}"),
+    *("GET /owners", "GET /owners/{owner}", "PUT /owners/{owner}", "DELETE /owners/{owner}"),
     *("GET /review", "POST /review/{id}", "GET /review/{id}/{rendition}", "GET /review/decisions"),
     *("GET /known", "POST /known", "DELETE /known", "DELETE /known/{id}"),
     *("GET /hours", "GET /queues", "POST /queues/{stage}", "GET /metrics"),

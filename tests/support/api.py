@@ -2,6 +2,7 @@
 
 from types import SimpleNamespace
 from typing import Any, Never, cast
+from unittest.mock import AsyncMock
 
 from aiohttp import web
 from aiohttp.test_utils import TestClient
@@ -26,6 +27,7 @@ from photo_pipeline.errors import SearchUnavailableError, TrialUnansweredError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import read_settings
+from photo_pipeline.storage.erasures import Erasures
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.dead_letters import FakeDeadLetters
@@ -103,6 +105,7 @@ def api_over(
                 dead_letters=FakeDeadLetters(),
                 jobs=FakeJobs(),
                 blocklist=world.blocklist,
+                erasures=AsyncMock(Erasures),  # tested with MongoDB only
             ),
             blobs=world.blobs,
             remove_dead_messages=_nothing_there,

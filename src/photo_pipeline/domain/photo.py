@@ -156,6 +156,18 @@ class TimelineEntry(_Facts):
     reason: str | None = None
 
 
+class Erasure(_Facts):
+    """The erasure of a photo by ``job``, alone or as that ``of_owner``.
+
+    ``in_archive``: the role ``archive`` has yet to erase its copies. ``error`` says what remains.
+    """
+
+    job: int
+    of_owner: bool = False
+    in_archive: bool = False
+    error: str | None = None
+
+
 class Photo(_Facts):
     """The status document of a photo.
 
@@ -222,6 +234,7 @@ class Photo(_Facts):
     stages: Mapping[str, StageSlot]
     timeline: tuple[TimelineEntry, ...]
     error: PhotoError | None = None
+    erasure: Erasure | None = Field(None, exclude_if=lambda erasure: erasure is None)
     owed_since: datetime | None = None
 
     @property

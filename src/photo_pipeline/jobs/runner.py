@@ -43,6 +43,14 @@ BATCH_SIZE: Final = 20
 """Photos per step of a job that needs no worker, such as a deletion: under a second of work."""
 
 
+def _limit(job: Job, share: int) -> int:
+    """Return how many photos *job* may start in one step, with this *share* of the workers."""
+    if job.action in NEED_WORKERS:
+        return share
+    # The erasure of a photo takes several steps.
+    return BATCH_SIZE - len(job.active) if job.action is JobAction.ERASE else BATCH_SIZE
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class JobRunner:
     """Work on the jobs with these *actions*, as the only one of several processes of a *role*."""
@@ -98,10 +106,7 @@ class JobRunner:
         until = now() + STEP_S
         try:
             # Skipped photos need no worker, so others take their slots at once.
-            while (
-                await self.advance(job, share if job.action in NEED_WORKERS else BATCH_SIZE)
-                and now() < until
-            ):
+            while await self.advance(job, _limit(job, share)) and now() < until:
                 job = await self.jobs.get(job.id)
         except RetryableError as error:
             log.warning("job.interrupted", job=job.id, code=error.code, error=error.message)

@@ -35,12 +35,16 @@ PREFETCH: Final = 10  # an outage may cause thousands at once; each takes a few 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DeadLetterRecorder:
-    """Handle the deliveries of the queue with the copies."""
+    """Handle the deliveries of the queue with the copies.
+
+    *discard* removes the dead letters of an erased photo.
+    """
 
     dead_letters: DeadLetters
     photos: Photos
     remove_dead_messages: Callable[[str, Collection[str]], Awaitable[int]]
     metrics: Metrics
+    discard: Callable[[str], Awaitable[None]] | None = None
 
     async def __call__(self, delivery: Delivery) -> Settlement:
         """Record the case file of one dead letter and return how to settle its copy."""
@@ -71,7 +75,10 @@ class DeadLetterRecorder:
         is_new = await self.dead_letters.file(case)
         if photo is not None:
             # Only now: a deletion that has looked for cases before this one was stored shows here.
-            await erase_of_deleted([photo.id], self.dead_letters, self.photos)
+            deleted = await erase_of_deleted([photo.id], self.dead_letters, self.photos)
+            if deleted and self.discard and (await self.photos.get(photo.id)).erasure:
+                await self.discard(photo.id)
+                return
         if photo is not None and is_of_stage(case):
             await self._close_earlier(case, photo)
         if not is_new:

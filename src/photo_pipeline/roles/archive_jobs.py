@@ -1,4 +1,4 @@
-"""Work on the jobs that copy what the archive lacks.
+"""Work on the jobs that copy what the archive lacks, and erase the copies of erased photos.
 
 The role ``archive`` does so itself: no other process needs the URL of the archive.
 """
@@ -6,6 +6,7 @@ The role ``archive`` does so itself: no other process needs the URL of the archi
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from functools import partial
 from typing import Final
 
 from photo_pipeline.broker.consumer import Usable
@@ -15,6 +16,7 @@ from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, JobAction, R
 from photo_pipeline.errors import PermanentError
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.actions import DONE, SKIPPED, Action
+from photo_pipeline.jobs.erasure import erase_from_archive
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
@@ -68,7 +70,11 @@ async def filling_archive(
         process=resources.worker,
         role="archive",
     )
-    task = PeriodicTask("archive", jobs.INTERVAL_S, runner.run)
+    erase = partial(erase_from_archive, archive.archive, resources.stores)
+    tasks = [
+        PeriodicTask("archive", jobs.INTERVAL_S, runner.run),
+        PeriodicTask("erasures", jobs.INTERVAL_S, erase),
+    ]
     # Cancelled at the end: whoever resumes the job copies what is missing.
-    async with run_in_background(run_periodic_tasks([task], asyncio.Event(), create_indexes=())):
+    async with run_in_background(run_periodic_tasks(tasks, asyncio.Event(), create_indexes=())):
         yield

@@ -14,7 +14,9 @@ from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.jobs import background_uploads
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.actions import Reprocess, delete_photos
+from photo_pipeline.jobs.erasure import Erase
 from photo_pipeline.jobs.throttle import Throttle
+from photo_pipeline.outbox import erase_dead_letters
 from photo_pipeline.reconcile import (
     deleted_texts,
     deleted_vectors,
@@ -29,7 +31,7 @@ from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.storage.mongo import tombstones
-from photo_pipeline.storage.mongo.installation import MongoTopologyPrefixes
+from photo_pipeline.storage.mongo.installation import MongoSubscriberUses, MongoTopologyPrefixes
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 
 LINK_TIMEOUT_S: Final = 5.0  # ample for connecting, and short enough not to delay a stop
@@ -47,6 +49,12 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
         photos=photos,
         remove_dead_messages=dead_queues.remove_dead_messages,
         metrics=resources.metrics,
+        discard=partial(
+            erase_dead_letters,
+            dead_letters=dead_letters,
+            erasures=resources.stores.erasures,
+            remove=dead_queues.remove_dead_messages,
+        ),
     )
     create_indexes = [resources.stores.ensure_indexes]
     stop = asyncio.Event()
@@ -84,12 +92,26 @@ def _periodic_tasks(
             search, photos, publisher, count_queues, metrics, stop
         )
 
+    uses = MongoSubscriberUses(resources.database)
+
+    async def had_archive() -> bool:
+        return await uses.last("archive") is not None
+
+    erase = Erase(
+        stores=stores,
+        blobs=blobs,
+        publisher=publisher,
+        remove_dead_messages=dead_queues.remove_dead_messages,
+        had_archive=had_archive,
+        has_archive=partial(uses.is_running, "archive"),
+    )
     runner = jobs.JobRunner(
         jobs=stores.jobs,
         photos=photos,
         actions={
             JobAction.REPROCESS: Reprocess(stores.jobs, photos, stores.blocklist, publisher),
             JobAction.DELETE: delete_photos(photos, blobs, publisher, dead_letters),
+            JobAction.ERASE: erase,
         },
         throttle=Throttle(search.queues.values(), count_queues),
         process=resources.worker,

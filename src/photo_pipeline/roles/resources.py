@@ -30,6 +30,7 @@ from photo_pipeline.storage.mongo.client import READINESS_S, Database, check, op
 from photo_pipeline.storage.mongo.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.delivery_log import MongoDeliveryLog
 from photo_pipeline.storage.mongo.downloads import MongoDownloads
+from photo_pipeline.storage.mongo.erasures import MongoErasures
 from photo_pipeline.storage.mongo.idempotency import MongoIdempotencyKeys
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners import MongoOwners
@@ -148,6 +149,7 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
                 dead_letters=MongoDeadLetters(database),
                 jobs=MongoJobs(database),
                 blocklist=MongoBlocklist(database),
+                erasures=MongoErasures(database),
             ),
             blobs=blobs,
             publisher=publisher,

@@ -96,8 +96,8 @@ class Blobs(Protocol):
     async def delete(self, key: str) -> None:
         """Delete a blob if it exists."""
 
-    async def delete_under(self, prefix: str) -> None:
-        """Delete every blob in the folder *prefix*."""
+    async def delete_under(self, prefix: str) -> str | None:
+        """Delete every blob in the folder *prefix*; return why versions of some remain, or None."""
 
     async def why_deleted_remain(self) -> str | None:
         """Write and delete a blob; return why its bytes can still be read, or None."""

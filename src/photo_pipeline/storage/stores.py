@@ -7,6 +7,7 @@ from photo_pipeline.storage import interfaces
 from photo_pipeline.storage.blocklist import Blocklist
 from photo_pipeline.storage.dead_letters import DeadLetters
 from photo_pipeline.storage.delivery_log import DeliveryLog
+from photo_pipeline.storage.erasures import Erasures
 from photo_pipeline.storage.owners import Owners, Tokens
 from photo_pipeline.storage.photos import Photos
 
@@ -28,6 +29,7 @@ class Stores:
     dead_letters: DeadLetters
     jobs: interfaces.Jobs
     blocklist: Blocklist
+    erasures: Erasures
 
     async def ensure_indexes(self) -> None:
         """Create the missing indexes of all stores; a failure of one does not stop the others."""

@@ -1,7 +1,7 @@
 """Create and show bulk jobs, and change their state."""
 
 import re
-from datetime import datetime, timedelta
+from datetime import timedelta
 from functools import partial
 from typing import Annotated, Any, Final
 
@@ -23,12 +23,8 @@ from photo_pipeline.api.contract.parts import (
     json_body,
 )
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.photo_choice import (
-    MAX_IDS,
-    SELECTION_BYTES,
-    SHOWN_IDS,
-    choose_photos,
-)
+from photo_pipeline.api.services.job_document import JobDocument
+from photo_pipeline.api.services.photo_choice import MAX_IDS, SELECTION_BYTES, choose_photos
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
@@ -47,7 +43,7 @@ _NUMBER: Final = "[0-9]{1,9}"
 class JobBody(BaseModel, frozen=True, extra="forbid"):
     """What to do with which photos."""
 
-    action: Annotated[str, OneOf(JobAction)]
+    action: Annotated[str, OneOf(tuple(each for each in JobAction if each != JobAction.ERASE))]
     photos: dict[str, Any] = Field(
         description=f"`ids`: a list of at most {MAX_IDS} ids; or parameters of `GET /photos`; "
         "`{}` is all photos. Preview the search before you delete: `q` also matches prefixes of "
@@ -80,33 +76,6 @@ class JobStateBody(BaseModel, frozen=True, extra="forbid"):
     """The new state of a job."""
 
     state: Annotated[str, OneOf(("running", "paused", "stopped"))]
-
-
-class JobDocument(BaseModel):
-    """A job; `done`, `failed`, `skipped` and `left` add up to `total`."""
-
-    id: str
-    action: JobAction
-    photos: dict[str, Any] = Field(
-        description=f"As in the request, with at most {SHOWN_IDS} of the ids."
-    )
-    to: str | None
-    from_stage: str | None
-    state: JobState
-    total: int
-    done: int
-    failed: int
-    skipped: int = Field(description="Photos with nothing to do, such as deleted ones.")
-    left: int
-    created_at: datetime
-    begins_at: datetime | None = Field(
-        description="When a job with `begins_in_s` begins; null for others."
-    )
-    finished_at: datetime | None
-    by: str | None = Field(description="The key or person that created it.")
-    ends_at: datetime | None = Field(description="An estimate.")
-    reason: str | None = Field(description="Why the job has stopped by itself.")
-    last_error: str | None = Field(description="Why the latest photo failed.")
 
 
 class JobQuery(PageQuery):
@@ -184,7 +153,7 @@ async def create_job(request: web.Request) -> web.Response:
     )
     job = await services.stores.jobs.add(job, photo_ids, plan)
     log.info("job.created", job=job.id, action=job.action, photos=job.total, by=job.by)
-    return json_response(_document(job), status=202)
+    return json_response(JobDocument.of(job), status=202)
 
 
 def _plan(body: JobBody, plans: Plans) -> tuple[RerunPlan, str | None]:
@@ -228,7 +197,7 @@ async def list_jobs(request: web.Request) -> web.Response:
     before = int(query.cursor) if query.cursor else None
     read = partial(request.app[SERVICES].stores.jobs.page, before)
     shown, cursor = await read_page(read, query.limit, lambda job: str(job.id))
-    page = JobPage(items=[_document(job) for job in shown], next_cursor=cursor)
+    page = JobPage(items=[JobDocument.of(job) for job in shown], next_cursor=cursor)
     return page_response(request, "/jobs", page, cursor)
 
 
@@ -244,7 +213,7 @@ async def list_jobs(request: web.Request) -> web.Response:
 async def get_job(request: web.Request) -> web.Response:
     """Show a job."""
     job = await request.app[SERVICES].stores.jobs.get(_job_id(request))
-    return json_response(_document(job), headers={hdrs.CACHE_CONTROL: "no-cache"})
+    return json_response(JobDocument.of(job), headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 
 @Endpoint(
@@ -273,7 +242,7 @@ async def change_job(request: web.Request) -> web.Response:
         job = await jobs.get(_job_id(request))
         saved = await jobs.save(job.change_state(JobState(body.state), utc_now()))
     log.info("job.changed", job=saved.id, state=saved.state, by=caller_of(request).name)
-    return json_response(_document(saved))
+    return json_response(JobDocument.of(saved))
 
 
 def _job_id(request: web.Request) -> int:
@@ -281,8 +250,3 @@ def _job_id(request: web.Request) -> int:
     if re.fullmatch(_NUMBER, text, re.ASCII) is None:
         raise errors.UnknownJobError(f"no job {text}")
     return int(text)
-
-
-def _document(job: Job) -> JobDocument:
-    stored = job.model_dump(include=set(JobDocument.model_fields) - {"id"})
-    return JobDocument(**stored, id=str(job.id), left=job.left, ends_at=job.ends_at(utc_now()))

@@ -1,4 +1,4 @@
-"""Set the name, logo and quotas of owners, and report their usage."""
+"""Set the name, logo and quotas of owners, report their usage, and erase them."""
 
 from base64 import b64decode, urlsafe_b64decode, urlsafe_b64encode
 from functools import partial
@@ -9,6 +9,7 @@ from aiohttp import hdrs, web
 from pydantic import AfterValidator, BaseModel, BeforeValidator, Field, WithJsonSchema
 
 from photo_pipeline import errors
+from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import OPERATE, READ
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import (
@@ -19,6 +20,8 @@ from photo_pipeline.api.contract.parts import (
     json_body,
 )
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.erasure import start_owner_erasure
+from photo_pipeline.api.services.job_document import JobDocument
 from photo_pipeline.domain.owners import MAX_NAME_LENGTH, Owner, parse_owner
 from photo_pipeline.http.paging import CURSOR, EXPECTED_CURSOR, PageQuery, page_response, read_page
 from photo_pipeline.http.problems import json_response
@@ -184,3 +187,22 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
     fields = {name: getattr(body, name) for name in body.model_fields_set}
     await request.app[SERVICES].stores.owners.put(owner, fields)
     return await get_owner.handler(request)
+
+
+@Endpoint(
+    "DELETE /owners/{owner}",
+    OPERATE,
+    OWNERS,
+    "Erase an owner. Tokens, sessions, upload URLs, name and logo end at once. A job with the "
+    "action `erase` then leaves nothing but the ids of the owner's photos, also of those deleted "
+    "earlier, and in the archive. What it cannot erase counts as `failed`; repeat the request to "
+    "try those photos again. For an unknown owner, the job is empty.",
+    parameters=(OWNER,),
+    responses={202: Response("The job.", JobDocument)},
+    errors=(errors.InvalidRequestError,),
+)
+async def erase_owner(request: web.Request) -> web.Response:
+    """Erase an owner."""
+    stores, by = request.app[SERVICES].stores, caller_of(request).name
+    job = await start_owner_erasure(owner_in_path(request), stores, by)
+    return json_response(JobDocument.of(job), status=202)

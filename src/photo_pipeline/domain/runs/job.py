@@ -33,6 +33,7 @@ class JobAction(StrEnum):
     DELETE = "delete"
     ARCHIVE = "archive"  #: copy what the archive lacks
     READ_METADATA = "read_metadata"  #: fill the fields that come from the original's metadata
+    ERASE = "erase"  #: delete, and leave only the id
 
 
 class JobState(StrEnum):
@@ -79,6 +80,7 @@ class Job(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     revision: int = 1
     action: JobAction
     photos: Mapping[str, Any]
+    owner_hash: str | None = None  # of the owner whom it erases
     to: str | None = None
     from_stage: str | None = None
     state: JobState = JobState.RUNNING
@@ -162,6 +164,8 @@ class Job(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     def judge(self, ended: Ended, at: datetime) -> Self:
         """Stop the job if *ended* is one failure too many."""
         if ended.result is Result.SKIPPED or self.state is not JobState.RUNNING:
+            return self
+        if self.action is JobAction.ERASE:  # it erases what it can, also of a photo that fails
             return self
         failed = ended.result is Result.FAILED
         row = self.failed_in_a_row + 1 if failed else 0

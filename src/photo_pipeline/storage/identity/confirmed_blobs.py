@@ -91,9 +91,9 @@ class ConfirmedBlobs:
         await self._identity.require()
         await self._blobs.delete(key)
 
-    async def delete_under(self, prefix: str) -> None:
+    async def delete_under(self, prefix: str) -> str | None:
         await self._identity.require()
-        await self._blobs.delete_under(prefix)
+        return await self._blobs.delete_under(prefix)
 
     async def why_deleted_remain(self) -> str | None:
         await self._identity.require()

@@ -1,5 +1,6 @@
 """Store in MongoDB which batches there are; their photos are counted among all photos."""
 
+import time
 from collections import OrderedDict
 from collections.abc import Sequence
 from typing import Final
@@ -12,6 +13,7 @@ from photo_pipeline.domain.uploads.batch import Batch
 from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, mongo_errors
 
 _REMEMBERED: Final = 1000  # batches of the latest uploads; for all others, ``add`` writes again
+_REMEMBERED_S: Final = 10.0  # an erasure may have removed the batch since
 
 
 class MongoBatches:
@@ -19,20 +21,20 @@ class MongoBatches:
 
     def __init__(self, database: Database) -> None:
         self._collection = database["batches"]
-        self._written: OrderedDict[tuple[str, str | None], None] = OrderedDict()
+        self._written: OrderedDict[tuple[str, str | None], float] = OrderedDict()
 
     async def ensure_indexes(self) -> None:
         await create_indexes(self._collection, [IndexModel([("place", DESCENDING)])])
 
     async def add(self, batch: str, sender: str | None) -> None:
-        """Write to the database only with the first photo, so that the others cost nothing."""
-        if (batch, sender) in self._written:
+        """Write to the database only now and then, so that most photos cost nothing."""
+        if time.monotonic() < self._written.get((batch, sender), 0):
             return
         try:
             await self._upsert(batch, sender)
         except DuplicateKeyError:  # another upload inserted it first, so now it exists
             await self._upsert(batch, sender)
-        self._written[batch, sender] = None
+        self._written[batch, sender] = time.monotonic() + _REMEMBERED_S
         if len(self._written) > _REMEMBERED:
             self._written.popitem(last=False)
 

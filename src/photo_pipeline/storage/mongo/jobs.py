@@ -173,6 +173,11 @@ class MongoJobs:
             return (await self._lists.delete_many(old)).deleted_count
 
 
+def listing_any(photo_ids: Sequence[str]) -> Document:
+    """Return the query for the lists in ``job_photos`` that have one of *photo_ids*."""
+    return {"$or": [{field: {"$in": list(photo_ids)}} for field in (_PHOTOS, _PHOTOS_FOR_LATER)]}
+
+
 def _state(job: Job) -> Document:
     state = job.model_dump(mode="python", exclude={"id", "photos"})
     return {**state, "needs_work": job.needs_work}

@@ -73,7 +73,8 @@ class MongoSearchKeys:
             right = _keys_and_version(document)
             if document.get("found_by") != right["found_by"]:
                 # If the photo changes meanwhile, the next call corrects its keys.
-                unchanged = {"_id": document["_id"], "revision": document.get("revision")}
+                # An erasure keeps the revision, but not the file name.
+                unchanged = {name: document.get(name) for name in ("_id", "revision", "filename")}
                 updates.append(UpdateOne(unchanged, {"$set": right}))
         if updates:
             with mongo_errors():

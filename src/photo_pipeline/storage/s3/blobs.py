@@ -175,12 +175,12 @@ class S3Blobs:
         if self._keeps_versions is not False:
             await self._delete_versions(key)
 
-    async def delete_under(self, prefix: str) -> None:
+    async def delete_under(self, prefix: str) -> str | None:
         with s3_errors(prefix):
             async for page in obstore.list(self._store, checked_key(prefix), chunk_size=PAGE):
                 await asyncio.gather(*(self._hide(found["path"]) for found in page))
         # Always, because the bucket may have kept versions until recently.
-        await self._delete_versions(f"{prefix}/")
+        return await self._delete_versions(f"{prefix}/")
 
     async def _hide(self, key: str) -> None:
         """Delete an object; a bucket with versions keeps its bytes."""
@@ -188,7 +188,7 @@ class S3Blobs:
             with suppress(MissingBlobError), s3_errors(key):  # Google returns 404
                 await obstore.delete_async(self._store, key)
 
-    async def _delete_versions(self, path: str) -> None:
+    async def _delete_versions(self, path: str) -> str | None:
         try:
             async with self._deletions:  # each has connections of its own
                 kept = await self._versions.delete(path)
@@ -198,6 +198,8 @@ class S3Blobs:
         else:
             if kept and await self._has_versions():
                 log.warning("storage.versions_kept", path=path, reason=kept)
+                return kept
+        return None
 
     async def _has_versions(self) -> bool:
         """Probe with a write: servers without versioning respond unpredictably when asked."""

@@ -2,18 +2,33 @@
 
 import structlog
 from aiohttp import web
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
+from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, PHOTOS
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.erasure import start_photo_erasure
+from photo_pipeline.api.services.runs import Ignored, IgnoredField
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.problems import json_response
+from photo_pipeline.http.validation import parse_query
 from photo_pipeline.outbox import erase_deleted
 from photo_pipeline.storage.photos import mark_deleted
 
 log = structlog.get_logger()
+
+
+class DeletionQuery(BaseModel):
+    """The query parameters of a deletion."""
+
+    erase: bool = Field(
+        default=False,
+        description="`true`: a job also erases the file name, the checksum and everything else but "
+        "the id, and the copies in the archive.",
+    )
 
 
 class Deleted(BaseModel):
@@ -21,6 +36,10 @@ class Deleted(BaseModel):
 
     id: str
     status: PhotoStatus
+    job: str | None = Field(
+        None, description="With `erase`: the id of the job.", exclude_if=lambda job: job is None
+    )
+    ignored: Ignored = ()
 
 
 @Endpoint(
@@ -32,6 +51,7 @@ class Deleted(BaseModel):
     "`photo.deleted` is published. Stages that are "
     "processing the photo no longer change it. Deletion is idempotent.",
     parameters=(ID,),
+    query=DeletionQuery,
     responses={202: Response("Deleted.", Deleted)},
 )
 async def delete_photo(request: web.Request) -> web.Response:
@@ -44,4 +64,19 @@ async def delete_photo(request: web.Request) -> web.Response:
         log.info("photo.deleted", photo_id=photo.id)
         erasing = erase_deleted(photo, photos, services.blobs, services.publisher, dead_letters)
         services.background.spawn(f"erase {photo.id}", erasing)
-    return json_response(Deleted(id=photo.id, status=photo.status), status=202)
+    erase, ignored = _wants_erasure(request)
+    job_id = None
+    if erase:
+        job = await start_photo_erasure(photo.id, services.stores, caller_of(request).name)
+        job_id = str(job.id)
+    deleted = Deleted(id=photo.id, status=photo.status, job=job_id, ignored=ignored)
+    return json_response(deleted, status=202)
+
+
+def _wants_erasure(request: web.Request) -> tuple[bool, list[IgnoredField]]:
+    """Read ``erase``. Releases accepted any query, so an invalid value is reported, not refused."""
+    given = [(name, value) for name, value in request.query.items() if name.lower() == "erase"]
+    try:
+        return parse_query(given, DeletionQuery).erase, []
+    except InvalidRequestError:
+        return False, [IgnoredField(field="erase", reason="must be true or false")]

@@ -1,0 +1,71 @@
+"""Start the jobs that erase an owner or a photo."""
+
+import asyncio
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Final
+
+import structlog
+
+from photo_pipeline.domain.owners import owner_hash
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.runs.job import Job, JobAction
+from photo_pipeline.domain.runs.reprocessing import RerunPlan
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.storage.photos import Selection
+from photo_pipeline.storage.stores import Stores
+
+log = structlog.get_logger()
+
+BUSY_INTERVAL_S: Final = 0.05
+MAX_BUSY_S: Final = 30.0  # no reservation lasts longer; later ones began after the erasure
+
+
+async def start_owner_erasure(owner: str, stores: Stores, by: str | None) -> Job:
+    """End the access of *owner*, remove the record, and return the job that erases the photos.
+
+    Every step can be repeated, so a client repeats a request that got no response.
+    """
+    await stores.owners.revoke(owner)
+    with suppress(TimeoutError):
+        async with asyncio.timeout(MAX_BUSY_S):
+            while await stores.owners.busy(owner):  # noqa: ASYNC110  # another process's upload
+                await asyncio.sleep(BUSY_INTERVAL_S)
+    selection = Selection(statuses=tuple(PhotoStatus), owners=(owner,))
+    job = await _add_job({"owner": owner}, selection, stores, by, owner_hash(owner))
+    await stores.erasures.erase_owner(owner, job.id)
+    return job
+
+
+async def start_photo_erasure(photo_id: str, stores: Stores, by: str | None) -> Job:
+    """Return a new job that erases one photo."""
+    selection = Selection(statuses=tuple(PhotoStatus), ids=(photo_id,))
+    return await _add_job({"ids": [photo_id]}, selection, stores, by, None)
+
+
+async def _add_job(
+    terms: Mapping[str, Any],
+    selection: Selection,
+    stores: Stores,
+    by: str | None,
+    of_owner: str | None,
+) -> Job:
+    async def photo_ids() -> AsyncIterator[Sequence[str]]:
+        async for some in stores.photos.ids(selection):
+            await stores.erasures.erase_job_terms(some)
+            yield some
+
+    now = utc_now()
+    job = Job(
+        id=0,  # which the store replaces
+        action=JobAction.ERASE,
+        photos=terms,
+        owner_hash=of_owner,
+        total=0,
+        created_at=now,
+        measured_at=now,
+        by=by,
+    )
+    job = await stores.jobs.add(job, photo_ids(), RerunPlan())
+    log.info("job.created", job=job.id, action=job.action, photos=job.total, by=by)
+    return job

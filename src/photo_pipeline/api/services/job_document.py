@@ -1,0 +1,43 @@
+"""A job as the API returns it."""
+
+from datetime import datetime
+from typing import Any, Self
+
+from pydantic import BaseModel, Field
+
+from photo_pipeline.api.services.photo_choice import SHOWN_IDS
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.runs.job import Job, JobAction, JobState
+
+
+class JobDocument(BaseModel):
+    """A job; `done`, `failed`, `skipped` and `left` add up to `total`."""
+
+    id: str
+    action: JobAction
+    photos: dict[str, Any] = Field(
+        description=f"As in the request, with at most {SHOWN_IDS} of the ids."
+    )
+    to: str | None
+    from_stage: str | None
+    state: JobState
+    total: int
+    done: int
+    failed: int
+    skipped: int = Field(description="Photos with nothing to do, such as deleted ones.")
+    left: int
+    created_at: datetime
+    begins_at: datetime | None = Field(
+        description="When a job with `begins_in_s` begins; null for others."
+    )
+    finished_at: datetime | None
+    by: str | None = Field(description="The key or person that created it.")
+    ends_at: datetime | None = Field(description="An estimate.")
+    reason: str | None = Field(description="Why the job has stopped by itself.")
+    last_error: str | None = Field(description="Why the latest photo failed.")
+
+    @classmethod
+    def of(cls, job: Job) -> Self:
+        """Return the document about *job*."""
+        stored = job.model_dump(include=set(cls.model_fields) - {"id"})
+        return cls(**stored, id=str(job.id), left=job.left, ends_at=job.ends_at(utc_now()))

@@ -1,0 +1,68 @@
+"""Erasure: what is left of a photo afterwards, and of the terms of jobs."""
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from photo_pipeline.domain.photo import Erasure, Photo, StageSlot, TimelineEntry
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.trace_context import trace_of
+
+ERASED: Final = "erased"
+"""Replaces a text that must not be empty."""
+
+_TEXT_TERM: Final = re.compile(r"(owner|q|folder|batch|creator|sha256|metadata)\b", re.IGNORECASE)
+"""The search terms that quote a photo or its owner."""
+
+
+def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
+    """Return *tombstone* without anything that was uploaded, detected or written about it.
+
+    The document itself stays, so that late workers and events see a deleted photo and remove what
+    they have written. It is built anew, so that a field added later is erased too. ``owner`` and
+    ``batch`` stay until the last step, which needs them.
+    """
+    return Photo(
+        id=tombstone.id,
+        status=tombstone.status,
+        revision=tombstone.revision,
+        run=tombstone.run,
+        erasure=erasure,
+        owner=tombstone.owner,
+        batch=tombstone.batch,
+        filename="",
+        original="",
+        format="",
+        content_type="",
+        sha256="",
+        bytes=0,
+        width=0,
+        height=0,
+        preset=Preset(name=ERASED, stages={}),
+        pipeline=tombstone.pipeline,
+        stages={name: StageSlot(status=slot.status) for name, slot in tombstone.stages.items()},
+        timeline=tuple(
+            TimelineEntry(at=entry.at, type=entry.type, stage=entry.stage)
+            for entry in tombstone.timeline
+        ),
+        traceparent=trace_of({}).traceparent,
+        created_at=tombstone.created_at,
+        updated_at=tombstone.updated_at,
+        finished_at=tombstone.finished_at,
+    )
+
+
+def erased_terms(terms: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the search terms of a job without the values that quote a photo or its owner."""
+    texts = {name: found[1] for name in terms if (found := _TEXT_TERM.match(name))}
+    others = {name: value for name, value in terms.items() if name not in texts}
+    return others | dict.fromkeys(texts.values(), ERASED)
+
+
+def mentions(terms: object, text: str) -> bool:
+    """Return whether *text* is a value in *terms*, at any depth."""
+    if isinstance(terms, Mapping):
+        terms = list(terms.values())
+    if isinstance(terms, list):
+        return any(mentions(each, text) for each in terms)
+    return str(terms) == text

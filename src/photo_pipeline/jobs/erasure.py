@@ -1,0 +1,104 @@
+"""The action ``erase``: delete a photo, and leave nothing of it but its id.
+
+``reconcile`` erases the photo storage and the database. Only the role ``archive`` knows the URL of
+the archive, so the tombstone asks it to erase its copies, and the job waits for the result.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from typing import Final
+
+import structlog
+
+from photo_pipeline.broker.publisher import Publisher
+from photo_pipeline.domain.owners import owner_hash
+from photo_pipeline.domain.photo import Erasure, Photo
+from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, Result
+from photo_pipeline.jobs.actions import DONE, SKIPPED
+from photo_pipeline.outbox import RemoveDeadMessages, erase_bytes, erase_dead_letters, erase_deleted
+from photo_pipeline.running.lifecycle import wait_for_stop
+from photo_pipeline.storage.blobs import Blobs, archived_folder
+from photo_pipeline.storage.photos import find_photo, mark_deleted
+from photo_pipeline.storage.stores import Stores
+
+log = structlog.get_logger()
+
+ARCHIVE_BATCH: Final = 20
+ARCHIVE_STEP_S: Final = 0.3  # a job needs this long to ask for its next photos
+
+NO_ARCHIVE_ROLE: Final = (
+    "the archive may still have copies; they are erased when the role archive runs again"
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Erase:
+    """Erase each photo. *had_archive*: an archive was ever used; *has_archive*: its role runs."""
+
+    stores: Stores
+    blobs: Blobs
+    publisher: Publisher
+    remove_dead_messages: RemoveDeadMessages
+    had_archive: Callable[[], Awaitable[bool]]
+    has_archive: Callable[[], Awaitable[bool]]
+
+    async def __call__(self, job: Job, active: ActivePhoto, _: object) -> Ended | None:
+        """Erase the photo, or return the result once the archive has erased it too."""
+        photo = await find_photo(self.stores.photos, active.id)
+        if photo is None or _has_changed_hands(photo, job):
+            return SKIPPED
+        if photo.erasure is None or photo.erasure.job < job.id:  # a later job tries again
+            await self._erase(photo.id, job)
+            return None
+        error = photo.erasure.error
+        if photo.erasure.in_archive:
+            if await self.has_archive():
+                return None
+            error = error or NO_ARCHIVE_ROLE
+        stores = self.stores
+        await erase_dead_letters(
+            photo.id, stores.dead_letters, stores.erasures, self.remove_dead_messages
+        )
+        # After a failure the tombstone keeps its owner, so that another erasure finds it.
+        await stores.erasures.finish(photo, complete=error is None)
+        return Ended(Result.FAILED, error) if error else DONE
+
+    async def _erase(self, photo_id: str, job: Job) -> None:
+        stores = self.stores
+        photo = (await mark_deleted(stores.photos, photo_id)).photo
+        if photo.owed_since:  # publish the deletion while the event can still name the owner
+            kept = await erase_deleted(
+                photo, stores.photos, self.blobs, self.publisher, stores.dead_letters
+            )
+        else:
+            await stores.photos.vectors.remove(photo.id, photo.run)
+            kept = await erase_bytes(photo.id, self.blobs)
+        erasure = Erasure(
+            job=job.id,
+            of_owner=job.owner_hash is not None,
+            in_archive=await self.had_archive(),
+            error=kept and f"the photo storage keeps versions: {kept}",
+        )
+        await stores.erasures.erase_photo(photo, erasure)
+        log.info("photo.records_erased", photo_id=photo.id, job=job.id)
+
+
+def _has_changed_hands(photo: Photo, job: Job) -> bool:
+    if job.owner_hash is None or photo.erasure is not None:
+        return False
+    return photo.owner is None or owner_hash(photo.owner) != job.owner_hash
+
+
+async def erase_from_archive(archive: Blobs, stores: Stores, stop: asyncio.Event) -> int:
+    """Delete the archive's copies of erased photos while any wait. May raise a RetryableError."""
+
+    async def erase(photo: Photo) -> None:
+        kept = await archive.delete_under(archived_folder(photo))
+        await stores.erasures.record_archive(photo, kept and f"the archive keeps versions: {kept}")
+        log.info("archive.erased", photo_id=photo.id)
+
+    while not stop.is_set() and (ids := await stores.erasures.pending_in_archive(ARCHIVE_BATCH)):
+        await asyncio.gather(*map(erase, await stores.photos.get_all(ids)))
+        await wait_for_stop(stop, ARCHIVE_STEP_S)
+    return 0

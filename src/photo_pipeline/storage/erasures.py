@@ -1,0 +1,31 @@
+"""The interface for erasing photos and owners from all stores."""
+
+from collections.abc import Sequence
+from typing import Protocol
+
+from photo_pipeline.domain.photo import Erasure, Photo
+
+
+class Erasures(Protocol):
+    """Erases records. Every method is idempotent, and may raise StoreUnavailableError."""
+
+    async def erase_owner(self, owner: str, job_id: int) -> None:
+        """Remove the owner's record and downloads, and the id from jobs before *job_id*."""
+
+    async def erase_job_terms(self, photo_ids: Sequence[str]) -> None:
+        """Remove the texts from the terms of the jobs whose lists have one of these photos."""
+
+    async def erase_photo(self, tombstone: Photo, erasure: Erasure) -> None:
+        """Remove the records that refer to a deleted photo, then empty its tombstone."""
+
+    async def erase_case_files(self, photo_id: str) -> None:
+        """Remove the case files of a photo's dead letters."""
+
+    async def pending_in_archive(self, limit: int) -> list[str]:
+        """Return the ids of at most *limit* erased photos that the archive may still have."""
+
+    async def record_archive(self, photo: Photo, error: str | None) -> None:
+        """Record that the archive has erased *photo*, or the *error* that says what remains."""
+
+    async def finish(self, photo: Photo, *, complete: bool) -> None:
+        """Remove an erased photo from its batch and, if nothing else remains, from its owner."""
