@@ -17,7 +17,7 @@ from photo_pipeline.api.access.keys import Keyring, digest_of
 from photo_pipeline.api.access.owner_scope import acting_for, current_owner, shown
 from photo_pipeline.api.access.owner_tokens import TOKEN_PREFIX, TOKENS, token_caller
 from photo_pipeline.api.access.proxies import TrustedProxies
-from photo_pipeline.api.access.rules import PUBLIC, READ, rule_of
+from photo_pipeline.api.access.rules import PUBLIC, READ, Rule, rule_of
 from photo_pipeline.api.access.signatures import seconds_left
 from photo_pipeline.api.access.upload_tokens import TOKEN, may_follow
 from photo_pipeline.domain.photo import utc_now
@@ -175,8 +175,12 @@ async def wait_until_refused(request: web.Request) -> bool:
 @web.middleware
 async def authorize(request: web.Request, handler: Handler) -> web.StreamResponse:
     """Call *handler* if the caller has a scope that the endpoint needs."""
+    return await authorize_by(rule_of(request), request, handler)
+
+
+async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> web.StreamResponse:
+    """Call *handler* if *rule* allows the caller."""
     request[_RECEIVED_AT] = utc_now()
-    rule = rule_of(request)
     needed, refused = rule.scopes, None
     if rule.by_signature and SIGNATURE in request.query:
         try:

@@ -19,6 +19,7 @@ from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.serving.connections import Connections
 from photo_pipeline.api.serving.requests import RequestTracker
 from photo_pipeline.api.serving.routes import routes, rules
+from photo_pipeline.api.serving.shadowed_renditions import prefer_renditions
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER, UploadLimiter
 from photo_pipeline.http.addresses import local_url
 from photo_pipeline.http.listening import listen
@@ -47,7 +48,7 @@ def make_app(
     origins = CrossOriginRules(allowed_origins, public_url.origin)
     app = web.Application(
         # Preflights have no key, so they are handled before keys are checked.
-        middlewares=[observe, origins.check, authorize],
+        middlewares=[observe, origins.check, prefer_renditions, authorize],
         client_max_size=services.settings.http.max_upload_bytes,
     )
     app[PUBLIC_URL] = public_url

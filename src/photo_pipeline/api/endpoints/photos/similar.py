@@ -45,7 +45,8 @@ class SimilarPhotos(BaseModel):
     "the search terms of `GET /photos`. Photos that are held, rejected, deleted or have blurred "
     "faces are never listed.\n\n"
     "The list is empty if the photo has blurred faces, or if the detector `tags` has not seen it. "
-    "This needs the role `search`.",
+    "This needs the role `search`. If the photo has a rendition named `similar`, this URL returns "
+    "that picture instead.",
     parameters=(ID,),
     query=SimilarQuery,
     responses={200: documented_page(SimilarPhotos, "/photos/{id}/similar", "listSimilarPhotos")},

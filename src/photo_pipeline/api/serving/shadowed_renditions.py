@@ -1,0 +1,38 @@
+"""Serve renditions whose names became endpoints after presets were allowed to use them."""
+
+import re
+from typing import Final
+
+from aiohttp import hdrs, web
+from aiohttp.typedefs import Handler
+
+from photo_pipeline.api.access.control import authorize_by
+from photo_pipeline.api.endpoints.pictures.fetching import get_rendition
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.errors import UnknownPhotoError
+from photo_pipeline.http.path_prefix import PUBLIC_URL, public_path
+
+_PATH: Final = re.compile(r"/photos/(?P<id>[^/]+)/(?P<rendition>similar|upload)/?")
+
+
+@web.middleware
+async def prefer_renditions(request: web.Request, handler: Handler) -> web.StreamResponse:
+    """Serve the rendition instead of the endpoint, if the photo has or will have one.
+
+    This precedes ``authorize``, because renditions need no key.
+    """
+    found = _PATH.fullmatch(public_path(request).removeprefix(request.app[PUBLIC_URL].path))
+    is_read = request.method in (hdrs.METH_GET, hdrs.METH_HEAD)
+    if not (found and is_read and await _has_rendition(request, found["id"], found["rendition"])):
+        return await handler(request)
+    request.match_info.update(found.groupdict())
+    return await authorize_by(get_rendition.access, request, get_rendition.handler)
+
+
+async def _has_rendition(request: web.Request, photo_id: str, name: str) -> bool:
+    services = request.app[SERVICES]
+    try:
+        photo = await services.stores.photos.get(photo_id)
+    except UnknownPhotoError:
+        return False
+    return photo.rendition(name) is not None or name in services.plans.renditions(photo)
