@@ -23,6 +23,7 @@ EXPOSED: Final = (
     *(hdrs.ACCEPT_RANGES, hdrs.ALLOW, hdrs.CONTENT_DISPOSITION, hdrs.CONTENT_RANGE, hdrs.ETAG),
     *("Idempotency-Replayed", hdrs.LINK, hdrs.LOCATION, hdrs.RETRY_AFTER, hdrs.WWW_AUTHENTICATE),
     *("tdm-policy", "tdm-reservation", hdrs.VARY, REQUEST_ID, "Ignored-Parameters"),
+    "Reserved-Rendition",
 )
 """Headers of the API that a page may read, besides those that every page may read."""
 

@@ -28,7 +28,7 @@ from photo_pipeline.api.endpoints.pictures.description import (
     file_responses,
 )
 from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, check_exists, find_picture
-from photo_pipeline.api.endpoints.pictures.sending import send_file
+from photo_pipeline.api.endpoints.pictures.sending import RESERVED_RENDITION, send_file
 from photo_pipeline.api.endpoints.pictures.stored_file import (
     StoredFile,
     original_file,
@@ -111,6 +111,14 @@ async def get_original(request: web.Request) -> web.StreamResponse:
             f'<320.c2pa?{VERSION}=07ca>; rel="c2pa-manifest"',
             required=False,
         ),
+        **{
+            RESERVED_RENDITION: header(
+                "A signed size is smaller than requested, because sizes are made from public "
+                "renditions. Sign the URL of this larger, reserved rendition instead.",
+                "2048",
+                required=False,
+            )
+        },
     )
     | {
         308: Response(

@@ -28,6 +28,7 @@ from photo_pipeline.domain.pictures.content_credentials import EXTENSION, Creden
 from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, sized_picture
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import TERMINAL, PhotoStatus
+from photo_pipeline.domain.views.uncropped import is_uncropped
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.urls.signed_urls import SIGNATURE
 
@@ -81,12 +82,12 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
         if left_s is None:  # whoever signs a URL may choose any width
             redirect_to_step(request, photo, wanted.name)
         if picture := sized_picture(photo, size, negotiated_format(size, wanted.accepted)):
-            if left_s is None and SIGNATURE in request.query:
-                _refuse_preview(picture)
             cache_control = SUBSTITUTE_CACHE  # a later stage may watermark or blur its source
             if photo.status in TERMINAL:
                 cache_control = _cache_control(request, photo, left_s, picture.source)
-            return await find_sized(request, picture, cache_control)
+            file = await find_sized(request, picture, cache_control)
+            better = _larger_reserved(picture) if SIGNATURE in request.query else None
+            return replace(file, reserved_rendition=better)
     if rendition is None:
         plans = request.app[SERVICES].plans
         if photo.status not in TERMINAL and (size or name in plans.renditions(photo)):
@@ -100,19 +101,22 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
     return replace(rendition_file(photo, rendition, cache_control), manifest_url=url)
 
 
-def _refuse_preview(picture: SizedPicture) -> None:
-    """Raise WithheldError if only a reserved rendition is as large as a signed URL asks for.
+def _larger_reserved(picture: SizedPicture) -> str | None:
+    """Return the reserved rendition that comes closest to the size, if the source is too small.
 
-    A public width needs no signature, so it was signed for a buyer, who must not get a smaller
-    preview. Nor is it made from the clean picture: a site that signs every URL would publish that.
+    The size is not made from it: a site that signs every URL would publish the clean picture.
     """
-    photo, source = picture.photo, picture.source
-    reserved = (r.width for r in photo.renditions if photo.preset.reserves(r.name, r.stage))
-    if source.width < min(picture.size.width or 0, max(reserved, default=0)):
-        raise errors.WithheldError(
-            f"on-demand sizes are made from {source.name!r}; for a picture without a watermark, "
-            "sign the URL of a rendition or of the original"
-        )
+    photo, size = picture.photo, picture.size
+
+    def fills(rendition: Rendition) -> bool:
+        return rendition.width >= (size.width or 0) and rendition.height >= (size.height or 0)
+
+    reserved = (r for r in photo.renditions if photo.preset.reserves(r.name, r.stage))
+    larger = [r for r in reserved if r.width > picture.source.width and is_uncropped(r, photo)]
+    if fills(picture.source) or not larger:
+        return None
+    larger.sort(key=lambda rendition: rendition.width)
+    return next(filter(fills, larger), larger[-1]).name
 
 
 def _cache_control(

@@ -15,6 +15,7 @@ from photo_pipeline.storage.interfaces import PictureLinks
 
 _MODE: Final = "Sec-Fetch-Mode"
 
+RESERVED_RENDITION: Final = "Reserved-Rendition"
 IGNORED_PARAMETERS: Final = "Ignored-Parameters"
 _TRANSFORMATIONS: Final = (
     *("w", "h", "width", "height", "size", "resize", "dpr", "fit", "crop", "rotate", "flip"),
@@ -40,6 +41,7 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
     notices = {
         **tdm_headers(file.data_mining, services.settings.http.tdm_policy_url),
         **_ignored_parameters(request),
+        **({RESERVED_RENDITION: file.reserved_rendition} if file.reserved_rendition else {}),
     }
     if services.picture_links is not None and request.method == hdrs.METH_GET:
         redirect = _redirect(request, file, services.picture_links)

@@ -22,7 +22,8 @@ class StoredFile:
     """A stored file and its HTTP headers; ``manifest_url`` points to its Content Credentials.
 
     ``by_accept``: the format was negotiated by the Accept header. ``too_large``: it is a fallback
-    for an on-demand size that was not ready in time.
+    for an on-demand size that was not ready in time. ``reserved_rendition``: it is smaller than
+    a signed URL asked for, and this rendition is larger.
     """
 
     key: str
@@ -35,6 +36,7 @@ class StoredFile:
     manifest_url: str | None = None
     by_accept: bool = False
     too_large: bool = False
+    reserved_rendition: str | None = None
 
     @property
     def link(self) -> dict[str, str]:
