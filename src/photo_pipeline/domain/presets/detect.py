@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Final, Literal, Self, get_args
 
-from pydantic import BeforeValidator, Field, field_validator, model_validator
+from pydantic import BeforeValidator, Field, ValidationInfo, field_validator, model_validator
 
 from photo_pipeline.domain.pictures.edit import EditParameter
 from photo_pipeline.domain.presets.encoding import Encoding
@@ -14,6 +14,7 @@ from photo_pipeline.domain.presets.phrases import (
     parse_rules,
 )
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
+from photo_pipeline.domain.presets.validation import IN_PRESETS_FILE
 from photo_pipeline.domain.stage import ORIGINAL, Parameters
 
 RENDITION: Final = "1280"
@@ -24,7 +25,8 @@ MAX_DETECTORS: Final = 16
 DetectorName = Literal["labels", "faces", "unsafe", "objects", "tags", "codes"]
 _ALL: Final[tuple[DetectorName, ...]] = ("labels", "faces", "unsafe", "objects")
 """Stands for all detectors, the later ones too. Earlier releases know only these names, so their
-workers can read the default, and presets keep their version."""
+workers can read the default, and presets keep their version. In any other order the names stand
+for themselves, so a list in a presets file is stored in another order."""
 
 DEFAULT_MIN_SCORE: Final = 0.5
 EXTRA_TAGS_MISSING: Final = "extra_tags_missing"  # the fact that says why they were not checked
@@ -46,7 +48,7 @@ class DetectParameters(Parameters):
     - ``rendition``: the picture to look at. A larger one shows smaller faces. If a preset has no
       rendition ``1280``, the default is the next larger size, else its largest, else the original.
     - ``detectors``: which detectors to run. One whose model is missing is reported as ``not_run``.
-      A list of just ``labels``, ``faces``, ``unsafe`` and ``objects`` means all.
+      The default is all of them.
     - ``min_label``, ``min_group``, ``min_face``, ``min_object``: the lowest score, 0 to 1, of a
       class, a group of classes, a face and an object. The limits keep noise out of the search.
     - ``min_tag``, ``min_rule``: the lowest score of a tag, and of a rule that is met.
@@ -98,6 +100,11 @@ class DetectParameters(Parameters):
             raise ValueError("each name may be listed only once")
         return names
 
+    @field_validator("detectors")
+    @classmethod
+    def _only_listed(cls, names: tuple[str, ...], info: ValidationInfo) -> tuple[str, ...]:
+        return tuple(sorted(names)) if info.context == IN_PRESETS_FILE and names == _ALL else names
+
     @model_validator(mode="after")
     def _consistent(self) -> Self:
         if self.review > self.block:
@@ -118,7 +125,7 @@ class DetectParameters(Parameters):
 
     @property
     def _chosen(self) -> tuple[str, ...]:
-        return get_args(DetectorName) if set(self.detectors) == set(_ALL) else self.detectors
+        return get_args(DetectorName) if self.detectors == _ALL else self.detectors
 
     @property
     def phrases(self) -> tuple[str, ...]:

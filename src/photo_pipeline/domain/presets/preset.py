@@ -25,7 +25,11 @@ from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.long_values import excess
 from photo_pipeline.domain.presets.spelling import respell, respell_keys
-from photo_pipeline.domain.presets.validation import unknown_key, validation_messages
+from photo_pipeline.domain.presets.validation import (
+    IN_PRESETS_FILE,
+    unknown_key,
+    validation_messages,
+)
 from photo_pipeline.domain.presets.visibility import (
     Lineage,
     Restriction,
@@ -316,5 +320,5 @@ def _parameters(stage: Stage[Any], typed: Any, earlier: tuple[str, ...]) -> Para
     table = respell({} if typed is True else typed, stage.parameters)
     if isinstance(table, Mapping):
         table = {**stage.defaults(earlier), **table}
-    parameters: Parameters = stage.parameters.model_validate(table)
+    parameters: Parameters = stage.parameters.model_validate(table, context=IN_PRESETS_FILE)
     return parameters

@@ -10,6 +10,9 @@ from pydantic_core import ErrorDetails
 from photo_pipeline.text.typed_text import find_similar
 from photo_pipeline.text.validation import validation_message
 
+IN_PRESETS_FILE: Final = {"in_presets_file": True}
+"""The validation context of parameters that an operator wrote, as opposed to stored ones."""
+
 _TOML_TYPES: Final = {"model_type": "must be a table", "tuple_type": "must be a list"}
 
 
