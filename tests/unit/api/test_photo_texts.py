@@ -124,6 +124,14 @@ async def test_sidecar_updates_texts_that_an_earlier_release_stored(
     assert (await world.photos.get(photo.id)).texts == {"caption": "New", "credit": "List"}
 
 
+def test_watermark_texts_are_hidden_from_uploaders() -> None:
+    facts = {"text": "© Ada", "marks": {"640": {"tone": "light", "text": "Ada"}}}
+    document = status_document(make_photo()).model_copy(update={"facts": {"watermark": facts}})
+    assert uploader_document(document).facts == {
+        "watermark": {"text": None, "marks": {"640": {"tone": "light", "text": None}}}
+    }
+
+
 async def test_texts_are_hidden_from_uploaders_and_erased_with_the_photo(
     client: Client, world: World
 ) -> None:

@@ -2,9 +2,11 @@
 
 Visible are its status, renditions, error codes and verdict. Hidden are the names of machines and
 keys, the moderator, the reason, and the unsafe score and rules, which would help to tune a picture
-until it passes. The title, creator, date taken, camera and details need the scope ``read``.
+until it passes. The title, creator, date taken, camera, details and watermark text need the scope
+``read``.
 """
 
+from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
 from pydantic import BaseModel
@@ -30,7 +32,16 @@ E = TypeVar("E", PhotoError, StageError)
 
 def uploader_document(document: StatusDocument) -> StatusDocument:
     """Return *document* without what its uploader may not know."""
-    return _owner_document(document).model_copy(update=_FOR_READERS)
+    facts = dict(document.facts)
+    if watermark := facts.get("watermark"):
+        marks = {name: _without_text(mark) for name, mark in watermark.get("marks", {}).items()}
+        facts["watermark"] = _without_text(watermark) | {"marks": marks}
+    return _owner_document(document).model_copy(update=_FOR_READERS | {"facts": facts})
+
+
+def _without_text(facts: Mapping[str, Any]) -> dict[str, Any]:
+    """Blank the text of a watermark, because its placeholders may show the creator."""
+    return {name: None if name == "text" else value for name, value in facts.items()}
 
 
 def owner_view(value: Any) -> Any:
