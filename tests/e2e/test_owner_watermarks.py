@@ -120,7 +120,7 @@ async def test_each_owner_gets_their_own_watermark(  # noqa: PLR0915  # one serv
     assert await reprocessed(photo_id) == "© 2019 Priya Rao"
     assert centre_colours(await call("GET", f"/photos/{photo_id}/w320")) == {"grey"}
     await call("PATCH", f"/photos/{photo_id}", {"owner": "ada"})
-    assert await reprocessed(photo_id) is None
+    assert await drawn(photo_id) is None
     assert centre_colours(await call("GET", f"/photos/{photo_id}/w320")) == {"R"}
 
     photo_id = await fleet.upload(api, moving, preset="community", owner="ada")
@@ -137,11 +137,14 @@ async def test_each_owner_gets_their_own_watermark(  # noqa: PLR0915  # one serv
     document = await fleet.outcome(api, await fleet.upload(api, still, preset="protected"))
     assert {each["name"].partition("-")[2] for each in document["renditions"]} == {"watermarked"}
 
-    # A signed width is never a smaller preview in place of the clean picture.
+    # A signed width is a preview too, and its response names the clean picture.
     photo_id = await fleet.upload(api, still, preset="agency")
     await drawn(photo_id)
     sign, path = Signer(secrets=(SECRET.encode(),)).sign, f"/photos/{photo_id}"
     async with fleet.http.get(api.url + sign(f"{path}/w640", "")) as response:
-        assert (response.status, (await response.json())["code"]) == (403, "withheld")
+        assert (response.status, response.headers["Reserved-Rendition"]) == (200, "640")
     for url in (f"{path}/w640.webp", sign(f"{path}/w320.webp", "")):
+        async with fleet.http.get(api.url + url) as response:
+            assert "Reserved-Rendition" not in response.headers
+    for url in (f"{path}/w640.webp", *(sign(f"{path}/w{w}.webp", "") for w in (320, 640))):
         assert await call("GET", url) == await call("GET", f"{path}/320-watermarked")

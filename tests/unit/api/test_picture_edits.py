@@ -317,3 +317,16 @@ async def test_recover_keeps_an_edit_that_the_database_has_lost(start):
     plans = service.client.app[SERVICES].plans
     created = await _photo_of(photo.id, photo.original, world.blobs, photo.preset, plans, SETTINGS)
     assert (created.edit.crop, created.width) == ((0, 0, 0.5, 1), 120)
+
+
+async def test_new_owner_starts_a_run_only_if_the_watermark_may_name_one(start):
+    plain = await start()
+    assert (await plain.patch({"owner": "ada"}))[1]["status"] == "done"
+
+    service = await start(watermark={"renditions": ["240"], "text": "© {owner}"})
+    status, document = await service.patch({"owner": "ada"})
+    assert (status, document["status"], document["owner"]) == (200, "queued", "ada")
+    status, problem = await service.patch({"owner": "grace"})
+    assert (status, problem["code"]) == (409, "not_finished")
+    await service.world.run()
+    assert (await service.patch({"owner": "ada"}))[1]["status"] == "done"

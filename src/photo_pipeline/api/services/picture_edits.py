@@ -10,6 +10,7 @@ from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.pictures.edit import Fraction, PhotoEdit
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
+from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.storage.blocklist import label_to_hold
 from photo_pipeline.storage.edit_files import edit_files
 
@@ -56,4 +57,22 @@ async def picture_change(wanted: PictureEdits, photo: Photo, services: Services)
         blocklist_label=await label_to_hold(edited, services.stores.blocklist),
         outdated=edit_files(photo),
         at=at,
+    )
+
+
+async def owner_change(owner: str | None, photo: Photo, services: Services) -> Change | None:
+    """Return the change that starts a run for a new *owner*, or None if no picture names one.
+
+    Only stages whose inputs have changed do their work again. Raises NotFinishedError, because a
+    run in progress may have drawn the former owner already.
+    """
+    if owner == photo.owner or not services.plans.draws_attribution(photo.preset):
+        return None
+    return rerun(
+        photo,
+        preset=photo.preset,
+        pipeline=photo.pipeline,
+        from_stage=None,
+        blocklist_label=await label_to_hold(photo, services.stores.blocklist),
+        at=utc_now(),
     )

@@ -18,6 +18,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.picture_edits import (
     PICTURE_EDITS_MEAN,
     PictureEdits,
+    owner_change,
     picture_change,
 )
 from photo_pipeline.api.services.revisions import require_match
@@ -73,7 +74,10 @@ class Edits(PictureEdits, frozen=True, extra="forbid"):
         f"`{MERGE_PATCH}`. The result has the same limits as in uploads.",
     )
     owner: OwnerId | None = Field(
-        None, description="Gives the photo to this owner, within the quota. Needs `operate`."
+        None,
+        description="Gives the photo to this owner, within the quota. Needs `operate`. If the "
+        "watermark has placeholders or the owner's logo, this starts another run, so the photo "
+        "must be `done` or `failed`.",
     )
 
     def merged_into(self, photo: Photo) -> Self:
@@ -179,6 +183,8 @@ async def edit_photo(request: web.Request) -> web.Response:
         if merging:
             edits = body.merged_into(photo).values()
         run = await picture_change(body, photo, services)
+        if run is None and "owner" in edits:
+            run = await owner_change(body.owner, photo, services)
         if not edits and run is None:
             break
         change = photo_edited(photo, edits, by=by, at=utc_now())
