@@ -53,12 +53,11 @@ def watermark(
     facts: dict[str, Any] = {}
     for name, wanted in styles.items():
         data, copy = without_gain_map(inputs[name]), marked_name(name)
-        style, text, reasons = choose(
-            wanted, displayed_size(data), photo.placeholder_values, photo.owner_logo_data
-        )
+        size = displayed_size(data)
+        style, text, reasons = choose(wanted, size, photo.placeholder_values, photo.owner_logo_data)
         # In a JPEG made by ``resize``, encode only the rows below the watermark: the others stay as
         # they are, bit for bit. Any other file, or another ``encoding``, is encoded as a whole.
-        omitted = not must_mark and not is_legible(displayed_size(data), style)
+        omitted = not must_mark and not is_legible(size, style)
         marked: MarkedRows | MarkedFrames | None = None if omitted else mark_rows(data, style)
         metadata, encoding = _metadata(name, data, photo), like(data, style.encoding)
         picture = marked.encoded(copy, encoding, metadata.fields) if marked else None

@@ -45,12 +45,14 @@ def one_line(text: str) -> str:
     Control characters and those that XML 1.0 forbids become spaces; characters that change the
     writing direction are removed.
     """
-    kept = (
-        " " if unicodedata.category(char) in CONTROLS or _is_noncharacter(char) else char
-        for char in text[: 2 * MAX_FIELD]
-        if char not in BIDI_CONTROLS
-    )
-    return " ".join("".join(kept).split())[:MAX_FIELD].strip()
+    text = text[: 2 * MAX_FIELD]
+    if not text.isprintable():  # most texts are, and the loop is slow
+        text = "".join(
+            " " if unicodedata.category(char) in CONTROLS or _is_noncharacter(char) else char
+            for char in text
+            if char not in BIDI_CONTROLS
+        )
+    return " ".join(text.split())[:MAX_FIELD].strip()
 
 
 def names(text: str) -> str:
