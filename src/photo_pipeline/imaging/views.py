@@ -2,14 +2,15 @@
 
 What a viewer sees depends on the screen (gain map), on the background (transparency) and on the
 time (animation). Each of these can show another picture than the one that ``open_upright`` returns.
-An edited photo has one more view: its original, as it was uploaded.
+An edited photo has one more view: its original, as it was uploaded. Of a DNG, some programs show a
+preview, and others the sensor data.
 """
 
 from bisect import bisect
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import accumulate
-from typing import Final
+from typing import TYPE_CHECKING, Final, cast
 
 from PIL import Image
 from PIL.TiffImagePlugin import TiffImageFile
@@ -27,6 +28,9 @@ from photo_pipeline.imaging.gain_map.luminance import from_luminance
 from photo_pipeline.imaging.gain_map.picture import GainMap, read_any_gain_map
 from photo_pipeline.imaging.modes import as_mode, on_background, on_grey
 from photo_pipeline.imaging.scale import fit, shrink
+
+if TYPE_CHECKING:
+    from photo_pipeline.imaging.decode.readers.dng import Dng
 
 SIDE: Final = 512
 """Longest side of a view in pixels. The detector ``unsafe`` uses 256, the hash 32."""
@@ -64,6 +68,7 @@ def other_views(
         ("transparency", _transparency(original, rendition, image, edit)),
         ("frames", _frames(original, image, edit)),
         (UNEDITED_VIEW, _unedited(original, edit)),
+        *_dng_pictures(original),
     ):
         try:
             views.pictures.update(found)
@@ -122,9 +127,25 @@ def _unedited(original: bytes, edit: PhotoEdit | None) -> Iterator[View]:
         yield UNEDITED_VIEW, on_grey(open_noted(original, SIDE).image)
 
 
+def _dng_pictures(original: bytes) -> list[tuple[str, Iterator[View]]]:
+    """Return the other pictures of a DNG, unedited, each as a part that can fail alone."""
+    source = cast("Dng", reopened(original))
+    if source.format != "DNG":
+        return []
+    pages = source.other_pictures()
+
+    def rendered(name: str) -> Iterator[View]:
+        with only_our_errors():
+            yield name, source.view(pages[name], SIDE)
+
+    return [(name, rendered(name)) for name in pages]
+
+
 def _has_more_pages(original: bytes) -> bool:
-    """Return whether a TIFF or HEIC has further pictures that are not previews or depth maps."""
+    """Return whether the file has further pictures that are not previews or depth maps."""
     source = reopened(original)
+    if source.format == "DNG":
+        return cast("Dng", source).negative.has_more
     if not isinstance(source, TiffImageFile):
         return source.format == "HEIF" and getattr(source, "n_frames", 1) > 1
     try:

@@ -10,6 +10,7 @@ from PIL import Image
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.pictures.formats import FORMATS, parse_formats
 from support.api import PHOTO, api_over
+from support.dng import dng
 from support.pictures import save
 from support.pipeline import World
 
@@ -24,11 +25,21 @@ async def test_a_format_that_is_switched_off_is_refused(world: World) -> None:
             form.add_field("file", data, filename=name)
             async with client.post("/upload/", data=form) as response:
                 results[name] = response.status, (await response.json()).get("detail")
-    supported = "PNG, WebP, GIF, TIFF, BMP, AVIF, JPEG 2000"
+    supported = "PNG, WebP, GIF, TIFF, BMP, AVIF, JPEG 2000, DNG"
     assert results == {  # the bytes decide, not the name
         "a.png": (415, f"This service does not accept JPEG files. Supported formats: {supported}."),
         "b.jpg": (202, None),
     }
+
+
+@pytest.mark.parametrize(("refused", "status"), [("dng", 415), ("tiff", 202)])
+async def test_dng_is_not_switched_off_with_tiff(world: World, refused: str, status: int) -> None:
+    app = api_over(world)
+    app[SERVICES] = replace(app[SERVICES], refused_formats=parse_formats([refused]))
+    form = FormData()
+    form.add_field("file", dng(Image.new("RGB", (32, 32))), filename="a.dng")
+    async with TestClient(TestServer(app)) as client, client.post("/upload/", data=form) as reply:
+        assert reply.status == status
 
 
 @pytest.mark.parametrize(

@@ -33,6 +33,7 @@ from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.encode import WRITTEN, encode, written_format
 from photo_pipeline.imaging.scale import fit, shrink
+from support.dng import dng
 from support.pictures import gaussian_noise, save
 
 RED, GREEN, BLUE = (255, 0, 0), (0, 160, 0), (0, 0, 255)
@@ -132,10 +133,13 @@ def pixel_limit() -> Iterator[None]:
 
 
 GOLDEN = Path(__file__).parents[2] / "golden"
-EVERY_FORMAT = {
+NOT_BY_PILLOW = {
     # Nothing here writes HEIC: this one was made of the same grid by libheif's heif-enc.
-    name: (GOLDEN / "grid.heic").read_bytes() if name == "heic" else save(grid(), fmt.pillow)
-    for name, fmt in FORMATS.items()
+    "heic": (GOLDEN / "grid.heic").read_bytes(),
+    "dng": dng(grid()),
+}
+EVERY_FORMAT = {
+    name: NOT_BY_PILLOW.get(name) or save(grid(), fmt.pillow) for name, fmt in FORMATS.items()
 }
 
 
@@ -147,7 +151,7 @@ def test_openers_match_the_registered_formats() -> None:
     assert set(WRITTEN) == {name for name, format_ in FORMATS.items() if format_.written}
 
 
-@pytest.mark.parametrize("name", FORMATS)
+@pytest.mark.parametrize("name", [name for name in FORMATS if name != "dng"])  # begins like a TIFF
 def test_sniff_recognises_each_format(name: str) -> None:
     assert sniff(EVERY_FORMAT[name][:HEAD_BYTES]) == name
     assert sniff(EVERY_FORMAT[name]) == name
@@ -358,7 +362,7 @@ def test_decoder_errors_get_readable_messages(name: str) -> None:
 @pytest.mark.parametrize("name", FORMATS)
 def test_a_truncated_image_is_unreadable(name: str) -> None:
     noise = gaussian_noise((160, 120), 80).convert("RGB")
-    data = EVERY_FORMAT[name] if name == "heic" else save(noise, FORMATS[name].pillow)
+    data = NOT_BY_PILLOW.get(name) or save(noise, FORMATS[name].pillow)
     for length in (len(data) // 2, HEAD_BYTES, 16):
         with pytest.raises(UnreadableImageError):
             open_upright(data[:length])

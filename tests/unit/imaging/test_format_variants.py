@@ -16,6 +16,7 @@ from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.decode.opening import open_noted
 from photo_pipeline.imaging.decode.probe import probe
+from support.dng import LONG, dng
 from support.pictures import save
 
 SIZE = 21, 10
@@ -74,6 +75,13 @@ def written(name: str) -> Iterator[tuple[str, bytes]]:
     """Yield a description and the bytes of each variant of the format *name*."""
     if name == "heic":
         yield from written_heic()
+        return
+    if name == "dng":
+        image = picture("RGB")
+        previews = [], [image], [save(image, "JPEG")]
+        sensor = image.resize((32, 32))  # LibRaw needs 22 x 22 pixels
+        for options in combinations(linear=BOTH, previews=previews):
+            yield str(options), dng(sensor, sensor_tags={50720: (LONG, SIZE)}, **options)
         return
     for mode, options in product(Image.MODES, OPTIONS[name]):
         frames = {"append_images": [picture(mode, 9)]} if options.get("save_all") else {}

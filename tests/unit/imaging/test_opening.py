@@ -310,7 +310,7 @@ def test_16_bit_channels_may_be_stored_separately(order: str) -> None:
 
 
 def test_camera_raw_files_are_refused() -> None:
-    """As in a DNG or NEF: a small page, and the photo in a directory below it."""
+    """As in a NEF: a small page, and the photo in a directory below it."""
     preview, below = {254: 1}, {330: 8}
     for tags in (preview, below):
         assert probe(io.BytesIO(save(CAT, "TIFF", tiffinfo=tags)), 10**6).format == "tiff"

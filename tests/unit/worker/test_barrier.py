@@ -14,6 +14,7 @@ from types import SimpleNamespace
 from unittest.mock import Mock
 
 import pytest
+from PIL import Image
 
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.stage import ORIGINAL
@@ -23,6 +24,7 @@ from photo_pipeline.tools.check import processing
 from photo_pipeline.worker.sandbox.executor import Step, sandbox
 from photo_pipeline.worker.sandbox.seccomp import PLATFORMS, filter_for, restrict_calls
 from support.certificates import make_certificate
+from support.dng import dng
 from support.fakes.executor import InlineExecutor
 from support.paths import ROOT, SAMPLES
 from support.validators import created, sign_upload
@@ -303,6 +305,8 @@ async def test_confined_stages_make_the_same_bytes(tmp_path: Path) -> None:
     names = ("heic.heic", "avif.avif", "webp-animated.webp", "tiff-cmyk.tif", "jpeg2000.jp2")
     photos = [(ROOT / "tests/golden" / name).read_bytes() for name in names]
     photos.append((SAMPLES / "astronaut.jpg").read_bytes())
+    with Image.open(SAMPLES / "cat-small.jpg") as cat:
+        photos.append(dng(cat, previews=[cat.reduce(4)]))
     jpeg, taken = (SAMPLES / "cat-small.jpg").read_bytes(), created("digitalCapture")
     photos.append(sign_upload(jpeg, "image/jpeg", make_certificate(tmp_path), taken))
     crop = {"name": "card", "width": 300, "height": 200, "fit": "fill"}  # around faces

@@ -127,7 +127,9 @@ async def receive(
         if accepted and accepted.sha256 == written.sha256:
             return AlreadyAccepted(accepted)
         preset = sender.preset(services.plans, form.preset)
-        probed = await upload.examine(partial(probe, max_pixels=settings.work.max_pixels))
+        probed = await upload.examine(
+            partial(probe, max_pixels=settings.work.max_pixels, refused=services.refused_formats)
+        )
         photo_id = new_photo_id() if url is None else url.photo_id
         try:
             if key:  # after validation, so that a refused upload leaves its key free

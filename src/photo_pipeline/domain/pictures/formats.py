@@ -15,7 +15,8 @@ class ImageFormat:
     ``title`` is its display name, ``pillow`` its name in Pillow, ``content_type`` the media type
     (IANA). Files begin with ``signature``, a regular expression, and their names end with one of
     ``suffixes``, of which output files get the first. ``written`` is true for output formats.
-    ``max_side`` limits width and height, in pixels.
+    ``max_side`` limits width and height, in pixels. If the decoder is optional, ``extra`` installs
+    it, as the package ``module``.
     """
 
     title: str
@@ -25,6 +26,8 @@ class ImageFormat:
     signature: bytes
     written: bool = False
     max_side: int = (1 << 31) - 1  # PNG's limit
+    extra: str = ""
+    module: str = ""
 
     @property
     def extension(self) -> str:
@@ -114,6 +117,15 @@ FORMATS: Final[dict[str, ImageFormat]] = {
         content_type="image/jp2",
         suffixes=("jp2", "jpx", "jpf", "j2k", "j2c", "jpc"),
         signature=rb"\0\0\0\x0cjP  \r\n\x87\n|\xff\x4f\xff\x51",
+    ),
+    "dng": ImageFormat(
+        title="DNG",
+        pillow="DNG",
+        content_type="image/x-adobe-dng",
+        suffixes=("dng",),
+        signature=rb"(?!)",  # it begins like any TIFF; only its tags differ
+        extra="raw",
+        module="rawpy",
     ),
 }
 

@@ -2,7 +2,7 @@
 
 import io
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from importlib import import_module
 from typing import IO, BinaryIO, Final, TypeVar, cast
@@ -17,6 +17,7 @@ from photo_pipeline.errors import (
     UnreadableImageError,
     UnsupportedFormatError,
 )
+from photo_pipeline.imaging.decode.headers.dng import is_dng
 from photo_pipeline.imaging.decode.icc_profiles import hdr_profile
 from photo_pipeline.imaging.decode.limited_reads import LimitedReads
 from photo_pipeline.imaging.decode.readers.bmp import Bmp
@@ -26,7 +27,7 @@ from photo_pipeline.imaging.decode.readers.jpeg2000 import open_jpeg2000
 from photo_pipeline.imaging.decode.readers.png import open_png
 from photo_pipeline.imaging.decode.readers.profiles import add_camera_profile, add_profile
 from photo_pipeline.imaging.decode.readers.tiff import open_tiff
-from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
+from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, check_format, sniff
 
 HeaderT = TypeVar("HeaderT", bound=Image.Image)
 
@@ -34,7 +35,7 @@ HeaderT = TypeVar("HeaderT", bound=Image.Image)
 def _lazy(module: str, name: str) -> Callable[[IO[bytes]], ImageFile]:
     """Return a plug-in that is imported, with its C library, when a file needs it.
 
-    So the API, which decodes nothing, never loads libwebp, libavif and libheif.
+    So the API, which decodes nothing, never loads libwebp, libavif, libheif and LibRaw.
     """
     return lambda source: cast("ImageFile", getattr(import_module(module), name)(source))
 
@@ -51,6 +52,7 @@ OPENERS: Final[dict[str, Callable[[IO[bytes]], ImageFile]]] = {
     "avif": _lazy(_HEIF, "open_avif"),
     "heic": _lazy(_HEIF, "open_heic"),
     "jpeg2000": open_jpeg2000,
+    "dng": _lazy("photo_pipeline.imaging.decode.readers.dng", "Dng"),
 }
 """The plug-ins are called directly, not through ``Image.open``. So a file reaches no other plug-in,
 only the first picture of a multi-picture JPEG is read, and our pixel limit is the only one:
@@ -106,15 +108,20 @@ def read_header(
     readers: Mapping[str, Callable[[IO[bytes]], HeaderT]],
     *,
     max_bytes: int | None = None,
+    refused: Collection[str] = (),
 ) -> tuple[str, HeaderT]:
     """Return the format, as in FORMATS, and what its reader returns for *source*.
 
     *source* must be seekable; a reader can read *max_bytes* at once. Raises EmptyFileError,
-    UnsupportedFormatError, UnreadableImageError for a damaged header, and TooManyPixelsError
-    above *max_pixels* (None: no limit).
+    UnsupportedFormatError (also for *refused* formats), UnreadableImageError for a damaged header,
+    and TooManyPixelsError above *max_pixels* (None: no limit).
     """
     source.seek(0)
-    name = sniff(source.read(HEAD_BYTES))
+    name = sniff(source.read(HEAD_BYTES), refused)
+    if name == "tiff":
+        name = check_format(
+            "dng" if is_dng(cast("IO[bytes]", LimitedReads(source))) else name, refused
+        )
     source.seek(0)
     limited = LimitedReads(source, max_bytes)
     with only_our_errors():

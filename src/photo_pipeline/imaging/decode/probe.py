@@ -1,6 +1,6 @@
 """Detect the format and size of an upload from its header."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from typing import IO, BinaryIO, Final
 
@@ -8,6 +8,7 @@ from PIL import Image
 
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.imaging.decode.header import read_header
+from photo_pipeline.imaging.decode.headers.dng import read_dng
 from photo_pipeline.imaging.decode.headers.heif import read_avif, read_heic
 from photo_pipeline.imaging.decode.headers.jpeg import read_jpeg
 from photo_pipeline.imaging.decode.headers.png import read_png
@@ -30,6 +31,7 @@ READERS: Final[dict[str, Callable[[IO[bytes]], Image.Image]]] = {
     "avif": read_avif,
     "heic": read_heic,
     "jpeg2000": open_jpeg2000,
+    "dng": read_dng,
 }
 """None of them runs a decoder, or reads more than a few MiB into memory."""
 
@@ -45,14 +47,14 @@ class Probe:
     orientation: int
 
 
-def probe(source: BinaryIO, max_pixels: int) -> Probe:
+def probe(source: BinaryIO, max_pixels: int, refused: Collection[str] = ()) -> Probe:
     """Read the header of an image, but no pixels.
 
     *source* must be seekable. It is read from the start, and left at any position. No decoder sees
-    the file. Raises EmptyFileError, UnsupportedFormatError (not an allowed format),
+    the file. Raises EmptyFileError, UnsupportedFormatError (unknown or *refused* format),
     UnreadableImageError (damaged header) and TooManyPixelsError (more than *max_pixels*).
     """
-    name, image = read_header(source, max_pixels, READERS, max_bytes=HEAD_BYTES)
+    name, image = read_header(source, max_pixels, READERS, max_bytes=HEAD_BYTES, refused=refused)
     turn = orientation(image)
     width, height = displayed_size(image, turn)
     media_type = FORMATS[name].content_type

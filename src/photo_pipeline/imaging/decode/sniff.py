@@ -1,6 +1,7 @@
 """Recognise image formats by their first bytes."""
 
 from collections.abc import Collection
+from importlib.util import find_spec
 from typing import Final
 
 from photo_pipeline.domain.pictures.formats import FORMATS, recognise
@@ -16,15 +17,31 @@ def sniff(head: bytes, refused: Collection[str] = ()) -> str:
     *head* has ``HEAD_BYTES`` bytes, or fewer if the file is shorter. File name and declared media
     type are ignored. Raises EmptyFileError, and UnsupportedFormatError for every format that is
     not allowed, such as SVG and camera raw files, and those that the operator has *refused*.
+    A DNG counts as a TIFF here.
     """
     if not head:
         raise EmptyFileError("The file is empty.")
     name = recognise(head[:HEAD_BYTES])
-    if name in FORMATS and name not in refused:
+    if name == "tiff" and name in refused and _is_accepted("dng", refused):
+        return name  # ``read_header`` decides
+    return check_format(name, refused)
+
+
+def _is_accepted(name: str, refused: Collection[str]) -> bool:
+    module = FORMATS[name].module
+    return name not in refused and (not module or find_spec(module) is not None)
+
+
+def check_format(name: str | None, refused: Collection[str] = ()) -> str:
+    """Return *name* if it is an accepted format; else raise UnsupportedFormatError."""
+    if name not in FORMATS:
+        problem = f"The file is {name or 'no picture that can be read'}."
+    elif _is_accepted(name, refused):
         return name
-    if name in FORMATS:
+    elif name in refused:
         problem = f"This service does not accept {FORMATS[name].title} files."
     else:
-        problem = f"The file is {name or 'no picture that can be read'}."
-    supported = ", ".join(each.title for key, each in FORMATS.items() if key not in refused)
+        install = f"pip install 'photo-pipeline[{FORMATS[name].extra}]'"
+        problem = f"For {FORMATS[name].title} files, the service needs an extra: {install}."
+    supported = ", ".join(each.title for key, each in FORMATS.items() if _is_accepted(key, refused))
     raise UnsupportedFormatError(f"{problem} Supported formats: {supported}.")

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, Literal
 
 from PIL.ExifTags import IFD
-from PIL.TiffImagePlugin import IFDRational, ImageFileDirectory_v2
+from PIL.TiffImagePlugin import SUBIFD, IFDRational, ImageFileDirectory_v2
 
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.imaging.containers.blocks import Block, BrokenContainerError, Kind
@@ -113,7 +113,8 @@ def exif_items(data: bytes, *, is_file: bool = False) -> list[Item | Block]:
 def _read(data: bytes, *, is_file: bool) -> Iterator[Item | Block]:
     main = _load(io.BytesIO(data))
     previews: list[ImageFileDirectory_v2] = []
-    while is_file and main.next and is_reduced(main) and len(previews) < MAX_PREVIEWS:
+    has_pages = is_file and SUBIFD not in main  # a DNG's metadata is beside its first preview
+    while has_pages and main.next and is_reduced(main) and len(previews) < MAX_PREVIEWS:
         previews.append(main)
         main = _load(io.BytesIO(data), main.next)
     # Undecoded, because some programs write IPTC as integers, and Pillow decodes only the first.

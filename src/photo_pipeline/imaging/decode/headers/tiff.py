@@ -2,6 +2,7 @@
 
 import io
 import struct
+from collections.abc import Container
 from typing import IO, Final, Literal
 
 from PIL import ExifTags, TiffImagePlugin
@@ -27,6 +28,9 @@ file, such as the layers of Photoshop."""
 MAX_VALUE_BYTES: Final = 1 << 18
 VALUE_BYTES: Final = (0, 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8, 4, 0, 0, 8, 8, 8)
 """The size of one value in bytes, by type."""
+FRACTION: Final = 5
+UNSIGNED: Final = {1: "B", 3: "H", 4: "I", FRACTION: "I", 13: "I", 16: "Q", 18: "Q"}
+"""The codes of ``struct``, by type."""
 
 Tags = dict[int, tuple[int, int, bytes]]
 """The type, count and bytes of the values, by tag."""
@@ -34,29 +38,43 @@ Tags = dict[int, tuple[int, int, bytes]]
 
 def read_tiff(source: IO[bytes]) -> TiffImageFile:
     """Open the picture of a TIFF without its pixels; raise the errors of ``open_tiff``."""
-    return open_tiff(io.BytesIO(_Header(FileBytes(source)).without_pixels()))
+    return open_tiff(io.BytesIO(Directories(FileBytes(source), KEPT).without_pixels()))
 
 
-class _Header:
-    """The directories of a TIFF or BigTIFF, which differ in the sizes of numbers."""
+class Directories:
+    """The directories of a TIFF or BigTIFF, which differ in the sizes of numbers.
 
-    def __init__(self, data: FileBytes) -> None:
-        self._data = data
+    Only the tags in *kept* are read. ``first`` is the offset of the first directory.
+    """
+
+    def __init__(self, data: FileBytes, kept: Container[int]) -> None:
+        self._data, self._kept = data, kept
         self._order: Literal["little", "big"] = "little" if data[:2] == b"II" else "big"
         order = "<" if data[:2] == b"II" else ">"
         count, number = "QQ" if BIG_TIFF in data[2:4] else "HI"
         self._count, self._number = struct.Struct(order + count), struct.Struct(order + number)
         self._entry = struct.Struct(f"{order}HH{number}{self._number.size}s")
+        self.first = self._read(self._number, self._number.size)
+
+    def numbers(self, tags: Tags, tag: int) -> list[float]:
+        """Return the values of *tag*; none unless they are unsigned integers or fractions."""
+        type_, _, value = tags.get(tag, (0, 0, b""))
+        if type_ not in UNSIGNED:
+            return []
+        found = [n for (n,) in struct.iter_unpack(self._number.format[0] + UNSIGNED[type_], value)]
+        if type_ == FRACTION:
+            return [a / (b or 1) for a, b in zip(found[::2], found[1::2], strict=True)]
+        return found
 
     def without_pixels(self) -> bytes:
-        """Return a TIFF with only the tags in KEPT, of the page that ``open_tiff`` would choose."""
+        """Return a TIFF with only the kept tags, of the page that ``open_tiff`` would choose."""
         start = self._number.size  # of the offset of the first directory
-        tags, following = self._directory(self._read(self._number, start))
+        tags, following = self.read(self.first)
         first = tags
         for _ in range(0 if SUBIFD in first else MAX_PREVIEWS):
             if not following or not self._is_reduced(tags):
                 break
-            tags, following = self._directory(following)
+            tags, following = self.read(following)
         return self._data[:start] + self._packed(first if self._is_reduced(tags) else tags)
 
     def _read(self, number: struct.Struct, at: int) -> int:
@@ -66,7 +84,7 @@ class _Header:
         _, _, value = tags.get(SUBFILE_TYPE, (0, 0, b""))
         return is_reduced({SUBFILE_TYPE: int.from_bytes(value, self._order)})
 
-    def _directory(self, at: int) -> tuple[Tags, int]:
+    def read(self, at: int) -> tuple[Tags, int]:
         """Return the tags at offset *at*, and the offset of the next directory or 0."""
         tags: Tags = {}
         data, number, entry = self._data, self._number, self._entry
@@ -75,7 +93,7 @@ class _Header:
         for offset in range(start, end, entry.size):
             tag, type_, length, value = entry.unpack(data[offset : offset + entry.size])
             size = length * VALUE_BYTES[type_] if type_ < len(VALUE_BYTES) else 0
-            if tag not in KEPT or tag in tags or not 0 < size <= MAX_VALUE_BYTES:
+            if tag not in self._kept or tag in tags or not 0 < size <= MAX_VALUE_BYTES:
                 continue
             if size > number.size:
                 (value_at,) = number.unpack(value)

@@ -5,7 +5,7 @@ import { button, el, go, linkButton, openDialog, toast } from "../parts/ui.js";
 import { presets } from "../service/presets.js";
 import { newBatch } from "./batches.js";
 import { recall } from "./missing.js";
-import { enqueue, setPath } from "./queue.js";
+import { enqueue, folderOf, setPath } from "./queue.js";
 
 /** The extensions of the supported formats; other files in a folder are skipped. */
 const EXTENSIONS = [
@@ -18,6 +18,7 @@ const EXTENSIONS = [
   "avif avifs",
   "heic heif hif heics heifs",
   "jp2 jpx jpf j2k j2c jpc",
+  "dng",
 ].flatMap((suffixes) => suffixes.split(" "));
 
 let picked = null;
@@ -31,7 +32,7 @@ export function choose(folder = false) {
   const input = el("input", {
     type: "file",
     multiple: true,
-    accept: folder ? null : "image/*,.heic,.heif,.avif,.jp2,.tif,.tiff",
+    accept: folder ? null : "image/*,.heic,.heif,.avif,.jp2,.tif,.tiff,.dng",
     webkitdirectory: folder,
     hidden: true,
   });
@@ -47,12 +48,17 @@ export function choose(folder = false) {
 
 const isHidden = ({ name }) => name.startsWith("."); // .DS_Store and the like
 const isPhoto = ({ name }) => EXTENSIONS.includes(name.split(".").at(-1).toLowerCase());
+const isRaw = ({ name }) => /\.dng$/i.test(name);
+/** What the files of one shot share. A Pixel writes X.RAW-01.COVER.jpg and X.RAW-02.ORIGINAL.dng. */
+const shotOf = (file) => `${folderOf(file)}/${file.name.toLowerCase().replace(/\.(raw-\d\d\..*|[^.]*)$/, "")}`;
 
-/** Skip videos, notes and other files that a folder may contain. */
+/** Skip videos, notes and other files that a folder may contain, and the raw file of a RAW+JPEG pair. */
 function photosOf(files) {
-  const others = files.filter((file) => !isPhoto(file) && !isHidden(file));
+  const developed = new Set(files.filter((file) => isPhoto(file) && !isRaw(file)).map(shotOf));
+  const isWanted = (file) => isPhoto(file) && !(isRaw(file) && developed.has(shotOf(file)));
+  const others = files.filter((file) => !isWanted(file) && !isHidden(file));
   if (others.length) toast(t("uploads.leftOut", { n: others.length, name: others[0].name }));
-  return files.filter(isPhoto);
+  return files.filter(isWanted);
 }
 
 async function accept(files) {

@@ -1,0 +1,122 @@
+"""Read a DNG: the camera's own rendering if it has the full size, else the developed sensor data.
+
+The rendering has what LibRaw lacks, such as the local tone mapping of Apple ProRAW.
+"""
+
+import io
+from typing import IO, Any, Final, cast
+
+import rawpy
+from PIL import Image
+from PIL.ImageFile import ImageFile
+from PIL.TiffImagePlugin import ICCPROFILE
+
+from photo_pipeline.errors import TooManyPixelsError
+from photo_pipeline.imaging.containers.blocks import BrokenContainerError
+from photo_pipeline.imaging.decode.colour import to_srgb
+from photo_pipeline.imaging.decode.headers.dng import OPCODES, ORIENTATION, Page, read_negative
+from photo_pipeline.imaging.decode.lens_shading import correct_shading
+from photo_pipeline.imaging.decode.orientation import orientation, upright
+from photo_pipeline.imaging.decode.readers.jpeg import open_jpeg
+from photo_pipeline.imaging.decode.readers.profiles import add_camera_profile, add_profile
+from photo_pipeline.imaging.decode.readers.tiff import Tiff
+from photo_pipeline.imaging.modes import as_mode, on_grey, plain
+from photo_pipeline.imaging.scale import fit, shrink
+
+SRGB_GAMMA: Final = (2.4, 12.92)
+
+
+class Dng(ImageFile):
+    """A DNG; like a JPEG, it is decoded without its orientation."""
+
+    format = "DNG"
+
+    def _open(self) -> None:
+        self.negative = read_negative(cast("IO[bytes]", self.fp))
+        self._size, self._mode = self.negative.size, "RGB"
+        self.getexif()[ORIENTATION] = self.negative.orientation
+
+    def load(self) -> Any:
+        """Decode the photo."""
+        if self._im is None:
+            page = self.negative.rendered
+            image = self._preview(page) if page else self._developed(self.size)
+            add_profile(self, image.info.get("icc_profile"))
+            self.im = as_mode(image, "RGB").im
+        return Image.Image.load(self)
+
+    def other_pictures(self) -> dict[str, Page]:
+        """Return, by name, what other programs may show instead of the photo."""
+        negative = self.negative
+        previews = [page for page in negative.previews if page is not negative.rendered]
+        named = {f"preview_{number}": page for number, page in enumerate(previews, 1)}
+        return {"sensor": negative.sensor, **named} if negative.rendered else named
+
+    def view(self, page: Page, side: int) -> Image.Image:
+        """Return one of ``other_pictures``, upright and in sRGB, with at most *side* pixels."""
+        size = fit(self.size if page.is_raw else page.size, side)
+        image = self._developed(size) if page.is_raw else self._preview(page)
+        small = to_srgb(shrink(plain(image), size), image.info.get("icc_profile"))
+        return upright(as_mode(on_grey(small), "RGB"), orientation(self))
+
+    def _read(self, span: slice) -> bytes:
+        file = cast("IO[bytes]", self.fp)
+        file.seek(span.start)
+        return file.read(-1 if span.stop is None else span.stop - span.start)
+
+    def _preview(self, page: Page) -> Image.Image:
+        _check_pixels(page)
+        image: ImageFile
+        if span := page.jpeg_span():
+            image = open_jpeg(io.BytesIO(self._read(span)))
+            add_profile(image, image.info.get("icc_profile") or page.value(ICCPROFILE))
+            add_camera_profile(image)
+        else:  # the same file, with this page as its first
+            data = self._read(slice(0, None))
+            at = page.at.to_bytes(4, "little" if data.startswith(b"II") else "big")
+            image = Tiff(io.BytesIO(b"".join((data[:4], at, memoryview(data)[8:]))))
+            image.getexif().pop(ORIENTATION, None)  # or Pillow would apply it
+            image._size = image._tile_size  # type: ignore[attr-defined]  # noqa: SLF001
+        if image.size != page.size:
+            raise BrokenContainerError("the preview has another size than its directory says")
+        image.load()
+        return image
+
+    def _developed(self, size: tuple[int, int]) -> Image.Image:
+        """Develop the sensor data to *size*, with the camera's white balance, and brighten it."""
+        sensor = self.negative.sensor
+        _check_pixels(sensor)
+        try:
+            with rawpy.imread(io.BytesIO(self._read(slice(0, None)))) as raw:
+                area = raw.sizes
+                # LibRaw rounds the size of some sensors up to an even number.
+                if max(area.raw_width - sensor.size[0], area.raw_height - sensor.size[1]) > 1:
+                    raise BrokenContainerError("LibRaw has found another picture")
+                correct_shading(raw, sensor.value(OPCODES))
+                pixels = raw.postprocess(
+                    half_size=2 * size[0] <= self.width,
+                    use_camera_wb=True,
+                    user_flip=0,
+                    gamma=SRGB_GAMMA,
+                )
+        except rawpy.LibRawUnsufficientMemoryError as exc:
+            raise MemoryError from exc
+        except rawpy.LibRawDataError as exc:  # its text would suggest a rare variant
+            raise BrokenContainerError("damaged sensor data") from exc
+        image = Image.fromarray(pixels[..., 0] if pixels.shape[2] == 1 else pixels)
+        left, top, right, bottom = self.negative.crop
+        # LibRaw returns the active area, which it may have narrowed by a pixel.
+        x0, x1 = (min(max(x - area.left_margin, 0), area.width) for x in (left, right))
+        y0, y1 = (min(max(y - area.top_margin, 0), area.height) for y in (top, bottom))
+        box = (
+            *(x0 * image.width / area.width, y0 * image.height / area.height),
+            *(x1 * image.width / area.width, y1 * image.height / area.height),
+        )
+        return image.resize(size, box=box)
+
+
+def _check_pixels(page: Page) -> None:
+    """Apply the pixel limit to a page, which can be larger than the photo."""
+    limit = Image.MAX_IMAGE_PIXELS
+    if limit is not None and page.size[0] * page.size[1] > limit:
+        raise TooManyPixelsError(f"A frame or tile of the image has more than {limit} pixels.")
