@@ -5,9 +5,11 @@ import re
 import shutil
 from pathlib import Path
 
+from PIL import Image
 from playwright.async_api import Browser, Page, Route, expect
 
 from support.browser import Cable, Seen, drop, watch
+from support.dng import dng
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess
 from support.waiting import until
@@ -88,13 +90,15 @@ async def test_a_dropped_folder_is_searched_for_photos(
     (tmp_path / "shoot/day-1").mkdir(parents=True)
     (tmp_path / "shoot/notes.txt").write_text("not a photo")
     shutil.copy(SAMPLES / "cat-small.jpg", tmp_path / "shoot/day-1/CAT.JPG")
+    for name in ("day-1/cat.dng", "cat.dng"):  # the first is the raw file of a pair
+        (tmp_path / "shoot" / name).write_bytes(dng(Image.new("RGB", (64, 48), "teal")))
     await page.goto(api.url)
     await expect(page.get_by_role("button", name="Choose photos")).to_be_visible()
     await drop(page, [tmp_path / "shoot", SAMPLES / "coffee-gps.jpg"])
-    await expect(page.get_by_text("Left out 1 file of other formats")).to_be_visible()
-    await _expect_ready(page, 2)
+    await expect(page.get_by_text("Left out 2 files of other formats")).to_be_visible()
+    await _expect_ready(page, 3)
     await expect(page.get_by_role("region", name="Uploads")).not_to_contain_text("failed")
-    assert await _names(fleet, api) == ["CAT.JPG", "coffee-gps.jpg"]
+    assert await _names(fleet, api) == ["CAT.JPG", "cat.dng", "coffee-gps.jpg"]
 
 
 async def test_damaged_photo_shows_its_error_and_other_files_are_refused(

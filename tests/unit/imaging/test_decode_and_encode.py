@@ -136,7 +136,7 @@ GOLDEN = Path(__file__).parents[2] / "golden"
 NOT_BY_PILLOW = {
     # Nothing here writes HEIC: this one was made of the same grid by libheif's heif-enc.
     "heic": (GOLDEN / "grid.heic").read_bytes(),
-    "dng": dng(grid()),
+    "dng": dng(grid(), linear=True),
 }
 EVERY_FORMAT = {
     name: NOT_BY_PILLOW.get(name) or save(grid(), fmt.pillow) for name, fmt in FORMATS.items()

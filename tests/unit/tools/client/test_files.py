@@ -52,7 +52,7 @@ def test_all_formats_are_found_and_skipped_files_named(tmp_path: Path) -> None:
         "8.jpe",
         "sub/9.Jpeg",
     ]
-    skipped = ["a.DNG", "b.MOV", "._1.HEIC", "Thumbs.db", "@eaDir/2.JPG/THUMB_M.jpg"]
+    skipped = ["a.NEF", "b.MOV", "._1.HEIC", "Thumbs.db", "@eaDir/2.JPG/THUMB_M.jpg"]
     movies = [f"sub/{n}.MP4" for n in range(4)]
     files_in(tmp_path, *taken, *skipped, *movies)
     found = PhotoFiles([tmp_path])
@@ -60,7 +60,7 @@ def test_all_formats_are_found_and_skipped_files_named(tmp_path: Path) -> None:
     message = found.describe_skipped()
     assert message.startswith("skipped: ")
     assert {*message.removeprefix("skipped: ").split(", ")} == {
-        *("a.DNG", "b.MOV", "._1.HEIC", "Thumbs.db", "@eaDir", "4 MP4 files")
+        *("a.NEF", "b.MOV", "._1.HEIC", "Thumbs.db", "@eaDir", "4 MP4 files")
     }
 
 

@@ -30,7 +30,7 @@ const pathsOfDropped = new WeakMap();
 /** Remember the path of a file from a dropped folder, which only its entry knows. */
 export const setPath = (file, path) => pathsOfDropped.set(file, path);
 
-const folderOf = (file) =>
+export const folderOf = (file) =>
   (pathsOfDropped.get(file) ?? file.webkitRelativePath).split("/").slice(0, -1).filter(Boolean).join("/");
 
 /**
