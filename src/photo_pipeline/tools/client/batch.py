@@ -113,7 +113,7 @@ async def submit_each(
             batch = _Batch(
                 service=service,
                 fetcher=fetcher,
-                order=await _with_preset(service, order),
+                order=await with_preset(service, order),
                 started=started,
                 emit=emit,
                 watch=watch,
@@ -266,7 +266,7 @@ class _Batch:
                 self.outage = error
 
 
-async def _with_preset(service: Client, order: Order) -> Order:
+async def with_preset(service: Client, order: Order) -> Order:
     """Add the preset's version to *order*, and spell its name as the service does.
 
     The default preset is left unnamed, so that a repeated command finds its photos however it names

@@ -1,53 +1,39 @@
 """Find the files to upload, and name them for the terminal."""
 
 import os
-import re
-from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
+from functools import cached_property
 from itertools import chain
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.tools.client.console import printable
-from photo_pipeline.tools.client.lists import SUFFIXES as LISTS
-from photo_pipeline.tools.client.lists import location_of, read_list
-from photo_pipeline.tools.client.saved import saved_files
-from photo_pipeline.tools.client.sidecars import SUFFIX as SIDECAR
-from photo_pipeline.tools.client.sidecars import with_sidecar, without_sidecars
-from photo_pipeline.tools.client.sources import Source, short_hash
-
-SUFFIXES: Final = frozenset(f".{suffix}" for each in FORMATS.values() for suffix in each.suffixes)
-"""The extensions of photos in a folder; the service itself checks the bytes."""
-
-SYSTEM_NAMES: Final = frozenset(
-    {
-        *("thumbs.db", "ehthumbs.db", "desktop.ini", "icon\r", "lost+found", "__macosx"),
-        *("@eadir", "#recycle", "$recycle.bin", "system volume information"),
-    }
+from photo_pipeline.tools.client.libraries import skipping
+from photo_pipeline.tools.client.libraries.exports import FLICKR_FILE
+from photo_pipeline.tools.client.libraries.folders import (
+    BucketFolder,
+    Folder,
+    list_folder,
+    open_source_bucket,
+    walk_bucket,
 )
-"""Files and folders of operating systems and network drives; some contain small pictures."""
-
-MAX_LISTED: Final = 3  # skipped files of one kind to name; more are only counted
-
-STORES: Final = "folders in which the service stores photos"
-"""Their files are copies of photos, and each upload would add more of them."""
-
-_PHOTO_ID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-_SHARD: Final = re.compile(r"[0-9a-f]{2}")
-
-
-class _Folder(NamedTuple):
-    """A folder to search; ``name`` begins with that of the given folder."""
-
-    path: Path
-    name: str
-    saved: AbstractSet[Path]  # the renditions that its parent folders have recorded
+from photo_pipeline.tools.client.libraries.skipping import (
+    STORES,
+    Patterns,
+    Skipped,
+    file_kind,
+    folder_kind,
+)
+from photo_pipeline.tools.client.lists import SUFFIXES as LISTS
+from photo_pipeline.tools.client.lists import location_of, read_list, without_repeats
+from photo_pipeline.tools.client.saved import saved_files
+from photo_pipeline.tools.client.sidecars import NamedSidecars, Sidecars, UnreadableSidecarError
+from photo_pipeline.tools.client.sources import Source
 
 
 class PhotoFiles(Iterable[Source]):
@@ -58,19 +44,26 @@ class PhotoFiles(Iterable[Source]):
     that its error is reported. ``base`` is the folder that contains all paths.
     """
 
-    def __init__(self, locations: Iterable[Path | str], listed: Path | None = None) -> None:
-        """Look for photos at *locations*, and in the list *listed*, a copy of standard input."""
+    def __init__(
+        self,
+        locations: Iterable[Path | str],
+        listed: Path | None = None,
+        exclude: Iterable[str] = (),
+    ) -> None:
+        """Look for photos at *locations*, and in the list *listed*, a copy of standard input.
+
+        Skip the files and folders that match a pattern in *exclude*.
+        """
         with reading_setting("s3://…"):
             self._given = [
                 location_of(each) if isinstance(each, str) else each for each in locations
             ]
         self._listed = listed
+        self._exclude = Patterns(exclude)
         paths = [path for path in self._given if isinstance(path, Path)]
         folders = [_absolute(path if _is_folder(path) else path.parent) for path in paths]
         self.base = Path(os.path.commonpath(folders or [Path.cwd()]))
-        self.skipped: dict[str, list[Path]] = {}
-        """The first skipped files of each kind; beyond MAX_LISTED only their number is printed."""
-        self._count: Counter[str] = Counter()
+        self._skipped = Skipped()
 
     @property
     def are_countable(self) -> bool:
@@ -82,115 +75,215 @@ class PhotoFiles(Iterable[Source]):
     @property
     def skipped_count(self) -> int:
         """The number of files and folders that the latest search has skipped."""
-        return self._count.total()
+        return self._skipped.counts.total()
+
+    def describe_skipped(self) -> str:
+        """Describe the skipped files in one line; empty if there are none."""
+        return self._skipped.describe(self.base)
 
     def __iter__(self) -> Iterator[Source]:
         """Search from the beginning."""
-        self.skipped.clear()
-        self._count.clear()
-        photos = chain.from_iterable(map(self._photos_at, self._given))
-        if self._listed is not None:
-            photos = chain(photos, read_list(self._listed, Path(), "standard input"))
-        found: set[bytes] = set()
-        for photo in photos:
-            if (digest := short_hash(photo.name)) not in found:
-                found.add(digest)
-                yield with_sidecar(photo)
+        return self.search()
 
-    def _photos_at(self, location: Path | str) -> Iterator[Source]:
+    def search(
+        self, on_skip: Callable[[Path | str, str], None] | None = None, *, texts: bool = True
+    ) -> Iterator[Source]:
+        """Search from the beginning, and call *on_skip* with what is skipped and the reason.
+
+        Without *texts* the search is faster, but the sources may lack their ``sidecar``.
+        """
+        self._skipped = Skipped(on_skip)
+        search = _Search(self._given, self.base, self._exclude, self._skipped, texts)
+        photos = chain.from_iterable(map(search.photos_at, self._given))
+        if self._listed is not None:
+            photos = chain(photos, search.named(read_list(self._listed, Path(), "standard input")))
+        match self._given, self._listed:
+            case [Path() as path], None if _is_folder(path):
+                return photos  # one folder has no repeats, so no names need to be kept
+            case _:
+                return without_repeats(photos)
+
+
+class _Subfolder(NamedTuple):
+    """A folder to search; ``name`` begins with that of the given folder."""
+
+    path: Path
+    name: str
+    saved: AbstractSet[Path]  # the renditions that its parent folders have recorded
+
+
+@dataclass
+class _Search:
+    """One pass over the ``given`` paths and URLs."""
+
+    given: Sequence[Path | str]
+    base: Path
+    exclude: Patterns
+    skipped: Skipped
+    texts: bool
+    sidecars: NamedSidecars = field(default_factory=NamedSidecars)
+
+    def photos_at(self, location: Path | str) -> Iterator[Source]:
         if isinstance(location, str):
-            return _photos_at_url(location)
+            urls = _bucket_folders(location)
+            return self._in_bucket(urls) if urls else self.named([Source(location)])
         if _is_folder(location):
             start = _absolute(location)
+            if self.exclude.match(start.parent, start.name):
+                self.skipped.add(skipping.EXCLUDED, location)
+                return iter(())
             saved = {file for folder in start.parents for file in saved_files(folder)}
-            return self._below(_Folder(location, start.name, saved))
+            return self._below(_Subfolder(location, start.name, saved))
         if location.suffix.lower() in LISTS:
-            return read_list(location, location.parent, str(location))
-        return iter((Source(location),))
+            return self.named(read_list(location, location.parent, str(location)))
+        return self.named([Source(location)])
 
-    def _below(self, top: _Folder) -> Iterator[Source]:
+    def named(self, sources: Iterable[Source]) -> Iterator[Source]:
+        """Yield photos that the user has named or listed; only ``--exclude`` skips these."""
+        for source in sources:
+            if source.problem:
+                yield source
+            elif self._is_excluded(source):
+                self.skipped.add(skipping.EXCLUDED, source.shown)
+            elif _is_archive(source.location):
+                yield replace(source, problem="is an archive: unpack it, and submit the folder")
+            else:
+                yield self.sidecars.add_to(source) if self.texts else source
+
+    def _is_excluded(self, source: Source) -> bool:
+        is_file = isinstance(source.location, Path)
+        path = Path(source.name if is_file else source.name.partition("?")[0])
+        return any(
+            self.exclude.match(each.parent, each.name)
+            for each in (path, *path.parents)
+            if not self.base.parent.is_relative_to(each)
+        )
+
+    def _below(self, top: _Subfolder) -> Iterator[Source]:
         """Yield the photos in *top* and below, without recursion: there may be many levels."""
         levels = [self._entries(*top)]
         while levels:
             match next(levels[-1], None):
                 case Source() as source:
                     yield source
-                case _Folder() as folder:
+                case _Subfolder() as folder:
                     levels.append(self._entries(*folder))
                 case None:
                     levels.pop()
 
     def _entries(
-        self, folder: Path, name: str, saved: AbstractSet[Path]
-    ) -> Iterator[Source | _Folder]:
-        """Yield the photos and the folders in *folder*."""
+        self, path: Path, name: str, saved: AbstractSet[Path]
+    ) -> Iterator[Source | _Subfolder]:
+        """Yield the photos and the subfolders of the folder at *path*."""
         try:
-            files, folders = _content(folder)
+            folder, subfolders = list_folder(path)
         except OSError:
-            yield Source(folder)  # its upload fails, which reports the reason
+            yield Source(path)  # its upload fails, which reports the reason
             return
-        here = _absolute(folder)
-        if _is_store(here, folders):
-            self._skip(STORES, here)
+        here = folder.path
+        if skipping.is_store(here, subfolders):
+            self.skipped.add(STORES, here)
             return
         saved = saved | saved_files(here)
-        if any(name.lower().endswith(SIDECAR) for name in files):
-            files = without_sidecars(files, [name for name in files if _file_kind(name) is None])
         own = plain_folder(printable(name))
         fields = {"folder": own} if own and len(own) <= MAX_FOLDER_LENGTH else {}
-        for each in sorted((*files, *folders)):
-            if each in folders:
-                if _is_hidden(each):
-                    self._skip("hidden or system files", here / each)
-                else:
-                    yield _Folder(folder / each, f"{name}/{each}".strip("/"), saved)
-            elif kind := "saved renditions" if here / each in saved else _file_kind(each):
-                self._skip(kind, here / each)
-            else:
-                yield Source(folder / each, fields, derived_folder=True)
+        sidecars = Sidecars(folder, lambda: self._flickr_folders)
+        for each in sorted((*folder.files, *subfolders)):
+            if each in subfolders:
+                if not self._skips_folder(folder, each):
+                    yield _Subfolder(path / each, f"{name}/{each}".strip("/"), saved)
+            elif saved and here / each in saved and file_kind(each) is None:
+                self.skipped.add(skipping.SAVED, here / each)
+            elif photo := self._photo(folder, each, sidecars, fields):
+                yield photo
+        self._skip_other_files(folder, sidecars, saved)
 
-    def _skip(self, kind: str, path: Path) -> None:
-        self._count[kind] += 1
-        if self._count[kind] <= MAX_LISTED:
-            self.skipped.setdefault(kind, []).append(path)
+    def _in_bucket(self, urls: Sequence[S3Url]) -> Iterator[Source]:
+        """Yield the photos below the first of *urls*, the readings of one URL, that has files."""
+        for url in urls:
+            above, has_files = url.folder.rpartition("/")[0], False
+            for folder in walk_bucket(open_source_bucket(url), url, self._skips_folder):
+                has_files = has_files or bool(folder.files)
+                own = folder.prefix.removeprefix(above).strip("/")
+                fields = {"folder": own} if own else {}
+                sidecars = Sidecars(folder, lambda: self._flickr_folders)
+                for name in folder.files:
+                    if photo := self._photo(folder, name, sidecars, fields):
+                        yield photo
+                self._skip_other_files(folder, sidecars)
+            if has_files:
+                return
 
-    def describe_skipped(self) -> str:
-        """Describe the skipped files in one line; empty if there are none."""
-        parts: list[str] = []
-        for kind, paths in sorted(self.skipped.items()):
-            if self._count[kind] > MAX_LISTED:
-                parts.append(f"{self._count[kind]} {kind}")
-            else:
-                parts += (os.path.relpath(path, self.base) for path in paths)
-                if kind == STORES:
-                    parts[-1] += " (where the service stores photos)"
-        return printable(f"skipped: {', '.join(parts)}") if parts else ""
+    def _skips_folder(self, parent: Folder, name: str) -> bool:
+        """Return whether the folder *name* is skipped, and report it if so."""
+        is_excluded = self.exclude.match(parent.path, name)
+        if kind := skipping.EXCLUDED if is_excluded else folder_kind(parent.path.name, name):
+            self.skipped.add(kind, parent.location(name))
+        return kind is not None
+
+    def _photo(
+        self, folder: Folder, name: str, sidecars: Sidecars, fields: dict[str, str]
+    ) -> Source | None:
+        """Return the file *name* as a source, unless it is no photo or is skipped."""
+        if file_kind(name):
+            return None
+        source = Source(folder.location(name), fields, derived_folder=True)
+        kind = None
+        try:
+            sidecar, kind = sidecars.read(name, xmp=self.texts)
+            source = replace(source, sidecar=sidecar)
+        except UnreadableSidecarError as error:
+            source = replace(source, problem=str(error))
+        if self.exclude.match(folder.path, name):
+            kind = skipping.EXCLUDED
+        elif kind is None and skipping.is_copy(folder, name):
+            kind = skipping.COPIES
+        if kind is None:
+            return source
+        self.skipped.add(kind, source.location)
+        return None
+
+    def _skip_other_files(
+        self, folder: Folder, sidecars: Sidecars, saved: AbstractSet[Path] = frozenset()
+    ) -> None:
+        """Report the files in *folder* that are neither photos nor their sidecars."""
+        for name in sorted(folder.files):
+            kind = file_kind(name)
+            if kind and name not in sidecars.used and not FLICKR_FILE.fullmatch(name):
+                is_saved = saved and folder.path / name in saved
+                self.skipped.add(skipping.SAVED if is_saved else kind, folder.location(name))
+
+    @cached_property
+    def _flickr_folders(self) -> list[Folder]:
+        """The folders with Flickr's JSON; the first photo that needs them starts this search."""
+        found: list[Folder] = []
+        for location in self.given:
+            if isinstance(location, Path):
+                for path, subfolders, files in os.walk(location):
+                    subfolders[:] = (each for each in subfolders if not folder_kind(path, each))
+                    if any(map(FLICKR_FILE.fullmatch, files)):
+                        found.append(Folder(Path(path)))
+                continue
+            for url in _bucket_folders(location):
+                bucket = open_source_bucket(url)
+                found += (
+                    BucketFolder(bucket, url, folder.prefix)
+                    for folder in walk_bucket(bucket, url, lambda _, n: bool(folder_kind("", n)))
+                    if any(map(FLICKR_FILE.fullmatch, folder.files))
+                )
+        return found
 
 
-def _photos_at_url(source_url: str) -> Iterator[Source]:
-    """Yield the photo at *source_url*, or those below a folder in S3."""
-    urls = S3Url.parse_source(source_url) if source_url.startswith("s3:") else ()
-    if not urls or Path(urls[0].folder).suffix.lower() in SUFFIXES:
-        yield Source(source_url)
-        return
-    for url in urls:
-        photos = _photos_in_bucket(url)
-        if first := next(photos, None):
-            yield from chain([first], photos)
-            return
+def _bucket_folders(location: str) -> Sequence[S3Url]:
+    """Return the readings of *location* if it is the URL of a folder in S3."""
+    urls = S3Url.parse_source(location) if location.startswith("s3:") else ()
+    is_file = urls and Path(urls[0].folder).suffix.lower() in skipping.SUFFIXES
+    return () if is_file or _is_archive(location) else urls
 
 
-def _photos_in_bucket(url: S3Url) -> Iterator[Source]:
-    from photo_pipeline.storage.backends import open_bucket  # noqa: PLC0415  # only S3 needs it
-
-    above = url.folder.rpartition("/")[0]
-    for key in open_bucket(url).keys(url.folder):
-        parent, _, name = key.rpartition("/")
-        names = {*key.removeprefix(url.folder).split("/")} - {".", ".."}
-        if not any(map(_is_hidden, names)) and _file_kind(name) is None:
-            folder = parent.removeprefix(above).strip("/")
-            fields = {"folder": folder} if folder else {}
-            yield Source(str(replace(url, folder=key)), fields, derived_folder=True)
+def _is_archive(location: Path | str) -> bool:
+    name = location.name if isinstance(location, Path) else location.partition("?")[0]
+    return name.lower().endswith(skipping.ARCHIVE_SUFFIXES)
 
 
 def _absolute(path: Path) -> Path:
@@ -202,42 +295,6 @@ def _is_folder(path: Path) -> bool:
         return path.is_dir()
     except OSError:  # no permission to look
         return False
-
-
-def _content(folder: Path) -> tuple[list[str], set[str]]:
-    """Return the names of the files and of the folders in *folder*, without links to folders."""
-    files, folders = [], set()
-    with os.scandir(folder) as entries:
-        for entry in entries:
-            if entry.is_dir(follow_symlinks=False):
-                folders.add(entry.name)
-            elif entry.is_file(follow_symlinks=False) or Path(entry).is_file():
-                files.append(entry.name)
-    return files, folders
-
-
-def _is_hidden(name: str) -> bool:
-    return name.startswith(".") or name.lower() in SYSTEM_NAMES
-
-
-def _file_kind(name: str) -> str | None:
-    """Return the kind of a file that is not a photo, or None."""
-    if _is_hidden(name):
-        return "hidden or system files"
-    suffix = Path(name).suffix
-    if suffix.lower() in SUFFIXES:
-        return None
-    return f"{suffix[1:].upper()} files" if suffix else "files without an extension"
-
-
-def _is_store(folder: Path, folders: Collection[str]) -> bool:
-    """Return whether *folder*, with these subfolders, is a data folder, photo store or archive."""
-    if {"mongod", "rabbitmq"} <= {*folders}:
-        return True
-    if folder.name in ("originals", "renditions"):
-        shards = [folder / name for name in folders if _SHARD.fullmatch(name)]
-        return any(_PHOTO_ID.fullmatch(path.name) for shard in shards for path in shard.iterdir())
-    return "original" in folders and _PHOTO_ID.fullmatch(folder.name) is not None
 
 
 def labels(files: Sequence[Path | str], base: Path | None = None) -> list[str]:

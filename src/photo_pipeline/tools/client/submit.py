@@ -47,6 +47,7 @@ async def submit(
     listed: bool = False,
     url: str,
     fields: Mapping[str, str] | None = None,
+    exclude: Sequence[str] = (),
     save: Path | None = None,
     journal: Path | None = None,
     again: bool = False,
@@ -57,7 +58,8 @@ async def submit(
 ) -> int:
     """Upload photos to *url*, and print progress and results.
 
-    *paths* are files, folders, URLs and lists of these; *listed*: so is standard input.
+    *paths* are files, folders, URLs and lists of these; *listed*: so is standard input. Skip
+    the files and folders that match a pattern in *exclude*.
 
     Send the form *fields* with every photo, and *headers* with every request. Save the renditions
     in the folder *save*, and write each photo into the *journal*. Files that were uploaded before
@@ -70,7 +72,9 @@ async def submit(
     out, err = standard_output(), standard_error()
     service_url = shown_url(url)
     with ExitStack() as stack:
-        photos = PhotoFiles(paths, stack.enter_context(standard_input()) if listed else None)
+        photos = PhotoFiles(
+            paths, stack.enter_context(standard_input()) if listed else None, exclude
+        )
         json_list = stack.enter_context(closing(JsonList())) if as_json else None
         results = _Results(json_list, photos.base, service_url)
         if not await asyncio.to_thread(_any_exists, photos):
@@ -202,14 +206,14 @@ def form_fields(
     return fields
 
 
-def _check_alt_text(fields: Mapping[str, str], photos: Iterable[Source]) -> None:
+def _check_alt_text(fields: Mapping[str, str], photos: PhotoFiles) -> None:
     """Raise SettingsError if one alt text is meant for several photos."""
     if "alt_text" in fields and (count := _count(photos)) > 1:
         raise SettingsError(f"--alt-text: describes one photo, but there are {count}")
 
 
-def _count(photos: Iterable[Source]) -> int:
-    return sum(1 for _ in photos)
+def _count(photos: PhotoFiles) -> int:
+    return sum(1 for _ in photos.search(texts=False))
 
 
 def _any_exists(photos: Iterable[Source]) -> bool:

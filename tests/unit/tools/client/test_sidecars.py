@@ -61,15 +61,16 @@ async def test_the_texts_of_a_sidecar_are_sent(tmp_path: Path, name: str) -> Non
         }
 
 
-async def test_given_fields_override_the_sidecar(tmp_path: Path) -> None:
+async def test_two_sidecars_are_merged_below_given_fields(tmp_path: Path) -> None:
     (photo,) = files_in(tmp_path, "cat.jpg")
     (tmp_path / "cat.jpg.xmp").write_text(DIGIKAM)
     (tmp_path / "cat.xmp").write_text(LIGHTROOM)  # of a raw file with the same name
     async with serving(Fake()) as fake:
-        assert await sent(fake, photo) == {"alt_text": "A cat"}
-        assert await sent(fake, photo, fields={"alt_text": "Tom"}) == {"alt_text": "Tom"}
+        merged = await sent(fake, photo)
+        assert (merged["alt_text"], merged["headline"]) == ("A cat", "Harbour")
+        assert await sent(fake, photo, fields={"alt_text": "Tom"}) == merged | {"alt_text": "Tom"}
         (tmp_path / "cat.jpg.xmp").write_bytes(b"\xff\0 no XML")
-        assert await sent(fake, photo) == {}
+        assert await sent(fake, photo) | {"alt_text": "A cat"} == merged
 
 
 def test_only_sidecars_without_a_photo_are_skipped(tmp_path: Path) -> None:

@@ -1,0 +1,1 @@
+"""Read libraries as photo services, photo managers and network drives store them."""

@@ -1,0 +1,129 @@
+"""Folders on disk and in S3, with one interface for looking up and reading their files."""
+
+import asyncio
+import os
+import unicodedata
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+from photo_pipeline.errors import MissingBlobError, PhotoPipelineError, StorageDownError
+from photo_pipeline.settings import MIB
+from photo_pipeline.settings.s3_url import S3Url
+
+if TYPE_CHECKING:
+    from photo_pipeline.storage.backends import Bucket
+
+MAX_READ_BYTES: Final = 4 * MIB
+
+
+def fold_name(name: str) -> str:
+    """Return *name* for comparisons: in lower case, and in NFC, because macOS writes NFD."""
+    return unicodedata.normalize("NFC", name).lower()
+
+
+class Folder:
+    """The folder at *path* on disk, with the names of its *files*; ``path`` is absolute."""
+
+    def __init__(self, path: Path, files: Iterable[str] = ()) -> None:
+        self._given = path
+        self.path = Path(os.path.abspath(path))  # noqa: PTH100  # resolve() would follow links
+        self.files = list(files)
+
+    @cached_property
+    def _names(self) -> dict[str, str]:
+        return {fold_name(name): name for name in self.files} | {name: name for name in self.files}
+
+    def find(self, name: str) -> str | None:
+        """Return the file *name*, or else one that differs only in letter case or normalization."""
+        return self._names.get(name) or self._names.get(fold_name(name))
+
+    def location(self, name: str) -> Path | str:
+        """Return the path or URL of the file *name*."""
+        return self._given / name
+
+    def read(self, name: str) -> bytes:
+        """Return up to MAX_READ_BYTES of the file *name*, or raise OSError."""
+        with (self.path / name).open("rb") as file:
+            return file.read(MAX_READ_BYTES)
+
+
+class BucketFolder(Folder):
+    """The objects in the bucket of *url* whose keys are *prefix* and a name."""
+
+    def __init__(self, bucket: "Bucket", url: S3Url, prefix: str) -> None:
+        super().__init__(Path("/", url.bucket, prefix.lstrip("/")))
+        self.bucket, self.url, self.prefix = bucket, url, prefix
+
+    def location(self, name: str) -> str:
+        """Return the URL of the object *name*."""
+        return str(replace(self.url, folder=self.prefix + name))
+
+    def read(self, name: str) -> bytes:
+        """Return the start of the object *name*; raise the OSError that a file would."""
+        try:
+            with ThreadPoolExecutor(1) as thread:  # this one may have a running event loop
+                return thread.submit(asyncio.run, self._read(name)).result()
+        except MissingBlobError as error:
+            raise FileNotFoundError(0, error.message) from error
+        except StorageDownError as error:
+            raise ConnectionError(0, error.message) from error
+        except PhotoPipelineError as error:
+            raise PermissionError(0, error.message) from error
+
+    async def _read(self, name: str) -> bytes:
+        data = bytearray()
+        async for chunk in self.bucket.stream(self.prefix + name):
+            data += chunk
+            if len(data) >= MAX_READ_BYTES:
+                break
+        return bytes(data)
+
+
+def list_folder(path: Path) -> tuple[Folder, set[str]]:
+    """Return the folder at *path* and the names of its subfolders, without links to folders."""
+    files, folders = [], set()
+    with os.scandir(path) as entries:
+        for entry in entries:
+            if entry.is_dir(follow_symlinks=False):
+                folders.add(entry.name)
+            elif entry.is_file(follow_symlinks=False) or Path(entry).is_file():
+                files.append(entry.name)
+    return Folder(path, files), folders
+
+
+def open_source_bucket(url: S3Url) -> "Bucket":
+    """Return the bucket of *url*. Raises SettingsError if there are no credentials."""
+    from photo_pipeline.storage.backends import open_bucket  # noqa: PLC0415  # only S3 needs it
+
+    return open_bucket(url)
+
+
+def walk_bucket(
+    bucket: "Bucket", url: S3Url, skips: Callable[[BucketFolder, str], bool]
+) -> Iterator[BucketFolder]:
+    """Yield the folders at and below *url*, each as soon as all its keys have been listed.
+
+    *skips* is asked once for each subfolder, with its parent and its name.
+    """
+    levels = [BucketFolder(bucket, url, url.folder and f"{url.folder}/")]
+    skipped = None
+    for key in bucket.keys(url.folder):
+        if skipped and key.startswith(skipped):
+            continue
+        while not key.startswith(levels[-1].prefix):  # keys are sorted
+            yield levels.pop()
+        *parents, name = key.removeprefix(levels[-1].prefix).split("/")
+        for parent in parents:
+            prefix = f"{levels[-1].prefix}{parent}/"
+            if parent not in ("", ".", "..") and skips(levels[-1], parent):
+                skipped = prefix
+                break
+            levels.append(BucketFolder(bucket, url, prefix))
+        else:
+            if name:  # consoles create a folder as an empty object
+                levels[-1].files.append(name)
+    yield from reversed(levels)
