@@ -109,7 +109,7 @@ lock: $(VENV)/.dev ## Update the lock files after a change of pyproject.toml
 	printf 'hatchling\neditables\n' | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/build.lock
 	echo uv | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/uv.lock
 
-INSTALLED := --extra detect --extra s3 --extra credentials --extra raw
+INSTALLED := --extra detect --extra s3 --extra credentials --extra raw --extra jxl
 COMPILE := $(BIN)/uv pip compile -q --universal --generate-hashes --no-header \
 	--no-emit-index-url --no-emit-find-links
 
