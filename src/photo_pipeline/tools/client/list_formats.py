@@ -25,6 +25,7 @@ _SEPARATORS: Final = (";", "\t", ",", "|")  # spreadsheets of many countries wri
 _SEPARATOR_LINE: Final = re.compile(r'"?sep=(.)"?[;,\s]*', re.IGNORECASE)  # Excel's
 _EXTENSIONS: Final = "|".join(suffix for each in FORMATS.values() for suffix in each.suffixes)
 _PHOTO: Final = re.compile(rf"^\W*(?:https?|s3)://|\.(?:{_EXTENSIONS})\b", re.IGNORECASE)
+_COMMENTS: Final = ("// ", "```")  # ignored at the beginning of a list
 _EMPTY: Final[Sequence[object]] = (None, "", [])
 _BOM: Final = "\ufeff"
 
@@ -42,10 +43,11 @@ class Entry(NamedTuple):
 def read_entries(file: Iterator[str]) -> Iterator[Entry]:
     """Yield the entries in the lines of *file*; raise ValueError if the whole list is unusable."""
     lines = chain([next(file, "").removeprefix(_BOM)], file)
-    numbered = ((number, line) for number, line in enumerate(lines, 1))
+    numbered = enumerate(lines, 1)
     head: list[tuple[int, str]] = []
     for number, line in numbered:
-        if line.strip():
+        is_comment = line.startswith(_COMMENTS) and not _PHOTO.search(line)
+        if line.strip() and not is_comment:
             head = [(number, line), *islice(numbered, MAX_TITLE_LINES)]
             break
     first = head[0][1].strip() if head else ""

@@ -174,6 +174,7 @@ async def test_row_that_overrides_the_command_is_found_again(tmp_path: Path) -> 
         ("list.csv", 'path,caption\n a.jpg ,"Ships, boats " \n   \n , \n'),
         ("list.csv", 'path, caption\na.jpg, "Ships, boats",\n'),
         ("list.txt", "\ufeff\npath\tcaption\t\na.jpg\tShips, boats\t\n"),
+        ("list.json", '// exported\n[{"path": "a.jpg", "caption": "Ships, boats"}]'),
         ("list.json", '{\n "path": "a.jpg",\n "caption": "Ships, boats"\n}'),
     ],
 )
