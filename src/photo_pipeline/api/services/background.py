@@ -23,7 +23,7 @@ class BackgroundTasks:
         self._warned_at = float("-inf")
         self._interrupted = 0  # since the last warning
 
-    def spawn(self, name: str, work: Coroutine[Any, Any, None]) -> None:
+    def spawn(self, name: str, work: Coroutine[Any, Any, object]) -> None:
         """Run *work* in the background.
 
         A failure is only logged, so the reconcile role must be able to repeat the work.
@@ -33,7 +33,7 @@ class BackgroundTasks:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
-    async def _run(self, name: str, work: Coroutine[Any, Any, None]) -> None:
+    async def _run(self, name: str, work: Coroutine[Any, Any, object]) -> None:
         try:
             await work
         except RetryableError as error:

@@ -76,7 +76,7 @@ class Dng(ImageFile):
             at = page.at.to_bytes(4, "little" if data.startswith(b"II") else "big")
             image = Tiff(io.BytesIO(b"".join((data[:4], at, memoryview(data)[8:]))))
             image.getexif().pop(ORIENTATION, None)  # or Pillow would apply it
-            image._size = image._tile_size  # type: ignore[attr-defined]  # noqa: SLF001
+            image._size = image._tile_size  # noqa: SLF001
         if image.size != page.size:
             raise BrokenContainerError("the preview has another size than its directory says")
         image.load()
