@@ -1,6 +1,7 @@
 """Formats whose decoder is an extra, from the upload to the renditions, in real processes."""
 
 import io
+import re
 from pathlib import Path
 from typing import Any
 
@@ -8,6 +9,7 @@ from PIL import Image
 
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
 from support.dng import SHORT, dng
+from support.jpeg_xl import transcoded
 from support.paths import SAMPLES
 from support.pictures import save
 from support.servers.processes import Fleet
@@ -38,7 +40,14 @@ async def test_optional_formats_pass_every_stage(fleet: Fleet, tmp_path: Path) -
             return response.content_type, await response.read()
 
     raw = dng(cat, previews=[cat.reduce(4)], tags={274: (SHORT, [6])})
-    for name, data, content_type, views in (("a.dng", raw, "image/x-adobe-dng", ["preview_1"]),):
+    exif = Image.Exif()
+    exif[274] = 6
+    exif.get_ifd(0x8769)[0x9003] = "2024:05:06 07:08:09"
+    exif.get_ifd(0x8825)[1] = "N"
+    for name, data, content_type, views in (
+        ("a.dng", raw, "image/x-adobe-dng", ["preview_1"]),
+        ("a.jxl", transcoded(cat, exif=exif), "image/jxl", []),
+    ):
         photo = await processed(name, data)
         assert photo["status"] == "done", photo
         assert photo["taken_at"] == "2024-05-06T07:08:09"
@@ -52,4 +61,4 @@ async def test_optional_formats_pass_every_stage(fleet: Fleet, tmp_path: Path) -
     undecodable = dng(cat, previews=[save(cat, "JPEG")], sensor_tags={259: (SHORT, [52546])})
     held = await processed("b.dng", undecodable)
     assert held["moderation"]["reason"] == "detection did not check: sensor"
-    assert "libraw" not in Path(f"/proc/{api.pid}/maps").read_text()
+    assert not re.search("libraw|imagecodecs", Path(f"/proc/{api.pid}/maps").read_text())

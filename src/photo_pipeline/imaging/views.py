@@ -144,8 +144,8 @@ def _dng_pictures(original: bytes) -> list[tuple[str, Iterator[View]]]:
 def _has_more_pages(original: bytes) -> bool:
     """Return whether the file has further pictures that are not previews or depth maps."""
     source = reopened(original)
-    if source.format == "DNG":
-        return cast("Dng", source).negative.has_more
+    if source.info.get("has_more"):  # DNG and JPEG XL
+        return True
     if not isinstance(source, TiffImageFile):
         return source.format == "HEIF" and getattr(source, "n_frames", 1) > 1
     try:

@@ -25,7 +25,7 @@ async def test_a_format_that_is_switched_off_is_refused(world: World) -> None:
             form.add_field("file", data, filename=name)
             async with client.post("/upload/", data=form) as response:
                 results[name] = response.status, (await response.json()).get("detail")
-    supported = "PNG, WebP, GIF, TIFF, BMP, AVIF, JPEG 2000, DNG"
+    supported = "PNG, WebP, GIF, TIFF, BMP, AVIF, JPEG 2000, JPEG XL, DNG"
     assert results == {  # the bytes decide, not the name
         "a.png": (415, f"This service does not accept JPEG files. Supported formats: {supported}."),
         "b.jpg": (202, None),
@@ -48,6 +48,7 @@ async def test_dng_is_not_switched_off_with_tiff(world: World, refused: str, sta
         ([], set()),
         (["HEIF", ".heic", "hif"], {"heic"}),
         (["jpg", "Tif", "jp2", "JPEG-2000"], {"jpeg", "tiff", "jpeg2000"}),
+        (["JXL", ".DNG"], {"jxl", "dng"}),
         (FORMATS, set(FORMATS)),
     ],
 )

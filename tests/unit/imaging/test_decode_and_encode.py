@@ -34,6 +34,7 @@ from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.encode import WRITTEN, encode, written_format
 from photo_pipeline.imaging.scale import fit, shrink
 from support.dng import dng
+from support.jpeg_xl import jxl
 from support.pictures import gaussian_noise, save
 
 RED, GREEN, BLUE = (255, 0, 0), (0, 160, 0), (0, 0, 255)
@@ -136,6 +137,7 @@ GOLDEN = Path(__file__).parents[2] / "golden"
 NOT_BY_PILLOW = {
     # Nothing here writes HEIC: this one was made of the same grid by libheif's heif-enc.
     "heic": (GOLDEN / "grid.heic").read_bytes(),
+    "jxl": jxl(grid()),
     "dng": dng(grid(), linear=True),
 }
 EVERY_FORMAT = {
@@ -190,8 +192,6 @@ def test_sniff_recognises_variants(head: bytes, name: str) -> None:
         b"DDS \x7c\0\0\0",
         b"FORM\0\0\0\0ILBM",
         b"\x76\x2f\x31\x01\2\0\0\0",  # OpenEXR
-        b"\xff\x0a\0\0",  # JPEG XL
-        b"\0\0\0\x0cJXL \x0d\x0a\x87\x0a",
         b"II\x55\0\x18\0\0\0",  # Panasonic raw
         b"FUJIFILMCCD-RAW ",
         b"\0" * 64,

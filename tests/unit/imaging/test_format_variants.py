@@ -17,6 +17,7 @@ from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.decode.opening import open_noted
 from photo_pipeline.imaging.decode.probe import probe
 from support.dng import LONG, dng
+from support.jpeg_xl import jxl
 from support.pictures import save
 
 SIZE = 21, 10
@@ -75,6 +76,12 @@ def written(name: str) -> Iterator[tuple[str, bytes]]:
     """Yield a description and the bytes of each variant of the format *name*."""
     if name == "heic":
         yield from written_heic()
+        return
+    if name == "jxl":
+        for mode, options in product(
+            ("L", "LA", "RGB", "RGBA", "I;16"), combinations(lossless=BOTH, usecontainer=BOTH)
+        ):
+            yield f"{mode} {options}", jxl(picture(mode), **options)
         return
     if name == "dng":
         image = picture("RGB")

@@ -26,6 +26,7 @@ from photo_pipeline.worker.sandbox.seccomp import PLATFORMS, filter_for, restric
 from support.certificates import make_certificate
 from support.dng import dng
 from support.fakes.executor import InlineExecutor
+from support.jpeg_xl import transcoded
 from support.paths import ROOT, SAMPLES
 from support.validators import created, sign_upload
 
@@ -306,7 +307,7 @@ async def test_confined_stages_make_the_same_bytes(tmp_path: Path) -> None:
     photos = [(ROOT / "tests/golden" / name).read_bytes() for name in names]
     photos.append((SAMPLES / "astronaut.jpg").read_bytes())
     with Image.open(SAMPLES / "cat-small.jpg") as cat:
-        photos.append(dng(cat, previews=[cat.reduce(4)]))
+        photos += dng(cat, previews=[cat.reduce(4)]), transcoded(cat, xmp=b"<x/>")
     jpeg, taken = (SAMPLES / "cat-small.jpg").read_bytes(), created("digitalCapture")
     photos.append(sign_upload(jpeg, "image/jpeg", make_certificate(tmp_path), taken))
     crop = {"name": "card", "width": 300, "height": 200, "fit": "fill"}  # around faces

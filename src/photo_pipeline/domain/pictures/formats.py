@@ -118,6 +118,15 @@ FORMATS: Final[dict[str, ImageFormat]] = {
         suffixes=("jp2", "jpx", "jpf", "j2k", "j2c", "jpc"),
         signature=rb"\0\0\0\x0cjP  \r\n\x87\n|\xff\x4f\xff\x51",
     ),
+    "jxl": ImageFormat(
+        title="JPEG XL",
+        pillow="JXL",
+        content_type="image/jxl",
+        suffixes=("jxl",),
+        signature=rb"\xff\x0a|\0\0\0\x0cJXL ",
+        extra="jxl",
+        module="imagecodecs",
+    ),
     "dng": ImageFormat(
         title="DNG",
         pillow="DNG",
@@ -148,7 +157,6 @@ OTHERS: Final[dict[str, bytes]] = {
     # Canon, Olympus, Panasonic, Fujifilm, Minolta, Sigma. Most others look like a TIFF.
     RAW: rb"II\x2a\0.{4}CR|II\x1a\0.{2}HEAPCCDR|.{4}ftypcrx |II(?:RO|RS|U\0)|MMOR|FUJIFILMCCD-RAW"
     rb"|\0MRM|FOVb",
-    "a JPEG XL image": rb"\xff\x0a|\0\0\0\x0cJXL ",
     "a Photoshop document": rb"8BPS",
     "a PDF document": rb"%PDF-",
     "a web page or an SVG drawing": rb"(?:\xef\xbb\xbf)?\s*<(?i:!doctype|html|svg|\?xml|!--)",

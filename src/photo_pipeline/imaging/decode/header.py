@@ -35,7 +35,7 @@ HeaderT = TypeVar("HeaderT", bound=Image.Image)
 def _lazy(module: str, name: str) -> Callable[[IO[bytes]], ImageFile]:
     """Return a plug-in that is imported, with its C library, when a file needs it.
 
-    So the API, which decodes nothing, never loads libwebp, libavif, libheif and LibRaw.
+    So the API, which decodes nothing, never loads libwebp, libavif, libheif, libjxl and LibRaw.
     """
     return lambda source: cast("ImageFile", getattr(import_module(module), name)(source))
 
@@ -52,6 +52,7 @@ OPENERS: Final[dict[str, Callable[[IO[bytes]], ImageFile]]] = {
     "avif": _lazy(_HEIF, "open_avif"),
     "heic": _lazy(_HEIF, "open_heic"),
     "jpeg2000": open_jpeg2000,
+    "jxl": _lazy("photo_pipeline.imaging.decode.readers.jpeg_xl", "JpegXl"),
     "dng": _lazy("photo_pipeline.imaging.decode.readers.dng", "Dng"),
 }
 """The plug-ins are called directly, not through ``Image.open``. So a file reaches no other plug-in,

@@ -11,6 +11,7 @@ from photo_pipeline.imaging.decode.header import read_header
 from photo_pipeline.imaging.decode.headers.dng import read_dng
 from photo_pipeline.imaging.decode.headers.heif import read_avif, read_heic
 from photo_pipeline.imaging.decode.headers.jpeg import read_jpeg
+from photo_pipeline.imaging.decode.headers.jpeg_xl import read_jpeg_xl
 from photo_pipeline.imaging.decode.headers.png import read_png
 from photo_pipeline.imaging.decode.headers.tiff import read_tiff
 from photo_pipeline.imaging.decode.headers.webp import read_webp
@@ -31,6 +32,7 @@ READERS: Final[dict[str, Callable[[IO[bytes]], Image.Image]]] = {
     "avif": read_avif,
     "heic": read_heic,
     "jpeg2000": open_jpeg2000,
+    "jxl": read_jpeg_xl,
     "dng": read_dng,
 }
 """None of them runs a decoder, or reads more than a few MiB into memory."""

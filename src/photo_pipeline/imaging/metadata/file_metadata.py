@@ -24,6 +24,7 @@ from photo_pipeline.imaging.containers.chunks import (
 )
 from photo_pipeline.imaging.containers.isobmff import heif_blocks, jp2_blocks
 from photo_pipeline.imaging.containers.jpeg import jpeg_blocks
+from photo_pipeline.imaging.containers.jpeg_xl import jxl_blocks
 from photo_pipeline.imaging.metadata.camera_defaults import is_camera_default
 from photo_pipeline.imaging.metadata.exif import exif_items, make_exif
 from photo_pipeline.imaging.metadata.iptc import iptc_items, resource_blocks
@@ -51,6 +52,7 @@ READERS: Final[tuple[tuple[int, bytes, Callable[[bytes], Iterator[Block]]], ...]
     (0, b"GIF8", gif_blocks),
     (4, b"ftyp", heif_blocks),
     (4, b"jP  ", jp2_blocks),
+    (4, b"JXL ", jxl_blocks),
 )
 """Offset of the magic number, the number, and the reader of the format."""
 

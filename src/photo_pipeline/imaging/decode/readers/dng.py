@@ -34,6 +34,7 @@ class Dng(ImageFile):
     def _open(self) -> None:
         self.negative = read_negative(cast("IO[bytes]", self.fp))
         self._size, self._mode = self.negative.size, "RGB"
+        self.info["has_more"] = self.negative.has_more
         self.getexif()[ORIENTATION] = self.negative.orientation
 
     def load(self) -> Any:

@@ -18,6 +18,7 @@ const EXTENSIONS = [
   "avif avifs",
   "heic heif hif heics heifs",
   "jp2 jpx jpf j2k j2c jpc",
+  "jxl",
   "dng",
 ].flatMap((suffixes) => suffixes.split(" "));
 
@@ -32,7 +33,7 @@ export function choose(folder = false) {
   const input = el("input", {
     type: "file",
     multiple: true,
-    accept: folder ? null : "image/*,.heic,.heif,.avif,.jp2,.tif,.tiff,.dng",
+    accept: folder ? null : "image/*,.heic,.heif,.avif,.jp2,.tif,.tiff,.jxl,.dng",
     webkitdirectory: folder,
     hidden: true,
   });

@@ -1,0 +1,66 @@
+"""Read the boxes of a JPEG XL file (ISO/IEC 18181-2). A bare codestream has none."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from photo_pipeline.imaging.containers.blocks import Block, BrokenContainerError, Kind
+from photo_pipeline.imaging.containers.box_reader import Box, file_boxes
+from photo_pipeline.imaging.containers.file_bytes import Data
+
+CODESTREAM: Final = b"\xff\x0a"
+PARTS: Final = {b"jxlc": 0, b"jxlp": 4}
+"""Boxes with the codestream or a part of it, and the length of the index that precedes it."""
+PICTURE: Final = frozenset({b"JXL ", b"ftyp", b"jxll", b"jxli", b"jbrd", b"jhgm", *PARTS})
+MAX_METADATA_BYTES: Final = 4 << 20
+"""Of a compressed box, after decompression."""
+
+
+def codestream_head(data: Data, length: int) -> bytes:
+    """Return the first *length* bytes of the codestream; raise one of DAMAGE if it is truncated."""
+    if data[:2] == CODESTREAM:
+        return data[:length]
+    head = b""
+    for box in file_boxes(data):
+        if box.kind in PARTS:
+            if box.end > len(data):
+                raise BrokenContainerError("a box is truncated")
+            start = box.start + PARTS[box.kind]
+            head += data[start : min(box.end, start + length - len(head))]
+    return head
+
+
+def has_gain_map(data: bytes) -> bool:
+    """Return whether the file has a gain map."""
+    return data[:2] != CODESTREAM and any(box.kind == b"jhgm" for box in file_boxes(data))
+
+
+def jxl_blocks(data: bytes) -> Iterator[Block]:
+    """Yield the blocks of a JPEG XL container: the first box of each kind."""
+    seen = set(PICTURE)
+    for box in file_boxes(data):
+        kind = data[box.start : box.start + 4] if box.kind == b"brob" else box.kind
+        if kind in seen:
+            continue
+        seen.add(kind)
+        if kind == b"Exif":
+            content = _content(data, box)
+            yield Block(Kind.EXIF, content[4 + int.from_bytes(content[:4], "big") :])
+        elif kind == b"xml ":
+            yield Block(Kind.XMP, _content(data, box))
+        elif kind == b"jumb":  # a manifest store includes the header of its box
+            content = _content(data, box)
+            yield Block(Kind.CREDENTIALS, (8 + len(content)).to_bytes(4, "big") + kind + content)
+        else:
+            yield Block(Kind.UNKNOWN, name=kind.decode("latin-1"))
+
+
+def _content(data: bytes, box: Box) -> bytes:
+    if box.kind != b"brob":
+        return data[box.start : box.end]
+    import imagecodecs  # noqa: PLC0415  # an extra, which only the sandbox loads
+
+    try:
+        compressed = data[box.start + 4 : box.end]
+        return bytes(imagecodecs.brotli_decode(compressed, out=MAX_METADATA_BYTES))
+    except (RuntimeError, ValueError) as exc:
+        raise BrokenContainerError("a compressed box is damaged or too large") from exc

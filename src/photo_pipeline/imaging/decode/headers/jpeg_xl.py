@@ -1,0 +1,37 @@
+"""Read the size and orientation of a JPEG XL (ISO/IEC 18181-1, annex D)."""
+
+from typing import IO, Final
+
+from photo_pipeline.imaging.containers.blocks import BrokenContainerError
+from photo_pipeline.imaging.containers.file_bytes import FileBytes
+from photo_pipeline.imaging.containers.jpeg_xl import CODESTREAM, codestream_head
+from photo_pipeline.imaging.decode.headers.without_pixels import WithoutPixels
+
+HEADER_BYTES: Final = 12
+SIDE_BITS: Final = (9, 13, 18, 30)
+RATIOS: Final = ((1, 1), (12, 10), (4, 3), (3, 2), (16, 9), (5, 4), (2, 1))
+
+
+def read_jpeg_xl(source: IO[bytes]) -> WithoutPixels:
+    """Open a JPEG XL without its pixels. Only the codestream's orientation counts, not EXIF's."""
+    head = codestream_head(FileBytes(source), HEADER_BYTES)
+    if len(head) < HEADER_BYTES or not head.startswith(CODESTREAM):
+        raise BrokenContainerError("no codestream")
+    bits = int.from_bytes(head[len(CODESTREAM) :], "little")
+
+    def take(count: int) -> int:
+        nonlocal bits
+        bits, value = divmod(bits, 1 << count)
+        return value
+
+    in_blocks = take(1)
+
+    def side() -> int:
+        return 8 * (take(5) + 1) if in_blocks else take(SIDE_BITS[take(2)]) + 1
+
+    height, ratio = side(), take(3)
+    width = height * RATIOS[ratio - 1][0] // RATIOS[ratio - 1][1] if ratio else side()
+    has_orientation = not take(1) and take(1)  # not all_default, and extra_fields
+    image = WithoutPixels((width, height))
+    image.set_orientation(1 + (take(3) if has_orientation else 0))
+    return image

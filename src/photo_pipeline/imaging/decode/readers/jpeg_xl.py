@@ -1,0 +1,97 @@
+"""Read a JPEG XL with the libjxl that imagecodecs brings.
+
+It is called through its C interface (``jxl/decode.h``), because the Python function of imagecodecs
+returns no colour profile: wide-gamut and HDR photos would get wrong colours.
+"""
+
+import ctypes
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from importlib import import_module
+from typing import IO, Any, Final, cast
+
+from PIL import ExifTags, Image
+from PIL.ImageFile import ImageFile
+
+from photo_pipeline.errors import UnsupportedFormatError
+from photo_pipeline.imaging.containers.blocks import BrokenContainerError
+from photo_pipeline.imaging.containers.jpeg_xl import has_gain_map
+
+# The extension module links to libjxl, so the library's functions are found through it.
+LIBRARY: Final = ctypes.CDLL(import_module("imagecodecs._jpegxl").__file__)
+LIBRARY.JxlDecoderCreate.restype = ctypes.c_void_p
+
+NEEDS_BUFFER, COLOUR_ENCODING, FULL_IMAGE = 5, 0x100, 0x1000  # of JxlDecoderStatus
+OF_PIXELS: Final = 1  # JXL_COLOR_PROFILE_TARGET_DATA
+UINT8: Final = 2
+Fields = ctypes.c_uint32 * 64
+"""Room for a structure of libjxl; the fields that are used have 32 bits."""
+WIDTH, HEIGHT, KEEPS_PROFILE, HAS_PREVIEW, IS_ANIMATED, ORIENTATION = 1, 2, 9, 10, 11, 12
+COLOUR_CHANNELS, ALPHA_BITS = 13, 15  # like the above, positions in JxlBasicInfo
+TRANSFER: Final = 20  # the position in JxlColorEncoding
+LINEAR, SRGB = 8, 13
+
+
+class JpegXl(ImageFile):
+    """The first frame of a JPEG XL, with 8 bits and without its orientation.
+
+    ``info["has_more"]`` is true if the file has further frames, a preview or a gain map.
+    """
+
+    format = "JXL"
+
+    def _open(self) -> None:
+        self._data = cast("IO[bytes]", self.fp).read()
+        with _decoder(self._data) as (call, info):
+            length = ctypes.c_size_t()
+            call("GetICCProfileSize", OF_PIXELS, ctypes.byref(length))
+            profile = ctypes.create_string_buffer(length.value)
+            call("GetColorAsICCProfile", OF_PIXELS, profile, length)
+        if profile.raw[16:20] == b"CMYK":
+            raise UnsupportedFormatError("JPEG XL in CMYK is not supported.")
+        self._size = info[WIDTH], info[HEIGHT]
+        self._mode = ("L" if info[COLOUR_CHANNELS] == 1 else "RGB") + "A" * bool(info[ALPHA_BITS])
+        self.info["icc_profile"] = profile.raw
+        self.getexif()[ExifTags.Base.Orientation] = info[ORIENTATION]
+        self.info["has_more"] = info[IS_ANIMATED] or info[HAS_PREVIEW] or has_gain_map(self._data)
+
+    def load(self) -> Any:
+        """Decode the picture, in this thread."""
+        if self._im is None:
+            pixels = ctypes.create_string_buffer(self.width * self.height * len(self.mode))
+            with _decoder(self._data) as (call, _):
+                call("ProcessInput", expected=NEEDS_BUFFER)
+                layout = Fields(len(self.mode), UINT8)  # JxlPixelFormat
+                call("SetImageOutBuffer", layout, pixels, ctypes.c_size_t(len(pixels)))
+                call("ProcessInput", expected=FULL_IMAGE)
+            self.im = Image.frombytes(self.mode, self.size, memoryview(pixels)).im
+        return Image.Image.load(self)
+
+
+@contextmanager
+def _decoder(data: bytes) -> Iterator[tuple[Callable[..., None], Any]]:
+    """Yield a function that calls a decoder, which has read the header, and its JxlBasicInfo."""
+    decoder = ctypes.c_void_p(LIBRARY.JxlDecoderCreate(None))
+    if not decoder:
+        raise MemoryError
+
+    def call(name: str, *arguments: object, expected: int = 0) -> None:
+        if getattr(LIBRARY, f"JxlDecoder{name}")(decoder, *arguments) != expected:
+            raise BrokenContainerError(f"{name} failed")
+
+    try:
+        call("SubscribeEvents", COLOUR_ENCODING | FULL_IMAGE)
+        call("SetKeepOrientation", 1)
+        call("SetUnpremultiplyAlpha", 1)
+        call("SetInput", data, ctypes.c_size_t(len(data)))
+        call("ProcessInput", expected=COLOUR_ENCODING)
+        info, colours = Fields(), Fields()
+        call("GetBasicInfo", info)
+        if not info[KEEPS_PROFILE]:  # a lossy file: its colours can be decoded to any space
+            call("GetColorAsEncodedProfile", OF_PIXELS, colours)
+            if colours[TRANSFER] == LINEAR:  # 8 bits would show banding
+                colours[TRANSFER] = SRGB
+                call("SetPreferredColorProfile", colours)
+        yield call, info
+    finally:
+        LIBRARY.JxlDecoderDestroy(decoder)
