@@ -11,13 +11,13 @@ from PIL import Image, ImageOps
 
 from photo_pipeline.errors import TooManyPixelsError, UnreadableImageError, UnsupportedFormatError
 from photo_pipeline.imaging.containers.jpeg_xl import MAX_METADATA_BYTES
-from photo_pipeline.imaging.decode.icc_profiles import profile_from_cicp
 from photo_pipeline.imaging.decode.opening import open_noted, open_upright
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
 from photo_pipeline.imaging.metadata.xmp_packet import make_xmp
 from photo_pipeline.imaging.views import Views, other_views
 from support.jpeg_xl import jxl, transcoded
+from support.paths import ROOT
 from support.pictures import save
 
 COLOURS = [(255, 255, 255), (200, 60, 40), (60, 160, 80), (50, 70, 190), (128,) * 3, (220, 190, 60)]
@@ -75,7 +75,8 @@ def test_orientation_is_applied_once(turn: int) -> None:
 
 
 def test_colour_profile_is_applied() -> None:
-    profile = profile_from_cicp(9, 13)
+    with Image.open(ROOT / "tests/golden/icc-p3.png") as file:
+        profile = file.info["icc_profile"]
     expected = open_upright(save(CHART, "PNG", icc_profile=profile))
     image = open_upright(transcoded(CHART, icc_profile=profile, subsampling=0))
     assert difference(image, expected) < 2 < difference(image, CHART)

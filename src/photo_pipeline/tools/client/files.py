@@ -238,6 +238,8 @@ class _Search:
             kind = skipping.EXCLUDED
         elif kind is None and skipping.is_copy(folder, name):
             kind = skipping.COPIES
+        elif kind is None and skipping.is_paired_raw(folder, name):
+            kind = skipping.PAIRED
         if kind is None:
             return source
         self.skipped.add(kind, source.location)

@@ -64,6 +64,16 @@ def test_all_formats_are_found_and_skipped_files_named(tmp_path: Path) -> None:
     }
 
 
+def test_raw_file_is_skipped_only_beside_its_jpeg(tmp_path: Path) -> None:
+    taken = ["P1.RAW-01.MP.COVER.jpg", "a.jpg", "b.DNG", "sub/a.dng"]
+    files_in(tmp_path, *taken, "A.DNG", "P1.RAW-02.ORIGINAL.dng")
+    found = PhotoFiles([tmp_path])
+    assert [photo.location for photo in found] == [tmp_path / name for name in taken]
+    assert found.describe_skipped() == (
+        "skipped: A.DNG (the raw file of a pair), P1.RAW-02.ORIGINAL.dng (the raw file of a pair)"
+    )
+
+
 def test_service_storage_folders_are_skipped(tmp_path: Path) -> None:
     files_in(
         tmp_path,

@@ -27,6 +27,7 @@ HIDDEN: Final = "hidden by the owner"
 SNAPSHOTS: Final = "snapshot folders"
 PREVIEWS: Final = "folders of previews and caches"
 COPIES: Final = "resized or converted copies"
+PAIRED: Final = "raw files of RAW+JPEG pairs"
 EXCLUDED: Final = "excluded"
 ARCHIVES: Final = "archives (unpack them first)"
 
@@ -37,6 +38,7 @@ _REASONS: Final = {
     SNAPSHOTS: "snapshots",
     PREVIEWS: "previews or caches",
     COPIES: "a resized or converted copy",
+    PAIRED: "the raw file of a pair",
     EXCLUDED: EXCLUDED,
     ARCHIVES: "an archive: unpack it first",
 }
@@ -59,6 +61,9 @@ _FOLDERS: Final = {
 _APPLE_LIBRARIES: Final = (".photoslibrary", ".photolibrary", ".aplibrary")
 _APPLE_ORIGINALS: Final = ("originals", "masters")
 _RESIZED: Final = re.compile(r"(.+)-(?:\d{2,4}x\d{2,4}|scaled|rotated)")
+_PIXEL_RAW: Final = re.compile(r"\.raw-\d\d\..*")
+_PARTNERS: Final = (*SUFFIXES - {".dng"}, ".raw-01.cover.jpg", ".raw-01.mp.cover.jpg")
+"""A Pixel writes X.RAW-01.COVER.jpg and X.RAW-02.ORIGINAL.dng."""
 _PHOTO_ID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _SHARD: Final = re.compile(r"[0-9a-f]{2}")
 
@@ -105,6 +110,14 @@ def is_copy(folder: Folder, name: str) -> bool:
         folder.find(f"{resized[1]}{variant}{extension}") not in (None, name)
         for variant in (("", "-scaled", "-rotated") if stem[-1].isdigit() else ("",))
         for extension in (suffix, ".jpg", ".jpeg", ".png", ".heic")
+    )
+
+
+def is_paired_raw(folder: Folder, name: str) -> bool:
+    """Return whether *name* is a raw file whose shot is also in *folder* in another format."""
+    stem, suffix = split_name(name.lower())
+    return suffix == ".dng" and any(
+        folder.find(_PIXEL_RAW.sub("", stem) + ending) for ending in _PARTNERS
     )
 
 
