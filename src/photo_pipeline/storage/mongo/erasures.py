@@ -64,11 +64,12 @@ class MongoErasures:
         document = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
         document["preset"] = photo.preset.document()
         only_hashes = {"$set": {"label": ERASED, "by": None, "photo_id": None}}
+        not_yet = {"erasure.job": {"$not": {"$gte": erasure.job}}}  # briefly, two processes may lead
         with mongo_errors():
             await self._database["idempotency_keys"].delete_many({"photo_id": photo.id})
             await self._database["upload_addresses"].delete_one(own)
             await self._database["known_pictures"].update_one(own, only_hashes)
-            await self._photos.replace_one(own, document | search_fields(document))
+            await self._photos.replace_one(own | not_yet, document | search_fields(document))
 
     async def erase_case_files(self, photo_id: str) -> None:
         with mongo_errors():
