@@ -137,12 +137,16 @@ async def serving(
         yield Service(fleet, Caller(http, api.url, OPERATOR), database, space, archive, s3)
 
 
-@pytest.mark.parametrize("storage", ["local", "s3"])
+@pytest.fixture(params=["local", "s3"])
+def s3_if_used(request: pytest.FixtureRequest) -> S3Server | None:
+    return request.getfixturevalue("s3") if request.param == "s3" else None
+
+
 async def test_planted_words_are_found_nowhere(  # noqa: PLR0915  # one service for all
-    storage: str, space: Space, tmp_path: Path, s3: S3Server
+    space: Space, tmp_path: Path, s3_if_used: S3Server | None
 ) -> None:
     roles = "api,resize,watermark,reconcile,archive"
-    async with serving(space, tmp_path, roles, s3 if storage == "s3" else None) as service:
+    async with serving(space, tmp_path, roles, s3_if_used) as service:
         api = service.api
         await api.json(f"/owners/{OWNER}", "PUT", json={"name": f"Ada {WORD}", "logo": logo()})
         token = await api.token(OWNER)
@@ -164,7 +168,7 @@ async def test_planted_words_are_found_nowhere(  # noqa: PLR0915  # one service 
         for terms in ({"owner": OWNER}, {"q": WORD}):
             job = {"action": "archive", "photos": terms, "state": "paused"}
             await api.json("/jobs", "POST", 202, json=job)
-        await service.database["vectors"].insert_one({"_id": deleted, "run": 1, "vector": WORD})
+        await service.database["vectors"].insert_one({"_id": rejected, "run": 1, "vector": WORD})
         checksums = [sha256(picture(n)).hexdigest() for n in (0, 1, 5)]
         others_files = service.files([other])
         collections = await service.database.list_collection_names()

@@ -121,7 +121,8 @@ async def test_versions_that_may_not_be_deleted_are_reported(serve: Serve, space
 
     url = f"s3://photos?endpoint={await serve(response)}"
     with structlog.testing.capture_logs() as lines:
-        await open_blobs(url).delete_under("originals/ab/photo-1")  # else no deletion would end
+        kept = await open_blobs(url).delete_under("originals/ab/photo-1")
+    assert kept == "AccessDenied"  # not raised, or no deletion would end
     assert [(line["event"], line["reason"]) for line in lines] == [
         ("storage.versions_kept", "AccessDenied")
     ]

@@ -19,8 +19,8 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
     """Return *tombstone* without anything that was uploaded, detected or written about it.
 
     The document itself stays, so that late workers and events see a deleted photo and remove what
-    they have written. It is built anew, so that a field added later is erased too. ``owner`` and
-    ``batch`` stay until the last step, which needs them.
+    they have written. It is built anew, so that a field added later is erased too. ``owner``
+    stays until the last step.
     """
     return Photo(
         id=tombstone.id,
@@ -29,7 +29,6 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
         run=tombstone.run,
         erasure=erasure,
         owner=tombstone.owner,
-        batch=tombstone.batch,
         filename="",
         original="",
         format="",

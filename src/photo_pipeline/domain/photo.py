@@ -160,10 +160,12 @@ class Erasure(_Facts):
     """The erasure of a photo by ``job``, alone or as that ``of_owner``.
 
     ``in_archive``: the role ``archive`` has yet to erase its copies. ``error`` says what remains.
+    ``batch`` is that of the photo, until the last step has removed the batch if it is empty.
     """
 
     job: int
     of_owner: bool = False
+    batch: str | None = None
     in_archive: bool = False
     error: str | None = None
 

@@ -77,6 +77,7 @@ class Erase:
         erasure = Erasure(
             job=job.id,
             of_owner=job.owner_hash is not None,
+            batch=photo.erasure.batch if photo.erasure else photo.batch,
             in_archive=await self.had_archive(),
             error=kept and f"the photo storage keeps versions: {kept}",
         )

@@ -13,7 +13,8 @@ from photo_pipeline.broker.deliveries import Delivery
 from photo_pipeline.domain.changes import photo_deleted, photo_done, photo_edited
 from photo_pipeline.domain.dead_letters.case_file import CaseFile
 from photo_pipeline.domain.messages import outcome_event
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import Erasure, Photo, utc_now
+from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.reconcile import deleted_texts, outbox
 from photo_pipeline.reconcile.dead_letters import DeadLetterRecorder
@@ -112,6 +113,30 @@ async def test_dead_letter_that_arrives_after_the_deletion_is_erased(
     )
     assert list(store.cases) == [case.id]
     assert SECRET not in repr(store.cases)
+
+
+async def test_dead_letter_that_arrives_after_an_erasure_is_discarded(world: World) -> None:
+    photo = make_photo(status=PhotoStatus.DELETED, erasure=Erasure(job=1))
+    await world.photos.insert(photo)
+    discard = AsyncMock()
+    record = DeadLetterRecorder(
+        dead_letters=FakeDeadLetters(),
+        photos=world.photos,
+        remove_dead_messages=Queues().remove,
+        metrics=world.metrics,
+        discard=discard,
+    )
+    await record(
+        Delivery(
+            body=SECRET.encode(),
+            headers=died(),
+            message_id="m",
+            correlation_id=photo.id,
+            redelivered=False,
+            routing_key=NOTIFY,
+        )
+    )
+    discard.assert_awaited_once_with(photo.id)
 
 
 async def test_periodic_task_erases_old_cases_and_removes_their_messages(world: World) -> None:

@@ -64,7 +64,9 @@ class MongoErasures:
         document = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
         document["preset"] = photo.preset.document()
         only_hashes = {"$set": {"label": ERASED, "by": None, "photo_id": None}}
-        not_yet = {"erasure.job": {"$not": {"$gte": erasure.job}}}  # briefly, two processes may lead
+        not_yet = {
+            "erasure.job": {"$not": {"$gte": erasure.job}}
+        }  # two processes may lead
         with mongo_errors():
             await self._database["idempotency_keys"].delete_many({"photo_id": photo.id})
             await self._database["upload_addresses"].delete_one(own)
@@ -86,12 +88,12 @@ class MongoErasures:
             await self._photos.update_one({"_id": photo.id, **_IN_ARCHIVE}, {"$set": result})
 
     async def finish(self, photo: Photo, *, complete: bool) -> None:
-        others = {"batch": photo.batch, "erasure": None}
-        unset = dict.fromkeys(("batch", "owner") if complete else ("batch",), "")
+        batch = photo.erasure and photo.erasure.batch
+        unset = {"erasure.batch": "", **({"owner": ""} if complete else {})}
         with mongo_errors():
-            if photo.batch and not await self._photos.find_one(others, ["_id"]):
-                await self._database["batches"].delete_one({"_id": photo.batch})
+            if batch and not await self._photos.find_one({"batch": batch}, ["_id"]):
+                await self._database["batches"].delete_one({"_id": batch})
             if photo.owner and photo.erasure and photo.erasure.of_owner:
-                # An upload that lost against the erasure may have created it again
+                # An upload that lost against the erasure may have created the record again.
                 await self._database["owners"].delete_one({"_id": photo.owner, **_EMPTY_OWNER})
             await self._photos.update_one({"_id": photo.id}, {"$unset": unset})
