@@ -1,9 +1,10 @@
 """Measure how long new uploads take while a job reprocesses very many photos.
 
-    python tests/bench/jobs.py [--photos 100000] [--models] [--rabbitmq FOLDER_WITH_SCRIPTS]
+    python tests/bench/jobs.py [--photos 100000] [--models] [--erase] [--rabbitmq SCRIPTS_FOLDER]
 
 Prints the time from the upload to the outcome, first on the idle pipeline, then during the job:
-with two processes that have all stages, and with a process for each stage.
+with two processes that have all stages, and with a process for each stage. With ``--erase``,
+the job erases the owner of the photos instead, which is measured in the first way only.
 """
 
 import argparse
@@ -38,6 +39,7 @@ WAYS: Final = {"fused": ("workers",) * 2, "separate": PIPELINE}
 OWN_FILES: Final = 3000
 """This many photos have an original of their own; the others share one."""
 WARM_UP_S: Final = 10.0
+OWNER: Final = "bench"
 
 
 def presets(*, models: bool) -> str:
@@ -65,7 +67,9 @@ async def multiply(database: Database, photo_id: str, many: int, storage: str) -
     store, blobs = MongoPhotos(database), open_blobs(storage)
     photo = await store.get(photo_id)
     original = await blobs.read(photo.original)
-    example = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
+    example = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"}) | {
+        "owner": OWNER
+    }
     for start in range(0, many, BATCH_SIZE):
         some = [{**example, "_id": new_photo_id()} for _ in range(min(BATCH_SIZE, many - start))]
         for number, each in enumerate(some, start):
@@ -97,6 +101,7 @@ async def main() -> None:
     parser.add_argument("--seconds", type=float, default=60)
     parser.add_argument("--rabbitmq", type=Path)
     parser.add_argument("--models", action="store_true", help="detect with all models")
+    parser.add_argument("--erase", action="store_true", help="erase instead of reprocessing")
     arguments = parser.parse_args()
     if arguments.rabbitmq:
         servers.find_rabbitmq = lambda: arguments.rabbitmq
@@ -118,23 +123,35 @@ async def main() -> None:
             await outcome(api, first, http)
         async with open_database(environment["PHOTO_MONGO_URL"]) as database:
             await multiply(database, first, arguments.photos, environment["PHOTO_STORAGE_URL"])
-        for way, roles in WAYS.items():
+        for way, roles in list(WAYS.items())[: 1 if arguments.erase else None]:
             async with AsyncExitStack() as workers:
                 for role in roles:
                     await workers.enter_async_context(running(role, environment, http))
                 print(f"{way}: {' + '.join(roles)}", flush=True)
-                await measure(way, api, photos, arguments.seconds, http)
+                await measure(
+                    None if arguments.erase else way, api, photos, arguments.seconds, http
+                )
 
 
 async def measure(
-    preset: str, api: Role, photos: Sequence[Path], seconds: float, http: aiohttp.ClientSession
+    preset: str | None,
+    api: Role,
+    photos: Sequence[Path],
+    seconds: float,
+    http: aiohttp.ClientSession,
 ) -> None:
-    """Compare uploads to the idle pipeline with those during a job."""
+    """Compare uploads to the idle pipeline with those during a job; no *preset*: an erasure."""
     await one_after_another(api, photos, WARM_UP_S, http)
     report("idle", await one_after_another(api, photos, seconds / 2, http))
     begin = time.monotonic()
     body = {"action": "reprocess", "photos": {}, "to": preset}
-    async with http.post(f"{api.url}/jobs", json=body, raise_for_status=True) as response:
+    request = (
+        http.post(f"{api.url}/jobs", json=body)
+        if preset
+        else http.delete(f"{api.url}/owners/{OWNER}")
+    )
+    async with request as response:
+        response.raise_for_status()
         job = await response.json()
     print(f"job over {job['total']} photos, accepted in {time.monotonic() - begin:.2f} s")
     url = f"{api.url}/jobs/{job['id']}"
@@ -143,8 +160,8 @@ async def measure(
     report("during it", await one_after_another(api, photos, seconds, http))
     rate = (await progress(url, http) - before) / (time.monotonic() - begin)
     print(f"{'the job':12} {rate:.1f} photos/s", flush=True)
-    async with http.post(url, json={"state": "stopped"}, raise_for_status=True):
-        pass
+    async with http.post(url, json={"state": "stopped"}) as response:
+        assert response.ok, "the job has ended during the measurement: use more --photos"
 
 
 async def progress(url: str, http: aiohttp.ClientSession) -> int:

@@ -157,6 +157,7 @@ async def record_jobs(http: aiohttp.ClientSession) -> dict[str, Any]:
     await api.record("getJob", "GET", f"/jobs/{job['id']}")
     while (await api.record("", "GET", "/jobs/1"))["left"]:
         await asyncio.sleep(0.2)
+    await api.record("eraseOwner", "DELETE", "/owners/ada")
     del api.examples[" 200"]
     return api.examples
 
