@@ -8,13 +8,17 @@ import subprocess
 import sys
 from pathlib import Path
 from typing import NamedTuple
+from uuid import uuid4
 
+import obstore
 import pytest
 from PIL import Image
 
 from photo_pipeline.client import Client
+from photo_pipeline.tools.client.files import PhotoFiles
 from support.exports import RIGHTS, TAKEN, takeout_json, write_files
 from support.servers.processes import Fleet
+from support.servers.s3 import S3Server
 
 PHOTOS = int(os.environ.get("TEST_LIBRARY_PHOTOS", "200"))
 LISTED_PHOTOS = int(os.environ.get("TEST_DRY_RUN_PHOTOS", "20000"))
@@ -90,6 +94,24 @@ async def test_dry_run_predicts_the_import(fleet: Fleet, tmp_path: Path) -> None
     assert photo["origin"]["source_type"] == "trainedAlgorithmicMedia"
     assert photo["details"] == {"web_statement": "https://example.org/terms"}
     assert photo["data_mining"]
+
+
+async def test_sidecars_are_read_from_s3(s3: S3Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    for name, value in s3.environment.items():
+        monkeypatch.setenv(name, value)
+    folder, trashed = uuid4().hex, takeout_json(trashed=True)
+    files = {
+        "a.jpg": "a",
+        "a.jpg.xmp": "",
+        "a.xmp": RIGHTS,
+        "a/b.jpg": "b",
+        "a/b.jpg.json": trashed,
+    }
+    for name, text in files.items():
+        await obstore.put_async(s3.store(folder), name, text.encode())
+    for url in (s3.url(folder), s3.url(f"{folder}/a.jpg")):
+        (photo,) = await asyncio.to_thread(list, PhotoFiles([url]))
+        assert photo.sidecar["web_statement"] == "https://example.org/terms"
 
 
 @pytest.mark.long
