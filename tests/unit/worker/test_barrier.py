@@ -13,6 +13,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
 
+import psutil
 import pytest
 from PIL import Image
 
@@ -323,3 +324,16 @@ async def test_confined_stages_make_the_same_bytes(tmp_path: Path) -> None:
                     made.append([output async for output in outputs])
             assert made[0] == made[1]
     assert made[0][0].facts["credentials"]["state"] == "valid"
+
+
+@pytest.mark.slow
+async def test_developing_a_raw_file_starts_no_threads() -> None:
+    """LibRaw would start one for each core, and each takes address space."""
+    steps, flat = [Step("resize", {})], Image.new("RGB", (64, 48))
+    others, threads = {*psutil.Process().children()}, []
+    async with sandbox(["resize"], WorkSettings()) as confined:
+        for photo in (transcoded(flat), dng(flat)):
+            async with aclosing(confined.run_all({ORIGINAL: photo}, steps)) as outputs:
+                assert [output async for output in outputs]
+            threads.append(max(c.num_threads() for c in {*psutil.Process().children()} - others))
+    assert threads[0] == threads[1]

@@ -72,7 +72,7 @@ class JpegXl(ImageFile):
 def _decoder(data: bytes) -> Iterator[tuple[Callable[..., None], Any]]:
     """Yield a function that calls a decoder, which has read the header, and its JxlBasicInfo."""
     decoder = ctypes.c_void_p(LIBRARY.JxlDecoderCreate(None))
-    if not decoder:
+    if decoder.value is None:
         raise MemoryError
 
     def call(name: str, *arguments: object, expected: int = 0) -> None:
