@@ -135,8 +135,9 @@ async def test_the_commands_for_many_photos_work(fleet: Fleet, tmp_path: Path) -
         await fleet.outcome(api, ids[-1])
     jobs = _section(LIBRARIES, "Jobs")
     out = await _run_blocks(jobs, api.url, tmp_path, "photo-pipeline")
-    *others, missing = [line for line in out.splitlines() if line.endswith(" 0 left")]
+    *others, read, missing = [line for line in out.splitlines() if line.endswith(" 0 left")]
     assert others == ["1 done, 0 failed, 0 skipped, 0 left"] * 3, out
+    assert read == "0 done, 0 failed, 2 skipped, 0 left"  # new photos have their metadata
     assert " 0 failed, " in missing  # the archive may have copied the photos already
     documents = [await fleet.status(api, photo_id) for photo_id in ids]
     assert [(each["status"], each["preset"]) for each in documents] == [

@@ -62,7 +62,8 @@ async def test_shows_every_operation_and_contacts_no_other_host(
     assert response is not None
     assert "script-src 'self';" in response.headers["content-security-policy"]
     contract = await (await page.request.get(f"{url}/openapi.json")).json()
-    operations = [path[method] for path in contract["paths"].values() for method in path]
+    paths = (*contract["paths"].values(), *contract["webhooks"].values())
+    operations = [path[method] for path in paths for method in path]
     assert len(operations) > 30
     await expect(page.locator(".opblock")).to_have_count(len(operations))
     upload = page.locator(".opblock-post", has_text="/upload/")
@@ -89,7 +90,7 @@ async def test_try_it_out_sends_an_upload(
     # The form's prefilled values must be equivalent to empty ones.
     assert parts.pop("file") == PIXEL
     filled = {name: value for name, value in parts.items() if value}
-    assert filled == {"metadata": b"{}", "background": b"false"}
+    assert filled == {"metadata": b"{}", "sidecar": b"{}", "background": b"false"}
     assert seen.complaints == []
 
 
