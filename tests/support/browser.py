@@ -13,6 +13,9 @@ from urllib.parse import urlsplit
 from aiohttp import web
 from playwright.async_api import Browser, Page, Route, async_playwright, expect
 
+from support.paths import ROOT
+
+AXE = ROOT / "tests" / "support" / "axe" / "axe.min.js"
 CHROMIUM = "/usr/lib/chromium/chromium-headless-shell"  # half the CPU time of a whole Chromium
 ARGUMENTS = (
     "--no-sandbox",
@@ -75,6 +78,9 @@ def watch(page: Page) -> Seen:
     seen = Seen()
 
     def note(message: Any) -> None:
+        # Chromium logs every 503. This one is how the web UI learns that no role `search` runs.
+        if "status of 503" in message.text and "about=" in message.location["url"]:
+            return
         if message.type in ("error", "warning"):
             seen.complaints.append(f"{message.text} {message.location}")
 
@@ -86,6 +92,15 @@ def watch(page: Page) -> Seen:
     page.on("pageerror", lambda error: seen.complaints.append(str(error)))
     page.on("request", note_host)
     return seen
+
+
+async def violations(page: Page) -> list[list[str]]:
+    """Return the accessibility rules that *page* breaks, each with its first element."""
+    await page.evaluate(AXE.read_text())
+    found: list[list[str]] = await page.evaluate(
+        "async () => (await axe.run()).violations.map(({id, nodes}) => [id, nodes[0].html])"
+    )
+    return found
 
 
 async def show_only(page: Page, path: str) -> None:

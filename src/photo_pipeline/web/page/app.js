@@ -10,7 +10,7 @@ import { onKeyNeeded } from "./service/api.js";
 import { counts, followCounts, onCounts } from "./service/counts.js";
 import { listOf } from "./service/lists.js";
 import { readPresets } from "./service/presets.js";
-import { isOutdated, may, notice, readSession } from "./service/session.js";
+import { isOutdated, may, notice, readSession, tokenOwner } from "./service/session.js";
 import { connect, onStream } from "./service/stream.js";
 import { reportBatch } from "./uploads/batches.js";
 import { acceptDrops, choose, openMenu } from "./uploads/choose.js";
@@ -50,7 +50,8 @@ function parseRoute() {
 function route() {
   const { section, id, query } = parseRoute();
   const name = section === "photos" && id ? "photo" : section;
-  const open = name === "photo" ? photoView : (VIEWS[section] ?? missingView);
+  const isHidden = tokenOwner() && ["operations", "review"].includes(section);
+  const open = name === "photo" ? photoView : (!isHidden && VIEWS[section]) || missingView;
   if (view.name === "photos" && name !== "photos") scrolled = window.scrollY;
   const before = view;
   view.left?.();

@@ -16,6 +16,7 @@ type KeptField =
   | "labels"
   | "origin"
   | "created_at"
+  | "taken_at"
   | "placeholder"
   | "moderation"
   | "error";

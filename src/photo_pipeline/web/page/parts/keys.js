@@ -1,6 +1,6 @@
 // Keyboard shortcuts and their help. A view may have its own; none works in a text field.
 
-import { signOut, userName } from "../service/session.js";
+import { may, signOut, tokenOwner, userName } from "../service/session.js";
 import { choose } from "../uploads/choose.js";
 import { remember, rememberedString } from "./storage.js";
 import { keyName, parts, t, textAt } from "./text.js";
@@ -9,6 +9,8 @@ import { button, el, go, isTyping, openDialog } from "./ui.js";
 /** The locale sections with shortcuts: each has a `name`, and `keys` with descriptions. */
 const AREAS = ["frame", "gallery", "search", "photo", "uploads", "review"];
 const ROUTES = { p: "#/photos", u: "#/uploads/latest", o: "#/operations", r: "#/review" };
+/** @type {Record<string, Api.Scope>} The shortcuts that the help lists only with a scope. */
+const SCOPES = { "g o": "operate", "g r": "review", p: "operate", "Ctrl z": "operate" };
 const OFF = "single-keys-off";
 
 /** Whether single characters are shortcuts: speech input types them by accident. */
@@ -76,7 +78,10 @@ function help() {
     ),
     el("dd", {}, text),
   ];
-  const areas = AREAS.map(textAt).filter((area) => area?.keys);
+  const isAllowed = (keys) => !SCOPES[keys] || may(SCOPES[keys]);
+  const areas = AREAS.filter((name) => name !== "review" || may("review"))
+    .map(textAt)
+    .filter((area) => area?.keys);
   const dialog = openDialog(
     { class: "help", "aria-labelledby": "help-title" },
     el(
@@ -89,7 +94,18 @@ function help() {
       "div",
       {},
       areas.map(({ name, keys }) =>
-        el("section", {}, el("h3", {}, name), el("dl", {}, Object.entries(keys).flatMap(row))),
+        el(
+          "section",
+          {},
+          el("h3", {}, name),
+          el(
+            "dl",
+            {},
+            Object.entries(keys)
+              .filter(([key]) => isAllowed(key))
+              .flatMap(row),
+          ),
+        ),
       ),
     ),
     el(
@@ -107,7 +123,7 @@ function help() {
       el(
         "p",
         { class: "row" },
-        t("frame.signedIn", { name: userName() }),
+        t("frame.signedIn", { name: tokenOwner() ?? userName() }),
         button(t("frame.signOut"), { onclick: signOut }),
       ),
   );

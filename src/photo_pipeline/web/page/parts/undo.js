@@ -23,6 +23,7 @@ export function showDeletions() {
   const container = el("p", { class: "toast undo", role: "status" });
   document.getElementById("toast").before(container);
   onDeletion((name, ...details) => {
+    if (name === "done") toast(t("gallery.deleted", { n: details[0] }));
     if (name === "refused") toast(t("gallery.notDeleted", { reason: details[0].message }));
     if (name === "failed") toast(t("gallery.stillThere", { n: details[0].length, reason: details[1] ?? "" }).trim());
     draw(container);

@@ -1,29 +1,34 @@
 // Deletions with undo: the photos vanish at once, but the job that deletes them starts later.
+// Without the scope `operate` there are no jobs: then each photo is deleted by a request, for good.
 
 import { remember, remembered } from "../parts/storage.js";
+import { fetchJson } from "./api.js";
 import { readChosen } from "./chosen.js";
 import { now } from "./clock.js";
 import { beginJob, followJob, stopJob } from "./jobs.js";
 import { forget, hide, photos, refresh, restore, stillHidden } from "./photos.js";
+import { may } from "./session.js";
 import { onStream } from "./stream.js";
 
 const UNDO_WINDOW_S = 30;
 const MARGIN_MS = 500; // for the latency of a request
 const STORED = "deletions"; // for other tabs, and after a reload
 const MAX_REFRESHED = 200; // photos, to learn which were not deleted
+const DELETIONS_AT_ONCE = 4;
 const MAX_HIDDEN = 10_000; // photos of a search that are hidden before the job deletes them
 
 /** Oldest first: `job` (its id), the hidden `ids`, their number `n`, and `until` when undo is possible. */
 let deletions = [];
 
 const listeners = new Set();
-/** Call *listener* with a name and details: `changed`, `refused` (error), or `failed` (photos, reason). */
+/** Call *listener* with a name and details: `changed`, `done` (n), `refused` (error), or `failed` (photos, reason). */
 export function onDeletion(listener) {
   listeners.add(listener);
   return () => listeners.delete(listener);
 }
 const emit = (...detail) => [...listeners].forEach((listener) => listener(...detail));
 
+export const isDeletionUndoable = () => may("operate");
 const canUndo = ({ undone, until }) => !undone && until - MARGIN_MS > now();
 /** The latest deletion that can be undone. */
 export const latestDeletion = () => deletions.findLast(canUndo);
@@ -41,6 +46,7 @@ const store = () =>
  * *known* are loaded photos that these terms find.
  */
 export async function deletePhotos(chosen, known = []) {
+  if (!isDeletionUndoable()) return deleteEach(chosen).catch((error) => emit("refused", error));
   const some = Array.isArray(chosen) ? chosen : known;
   const ids = chosen.ids ?? some.map(({ id }) => id);
   const deletion = { ids, n: ids.length, until: now() + UNDO_WINDOW_S * 1000 };
@@ -61,6 +67,28 @@ export async function deletePhotos(chosen, known = []) {
   emit("changed");
   follow(deletion);
   if (!chosen.ids && !Array.isArray(chosen)) hideFound(deletion, chosen);
+}
+
+async function deleteEach(chosen) {
+  const ids = (await readChosen(chosen)).map(({ id }) => id);
+  const warn = (event) => event.preventDefault(); // closing the tab would stop the deletion
+  const queue = ids.values();
+  const failed = [];
+  let reason;
+  const work = async () => {
+    for (const id of queue)
+      await fetchJson(`/photos/${id}`, { method: "DELETE" }).catch((error) => {
+        failed.push(id);
+        reason = error.message;
+      });
+  };
+  hide(ids); // until the stream reports the deletion: an earlier event may still be on its way
+  addEventListener("beforeunload", warn);
+  await Promise.all(Array.from({ length: DELETIONS_AT_ONCE }, work));
+  removeEventListener("beforeunload", warn);
+  const back = restore(failed);
+  if (back.length) emit("failed", back, reason);
+  else emit("done", ids.length);
 }
 
 /** The results of a search may also appear in other lists. */

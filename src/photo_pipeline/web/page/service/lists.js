@@ -1,4 +1,4 @@
-// Lists of photos, newest or oldest first, read page by page and kept up to date. A list outlives its view.
+// Lists of photos, by upload time or by date taken, read page by page and kept up to date. A list outlives its view.
 
 import { fetchJson } from "./api.js";
 import { inProgress, listen, merge, report, unsent } from "./photos.js";
@@ -53,6 +53,10 @@ export const currentList = () => [...lists.values()].at(-1);
 /** Drop the cached lists, for example after signing in. */
 export const forgetLists = () => lists.clear();
 
+/** The sort key by date taken. The space puts photos without a date last. */
+const takenKey = (photo) => `${photo.taken_at ?? ""} ${photo.id ?? photo.order}`;
+const takenKeyOfCursor = (cursor) => cursor.replace("p", "+").replace("_", " ");
+
 export class List {
   /** @type {Photo[]} */
   photos = [];
@@ -60,11 +64,13 @@ export class List {
   counted = null; // a promise, if there are more than a page
   total = null; // with filters: how many there were when the list was read, unless too many to count
   error = null;
+  byTaken; // such a list is only read from its start, so its one gap is at the end
   #query;
   #filters;
   #reading = null;
   #listed = new Set();
   #deleted = new Set(); // photos that would be listed: a deletion can be undone
+  #dates = new Map(); // photo: the date taken by which it was sorted
   #due = 0;
   #oldestFirst;
   #everything; // whether all photos are listed
@@ -73,6 +79,7 @@ export class List {
     this.#query = query;
     this.#filters = filters;
     this.#oldestFirst = query.get("order") === "oldest";
+    this.byTaken = query.get("order") === "taken";
     this.#everything = filters.every(({ kind }) => kind === "order");
     if (this.#everything && !this.#oldestFirst) this.add([...unsent]);
   }
@@ -97,8 +104,10 @@ export class List {
     return this.#listed.has(photo);
   }
 
-  /** Whether the list is loaded as far as this sort key. */
-  covers(order) {
+  /** Whether the list is loaded as far as this photo. */
+  covers(photo) {
+    if (this.byTaken) return this.gaps.every(({ above }) => above && takenKey(photo) >= takenKeyOfCursor(above));
+    const { order } = photo;
     const last = this.photos.at(-1)?.order;
     return this.complete || (this.#oldestFirst ? order < last : order > (last ?? ""));
   }
@@ -183,22 +192,31 @@ export class List {
     const fresh = some.filter((photo) => !this.#listed.has(photo) && photo.status !== "deleted");
     if (!fresh.length) return;
     fresh.forEach((photo) => this.#listed.add(photo));
-    this.photos = [...this.photos, ...fresh].sort((a, b) => (a.order < b.order !== this.#oldestFirst ? 1 : -1));
+    this.#sort([...this.photos, ...fresh]);
+  }
+
+  #sort(photos) {
+    const key = this.byTaken ? takenKey : ({ order }) => order;
+    this.photos = photos.sort((a, b) => (key(a) < key(b) !== this.#oldestFirst ? 1 : -1));
+    if (this.byTaken) this.#dates = new Map(photos.map((photo) => [photo, photo.taken_at]));
   }
 
   /** Remove changed photos that no longer match, and add those that now do. */
   follow(changed) {
-    const gone = [...changed].filter(
-      (photo) => this.#listed.has(photo) && (photo.status === "deleted" || !this.#matches(photo)),
-    );
+    // The first stage reads the date taken, so a new photo moves, possibly beyond what is loaded.
+    const isMoved = (photo) => this.#dates.has(photo) && this.#dates.get(photo) !== photo.taken_at;
+    const isGone = (photo) =>
+      photo.status === "deleted" || !this.#matches(photo) || (isMoved(photo) && !this.covers(photo));
+    const gone = [...changed].filter((photo) => this.#listed.has(photo) && isGone(photo));
     for (const photo of gone) {
       this.#listed.delete(photo);
       if (photo.status === "deleted") this.#deleted.add(photo);
     }
     if (gone.length) this.photos = this.photos.filter((photo) => this.#listed.has(photo));
+    if ([...changed].some(isMoved)) this.#sort([...this.photos]);
     const back = [...changed].filter((photo) => photo.status !== "deleted" && this.#deleted.delete(photo));
     this.add(back.filter((photo) => this.#matches(photo)));
-    if (this.#everything) this.add([...changed].filter((photo) => this.covers(photo.order)));
+    if (this.#everything) this.add([...changed].filter((photo) => this.covers(photo)));
     else if (this === currentList() && [...changed].some((photo) => !this.#listed.has(photo))) this.#readAgain();
   }
 

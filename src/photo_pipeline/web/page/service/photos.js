@@ -74,6 +74,7 @@ const KEPT = [
   "labels",
   "origin",
   "created_at",
+  "taken_at",
   "placeholder",
   "moderation",
   "error",

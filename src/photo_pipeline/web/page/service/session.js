@@ -5,9 +5,14 @@ import { apiUrl, fetchJson, reportKeyNeeded } from "./api.js";
 /** @type {Api.CallerDocument} */
 let session = { name: null, scopes: [] };
 export const userName = () => session.name;
+/** The owner whose token was used to sign in; undefined with an API key. */
+export const tokenOwner = () => session.owner;
+/** The name under which this browser stores something private: owners who share it stay apart. */
+export const ownName = (name) => (session.owner ? `${name} ${session.owner}` : name);
 export const notice = () => session.notice ?? "";
 /** @param {Api.Scope} scope */
 export const may = (scope) => session.scopes.includes(scope);
+export const mayEdit = () => may("edit") || may("operate");
 
 function take(response) {
   session = response;
@@ -27,7 +32,7 @@ export async function isOutdated() {
   return Boolean(page?.ok) && !(await page.text()).includes(script);
 }
 
-/** Exchange an API key for an HttpOnly cookie. */
+/** Exchange an API key or a token for an HttpOnly cookie. */
 export const signIn = async (key) => take(await fetchJson("/session", { method: "POST", body: { key }, quiet: true }));
 
 export async function signOut() {

@@ -31,7 +31,7 @@ onStream("unknown", (change) => {
 function read({ photo_id: id, type, photo }) {
   if (photo) return merge(photo);
   const list = currentList();
-  if (list?.covers(id) && type !== "photo.deleted" && !photos.has(id)) refresh(id).catch(() => {});
+  if (list?.covers({ id, order: id }) && type !== "photo.deleted" && !photos.has(id)) refresh(id).catch(() => {});
 }
 
 // After a long sleep the stream restarts: read the lists again.

@@ -1,6 +1,8 @@
 // Pending uploads, kept in IndexedDB so that a reload loses nothing.
 // The last files are stored with their bytes and resume by themselves; the user chooses the others again.
 
+import { tokenOwner } from "../service/session.js";
+
 const TOGETHER = 25; // files in a transaction, if there is no room for all
 const MAX_KEPT_BYTES = 256e6; // per batch: copying more would slow it down
 const MAX_AGE_MS = 24 * 3600e3; // of stored bytes: the service keeps an Idempotency-Key for as long
@@ -71,7 +73,7 @@ const write = async (entries) =>
 export async function remember(uploads) {
   const entries = uploads.map(({ key, file, preset, folder, batch }, n) => {
     const { name, size, lastModified: modified } = file;
-    return { key, batch: batch.id, preset, folder, tab, at: Date.now(), n, name, size, modified };
+    return { key, batch: batch.id, owner: tokenOwner(), preset, folder, tab, at: Date.now(), n, name, size, modified };
   });
   const withBytes = (from, to) =>
     entries.slice(from, to).map((entry, n) => ({ ...entry, file: uploads[from + n].file }));
@@ -111,7 +113,9 @@ export async function interrupted() {
   const age = ({ at }) => Date.now() - at;
   forgetUploads(all.filter((entry) => age(entry) > MAX_NAME_AGE_MS));
   // A sleeping tab does not reply. The service accepts each key once, so both tabs may upload its files.
-  const left = all.filter((entry) => age(entry) <= MAX_NAME_AGE_MS && !others.has(entry.tab));
+  const left = all.filter(
+    (entry) => age(entry) <= MAX_NAME_AGE_MS && !others.has(entry.tab) && entry.owner === tokenOwner(),
+  );
   const own = left.map((entry) => ({ ...entry, tab, file: age(entry) > MAX_AGE_MS ? undefined : entry.file }));
   const changed = own.filter(({ file }, n) => left[n].tab !== tab || left[n].file !== file);
   if (changed.length) await write(changed);

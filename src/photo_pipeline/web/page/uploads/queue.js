@@ -15,7 +15,7 @@ import { measure } from "./previews.js";
 const AT_ONCE = 4;
 const CHUNK = 25; // files are enqueued in chunks, so that the page stays responsive
 const MAX_RETRY_DELAY_MS = 30_000;
-const PERMANENT = [400, 403, 413, 415, 422];
+const PERMANENT = [400, 403, 410, 413, 415, 422];
 
 const waiting = [];
 const running = new Map(); // upload: its request

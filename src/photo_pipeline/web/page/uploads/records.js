@@ -1,13 +1,14 @@
 // The latest batches of this browser: only it knows the files that never became photos.
 
 import { remember, remembered } from "../parts/storage.js";
+import { ownName } from "../service/session.js";
 
 const STORED = "uploads";
 const MAX_RECORDS = 50;
 const MAX_NAMES = 1000;
 
 /** The latest uploads from here, newest first: {id, at, chosen, refused, sent, over}. */
-export const records = () => remembered(STORED, []);
+export const records = () => remembered(ownName(STORED), []);
 
 export const recordOf = (id) => records().find((record) => record.id === id);
 
@@ -15,5 +16,5 @@ export const recordOf = (id) => records().find((record) => record.id === id);
 export function keepRecord({ id, at, chosen, refused, sent, over }) {
   const record = { id, at, chosen, refused: refused.slice(0, MAX_NAMES), sent, over };
   const others = records().filter((other) => other.id !== id);
-  remember(STORED, [record, ...others].sort((a, b) => b.at - a.at).slice(0, MAX_RECORDS));
+  remember(ownName(STORED), [record, ...others].sort((a, b) => b.at - a.at).slice(0, MAX_RECORDS));
 }

@@ -1,11 +1,11 @@
-// Signing in: the service exchanges the API key for an HttpOnly cookie.
+// Signing in: the service exchanges an API key or a token for an HttpOnly cookie.
 
 import { t } from "../parts/text.js";
 import { el, go, icon } from "../parts/ui.js";
 import { recount } from "../service/counts.js";
 import { forgetLists } from "../service/lists.js";
 import { readPresets } from "../service/presets.js";
-import { may, signIn } from "../service/session.js";
+import { may, signIn, tokenOwner } from "../service/session.js";
 import { reconnect } from "../service/stream.js";
 import { resumeUploads } from "../uploads/missing.js";
 import { resume } from "../uploads/queue.js";
@@ -25,16 +25,23 @@ export function signInView(query) {
   async function submit(event) {
     event.preventDefault();
     open.disabled = true;
+    const to = query.get("to");
+    const next = to?.startsWith("#/") && !to.startsWith("#/sign-in") ? to : "#/photos";
+    const before = { owner: tokenOwner(), hasData: may("read") || may("upload") };
     try {
       await signIn(field.value.trim());
+      if (before.hasData && before.owner !== tokenOwner()) {
+        // The loaded photos and the pending uploads are somebody else's.
+        history.replaceState(null, "", next);
+        return location.reload();
+      }
       await readPresets().catch(() => {});
       forgetLists();
       reconnect();
       resume();
       if (may("upload")) resumeUploads();
       recount(0);
-      const to = query.get("to");
-      go(to?.startsWith("#/") && !to.startsWith("#/sign-in") ? to : "#/photos");
+      go(next);
     } catch (error) {
       help.className = "wrong";
       help.replaceChildren(

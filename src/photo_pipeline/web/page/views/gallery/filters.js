@@ -80,16 +80,15 @@ export const filterField = (filters) => [
 
 function order(filters) {
   const others = filters.filter(({ kind }) => kind !== "order");
-  const oldest = others.length < filters.length;
-  const option = (value, selected) => el("option", { value, selected }, t(`search.${value}`));
+  const current = filters.find(({ kind }) => kind === "order")?.value;
+  const option = (value) => el("option", { value, selected: value === current }, t(`search.${value}`));
   return el(
     "select",
     {
       "aria-label": t("search.order"),
-      onchange: ({ target: { value } }) => open(value === "oldest" ? [...others, { kind: "order", value }] : others),
+      onchange: ({ target: { value } }) => open(value === "newest" ? others : [...others, { kind: "order", value }]),
     },
-    option("newest", !oldest),
-    option("oldest", oldest),
+    ["newest", "oldest", "taken"].map(option),
   );
 }
 

@@ -1,11 +1,12 @@
 // Recent searches, stored in this browser only.
 
 import { remember, remembered } from "../../parts/storage.js";
+import { ownName } from "../../service/session.js";
 
 const STORED = "searches";
 const MAX_SEARCHES = 5;
 
-const stored = () => remembered(STORED, []);
+const stored = () => remembered(ownName(STORED), []);
 
 /** The recent searches as URL queries, the latest first. */
 export const lastSearches = () => stored().map((text) => new URLSearchParams(text));
@@ -16,7 +17,7 @@ export function rememberSearch(filters) {
   const own = new URLSearchParams(parts).toString();
   if (!own) return;
   const others = stored().filter((text) => !`${own}&`.startsWith(`${text}&`));
-  remember(STORED, [own, ...others].slice(0, MAX_SEARCHES));
+  remember(ownName(STORED), [own, ...others].slice(0, MAX_SEARCHES));
 }
 
-export const forgetSearches = () => remember(STORED, []);
+export const forgetSearches = () => remember(ownName(STORED), []);

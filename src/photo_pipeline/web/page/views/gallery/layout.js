@@ -3,6 +3,7 @@
 import { t } from "../../parts/text.js";
 import { day } from "../../parts/ui.js";
 import { held, inProgress } from "../../service/photos.js";
+import { dayOfPhoto, periodText } from "./terms.js";
 
 const GAP = 4;
 export const HEADING = 56;
@@ -22,16 +23,17 @@ export const waits = (photo) => inProgress(photo) && !photo.renditions.length &&
  * Of many photos that wait, only some rows have cells, unless they are *unfolded*: `folds` say how many have none.
  * @param {Photo[]} photos
  */
-export function layOut(photos, { found, width, now, unfolded }) {
-  const sections = found && photos.length ? [{ name: found, date: span(photos, now), photos, found }] : [];
-  const days = new Map(); // by midnight: formatting a date takes longer than all the rest
+export function layOut(photos, { found, width, now, unfolded, byTaken = false }) {
+  const sections =
+    found && photos.length ? [{ name: found, date: byTaken ? "" : span(photos, now), photos, found }] : [];
+  const days = new Map(); // each is formatted once: formatting a date takes longer than all the rest
   for (const photo of found ? [] : photos) {
-    const midnight = new Date(photo.created_at).setHours(0, 0, 0, 0);
-    if (!days.has(midnight)) {
-      days.set(midnight, { ...day(photo.created_at, now), photos: [] });
-      sections.push(days.get(midnight));
+    const key = dayOfPhoto(photo, byTaken);
+    if (!days.has(key)) {
+      days.set(key, { ...(byTaken ? takenDay(key) : day(photo.created_at, now)), photos: [] });
+      sections.push(days.get(key));
     }
-    days.get(midnight).photos.push(photo);
+    days.get(key).photos.push(photo);
   }
   let top = 0;
   for (const section of sections) {
@@ -42,6 +44,8 @@ export function layOut(photos, { found, width, now, unfolded }) {
   }
   return sections;
 }
+
+const takenDay = (value) => ({ name: value ? periodText(value) : t("gallery.undated"), date: "" });
 
 export const foundTitle = (photos, { complete, total }) =>
   complete || total

@@ -5,9 +5,9 @@ import { day as dayOf, el, shortDay } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { now } from "../../service/clock.js";
 import { timeOf } from "../../service/ids.js";
-import { dayValue } from "./terms.js";
 
 export const LONG = 200; // photos: a shorter gallery needs no rail
+const MAX_TAKEN_PAGES = 10; // of 200 days
 const APART = 26; // pixels
 const OLD = 300; // days: from there on, the year matters more than the day
 
@@ -19,42 +19,58 @@ function label(noon) {
 /** The last moment before a cursor, which is an id and begins with its time. */
 export const timeBefore = (cursor) => (timeOf(cursor) || 1) - 1;
 
-/** Highlight the current day: the last one in *rail* that is not older than the visible photo. */
+/** Highlight the current day: the last one in *rail* that is not older than the day *seen*. */
 export function markDay(rail, seen) {
-  const here = [...rail.children].findLast(({ dataset }) => dataset.day >= dayValue(seen)) ?? rail.firstChild;
+  const here = [...rail.children].findLast(({ dataset }) => dataset.day >= seen) ?? rail.firstChild;
   for (const link of rail.children) {
     if (link === here) link.setAttribute("aria-current", "date");
     else link.removeAttribute("aria-current");
   }
 }
 
+const readDays = (query) =>
+  fetchJson(`/days?${new URLSearchParams({ ...query, limit: "200" })}`).catch(() => ({ items: [] }));
+
 /** Fill *rail*. *reach* (time, cursor) scrolls to a day; so does the URL of its link. */
 export async function fillRail(rail, reach) {
-  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const { items } = await fetchJson(`/days?${new URLSearchParams({ zone, limit: "200" })}`).catch(() => ({
-    items: [],
+  const { items } = await readDays({ zone: Intl.DateTimeFormat().resolvedOptions().timeZone });
+  drawRail(rail, items, ({ day, cursor }) => ({
+    href: `#/photos?cursor=${cursor}`,
+    onclick(event) {
+      if (event.ctrlKey || event.metaKey || event.shiftKey) return; // another tab
+      event.preventDefault();
+      reach(`${day}T12:00`, cursor);
+    },
   }));
-  const all = items.reduce((sum, day) => sum + day.photos, 0);
+}
+
+/** Fill *rail* with the days taken. That order cannot be read backwards, so a link lets the gallery begin at its day. */
+export async function fillTakenRail(rail) {
+  const days = [];
+  for (let [n, cursor] = [0, ""]; n < MAX_TAKEN_PAGES && (cursor || !n); n += 1) {
+    const page = await readDays({ by: "taken", ...(cursor && { cursor }) });
+    days.push(...page.items);
+    drawRail(rail, days, ({ day }) => ({
+      href: `#/photos?order=taken${day === days[0].day ? "" : `&taken_to=${day}`}`,
+      onclick: () => window.scrollTo(0, 0),
+    }));
+    cursor = rail.isConnected && page.next_cursor;
+  }
+}
+
+/** Place links to *days*; *linkOf* returns the attributes of each. */
+function drawRail(rail, days, linkOf) {
+  const all = days.reduce((sum, day) => sum + day.photos, 0);
   const room = window.innerHeight - 130;
   let [before, last] = [0, -Infinity];
   const links = [];
-  for (const { day, photos, cursor } of items) {
+  for (const one of days) {
     const share = before / all;
-    before += photos;
+    before += one.photos;
     if (share * room < last + APART) continue;
     last = share * room;
-    const noon = `${day}T12:00`;
-    const onclick = (event) => {
-      if (event.ctrlKey || event.metaKey || event.shiftKey) return; // another tab
-      event.preventDefault();
-      reach(noon, cursor);
-    };
     links.push(
-      el(
-        "a",
-        { href: `#/photos?cursor=${cursor}`, "data-day": day, size: { top: `${share * 100}%` }, onclick },
-        label(noon),
-      ),
+      el("a", { ...linkOf(one), "data-day": one.day, size: { top: `${share * 100}%` } }, label(`${one.day}T12:00`)),
     );
   }
   rail.replaceChildren(...links);

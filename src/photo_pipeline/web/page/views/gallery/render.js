@@ -6,12 +6,14 @@ import { day, el, icon, update } from "../../parts/ui.js";
 import { now } from "../../service/clock.js";
 import { counts } from "../../service/counts.js";
 import { hiddenPhotos } from "../../service/deletion.js";
+import { BestMatches } from "./best-matches.js";
 import { nothingFound, nothingYet, skeleton } from "./empty.js";
 import { filterField, toggle } from "./filters.js";
 import { Grid } from "./grid.js";
 import { foundTitle, layOut, waits } from "./layout.js";
-import { fillRail, markDay, timeBefore } from "./rail.js";
+import { fillRail, fillTakenRail, markDay, timeBefore } from "./rail.js";
 import { selectionTools } from "./selection/tools.js";
+import { dayOfPhoto } from "./terms.js";
 
 const AT_TOP = 400; // pixels: further down, new photos do not move the view
 const PREFETCH = 10; // viewport heights
@@ -25,6 +27,7 @@ export class GalleryRenderer {
   #news = el("button", { type: "button", class: "news main", hidden: true, onclick: () => this.#showNews() });
   #state;
   #grid;
+  #matches;
   #width = 0;
   #unfoldTimer = 0;
 
@@ -36,6 +39,7 @@ export class GalleryRenderer {
       this.#lay();
     };
     this.#grid = new Grid(this.gallery, () => state.selection, unfold);
+    this.#matches = new BestMatches(state.list, () => this.node.isConnected && this.#lay());
     this.tools = selectionTools(this.gallery, state.list, state.selection, this.#grid);
     this.node = el(
       "div",
@@ -43,6 +47,7 @@ export class GalleryRenderer {
       el("h1", { class: "unseen" }, t("gallery.name")),
       el("div", { class: "filters" }, filterField(state.filters), this.#summary),
       this.gallery,
+      this.#matches.node,
       this.#rail,
       this.#news,
       this.tools.node,
@@ -51,12 +56,13 @@ export class GalleryRenderer {
 
   /** Render for the first time. The node must be in the document, because it is measured. */
   shown() {
-    const { filters, start } = this.#state;
+    const { filters, start, list, byDay } = this.#state;
     this.#width = this.gallery.clientWidth;
     this.#lay();
     this.#layWhenCounted(); // the first page may have been read before this view existed
     if (!filters.length) fillRail(this.#rail, (at, cursor) => this.#reach(at, cursor)).then(() => this.#markDay());
-    if (start) this.#reach(timeBefore(start.value), start.value);
+    if (list.byTaken && byDay) fillTakenRail(this.#rail).then(() => this.#markDay());
+    if (start && !list.byTaken) this.#reach(timeBefore(start.value), start.value);
   }
 
   resized() {
@@ -75,6 +81,7 @@ export class GalleryRenderer {
   /** @param {Set<Photo>} changed */
   photosChanged(changed) {
     this.tools.forget([...changed].filter(({ status }) => status === "deleted"));
+    this.#matches.draw(changed);
     this.#arrange();
     for (const photo of changed) this.#grid.redraw(photo);
     this.#unfold(changed);
@@ -104,7 +111,8 @@ export class GalleryRenderer {
     const found = !state.byDay && foundTitle(laid, state.list);
     const width = this.gallery.clientWidth || this.node.clientWidth;
     if (laid.length) this.gallery.querySelector(":scope > .empty, :scope > .skeleton")?.remove();
-    this.#grid.lay(layOut(laid, { found, width, now: now(), unfolded }), anchor);
+    this.#grid.lay(layOut(laid, { found, width, now: now(), unfolded, byTaken: state.list.byTaken }), anchor);
+    this.#matches.draw();
     if (!laid.length) this.gallery.replaceChildren(this.#emptyState());
     this.#prefetch();
     this.summarize();
@@ -113,6 +121,8 @@ export class GalleryRenderer {
 
   #emptyState() {
     const { list, filters } = this.#state;
+    if (!this.#matches.node.hidden) return el("p", { class: "empty inexact", role: "status" }, t("search.noExact"));
+    if (this.#matches.pending) return skeleton();
     if (list.error) return problemNode("photos", list.error, () => this.#load());
     if (!list.complete) return skeleton();
     return filters.length ? nothingFound(filters) : nothingYet();
@@ -160,7 +170,7 @@ export class GalleryRenderer {
 
   #markDay() {
     const anchor = !this.#rail.hidden && this.#grid.anchor();
-    if (anchor) markDay(this.#rail, new Date(anchor.photo.created_at));
+    if (anchor) markDay(this.#rail, dayOfPhoto(anchor.photo, this.#state.list.byTaken));
   }
 
   /** Lay out new photos at once, or announce them until the user scrolls to the top. */

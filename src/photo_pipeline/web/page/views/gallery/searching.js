@@ -3,6 +3,7 @@
 import { language } from "../../parts/text.js";
 import { fetchJson } from "../../service/api.js";
 import { queryOf } from "../../service/lists.js";
+import { tokenOwner } from "../../service/session.js";
 import { daysAsFilters } from "./terms.js";
 import { fold, typedDays, typedMonths } from "./typed-days.js";
 
@@ -116,6 +117,14 @@ async function findDays(filters, typed) {
   return {};
 }
 
+/** Suggest the owner whose id is exactly what was typed. */
+async function findOwner(filters, typed) {
+  if (tokenOwner() || filters.some(({ kind }) => kind === "owner")) return {};
+  const owner = { kind: "owner", value: typed };
+  const n = await countFound([...filters, owner]);
+  return { owners: n ? [{ ...owner, text: typed, n }] : [] };
+}
+
 /** Whether the file of *photo* has the *typed* name, such as "IMG_2041"; a plain word is no such name. */
 export function isNamed({ filename }, typed) {
   const [name, wanted] = [filename, typed].map(fold);
@@ -135,14 +144,14 @@ export class Search {
     this.#report = report;
   }
 
-  /** Find photos, labels and days for *typed*, and report when they are there. */
+  /** Find photos, labels, days and an owner for *typed*, and report when they are there. */
   async update(typed) {
     this.#turn += 1;
     const turn = this.#turn;
     if (!typed || typed === this.typed) return;
     await new Promise((go) => setTimeout(go, PAUSE_MS));
     if (turn !== this.#turn) return;
-    const parts = [findPhotos, findLabels, findDays].map((find) => find(this.#filters, typed));
+    const parts = [findPhotos, findLabels, findDays, findOwner].map((find) => find(this.#filters, typed));
     let found = { labels: [], days: [] };
     for (const part of parts) {
       // In display order: later results appear below, and move nothing.

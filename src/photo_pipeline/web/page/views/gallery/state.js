@@ -18,15 +18,19 @@ export class GalleryState {
     const all = readFilters(query);
     this.start = all.find(({ kind }) => kind === "cursor"); // the day that the URL links to
     this.filters = all.filter((filter) => filter !== this.start);
-    this.byDay = this.filters.every(({ kind }) => kind === "order");
     this.list = listOf(this.filters);
+    // By date taken, the rail jumps to a day with `taken_to`.
+    this.byDay = this.filters.every(({ kind }) => kind === "order" || (this.list.byTaken && kind === "taken_to"));
     this.selection = selectionFor(this.list, (n) => toast(t("gallery.selectionEnded", { n })));
   }
 
   /** Whether to reserve room for the date rail. It loads later, and the tiles must not move then. */
   get isLong() {
     const { length } = this.laid;
-    return !this.filters.length && (length >= LONG || (length > 0 && !this.list.complete));
+    if (this.list.byTaken && this.byDay && this.list.terms.taken_to) return true;
+    return (
+      (this.list.byTaken ? this.byDay : !this.filters.length) && (length >= LONG || (length > 0 && !this.list.complete))
+    );
   }
 
   /** The number of new photos above those that are laid out; 0 if the list has changed in another way too. */

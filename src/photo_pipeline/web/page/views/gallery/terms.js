@@ -27,6 +27,7 @@ export const swatch = ({ kind, value }) =>
 const KINDS = [
   ...["q", "folder", "from", "to", "preset", "outdated", "status", "stage", "faces", "color", "label", "source"],
   ...["alt_text", "batch", "error", "fingerprint", "id", "order", "cursor"],
+  ...["owner", "creator", "taken_from", "taken_to"],
 ];
 const METADATA = "metadata.";
 const FACES = 3; // more are rare
@@ -38,6 +39,10 @@ export function dayValue(date, later = 0) {
   const at = new Date(date.getFullYear(), date.getMonth(), date.getDate() + later);
   return [at.getFullYear(), at.getMonth() + 1, at.getDate()].map((part) => String(part).padStart(2, "0")).join("-");
 }
+
+/** The local day on which a photo was uploaded or taken, such as 2026-12-24; "" if it has no date taken. */
+export const dayOfPhoto = (photo, byTaken) =>
+  byTaken ? (photo.taken_at?.slice(0, 10) ?? "") : dayValue(new Date(photo.created_at));
 
 const today = () => dayValue(new Date(now()));
 const daysAgo = (days) => dayValue(new Date(now()), -days);
@@ -81,6 +86,12 @@ export function dayText(value) {
 export const monthText = (value) =>
   format("DateTimeFormat", { month: "long", year: "numeric" }).format(midnight(value));
 
+/** A year, a month or a day, always with its year. */
+export function periodText(value) {
+  if (!/^\d{4}-\d\d(-\d\d)?$/.test(value) || Number.isNaN(midnight(value).getTime())) return value;
+  return value.length < 10 ? monthText(value) : format("DateTimeFormat", { dateStyle: "long" }).format(midnight(value));
+}
+
 const isMonth = (from, to) =>
   from.slice(0, 7) === to.slice(0, 7) && [from, dayValue(midnight(to), 1)].every((first) => first.endsWith("-01"));
 
@@ -90,6 +101,10 @@ const TEXTS = {
   from: (value) => t("search.since", { day: dayText(value) }),
   to: (value) => t("search.until", { day: dayText(value) }),
   folder: (folder) => t("search.folder", { folder }),
+  owner: (owner) => t("search.owner", { owner }),
+  creator: (name) => t("search.creator", { name }),
+  taken_from: (value) => t("search.takenSince", { day: periodText(value) }),
+  taken_to: (value) => t("search.takenUntil", { day: periodText(value) }),
   preset: (name) => t("search.withPreset", { name }),
   color: (name) => (name in COLOURS ? t(`search.colours.${name}`) : name),
   label: labelName,

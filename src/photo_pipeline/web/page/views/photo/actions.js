@@ -5,7 +5,7 @@ import { t } from "../../parts/text.js";
 import { button, el, linkButton, toast } from "../../parts/ui.js";
 import { apiUrl, post } from "../../service/api.js";
 import { held, inProgress } from "../../service/photos.js";
-import { may } from "../../service/session.js";
+import { may, mayEdit } from "../../service/session.js";
 import { openEditor } from "./editor/editor.js";
 
 /** @param {Api.StatusDocument} photo */
@@ -15,14 +15,14 @@ export const actions = (photo, remove, edited) =>
     {},
     !inProgress(photo) &&
       !held(photo) &&
-      (may("operate") || may("edit")) &&
+      mayEdit() &&
       button(t("editor.open"), { "data-name": "edit", onclick: () => openEditor(photo, edited) }, "crop"),
     !inProgress(photo) &&
       may("operate") &&
       button(t("photo.again"), { "data-name": "again", onclick: () => reprocess(photo) }, "again"),
     photo.links.original &&
       linkButton(t("photo.original"), apiUrl(photo.links.original), { download: photo.filename }, "save"),
-    may("operate") && button(t("photo.delete"), { kind: "risky", "data-name": "delete", onclick: remove }, "trash"),
+    mayEdit() && button(t("photo.delete"), { kind: "risky", "data-name": "delete", onclick: remove }, "trash"),
   );
 
 /** Reprocess the photo; its current preset is preselected. Unchanged stages are skipped. */

@@ -1,4 +1,4 @@
-// What detection found: faces, labels and colours.
+// What detection found: faces, tags, labels, colours and codes.
 
 import { labelName, t } from "../../parts/text.js";
 import { el, icon } from "../../parts/ui.js";
@@ -39,6 +39,9 @@ export function shows({ detection: found }, node, state) {
       labelName(name),
       el("small", {}, percent(score)),
     );
+  const tags = found.tags ?? [];
+  const isTag = ({ name }) => tags.some((tag) => labelName(tag.name) === labelName(name));
+  const names = [...tags, ...(found.labels ?? []).filter((one) => !isTag(one))];
   const colour = ({ hex, share, name }) =>
     el("a", {
       href: `#/photos?color=${name}`,
@@ -54,9 +57,14 @@ export function shows({ detection: found }, node, state) {
       "p",
       { class: "row" },
       face,
-      (found.labels ?? []).map(label),
-      !face && !found.labels?.length && el("span", { class: "soft" }, t("photo.showsNothing")),
+      names.map(label),
+      !face && !names.length && el("span", { class: "soft" }, t("photo.showsNothing")),
     ),
     found.colours?.length > 0 && el("div", { class: "colours" }, found.colours.map(colour)),
+    found.codes?.length > 0 && [el("h2", {}, t("photo.codes")), el("ul", { class: "codes" }, found.codes.map(code))],
   );
 }
+
+/** The uploader has chosen the text of a code, so it never becomes a link. */
+const code = ({ format, text }) =>
+  el("li", {}, el("small", {}, format.replaceAll("_", " ").toUpperCase()), " ", el("bdi", {}, text));

@@ -1,7 +1,7 @@
 // The keyboard shortcuts of the photo view. Each returns whether it has handled the key.
 
 import { go } from "../../parts/ui.js";
-import { may } from "../../service/session.js";
+import { mayEdit } from "../../service/session.js";
 import { backUrl } from "./render.js";
 import { NEWER, OLDER } from "./state.js";
 
@@ -22,5 +22,5 @@ export const photoKeys = (state, renderer, { turnTo, remove }) => ({
   t: handled(() => renderer.focus("alt_text")),
   e: handled(() => renderer.control("edit")?.click()),
   p: handled(() => renderer.control("again")?.click()),
-  Delete: () => Boolean(state.document) && may("operate") && remove(),
+  Delete: () => Boolean(state.document) && mayEdit() && remove(),
 });

@@ -1,5 +1,6 @@
 // The photo view: one large picture, and everything that the service knows about it.
 
+import { confirmDeletion } from "../../parts/confirm-deletion.js";
 import { t } from "../../parts/text.js";
 import { focusedIn, go } from "../../parts/ui.js";
 import { deletePhotos } from "../../service/deletion.js";
@@ -21,12 +22,14 @@ export function photoView(_, id) {
   });
   const renderer = new PhotoRenderer(state, remove);
 
-  /** Delete the photo without confirmation, because that can be undone, and show the next one. */
+  /** Delete the photo, and show the next one. */
   function remove() {
-    const next = state.neighbours[OLDER] ?? state.neighbours[NEWER];
-    focused = "name";
-    deletePhotos([photos.get(id) ?? state.document]);
-    go(next ? `#/photos/${next.id}` : backUrl());
+    confirmDeletion(1, () => {
+      const next = state.neighbours[OLDER] ?? state.neighbours[NEWER];
+      focused = "name";
+      deletePhotos([photos.get(id) ?? state.document]);
+      go(next ? `#/photos/${next.id}` : backUrl());
+    });
     return true;
   }
 

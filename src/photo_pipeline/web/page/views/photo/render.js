@@ -7,13 +7,15 @@ import { clock, count, day, el, emptyView, focusedIn, icon, linkButton, size } f
 import { now } from "../../service/clock.js";
 import { currentList, galleryUrl } from "../../service/lists.js";
 import { held, photos } from "../../service/photos.js";
-import { may } from "../../service/session.js";
+import { mayEdit } from "../../service/session.js";
 import { actions } from "./actions.js";
+import { credits } from "./credits.js";
 import { shows } from "./detection.js";
 import { alikeNode } from "./duplicates.js";
 import { broken, privacy, waiting } from "./notices.js";
 import { picture } from "./picture.js";
 import { renditions } from "./renditions.js";
+import { similarNode } from "./similar.js";
 import { NEWER, OLDER } from "./state.js";
 import { plainTexts, textFields } from "./texts.js";
 import { timeline } from "./timeline.js";
@@ -39,7 +41,7 @@ export class PhotoRenderer {
   constructor(state, remove) {
     this.#state = state;
     this.#remove = remove;
-    this.#texts = may("operate") ? textFields(state.id, (document) => state.accept(document)) : null;
+    this.#texts = mayEdit() ? textFields(state.id, (document) => state.accept(document)) : null;
     if (photos.has(state.id)) {
       this.#above.append(heading(photos.get(state.id)));
       this.#facts.append(this.#above);
@@ -105,6 +107,7 @@ export class PhotoRenderer {
         ...[
           privacy(photo),
           shows(photo, this.node, state),
+          !held(photo) && similarNode(state.similar),
           timeline(photo),
           !held(photo) && alikeNode(state.alike),
           actions(photo, this.#remove, (edited) => {
@@ -160,6 +163,7 @@ function heading(photo) {
     ),
     photo.folder &&
       el("p", {}, linkButton(photo.folder, galleryUrl([{ kind: "folder", value: photo.folder }]), {}, "folder")),
+    credits(photo),
     plainTexts(photo),
   );
 }

@@ -4,6 +4,7 @@ import { photos, refresh, rendition } from "../../service/photos.js";
 import { alike } from "./duplicates.js";
 import { isBetween, listedNeighbours, readNeighbours } from "./neighbours.js";
 import { details } from "./notices.js";
+import { similar } from "./similar.js";
 
 export const NEWER = 0;
 export const OLDER = 1;
@@ -14,6 +15,7 @@ export class PhotoState {
   chosen = null; // the name of a rendition
   faces = false; // whether their boxes are shown
   alike = []; // duplicates
+  similar = [];
   letter = null; // the dead letter of a failed photo
   near; // the id of the photo that the gallery focuses if this one is deleted
   #readingNeighbours = false;
@@ -47,7 +49,7 @@ export class PhotoState {
     this.#on.changed();
   }
 
-  /** Read the status document, and then the duplicates and the dead letter. */
+  /** Read the status document, and then the duplicates, similar photos and the dead letter. */
   async read() {
     try {
       this.accept(await refresh(this.id));
@@ -55,12 +57,21 @@ export class PhotoState {
       if (!this.document) this.#on.failed(error);
       return;
     }
+    if (this.document.status === "deleted") return;
     this.findNeighbours();
     const { document, letter } = this;
+    this.#readSimilar(document);
     const { length } = this.alike;
     const failed = document.status === "failed";
     [this.alike, this.letter] = await Promise.all([alike(document), failed ? details(document) : null]);
     if (this.alike.length !== length || this.letter !== letter) this.#on.changed();
+  }
+
+  async #readSimilar(document) {
+    const found = await similar(document);
+    if (!found.length && !this.similar.length) return;
+    this.similar = found;
+    this.#on.changed();
   }
 
   /** @param {Photo[]} changed */

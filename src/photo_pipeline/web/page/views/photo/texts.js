@@ -3,7 +3,7 @@
 import { t } from "../../parts/text.js";
 import { el, toast } from "../../parts/ui.js";
 import { draftOf, dropDraft, keepDraft, saveDraft } from "../../service/drafts.js";
-import { may } from "../../service/session.js";
+import { mayEdit } from "../../service/session.js";
 
 const MAX_LENGTH = 1000; // characters: the API's limit
 const NAMES = ["alt_text", "headline", "caption", "keywords"];
@@ -101,7 +101,7 @@ function field(id, name, saved) {
 
 /** The same texts for users who may only read. */
 export const plainTexts = (photo) =>
-  !may("operate") &&
+  !mayEdit() &&
   NAMES.map((name) => textOf(photo, name))
     .filter(Boolean)
     .map((text) => el("p", { dir: "auto" }, text));

@@ -1,9 +1,10 @@
 // The actions for the selected photos, or else for the focused one.
 
+import { confirmDeletion } from "../../../parts/confirm-deletion.js";
 import { t } from "../../../parts/text.js";
 import { toast } from "../../../parts/ui.js";
 import { deletePhotos } from "../../../service/deletion.js";
-import { may } from "../../../service/session.js";
+import { may, mayEdit } from "../../../service/session.js";
 import { openDownload } from "../../../sharing/download.js";
 import { openLinks } from "../../../sharing/links.js";
 import { focusedPhoto } from "../grid.js";
@@ -13,18 +14,18 @@ import { reprocess } from "./reprocess.js";
 
 /**
  * The actions in the order of the bar. On phones, the `second` ones are in a menu.
- * @type {Record<string, {key: string, icon: string, scope?: Api.Scope, second?: boolean}>}
+ * @type {Record<string, {key: string, icon: string, allowed?: () => boolean, second?: boolean}>}
  */
 export const ACTIONS = {
   links: { key: "l", icon: "copy" },
   download: { key: "d", icon: "save" },
   compare: { key: "c", icon: "photos", second: true },
-  altText: { key: "t", icon: "code", scope: "operate", second: true },
-  again: { key: "p", icon: "again", scope: "operate", second: true },
-  remove: { key: "Delete", icon: "trash", scope: "operate" },
+  altText: { key: "t", icon: "code", allowed: mayEdit, second: true },
+  again: { key: "p", icon: "again", allowed: () => may("operate"), second: true },
+  remove: { key: "Delete", icon: "trash", allowed: mayEdit },
 };
 
-export const isAllowed = (name) => !ACTIONS[name].scope || may(ACTIONS[name].scope);
+export const isAllowed = (name) => ACTIONS[name].allowed?.() ?? true;
 
 /**
  * Return a function that runs an action by its name.
@@ -47,14 +48,16 @@ export function actionRunner(controller, grid, hasFocus) {
       const { version } = selection;
       reprocess(photos, n, (failed, reasonOf) => controller.keep(failed, reasonOf, version));
     },
-    remove(photos) {
+    remove(photos, n) {
       const known = loaded(photos);
       const at = list.photos.indexOf(known.at(-1));
       const next = list.photos[at + 1] ?? list.photos.findLast((photo) => !known.includes(photo));
       const focused = hasFocus();
-      deletePhotos(photos, known);
-      controller.clear();
-      if (focused && next) grid.focus(next);
+      confirmDeletion(n, () => {
+        deletePhotos(photos, known);
+        controller.clear();
+        if (focused && next) grid.focus(next);
+      });
     },
   };
 

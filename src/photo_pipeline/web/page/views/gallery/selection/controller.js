@@ -1,8 +1,7 @@
 // The changes that the user makes to a selection. Each loads the photos that it needs, and then renders.
 
 import { counts } from "../../../service/counts.js";
-
-const midnightOf = (photo) => new Date(photo.created_at).setHours(0, 0, 0, 0);
+import { dayOfPhoto } from "../terms.js";
 
 export class SelectionController {
   /**
@@ -68,9 +67,11 @@ export class SelectionController {
   async flipDay({ found, photos }, on) {
     if (found) return on ? this.selectEverything() : this.clear();
     const { list, selection } = this;
-    const midnight = midnightOf(photos[0]);
-    const ofDay = () => list.photos.filter((photo) => midnightOf(photo) === midnight);
-    while (on && !list.error) {
+    const day = dayOfPhoto(photos[0], list.byTaken);
+    const ofDay = () => list.photos.filter((photo) => dayOfPhoto(photo, list.byTaken) === day);
+    while (on && list.byTaken && !list.error && !list.complete && ofDay().includes(list.photos.at(-1)))
+      await list.more();
+    while (on && !list.byTaken && !list.error) {
       const all = ofDay();
       const [oldest, newest] = [all[0].order, all.at(-1).order].sort();
       const inside = (key) => key && key <= newest && key >= oldest;

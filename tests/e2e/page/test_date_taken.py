@@ -1,0 +1,68 @@
+"""The gallery by date taken, and a photo's title, creator, date and camera."""
+
+from datetime import date, timedelta
+from pathlib import Path
+
+from PIL import ExifTags, Image
+from playwright.async_api import Page, expect
+
+from support.browser import Seen, violations
+from support.gallery import gallery
+from support.servers.processes import Fleet
+
+
+def _shot(path: Path, time: str = "") -> Path:
+    exif = Image.Exif()
+    exif.update({ExifTags.Base.Make: "NIKON CORPORATION", ExifTags.Base.Model: "NIKON D750"})
+    if time:
+        exif[ExifTags.IFD.Exif] = {ExifTags.Base.DateTimeOriginal: time}
+    Image.new("RGB", (300, 200), "teal").save(path, exif=exif)
+    return path
+
+
+async def test_photos_are_grouped_by_local_day_with_undated_ones_last(
+    fleet: Fleet, page: Page, seen: Seen, tmp_path: Path
+) -> None:
+    api = await fleet.start_api("api,workers")
+    texts = {"title": "<i>Dawn</i>", "creator": "Ada", "taken_at": "2019-07-14T00:30:00+13:00"}
+    ids = [
+        await fleet.upload(api, _shot(tmp_path / "dawn.jpg"), **texts),
+        await fleet.upload(api, _shot(tmp_path / "old.jpg", "1998:03:01 23:59:00")),
+        await fleet.upload(api, _shot(tmp_path / "undated.jpg")),
+    ]
+    await fleet.outcomes(api, ids)
+    await page.goto(api.url)
+    await page.get_by_role("combobox", name="Order").select_option("By date taken")
+    days = page.locator(".day h2")
+    await expect(days).to_have_text(["14 July 2019", "1 March 1998", "No date"])
+    await fleet.upload(api, _shot(tmp_path / "new.jpg", "2005:05:05 12:00:00"))
+    await expect(days).to_have_text(["14 July 2019", "5 May 2005", "1 March 1998", "No date"])
+
+    await page.get_by_role("link", name="dawn.jpg").click()
+    shown = ["<i>Dawn</i>", "Ada", "14 July 2019 at 00:30", "NIKON D750"]
+    await expect(page.locator(".credits dd")).to_have_text(shown)
+    assert await violations(page) == []
+    await page.keyboard.press("ArrowRight")
+    await expect(page.get_by_role("heading", name="new.jpg")).to_be_visible()
+    assert seen.complaints == []
+
+
+async def test_long_gallery_by_date_taken_is_paged_and_has_a_rail(page: Page, seen: Seen) -> None:
+    days = [date(2001, 1, 1) + timedelta(days=400 * n) for n in range(3)]
+    changes = {n: {"taken_at": f"{days[n % 3]}T10:00:00+02:00"} for n in range(450)}
+    async with gallery(460, changes=changes) as served:
+        await page.goto(f"{served.url}/#/photos?order=taken")
+        await expect(page.locator(".day h2").first).to_have_text("12 March 2003")
+        await page.get_by_role("link", name="Feb 2002").click()
+        await expect(page.locator(".day h2").first).to_have_text("5 February 2002")
+        await page.get_by_role("checkbox", name="Select 5 February 2002").check()
+        await expect(page.get_by_text("150 selected")).to_be_visible()
+        await page.get_by_role("link", name="Mar 2003").click()
+        await page.wait_for_function(
+            """() => {
+              scrollTo(0, document.body.scrollHeight);
+              return document.querySelector(".gallery").textContent.includes("No date");
+            }"""
+        )
+        await expect(page.locator(".tile").last).to_have_text("IMG_0459.jpg")
+        assert seen.complaints == []

@@ -1,0 +1,80 @@
+"""The web UI as an owner's gallery, and the operator's filter by owner."""
+
+import re
+
+from playwright.async_api import Page, expect
+
+from support.browser import Seen, drop, violations
+from support.owners import KEYS, OPERATOR, Caller, http_session
+from support.paths import SAMPLES
+from support.servers.processes import Fleet
+
+CAT = SAMPLES / "cat-small.jpg"
+
+
+async def _sign_in(page: Page, caller: Caller) -> None:
+    await page.goto(f"{caller.url}/#/sign-in")
+    await page.get_by_label("API key or token").fill(caller.secret)
+    await page.keyboard.press("Enter")
+
+
+async def test_token_opens_its_owners_gallery(fleet: Fleet, page: Page, seen: Seen) -> None:
+    api = await fleet.start_api("api,workers,reconcile", environment={"PHOTO_API_KEYS": KEYS})
+    tiles = page.locator(".tile.ready .caption")
+    async with http_session() as http:
+        operator = Caller(http, api.url, OPERATOR)
+        ada, grace = await operator.token("ada"), await operator.token("grace")
+        await grace.upload(CAT.read_bytes(), filename="grace.jpg")
+        await _sign_in(page, ada)
+        await expect(page.get_by_role("heading", name="Drop photos anywhere")).to_be_visible()
+        await drop(page, [CAT])
+        await expect(tiles).to_have_text([CAT.name], timeout=60_000)
+        for name in ("one.jpg", "two.jpg"):
+            await ada.upload(CAT.read_bytes(), filename=name)
+        await expect(tiles).to_have_text(["two.jpg", "one.jpg", CAT.name])
+        await expect(
+            page.get_by_role("navigation", name="Views").get_by_role("link")
+        ).to_have_count(1)
+        await page.locator("#search").fill("two")
+        await page.keyboard.press("Enter")
+
+        await page.get_by_role("link", name="two.jpg").click()
+        await page.get_by_label("Caption").fill("Asleep")
+        await page.keyboard.press("Enter")
+        await expect(page.get_by_text("Saved", exact=True)).to_be_visible()
+        await expect(page.locator(".facts footer > *")).to_have_text(["Edit", "Original", "Delete"])
+        await page.get_by_role("button", name="Delete").click()
+        question = page.get_by_role("dialog", name="Delete 1 photo?")
+        assert await violations(page) == []
+        await question.get_by_role("button", name="Delete").click()
+        await expect(page.get_by_text("1 photo deleted.")).to_be_visible()
+
+        await page.goto(f"{api.url}/#/operations")
+        await expect(page.get_by_role("heading", name="There is no such page")).to_be_visible()
+        await page.goto(f"{api.url}/#/photos")
+        await page.get_by_role("checkbox", name="Select Today").check()
+        await expect(page.get_by_role("button", name="Process again")).to_have_count(0)
+        question = page.get_by_role("dialog", name="Delete 2 photos?")
+        for choice in ("Cancel", "Delete"):
+            assert len((await ada.json("/photos"))["items"]) == 2
+            await page.get_by_role("button", name="Delete").click()
+            await question.get_by_role("button", name=choice).click()
+        await expect(page.get_by_text("2 photos deleted.")).to_be_visible()
+        assert (await ada.json("/photos"))["items"] == []
+        # 401 before signing in; 410 if a deletion overtakes a request about that photo.
+        assert [
+            text for text in seen.complaints if not re.search("status of (401|410)", text)
+        ] == []
+
+        await ada.upload(CAT.read_bytes(), filename="ada.jpg")
+        await _sign_in(page, operator)
+        await expect(tiles).to_have_text(["ada.jpg", "grace.jpg"])
+        await page.locator("#search").click()
+        await expect(page.get_by_role("group", name="Uploaded")).to_be_visible()
+        await expect(page.get_by_role("group", name="Last searches")).to_have_count(0)
+        await page.locator("#search").fill("grace")
+        await page.get_by_role("group", name="Owner").get_by_role("option").click()
+        await expect(page.get_by_role("button", name="Without Owner grace")).to_be_visible()
+        await expect(tiles).to_have_text(["grace.jpg"])
+        await page.get_by_role("link", name="grace.jpg").click()
+        await expect(page.get_by_role("link", name="grace", exact=True)).to_be_visible()
