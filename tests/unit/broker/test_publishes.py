@@ -146,8 +146,8 @@ def _calls(method: str) -> Iterator[str]:
 @pytest.mark.slow
 @pytest.mark.parametrize("method", ["publish", "basic_publish"])
 def test_only_the_publisher_publishes(method: str) -> None:
-    # No photo depends on the request for a dry run.
-    allowed = ["dry_run.py", "publisher.py"] if method == "publish" else []
+    # Dry runs and searches wait for a response, so their callers notice a lost request.
+    allowed = ["dry_run.py", "publisher.py", "search_client.py"] if method == "publish" else []
     assert set(_calls(method)) == set(allowed)
 
 
