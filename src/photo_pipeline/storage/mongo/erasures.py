@@ -64,9 +64,7 @@ class MongoErasures:
         document = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
         document["preset"] = photo.preset.document()
         only_hashes = {"$set": {"label": ERASED, "by": None, "photo_id": None}}
-        not_yet = {
-            "erasure.job": {"$not": {"$gte": erasure.job}}
-        }  # two processes may lead
+        not_yet = {"erasure.job": {"$not": {"$gte": erasure.job}}}  # two processes may lead
         with mongo_errors():
             await self._database["idempotency_keys"].delete_many({"photo_id": photo.id})
             await self._database["upload_addresses"].delete_one(own)
