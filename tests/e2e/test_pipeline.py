@@ -86,7 +86,7 @@ def _check_document(document: dict[str, Any], sample: dict[str, Any]) -> None:
     assert document["placeholder"].startswith("data:image/")
     assert document["detection"]["colours"]
     assert document["detection"]["unsafe"]["band"] in {"ok", "review"}
-    assert document["detection"]["timings_ms"].keys() == {"labels", "faces", "unsafe"}
+    assert document["detection"]["timings_ms"].keys() == {"labels", "faces", "unsafe", "codes"}
     assert document["srcset"]
 
 
