@@ -29,7 +29,6 @@ def transform(inputs, parameters):
     return _share(width) if width % 3 == 1 else _scale(width)
 
 STAGE = replace(real.STAGE, transform=transform)
-edited_original = real.edited_original
 '''
 
 

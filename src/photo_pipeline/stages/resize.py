@@ -5,7 +5,6 @@ from typing import Any, Final
 
 from photo_pipeline.detectors.inference.hub_models import NOT_DOWNLOADED
 from photo_pipeline.detectors.models import FACE_MODEL, FACES_VERSION, can_find_faces, chosen
-from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import CREDENTIALS, ORIGINAL, Output, Stage, Subject
@@ -32,13 +31,6 @@ def check(
     from photo_pipeline.transforms import resize as work
 
     return work.check(inputs[ORIGINAL], outputs, parameters)
-
-
-def edited_original(original: bytes, edit: PhotoEdit) -> bytes:
-    """Return a file of the edited photo, for other stages that make pictures of the original."""
-    from photo_pipeline.transforms import resize as work
-
-    return work.edited_original(original, edit)
 
 
 def _warm() -> None:

@@ -6,7 +6,6 @@ from typing import Any
 from photo_pipeline.domain.pictures.detection_inputs import input_names
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.stages.resize import edited_original
 
 
 def step_inputs(
@@ -16,5 +15,7 @@ def step_inputs(
     names = input_names(step["stage"], reads, available)
     inputs = {name: available[name] for name in names if name in available}
     if step.get("edit") and ORIGINAL in inputs:
+        from photo_pipeline.transforms.resize import edited_original  # noqa: PLC0415  # NumPy
+
         inputs[ORIGINAL] = edited_original(inputs[ORIGINAL], PhotoEdit(**step["edit"]))
     return inputs
