@@ -1,5 +1,7 @@
 """Delete a photo: mark it as deleted, erase its files, then publish the deletion."""
 
+from typing import Final
+
 import structlog
 from aiohttp import web
 from pydantic import BaseModel, Field
@@ -8,6 +10,7 @@ from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, PHOTOS
+from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.erasure import start_photo_erasure
 from photo_pipeline.api.services.runs import Ignored, IgnoredField
@@ -21,14 +24,19 @@ from photo_pipeline.storage.photos import mark_deleted
 log = structlog.get_logger()
 
 
+ERASE: Final[Json] = {
+    "name": "erase",
+    "in": "query",
+    "description": "`true`: a job also erases the file name, the checksum and everything else but "
+    "the id, and the copies in the archive.",
+    "schema": {"type": "boolean"},
+}
+
+
 class DeletionQuery(BaseModel):
     """The query parameters of a deletion."""
 
-    erase: bool = Field(
-        default=False,
-        description="`true`: a job also erases the file name, the checksum and everything else but "
-        "the id, and the copies in the archive.",
-    )
+    erase: bool = False
 
 
 class Deleted(BaseModel):
@@ -50,8 +58,7 @@ class Deleted(BaseModel):
     "files and the texts of its dead letters are erased right after, and then the event "
     "`photo.deleted` is published. Stages that are "
     "processing the photo no longer change it. Deletion is idempotent.",
-    parameters=(ID,),
-    query=DeletionQuery,
+    parameters=(ID, ERASE),
     responses={202: Response("Deleted.", Deleted)},
 )
 async def delete_photo(request: web.Request) -> web.Response:
