@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from photo_pipeline.detectors.detector import Detector
-from photo_pipeline.detectors.registry import Detections, run_detectors
+from photo_pipeline.detectors.registry import Detections, run_on_view
 from photo_pipeline.domain.moderation import CODES, FLAGS, RULES, Flag
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.imaging.gain_map.display import MAP_ALONE
@@ -52,13 +52,7 @@ def _search_views(views: Views, found: Detections, detector: Detector[Any], key:
     for view, picture in views.pictures.items():
         if name not in found.facts or view in (MAP_ALONE, UNEDITED_VIEW):
             continue
-        own = run_detectors(picture, {name: found.reports[name]["thresholds"]}, (detector,))
-        if name not in own.facts:
-            found.reports |= own.reports
-            del found.facts[name]
+        if (own := run_on_view(picture, detector, found)) is None:
             continue
-        found.timings_ms[name] = round(found.timings_ms[name] + own.timings_ms[name], 1)
         known = {each[key] for each in found.facts[name]}
-        found.facts[name] += [
-            {**each, "view": view} for each in own.facts[name] if each[key] not in known
-        ]
+        found.facts[name] += [{**each, "view": view} for each in own if each[key] not in known]

@@ -96,3 +96,19 @@ def _run(
     found.timings_ms[detector.name] = round((time.process_time() - started) * 1000, 1)
     found.facts |= facts
     return {"status": "run", **details}
+
+
+def run_on_view(picture: Image.Image, detector: Detector[Any], found: Detections) -> Any | None:
+    """Return what *detector* finds in another view of a photo, with the thresholds in *found*.
+
+    Adds its time to *found*. If it fails, it has failed for the photo: *found* then has its report
+    instead of its facts, and the result is None.
+    """
+    name = detector.name
+    own = run_detectors(picture, {name: found.reports[name]["thresholds"]}, (detector,))
+    if name not in own.facts:
+        found.reports |= own.reports
+        del found.facts[name]
+        return None
+    found.timings_ms[name] = round(found.timings_ms[name] + own.timings_ms[name], 1)
+    return own.facts[name]

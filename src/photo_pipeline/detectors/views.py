@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from photo_pipeline.detectors.registry import Detections, run_detectors
+from photo_pipeline.detectors.registry import Detections, run_on_view
 from photo_pipeline.detectors.unsafe import UNSAFE
 from photo_pipeline.imaging.analysis.perceptual_hash import phash
 from photo_pipeline.imaging.gain_map.display import MAP_ALONE
@@ -22,14 +22,10 @@ def judge_views(views: Views, found: Detections) -> None:
         # No screen shows a map alone, and the model flags a tenth of the harmless ones.
         if name not in found.facts or view == MAP_ALONE:
             continue
-        own = run_detectors(picture, {name: found.reports[name]["thresholds"]}, (UNSAFE,))
-        if name not in own.facts:
-            found.reports |= own.reports
-            del found.facts[name]
+        if (own := run_on_view(picture, UNSAFE, found)) is None:
             continue
-        found.timings_ms[name] = round(found.timings_ms[name] + own.timings_ms[name], 1)
-        facts[name] = own.facts[name]["score"]
+        facts[name] = own["score"]
         if facts[name] > found.facts[name]["score"]:
-            found.facts[name] = {**own.facts[name], "view": view}
+            found.facts[name] = {**own, "view": view}
     if views.missing:
         found.facts["unchecked"] = views.missing

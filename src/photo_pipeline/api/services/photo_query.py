@@ -121,9 +121,8 @@ class PhotoTerms(BaseModel, extra="forbid"):
         default_factory=tuple,
         description="Words. Each must be the prefix of a word in the photo's file name, folder, "
         "title, headline, caption, keywords, alt text, creator, `details`, a label, or a value of "
-        "its `metadata`. Labels are "
-        "also found in other languages: `gato` finds cats. Letter case, accents, separators "
-        "and English plurals make no difference.",
+        "its `metadata`. Labels are also found in other languages: `gato` finds cats. Letter case, "
+        "accents, separators and English plurals make no difference.",
         examples=["harbour 2041"],
     )
     preset: Several[str] = Field(
