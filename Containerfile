@@ -45,7 +45,7 @@ RUN XDG_CACHE_HOME=/models HF_HOME=/build/huggingface PHOTO_UNDERSTANDING=${UNDE
 RUN mkdir /volumes && mkdir -m 0750 /volumes/photos /volumes/archive
 
 FROM ${BASE}
-# No label for licences: it would have to cover Debian and every dependency (docs/containers.md#the-image).
+# No label for licences: it would have to cover Debian and every dependency (docs/operations/containers.md#the-image).
 LABEL org.opencontainers.image.title="Photo Pipeline" \
       org.opencontainers.image.description="A distributed photo pipeline: resize, watermark, content detection" \
       org.opencontainers.image.version="0.2.0" \

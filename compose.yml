@@ -7,9 +7,9 @@
 #   http://localhost:15672        RabbitMQ's management
 #
 # Both are published on 127.0.0.1. Docker before 28.3.3 may let the local network reach them all the
-# same, so make-env then gives the API a key: docs/containers.md#older-docker.
+# same, so make-env then gives the API a key: docs/operations/containers.md#older-docker.
 #
-# To let others call the API, first give it keys and then a bind address in .env. docs/access.md shows how
+# To let others call the API, first give it keys and then a bind address in .env. docs/reference/access.md shows how
 # to make a key:
 #
 #   PHOTO_API_KEYS=website upload,read 5e88…; staff upload,read,review,operate 9f86…
@@ -46,15 +46,15 @@ x-container: &container
 x-role: &role
   <<: *container
   # No registry is called "localhost", so Docker cannot pull a foreign image of this name.
-  # docs/extending.md#in-containers: an image with a package of your own.
+  # docs/reference/extending.md#in-containers: an image with a package of your own.
   image: ${PIPELINE_IMAGE:-localhost/photo-pipeline:latest}
   user: "10001:10001"
   tmpfs: ["/tmp:size=64m,mode=1777"]
-  # All settings: docs/settings.md.
+  # All settings: docs/reference/settings.md.
   environment: &environment
     PHOTO_AMQP_URL: amqp://photo-pipeline:${RABBITMQ_PASSWORD:-carrier-pigeon}@rabbitmq:5672/
     PHOTO_MONGO_URL: mongodb://photo-pipeline:${MONGO_PASSWORD:-card-index}@mongo:27017/photo_pipeline?replicaSet=rs0
-    # With the profile s3 the photos are in S3: docs/containers.md#photos-in-s3.
+    # With the profile s3 the photos are in S3: docs/operations/containers.md#photos-in-s3.
     PHOTO_STORAGE_URL: ${PHOTO_STORAGE_URL:-file:///var/lib/photo-pipeline/photos}
     AWS_ACCESS_KEY_ID: photo-pipeline
     AWS_SECRET_ACCESS_KEY: ${S3_PASSWORD:-film-canister}
@@ -63,16 +63,16 @@ x-role: &role
     PHOTO_HEALTH_HOST: 0.0.0.0
     PHOTO_HEALTH_PORT: "9000"
     PHOTO_SHUTDOWN_GRACE_S: "30"
-    # docs/proxy.md: set them, for example in .env, behind a proxy and for pages of other websites.
+    # docs/operations/proxy.md: set them, for example in .env, behind a proxy and for pages of other websites.
     PHOTO_PUBLIC_URL: ${PHOTO_PUBLIC_URL:-}
     PHOTO_ALLOWED_ORIGINS: ${PHOTO_ALLOWED_ORIGINS:-}
-    # docs/access.md: opts an installation from an earlier release into the strict defaults.
+    # docs/reference/access.md: opts an installation from an earlier release into the strict defaults.
     PHOTO_STRICT_DEFAULTS: ${PHOTO_STRICT_DEFAULTS:-}
-    # docs/access.md: for presets with signed pictures.
+    # docs/reference/access.md: for presets with signed pictures.
     PHOTO_SIGNING_SECRETS: ${PHOTO_SIGNING_SECRETS:-}
-    # Empty: all. To leave some out, see docs/operation.md#subscribers.
+    # Empty: all. To leave some out, see docs/operations/running.md#subscribers.
     PHOTO_SUBSCRIBERS: ${PHOTO_SUBSCRIBERS:-}
-    # docs/search.md#search-by-description: search, tags or off.
+    # docs/reference/search.md#search-by-description: search, tags or off.
     PHOTO_UNDERSTANDING: ${PHOTO_UNDERSTANDING:-search}
   stop_grace_period: 40s # PHOTO_SHUTDOWN_GRACE_S, and 10 s to close connections
   volumes:
@@ -95,7 +95,7 @@ x-stage: &stage
   <<: *role
   environment:
     <<: *environment
-    # Empty, unless .env names files on this machine: docs/containers.md#content-credentials.
+    # Empty, unless .env names files on this machine: docs/operations/containers.md#content-credentials.
     PHOTO_C2PA_CHAIN_FILE: ${PHOTO_C2PA_CHAIN_FILE:+/run/secrets/chain.pem}
     PHOTO_C2PA_KEY_FILE: ${PHOTO_C2PA_KEY_FILE:+/run/secrets/key.pem}
     PHOTO_C2PA_TRUST_FILE: ${PHOTO_C2PA_TRUST_FILE:+/run/secrets/trust.pem}
@@ -114,7 +114,7 @@ services:
     environment:
       <<: *environment
       PHOTO_API_KEYS: ${PHOTO_API_KEYS:-}
-      # docs/http-api.md#data-mining: the web page with your terms.
+      # docs/reference/http-api.md#data-mining: the web page with your terms.
       PHOTO_TDM_POLICY_URL: ${PHOTO_TDM_POLICY_URL:-}
     ports: ["${API_ADDRESS:-127.0.0.1}:${API_PORT:-8000}:8000"]
     networks: [inside, outside]
@@ -174,20 +174,20 @@ services:
     command: [--role, search]
     environment:
       <<: *environment
-      # docs/search.md#size-of-the-index: the memory limit is for the default, a million.
+      # docs/reference/search.md#size-of-the-index: the memory limit is for the default, a million.
       PHOTO_SEARCH_MAX_PHOTOS: ${PHOTO_SEARCH_MAX_PHOTOS:-}
     mem_limit: 1792m
 
   rabbitmq:
     <<: *container
-    # Data of an older version: docs/containers.md#upgrade-rabbitmq.
+    # Data of an older version: docs/operations/containers.md#upgrade-rabbitmq.
     image: docker.io/library/rabbitmq:${RABBITMQ_VERSION:-4.3}-management
     user: rabbitmq
     hostname: rabbitmq # part of the node's name, and so of its data folder
     environment:
       RABBITMQ_DEFAULT_USER: photo-pipeline
       RABBITMQ_DEFAULT_PASS: ${RABBITMQ_PASSWORD:-carrier-pigeon}
-      # docs/reliability.md#retries-after-a-start-of-rabbitmq
+      # docs/internals/reliability.md#retries-after-a-start-of-rabbitmq
       RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: -rabbit dead_letter_worker_publisher_confirm_timeout 5000
     volumes:
       - rabbitmq:/var/lib/rabbitmq
@@ -223,7 +223,7 @@ services:
     # Limit the cache: by default mongod plans with the memory of the machine.
     command: [mongod, --replSet, rs0, --keyFile, /tmp/key, --bind_ip_all, --wiredTigerCacheSizeGB, "0.5"]
     environment:
-      GLIBC_TUNABLES: glibc.pthread.rseq=1 # docs/containers.md#mongodb-and-the-kernel
+      GLIBC_TUNABLES: glibc.pthread.rseq=1 # docs/operations/containers.md#mongodb-and-the-kernel
       MONGO_INITDB_ROOT_USERNAME: root
       MONGO_INITDB_ROOT_PASSWORD: ${MONGO_ROOT_PASSWORD:-master-key}
     volumes: [mongo:/data/db]

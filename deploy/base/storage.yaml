@@ -1,4 +1,4 @@
-# All roles share the photos, on any node. Sizes: docs/capacity.md.
+# All roles share the photos, on any node. Sizes: docs/operations/capacity.md.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -1,4 +1,4 @@
-# Adds your own presets to compose.yml: docs/containers.md#presets.
+# Adds your own presets to compose.yml: docs/operations/containers.md#presets.
 
 services:
   api: &presets

@@ -1,4 +1,4 @@
-"""The public API for stages and subscribers in packages of your own: see docs/extending.md."""
+"""The public API for your own stages and subscribers: see docs/reference/extending.md."""
 
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.messages import OutcomeEvent

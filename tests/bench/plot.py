@@ -1,4 +1,4 @@
-"""Publish benchmark results: the plot, its numbers and the tables in docs/performance.md.
+"""Publish benchmark results: the plot, its numbers and the tables in docs/internals/performance.md.
 
 Run it on the output of ``make bench``: ``plot.py data/bench-system.json``.
 """

@@ -1,4 +1,4 @@
-"""Write the tables of docs/performance.md from the results of one run."""
+"""Write the tables of docs/internals/performance.md from the results of one run."""
 
 import re
 from collections.abc import Mapping, Sequence
@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from bench.report import BY_CPU, FUSED, is_ours
 
-PAGE: Final = Path(__file__).parents[2] / "docs" / "performance.md"
+PAGE: Final = Path(__file__).parents[2] / "docs" / "internals/performance.md"
 BEGIN: Final = "<!-- measured: -->\n"
 END: Final = "<!-- :measured -->"
 

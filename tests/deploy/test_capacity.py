@@ -1,4 +1,4 @@
-"""The table of docs/capacity.md follows from its figures, and the manifests have room for it."""
+"""docs/operations/capacity.md follows from its figures, and the manifests have room for it."""
 
 import re
 from math import ceil
@@ -10,7 +10,7 @@ from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
 from support.deployment.manifests import PRODUCTION, named, of_kind, roles
 from support.paths import ROOT
 
-TEXT: Final = (ROOT / "docs" / "capacity.md").read_text()
+TEXT: Final = (ROOT / "docs" / "operations/capacity.md").read_text()
 DAY_S: Final = 86_400
 TARGET_WAIT_S: Final = 10.0
 """The autoscaler adds a replica for as many waiting photos as one processes in this time."""
@@ -100,7 +100,7 @@ def test_the_table_follows_from_the_figures(column: int) -> None:
 
 
 def test_stage_times_match_the_benchmarks() -> None:
-    measured = (ROOT / "docs" / "performance.md").read_text()
+    measured = (ROOT / "docs" / "internals/performance.md").read_text()
     (messages,) = re.findall(
         r"^\| messages and status writes only .*\n.*\n\| ours, separate \| [\d.]+ \| ([\d.]+) \|$",
         measured,

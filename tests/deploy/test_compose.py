@@ -158,7 +158,7 @@ def test_dependent_services_wait_for_the_servers() -> None:
 def test_s3_is_optional_and_known_to_the_roles() -> None:
     without = read_compose(ROOT / "compose.yml")["services"]
     assert set(SERVICES) - set(without) == {"s3"}
-    guide = (ROOT / "docs" / "containers.md").read_text()
+    guide = (ROOT / "docs" / "operations/containers.md").read_text()
     (profile,) = re.findall(r"^COMPOSE_PROFILES=(.+)$", guide, flags=re.MULTILINE)
     (url,) = re.findall(r"^PHOTO_STORAGE_URL=(s3:.+)$", guide, flags=re.MULTILINE)
     services = read_compose(ROOT / "compose.yml", COMPOSE_PROFILES=profile, PHOTO_STORAGE_URL=url)[
@@ -175,7 +175,7 @@ def test_s3_is_optional_and_known_to_the_roles() -> None:
 
 
 def test_only_stages_get_the_certificate(tmp_path: Path) -> None:
-    guide = (ROOT / "docs" / "containers.md").read_text()
+    guide = (ROOT / "docs" / "operations/containers.md").read_text()
     variables = re.findall(r"^(PHOTO_C2PA_\w+)=", guide, flags=re.MULTILINE)
     files = {name: str(tmp_path / name) for name in variables}
     compose = read_compose(ROOT / "compose.yml", **files)

@@ -1,4 +1,4 @@
-"""The files with which docs/extending.md deploys a custom package."""
+"""The files with which docs/reference/extending.md deploys a custom package."""
 
 import os
 import re
@@ -14,7 +14,7 @@ from support.deployment.manifests import PRODUCTION
 from support.paths import ROOT
 from support.programs import kubectl
 
-PAGE = (ROOT / "docs" / "extending.md").read_text().partition("\n### In containers\n")[2]
+PAGE = (ROOT / "docs" / "reference/extending.md").read_text().partition("\n### In containers\n")[2]
 OVERRIDE, OVERLAY = re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)
 IMAGE = dict([*re.findall(r"^echo (PIPELINE_IMAGE)=(\S+) >> \.env$", PAGE, re.MULTILINE)])
 

@@ -25,7 +25,7 @@ from support.deployment.schemas import LATEST, check_core, faults
 from support.paths import ROOT
 
 KUBERNETES: Final = ("1.33", LATEST)
-"""The oldest supported version (docs/kubernetes.md), and the newest known."""
+"""The oldest supported version (docs/operations/kubernetes.md), and the newest known."""
 
 CUSTOM_KINDS: Final = (
     *("ScaledObject", "TriggerAuthentication", "PodMonitor", "ServiceMonitor", "PrometheusRule"),
@@ -35,7 +35,7 @@ CUSTOM_KINDS: Final = (
 SERVERS: Final = ("rabbitmq", "mongo")
 
 USER_CONFIG_MAPS: Final = frozenset({"private-ca", "photo-presets", "photo-trust-list"})
-"""The ConfigMaps that the user creates, following docs/kubernetes.md."""
+"""The ConfigMaps that the user creates, following docs/operations/kubernetes.md."""
 
 
 def _is_custom(resource: Any) -> bool:
@@ -148,7 +148,7 @@ def test_all_manifests_name_the_same_servers() -> None:
     series, _, patch = mongodb["version"].rpartition(".")
     assert f"mongo:{series}" in images
     assert int(patch) >= 17, "before 8.0.17, anybody who reaches the port can read its memory"
-    text = (ROOT / "docs/containers.md").read_text()
+    text = (ROOT / "docs/operations/containers.md").read_text()
     for image in images:
         name, version = re.match(r"(\w+):([\d.]+)", image).groups()
         assert f"{ {'rabbitmq': 'RabbitMQ', 'mongo': 'MongoDB'}[name] } {version}" in text

@@ -12,7 +12,7 @@ READERS = {"api", "archive"}
 
 def test_compose_mounts_the_folder_of_the_presets() -> None:
     (files,) = re.findall(
-        r"^COMPOSE_FILE=(\S+)", (ROOT / "docs/containers.md").read_text(), re.MULTILINE
+        r"^COMPOSE_FILE=(\S+)", (ROOT / "docs/operations/containers.md").read_text(), re.MULTILINE
     )
     usual = role_services(read_compose(ROOT / "compose.yml")["services"])
     services = role_services(read_compose(*(ROOT / name for name in files.split(":")))["services"])
@@ -27,7 +27,7 @@ def test_compose_mounts_the_folder_of_the_presets() -> None:
 
 
 def test_kubernetes_mounts_the_whole_config_map() -> None:
-    guide = (ROOT / "docs/kubernetes.md").read_text()
+    guide = (ROOT / "docs/operations/kubernetes.md").read_text()
     found = set()
     for name, workload in roles(OWN_PRESETS).items():
         for file in (v["value"] for v in workload.main["env"] if v["name"] == "PHOTO_PRESETS_FILE"):

@@ -191,7 +191,7 @@ def test_any_ingress_controller_fits() -> None:
     (ingress,) = of_kind("base", "Ingress")
     assert "annotations" not in ingress["metadata"]
     assert "ingressClassName" not in ingress["spec"]
-    guide = (ROOT / "docs" / "kubernetes.md").read_text()
+    guide = (ROOT / "docs" / "operations/kubernetes.md").read_text()
     (size,) = re.findall(r"^\| request bodies of (\d+) MiB \|", guide, flags=re.MULTILINE)
     assert int(size) * MIB > read_settings({}).http.max_upload_bytes
     (silence_s,) = re.findall(r"^\| silence of (\d+) s \|", guide, flags=re.MULTILINE)
@@ -200,7 +200,7 @@ def test_any_ingress_controller_fits() -> None:
 
 def test_with_s3_the_roles_share_no_volume(tmp_path: Path) -> None:
     assert not of_kind(IN_S3, "PersistentVolumeClaim")
-    guide = (ROOT / "docs" / "kubernetes.md").read_text()
+    guide = (ROOT / "docs" / "operations/kubernetes.md").read_text()
     assert all(f"- {setting}\n" in guide for setting in S3_SETTINGS)
     for name, workload in roles(IN_S3).items():
         settings = _settings(IN_S3, workload, tmp_path)

@@ -74,7 +74,7 @@ def test_keda_has_its_own_url_for_external_servers() -> None:
     assert spec["secretTargetRef"] == [
         {"parameter": "host", "name": "photo-pipeline", "key": "keda-amqp-url"}
     ]
-    assert "`keda-amqp-url`" in (ROOT / "docs" / "kubernetes.md").read_text()
+    assert "`keda-amqp-url`" in (ROOT / "docs" / "operations/kubernetes.md").read_text()
 
 
 def test_keda_trusts_the_private_ca_too() -> None:
@@ -142,7 +142,7 @@ def test_single_node_needs_no_crds() -> None:
 
 
 def test_guide_lists_the_replica_limits() -> None:
-    guide = " ".join((ROOT / "docs" / "kubernetes.md").read_text().split())
+    guide = " ".join((ROOT / "docs" / "operations/kubernetes.md").read_text().split())
     (api,) = of_kind(PRODUCTION, "HorizontalPodAutoscaler")
     assert f"CPU ({api['spec']['minReplicas']} to {api['spec']['maxReplicas']})" in guide
     for thing in of_kind(PRODUCTION, "ScaledObject"):

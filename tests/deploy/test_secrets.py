@@ -31,9 +31,9 @@ from support.deployment.manifests import (
 from support.deployment.schemas import check_core
 from support.paths import ROOT
 
-GUIDE: Final = (ROOT / "docs" / "kubernetes.md").read_text()
+GUIDE: Final = (ROOT / "docs" / "operations/kubernetes.md").read_text()
 
-# Made by an operator, or by hand before: docs/kubernetes.md says which.
+# Made by an operator, or by hand before: docs/operations/kubernetes.md says which.
 SECRETS: Final[Mapping[str, Mapping[str, set[str]]]] = {
     "base": {"photo-pipeline": {"amqp-url", "mongo-url"}, "photo-api-keys": {"keys"}},
     SINGLE_NODE: {},

@@ -13,7 +13,7 @@ from photo_pipeline.settings import read_settings
 from support.paths import ROOT
 
 UNIT = (ROOT / "deploy/systemd/photo-pipeline@.service").read_text()
-PAGE = (ROOT / "docs/operation.md").read_text().partition("## Several machines")[2]
+PAGE = (ROOT / "docs/operations/running.md").read_text().partition("## Several machines")[2]
 
 
 def option(name: str) -> str:

@@ -295,7 +295,9 @@ async def test_documented_nginx_passes_user_names(fleet: Fleet, tmp_path: Path) 
     api = await fleet.start_api(environment=environment)
     people = tmp_path / "people"
     people.write_text("ada:{PLAIN}secret\n")
-    (lines,) = re.findall(r"```nginx\n(.*?)```", (ROOT / "docs/access.md").read_text(), re.DOTALL)
+    (lines,) = re.findall(
+        r"```nginx\n(.*?)```", (ROOT / "docs/reference/access.md").read_text(), re.DOTALL
+    )
     lines = lines.replace("/etc/nginx/people", str(people))
     port = next(own_ports())
     claims = {"X-Forwarded-User": "eve", "X-Forwarded-Groups": "staff"}

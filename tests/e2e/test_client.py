@@ -14,7 +14,7 @@ from support.servers.processes import Fleet
 from support.waiting import until
 
 KEY = make_key()
-GUIDE = (ROOT / "docs" / "build-an-app.md").read_text()
+GUIDE = (ROOT / "docs" / "guides/build-an-app.md").read_text()
 CAT = SAMPLES / "cat-small.jpg"
 
 

@@ -1,4 +1,4 @@
-"""docs/extending.md, followed as typed: a package, its installation, a photo, its picture."""
+"""docs/reference/extending.md, followed as typed: a package, its installation, a photo."""
 
 import asyncio
 import os
@@ -13,7 +13,7 @@ from support.paths import ROOT
 from support.servers.processes import Fleet, RoleProcess
 from support.waiting import until
 
-PAGE = (ROOT / "docs" / "extending.md").read_text()
+PAGE = (ROOT / "docs" / "reference/extending.md").read_text()
 STEP = re.compile(
     r"(?:(Create|Append to)\s`(extras/[^`]+)`[^`]*?)?```(?:sh|toml|python)\n(.*?)```", re.DOTALL
 )

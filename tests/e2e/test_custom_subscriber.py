@@ -1,4 +1,4 @@
-"""The subscriber of docs/extending.md, run as printed there, by a user who has only aio-pika."""
+"""The subscriber of docs/reference/extending.md, run as printed there, with only aio-pika."""
 
 import asyncio
 import os
@@ -26,7 +26,7 @@ class Program:
     """The program, and the output of all its processes."""
 
     def __init__(self, folder: Path, space: Space) -> None:
-        page = (ROOT / "docs" / "extending.md").read_text()
+        page = (ROOT / "docs" / "reference/extending.md").read_text()
         part = page.split("## Your own subscriber")[1].split("\n## ")[0]
         (source,) = re.findall(r"```python\n(.*?)```", part, flags=re.DOTALL)
         assert "photo_pipeline" not in source

@@ -16,9 +16,9 @@ from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet
 
 README = (ROOT / "README.md").read_text()
-QUICKSTART = (ROOT / "docs" / "quickstart.md").read_text()
-LIBRARIES = (ROOT / "docs" / "large-libraries.md").read_text()
-HTTP_API = (ROOT / "docs" / "http-api.md").read_text()
+QUICKSTART = (ROOT / "docs" / "start/quickstart.md").read_text()
+LIBRARIES = (ROOT / "docs" / "guides/import-a-library.md").read_text()
+HTTP_API = (ROOT / "docs" / "reference/http-api.md").read_text()
 
 
 async def _run(*command: str, cwd: Path) -> str:

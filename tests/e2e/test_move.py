@@ -17,7 +17,7 @@ from support.paths import ROOT, SAMPLES
 from support.programs import mongodump
 from support.servers.processes import Fleet, Space
 
-PAGE = (ROOT / "docs" / "backup.md").read_text()
+PAGE = (ROOT / "docs" / "operations/backup.md").read_text()
 
 
 @pytest.fixture

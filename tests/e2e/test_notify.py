@@ -41,8 +41,8 @@ async def watcher(space: Space) -> AsyncIterator[Watcher]:
 
 @pytest.fixture
 def is_genuine() -> Callable[[Call], bool]:
-    """Return the check for receivers, as written in docs/webhooks.md."""
-    part = (ROOT / "docs" / "webhooks.md").read_text()
+    """Return the check for receivers, as written in docs/reference/webhooks.md."""
+    part = (ROOT / "docs" / "reference/webhooks.md").read_text()
     (program,) = re.findall(r"```python\n(.*?)```", part, flags=re.DOTALL)
     names: dict[str, Any] = {}
     exec(program, names)  # noqa: S102  # our own page

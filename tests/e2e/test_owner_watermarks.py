@@ -82,7 +82,7 @@ async def test_each_owner_gets_their_own_watermark(  # noqa: PLR0915  # one serv
     async def has_presets() -> bool:
         return "community" in [each["name"] for each in (await call("GET", "/presets"))["presets"]]
 
-    quickstart = (ROOT / "docs/quickstart.md").read_text()
+    quickstart = (ROOT / "docs/start/quickstart.md").read_text()
     (protected,) = re.findall(r"^\[protected\].*?(?=```)", quickstart, re.MULTILINE | re.DOTALL)
     presets.write_text(f"{PRESETS}\n{protected}detect = false\n")
     await until(has_presets)

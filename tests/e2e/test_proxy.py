@@ -1,4 +1,4 @@
-"""Behind a real nginx with the lines of docs/proxy.md: below a path, over TLS."""
+"""Behind a real nginx with the lines of docs/operations/proxy.md: below a path, over TLS."""
 
 import io
 import json
@@ -20,7 +20,7 @@ from support.servers.nginx import running_nginx
 from support.servers.ports import own_ports
 from support.servers.processes import Fleet, RoleProcess
 
-PAGE = (ROOT / "docs" / "proxy.md").read_text()
+PAGE = (ROOT / "docs" / "operations/proxy.md").read_text()
 LOCATION, ZONES, LIMITS = re.findall(r"```nginx\n(.*?)```", PAGE, flags=re.DOTALL)
 BACK_END = "http://127.0.0.1:8000"
 MEGABYTE = 1_000_000

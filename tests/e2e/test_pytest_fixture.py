@@ -105,7 +105,7 @@ def run_pytest(folder: Path, tests: str) -> str:
 
 
 def test_application_tests_get_a_service_each(tmp_path: Path) -> None:
-    guide = (ROOT / "docs" / "build-an-app.md").read_text()
+    guide = (ROOT / "docs" / "guides/build-an-app.md").read_text()
     (example,) = re.findall(r"```python\n(import pytest.*?)```", guide, flags=re.DOTALL)
     (tmp_path / "test_guide.py").write_text(example)
     output = run_pytest(tmp_path, APPLICATION_TESTS)

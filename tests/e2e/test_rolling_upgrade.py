@@ -97,7 +97,7 @@ async def test_downgrade_repairs_photos_whose_decision_was_withdrawn(
     old = await fleet.start_api(source=released)
     async with fleet.http.get(f"{old.url}/status/{photo_id}") as response:
         assert response.status == 500
-    page = (ROOT / "docs/upgrade.md").read_text()
+    page = (ROOT / "docs/operations/upgrade.md").read_text()
     (command,) = re.findall(r"db\.photos\.updateMany\((.*?),\n\);", page, flags=re.DOTALL)
     wanted, change, options = yaml.safe_load(f"[{command}]")  # which reads keys without quotes
     filters = options["arrayFilters"]

@@ -167,7 +167,7 @@ async def test_the_api_does_not_start_without_a_secret(
 
 
 async def test_documented_shop_example_works(fleet: Fleet, tmp_path: Path) -> None:
-    page = (ROOT / "docs/access.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/reference/access.md").read_text(encoding="utf-8")
     (preset,) = re.findall(r"```toml\n(\[agency\]\n.*?)```", page, flags=re.DOTALL)
     (source,) = re.findall(r"```python\n(import hmac.*?)```", page, flags=re.DOTALL)
     shop: dict[str, Any] = {}

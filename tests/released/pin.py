@@ -81,7 +81,7 @@ def pin_names(code: Path, release: Path, up_to_it: list[Path]) -> None:
     own = set(map(path_of, read(release, "functions.txt").splitlines()))
     earlier = sorted(line for each in up_to_it for line in read(each, "functions.txt").splitlines())
     sources = sorted(release.glob("sources/**/*.py"))
-    lines = function_lines(read(code, "docs/extending.md"), sources, earlier)
+    lines = function_lines(read(code, "docs/reference/extending.md"), sources, earlier)
     add_new(release / "functions.txt", [line for line in lines if path_of(line) not in own])
 
 
@@ -103,7 +103,7 @@ def unpack(commit: str, folder: Path) -> None:
 def copy_sources(code: Path, folder: Path) -> None:
     """Copy stages and subscribers, with those that the manual shows."""
     package = code / "src/photo_pipeline"
-    page = (code / "docs/extending.md").read_text()
+    page = (code / "docs/reference/extending.md").read_text()
     section = page.partition("## Your own subscriber")[2]
     texts = {"my_subscriber.py": re.findall(PROGRAM, section, re.MULTILINE | re.DOTALL)[0]}
     created = r"Create\s`\S+/(\w+\.py)`.*?" + PROGRAM

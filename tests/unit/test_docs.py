@@ -42,7 +42,7 @@ DOCS = ROOT / "docs"
 PACKAGE = ROOT / "src" / "photo_pipeline"
 PAGES = {
     str(path.relative_to(ROOT)): path.read_text()
-    for path in (*ROOT.glob("*.md"), *DOCS.glob("*.md"))
+    for path in (*ROOT.glob("*.md"), *DOCS.rglob("*.md"))
 } | {str(path.relative_to(ROOT)): path.read_text() for path in (ROOT / "deploy").glob("*.md")}
 ALL = "\n".join(PAGES.values())
 
@@ -97,18 +97,18 @@ def test_link_target_exists(name: str, target: str) -> None:
 
 
 def test_every_page_is_in_the_table_of_the_readme() -> None:
-    for path in DOCS.glob("*.md"):
-        assert f"](docs/{path.name})" in PAGES["README.md"], path
+    for path in DOCS.rglob("*.md"):
+        assert f"]({path.relative_to(ROOT)})" in PAGES["README.md"], path
 
 
 def test_the_named_files_exist() -> None:
     for path in set(re.findall(r"`((?:tests|src|deploy|docs|samples)/[\w/.-]+)`", ALL)):
-        if path not in first_files(page("extending")):
+        if path not in first_files(page("reference/extending")):
             assert (ROOT / path).exists(), path
 
 
 def test_the_files_of_the_architecture_exist() -> None:
-    text = page("architecture")
+    text = page("internals/architecture")
     tables = section(text, "Source tree") + section(text, "Where to add what")
     names = set(re.findall(r"`((?:[\w-]+/)*(?:[\w-]+/|[\w-]+\.py))`", tables))
     assert len(names) > 30
@@ -126,7 +126,7 @@ def first_files(text: str) -> set[str]:
 
 def test_every_setting_is_in_the_tables_and_no_other() -> None:
     fields = [f"PHOTO_{name.upper()}" for each in SECTIONS.values() for name in each.model_fields]
-    documented = re.findall(r"^\| `(PHOTO_\w+)` \|", page("settings"), flags=re.MULTILINE)
+    documented = re.findall(r"^\| `(PHOTO_\w+)` \|", page("reference/settings"), flags=re.MULTILINE)
     assert sorted(documented) == sorted(fields)
     named = set(re.findall(r"(?<!\.)\bPHOTO_[A-Z_]+\b", ALL))
     assert {name.removesuffix("_FILE") for name in named - set(fields)} <= set(fields)
@@ -134,7 +134,7 @@ def test_every_setting_is_in_the_tables_and_no_other() -> None:
 
 def test_the_settings_have_the_defaults_of_the_tables() -> None:
     defaults = dict(
-        re.findall(r"^\| `PHOTO_(\w+)` \| (.*?) \|", page("settings"), flags=re.MULTILINE)
+        re.findall(r"^\| `PHOTO_(\w+)` \| (.*?) \|", page("reference/settings"), flags=re.MULTILINE)
     )
     settings = read_settings({})
     for name, section in SECTIONS.items():
@@ -148,7 +148,7 @@ def test_the_settings_have_the_defaults_of_the_tables() -> None:
 
 
 def test_every_role_is_in_the_table() -> None:
-    assert sorted(first_cells(page("operation"), "role")) == sorted((*ROLES, *GROUPS))
+    assert sorted(first_cells(page("operations/running"), "role")) == sorted((*ROLES, *GROUPS))
 
 
 def test_every_metric_is_in_the_table() -> None:
@@ -157,14 +157,14 @@ def test_every_metric_is_in_the_table() -> None:
         for sample in Metrics().registry.collect()
         if sample.name.startswith("photo_")
     }
-    assert set(first_cells(page("operation"), "metric")) == own
+    assert set(first_cells(page("operations/running"), "metric")) == own
     others = {"photo_events", "photo_pipeline", "photo_id", *every_error(errors.PhotoPipelineError)}
     assert set(re.findall(r"`(photo_\w+)`", ALL)) - others <= own
 
 
 def test_every_endpoint_is_in_the_table() -> None:
     served = {endpoint.call for endpoint in all_endpoints() if endpoint.tag}
-    assert set(first_cells(page("http-api"), "endpoint")) == served
+    assert set(first_cells(page("reference/http-api"), "endpoint")) == served
     named = set(re.findall(r"`((?:GET|POST|DELETE|PUT) /[^`?]*)", ALL))
     assert named <= served
 
@@ -191,7 +191,7 @@ def problem_codes() -> set[tuple[str, str]]:
 
 
 def test_every_problem_code_is_in_the_table_with_its_status() -> None:
-    rows = re.findall(r"^\| (\d{3}) \| (.*?) \|", page("http-api"), flags=re.MULTILINE)
+    rows = re.findall(r"^\| (\d{3}) \| (.*?) \|", page("reference/http-api"), flags=re.MULTILINE)
     documented = {
         (status, code) for status, codes in rows for code in re.findall(r"`(\w+)`", codes)
     }
@@ -209,7 +209,7 @@ def every_error(kind: type[errors.PhotoPipelineError]) -> Iterator[str]:
 def test_every_error_code_is_in_one_of_the_tables() -> None:
     ends_the_process = {"setup", "settings", "embedded_server", "consumer_stuck"}
     in_responses = {code for _, code in problem_codes()}
-    failures = set(first_cells(page("dead-letters"), "code"))
+    failures = set(first_cells(page("operations/dead-letters"), "code"))
     known = set(every_error(errors.PhotoPipelineError))
     assert failures <= known
     assert known - ends_the_process == failures | (in_responses & known)
@@ -221,7 +221,7 @@ def test_every_event_of_a_photo_that_a_page_names_exists() -> None:
 
 def test_every_parameter_of_a_preset_is_in_its_table() -> None:
     fields = {name: set(load(name).parameters.model_fields) for name in PIPELINE}
-    presets, detection = page("presets"), page("detection")
+    presets, detection = page("reference/presets"), page("reference/detection")
     # These come from the photo, not from a preset.
     metadata = set(MetadataParameters.model_fields) - {"alt_text", "texts", "sidecar"}
     resize = fields["resize"] - {"edit", "focal_point", "faces", "metadata"}
@@ -238,13 +238,15 @@ def test_every_parameter_of_a_preset_is_in_its_table() -> None:
 
 
 def test_the_modules_to_rely_on_exist() -> None:
-    modules = first_cells(section(page("extending"), "Which names you may rely on"), "module")
+    modules = first_cells(
+        section(page("reference/extending"), "Which names you may rely on"), "module"
+    )
     for name in modules:
         import_module(f"photo_pipeline.{name}")
 
 
 def test_the_page_lists_the_sdk_and_its_examples_import_nothing_else() -> None:
-    text = page("extending")
+    text = page("reference/extending")
     table = section(text, "Which names you may rely on").partition("| for | names |")[2]
     assert sorted(re.findall(r"`(\w+)`", table.partition("\n\n")[0])) == sorted(sdk.__all__)
     assert all(hasattr(sdk, name) for name in sdk.__all__)
@@ -255,7 +257,7 @@ def test_the_page_lists_the_sdk_and_its_examples_import_nothing_else() -> None:
 
 
 def test_the_page_lists_all_input_formats() -> None:
-    table = section(page("presets"), "Input formats")
+    table = section(page("reference/presets"), "Input formats")
     rows = re.findall(r"^\| ([A-Z][^|]*) \| (`.*?`) \|", table, flags=re.MULTILINE)
     assert {title: tuple(re.findall(r"`(\w+)`", suffixes)) for title, suffixes in rows} == {
         format_.title: format_.suffixes for format_ in FORMATS.values()
@@ -263,7 +265,7 @@ def test_the_page_lists_all_input_formats() -> None:
 
 
 def test_the_page_states_the_limits_of_pictures() -> None:
-    rows = section(page("presets"), "Input formats").partition("\n### Limits\n")[2]
+    rows = section(page("reference/presets"), "Input formats").partition("\n### Limits\n")[2]
     for limit in (
         header.MAX_SIDE,
         limited_reads.MAX_READS,
@@ -278,22 +280,22 @@ def test_the_page_states_the_limits_of_pictures() -> None:
 def test_the_presets_of_the_pages_are_valid() -> None:
     stages = {name: load(name) for name in PIPELINE}
     examples = {name: blocks("toml", text) for name, text in PAGES.items()}
-    del examples["docs/extending.md"]  # for a stage that is not installed here
+    del examples["docs/reference/extending.md"]  # for a stage that is not installed here
     assert sum(map(len, examples.values())) == 8
     for example in (one for each in examples.values() for one in each):
         make_presets(tomllib.loads(example), stages)
-    shop = examples["docs/presets.md"][0]
+    shop = examples["docs/reference/presets.md"][0]
     sizes = make_presets(tomllib.loads(shop), stages).named("shop").stages["resize"]["sizes"]
     assert list(sizes) == [2048, 640]
-    held, _ = examples["docs/moderation.md"]
+    held, _ = examples["docs/reference/moderation.md"]
     assert make_presets(tomllib.loads(held), stages).named("community").gate is Gate.HOLD
-    signed, sold = examples["docs/access.md"]
+    signed, sold = examples["docs/reference/access.md"]
     assert make_presets(tomllib.loads(sold), stages).named("agency").reserved
     assert make_presets(tomllib.loads(signed), stages).named("members").serve is Serve.SIGNED
 
 
 def test_the_example_of_blurred_faces_works_by_itself() -> None:
-    (example,) = re.findall(r"`(detect\.blur_faces = .*?)`", page("detection"))
+    (example,) = re.findall(r"`(detect\.blur_faces = .*?)`", page("reference/detection"))
     stages = {name: load(name) for name in PIPELINE}
     preset = make_presets({"blurred": tomllib.loads(example)}, stages).named("blurred")
     assert len(preset.stages["detect"]["blur_faces"]) == 2
@@ -301,15 +303,15 @@ def test_the_example_of_blurred_faces_works_by_itself() -> None:
 
 def test_soak_example_matches_its_seed() -> None:
     (example,) = re.findall(
-        r"^(# seed 1: .*?)^#     …$", page("reliability"), flags=re.DOTALL | re.MULTILINE
+        r"^(# seed 1: .*?)^#     …$", page("internals/reliability"), flags=re.DOTALL | re.MULTILINE
     )
     plan = make_plan(photos=500, kinds=KINDS, seed=1, workers=list(replicas(fused=False)))
     assert "".join(f"# {line}\n" for line in plan.lines()).startswith(example)
 
 
 def program(heading: str) -> ModuleType:
-    """The module that a section of docs/extending.md shows."""
-    (source,) = blocks("python", section(page("extending"), heading))
+    """The module that a section of docs/reference/extending.md shows."""
+    (source,) = blocks("python", section(page("reference/extending"), heading))
     module = ModuleType("example")
     exec(source, module.__dict__)  # noqa: S102  # our own page
     return module

@@ -17,5 +17,5 @@ spec:
           args: [--role, search]
           resources:
             requests: {cpu: 100m, memory: 768Mi}
-            # For PHOTO_SEARCH_MAX_PHOTOS, a million by default: docs/search.md#size-of-the-index.
+            # For PHOTO_SEARCH_MAX_PHOTOS, a million by default: docs/reference/search.md#size-of-the-index.
             limits: {cpu: "2", memory: 1792Mi}

@@ -1,5 +1,5 @@
 # KEDA counts the messages that are ready, not those in progress. It adds a replica for as many ready messages as one
-# replica processes in 10 s; docs/capacity.md has the times of the stages.
+# replica processes in 10 s; docs/operations/capacity.md has the times of the stages.
 apiVersion: keda.sh/v1alpha1
 kind: TriggerAuthentication
 metadata:

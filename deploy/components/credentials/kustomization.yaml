@@ -1,4 +1,4 @@
-# Sign renditions with Content Credentials. The Secret to create first: docs/kubernetes.md#content-credentials.
+# Sign renditions with Content Credentials. The Secret to create first: docs/operations/kubernetes.md#content-credentials.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

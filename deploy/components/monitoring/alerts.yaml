@@ -75,7 +75,7 @@ spec:
           annotations:
             summary: "The queue {{ $labels.queue }} needs {{ $value | humanizeDuration }} to become empty"
             description: At the rate of the last ten minutes. New uploads wait as long.
-            action: See whether the stage's replicas are at maxReplicaCount, and whether there are nodes for more; see docs/capacity.md.
+            action: See whether the stage's replicas are at maxReplicaCount, and whether there are nodes for more; see docs/operations/capacity.md.
         - alert: PhotoQueueStands
           expr: |
             max by (queue) (min_over_time(rabbitmq_detailed_queue_messages_ready{queue=~"resize|watermark|detect"}[15m])) > 0
@@ -161,7 +161,7 @@ spec:
           annotations:
             summary: "The certificate of {{ $labels.certificate }} expires in {{ $value | humanizeDuration }}"
             description: Renditions are not signed after that, and the signatures of earlier ones end too.
-            action: Renew the certificate, restart the workers and reprocess the photos, as in docs/credentials.md.
+            action: Renew the certificate, restart the workers and reprocess the photos, as in docs/reference/content-credentials.md.
         - alert: PhotoSearchIndexFull
           expr: max(photo_search_vectors{state="evicted"}) > 0
           for: 10m
@@ -169,7 +169,7 @@ spec:
           annotations:
             summary: "The search index has dropped {{ $value }} photos"
             description: Search by description and similar photos miss the oldest photos.
-            action: Raise PHOTO_SEARCH_MAX_PHOTOS and the memory limit of deployment/search, as in docs/search.md.
+            action: Raise PHOTO_SEARCH_MAX_PHOTOS and the memory limit of deployment/search, as in docs/reference/search.md.
         - alert: PhotoSearchUnavailable
           expr: sum(rate(photo_search_seconds_count{result="unavailable"}[10m])) > 0
           for: 30m

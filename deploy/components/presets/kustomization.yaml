@@ -1,4 +1,4 @@
-# Your own presets, with their logos and fonts. The ConfigMap to create first: docs/kubernetes.md#presets.
+# Your own presets, with their logos and fonts. The ConfigMap to create first: docs/operations/kubernetes.md#presets.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,4 +1,4 @@
-# Photos and archive in S3 instead of shared volumes. Your overlay sets the URLs: docs/kubernetes.md#photos-in-s3.
+# Photos and archive in S3 instead of shared volumes. Your overlay sets the URLs: docs/operations/kubernetes.md#photos-in-s3.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

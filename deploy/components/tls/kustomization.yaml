@@ -1,5 +1,5 @@
 # Encrypt the connections to RabbitMQ and MongoDB, with certificates of your own CA. Which Secrets and ConfigMap to create
-# first: docs/kubernetes.md#tls. A patch without its resource changes nothing, so this also fits servers of your own.
+# first: docs/operations/kubernetes.md#tls. A patch without its resource changes nothing, so this also fits servers of your own.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,4 +1,4 @@
-# The trusted signers of Content Credentials in uploads. The ConfigMap to create first: docs/kubernetes.md#content-credentials.
+# The trusted signers of Content Credentials in uploads. The ConfigMap to create first: docs/operations/kubernetes.md#content-credentials.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,5 +1,5 @@
 # Several nodes: three RabbitMQ nodes and three MongoDB members, run by their operators; autoscaling;
-# metrics and alerts. What to install first, and what to change here: docs/kubernetes.md.
+# metrics and alerts. What to install first, and what to change here: docs/operations/kubernetes.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 

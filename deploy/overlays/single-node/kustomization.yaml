@@ -26,7 +26,7 @@ configMapGenerator:
 patches:
   - path: patches/volumes.yaml
     target: {kind: PersistentVolumeClaim}
-  # It would publish the API, and its keys, without encryption: docs/kubernetes.md#single-node.
+  # It would publish the API, and its keys, without encryption: docs/operations/kubernetes.md#single-node.
   - patch: |
       $patch: delete
       apiVersion: networking.k8s.io/v1

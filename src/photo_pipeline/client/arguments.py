@@ -11,7 +11,7 @@ Values = str | Sequence[str]
 
 
 class Terms(TypedDict, total=False):
-    """The search terms of ``GET /photos``: see docs/search.md. ``from_`` is ``from``."""
+    """The search terms of ``GET /photos``: see docs/reference/search.md. ``from_`` is ``from``."""
 
     owner: Values
     q: str
@@ -53,7 +53,7 @@ class _Attribution(TypedDict, total=False):
 
 
 class UploadFields(_Attribution, total=False):
-    """The form fields of ``POST /upload/``: see docs/http-api.md."""
+    """The form fields of ``POST /upload/``: see docs/reference/http-api.md."""
 
     focal_point: tuple[float, float]
     alt_text: str

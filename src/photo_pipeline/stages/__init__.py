@@ -2,7 +2,7 @@
 
 A stage has a model of its parameters, a pure function from pictures to pictures and facts, and a
 ``STAGE`` that describes both to the pipeline (``domain/stage.py``). To add one, write a package of
-your own (``docs/extending.md``), or a module here and its name in ``domain/pipeline.py``.
+your own (``docs/reference/extending.md``), or a module here and its name in ``domain/pipeline.py``.
 """
 
 from types import ModuleType

@@ -1,6 +1,6 @@
 """The pytest fixture ``photo_pipeline``: a real service for an application's own tests.
 
-pytest finds it wherever this package is installed. See docs/build-an-app.md.
+pytest finds it wherever this package is installed. See docs/guides/build-an-app.md.
 """
 
 from collections.abc import Iterator

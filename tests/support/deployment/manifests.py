@@ -24,7 +24,7 @@ ENCRYPTED: Final = "overlays/production + tls"
 OWN_SERVERS: Final = "base + autoscaling + monitoring + tls"
 IN_S3: Final = "overlays/production + s3"
 SIGNED: Final = "overlays/production + credentials + trust-list"
-"""Also with the init containers of docs/kubernetes.md."""
+"""Also with the init containers of docs/operations/kubernetes.md."""
 OWN_PRESETS: Final = "overlays/production + presets"
 VARIANTS: Final = (ENCRYPTED, OWN_SERVERS, IN_S3, SIGNED, OWN_PRESETS)
 """The same with optional components, as somebody would combine them."""
@@ -34,7 +34,7 @@ S3_SETTINGS: Final = (
 )
 (INIT_CONTAINERS,) = re.findall(
     r"^```yaml\n(patches:.+?)^```",
-    (ROOT / "docs/kubernetes.md").read_text(),
+    (ROOT / "docs/operations/kubernetes.md").read_text(),
     re.DOTALL | re.MULTILINE,
 )
 

@@ -100,7 +100,7 @@ def test_tampered_url_is_refused(clock: list[float]) -> None:
 
 
 def test_example_in_the_manual_signs_valid_urls(clock: list[float]) -> None:
-    text = (ROOT / "docs" / "access.md").read_text()
+    text = (ROOT / "docs" / "reference/access.md").read_text()
     (program,) = re.findall(r"```python\n(.*?)```", text, flags=re.DOTALL)
     names: dict[str, Any] = {}
     exec(program, names)  # noqa: S102  # our own manual

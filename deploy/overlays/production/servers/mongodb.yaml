@@ -50,7 +50,7 @@ spec:
           containers:
             - name: mongod
               env:
-                # docs/containers.md#mongodb-and-the-kernel
+                # docs/operations/containers.md#mongodb-and-the-kernel
                 - {name: GLIBC_TUNABLES, value: glibc.pthread.rseq=1}
               resources:
                 requests: {cpu: "1", memory: 4Gi}

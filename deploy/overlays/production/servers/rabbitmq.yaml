@@ -20,7 +20,7 @@ spec:
       disk_free_limit.absolute = 4GB
       # Time to acknowledge a message, in ms. Equal to PHOTO_CONSUMER_TIMEOUT_S.
       consumer_timeout = 1800000
-    # docs/reliability.md#retries-after-a-start-of-rabbitmq
+    # docs/internals/reliability.md#retries-after-a-start-of-rabbitmq
     advancedConfig: |
       [{rabbit, [{dead_letter_worker_publisher_confirm_timeout, 5000}]}].
   affinity:

@@ -65,7 +65,7 @@ spec:
             # A quarter of the container's limit; the rest is for connections and aggregations.
             - --wiredTigerCacheSizeGB=0.25
           env:
-            # docs/containers.md#mongodb-and-the-kernel
+            # docs/operations/containers.md#mongodb-and-the-kernel
             - {name: GLIBC_TUNABLES, value: glibc.pthread.rseq=1}
             - {name: MONGO_INITDB_ROOT_USERNAME, value: root}
             - name: MONGO_INITDB_ROOT_PASSWORD

@@ -48,7 +48,7 @@ spec:
               valueFrom: {secretKeyRef: {name: photo-pipeline, key: rabbitmq-user}}
             - name: RABBITMQ_DEFAULT_PASS
               valueFrom: {secretKeyRef: {name: photo-pipeline, key: rabbitmq-password}}
-            # docs/reliability.md#retries-after-a-start-of-rabbitmq
+            # docs/internals/reliability.md#retries-after-a-start-of-rabbitmq
             - name: RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS
               value: -rabbit dead_letter_worker_publisher_confirm_timeout 5000
           ports:

@@ -51,7 +51,7 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
     if pool.missing_barriers:
         barriers = " and ".join(sorted(pool.missing_barriers))
         return warning(
-            f"decoders are not fully confined, without {barriers}", "see docs/operation.md"
+            f"decoders are not fully confined, without {barriers}", "see docs/operations/running.md"
         )
     if missing:
         reasons = ", ".join(f"{name} ({reason})" for name, reason in missing.items())
@@ -64,7 +64,7 @@ async def check_certificate(settings: SigningSettings) -> Finding:
     try:
         signer = open_signer(settings.c2pa_chain_file, settings.c2pa_key_file)
     except SettingsError as error:
-        return failed(error.message, "see docs/credentials.md", lasting=True)
+        return failed(error.message, "see docs/reference/content-credentials.md", lasting=True)
     if signer is None:
         return ok("renditions are not signed")
     text = f"signs renditions until {signer.expires:%Y-%m-%d}"

@@ -58,7 +58,7 @@ def _connection(server: str, variable: str) -> Sequence[_Remedy]:
     return (
         _Remedy(
             "unknown authority",
-            "name the authority's certificate in SSL_CERT_FILE; docs/operation.md#tls",
+            "name the authority's certificate in SSL_CERT_FILE; docs/operations/running.md#tls",
             lasting=True,
         ),
         _Remedy(

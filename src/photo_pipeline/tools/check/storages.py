@@ -99,7 +99,7 @@ async def _examine(
     if remaining:
         return warning(
             f"{text}; it keeps versions of deleted photos ({remaining})",
-            "give the credentials the permissions in docs/storage.md, or the bucket the rule there",
+            "grant the permissions or add the lifecycle rule from docs/operations/storage.md",
         ), free_bytes
     return ok(text), free_bytes
 
@@ -122,6 +122,6 @@ def _remedy(variable: str, url: str) -> str:
     if url.startswith("s3:"):
         return (
             f"correct {variable} or the credentials in AWS_ACCESS_KEY_ID and "
-            "AWS_SECRET_ACCESS_KEY, or give them the permissions in docs/storage.md"
+            "AWS_SECRET_ACCESS_KEY, or give them the permissions in docs/operations/storage.md"
         )
     return f"correct {variable}, or permit this process to write there"

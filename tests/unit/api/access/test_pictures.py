@@ -82,7 +82,7 @@ RULES = {
 
 
 def signed(path: str, seconds: int) -> str:
-    """Sign a URL as docs/access.md describes it for other programs."""
+    """Sign a URL as docs/reference/access.md describes it for other programs."""
     url = f"{path}?exp={int(time.time()) + seconds}"
     return f"{url}&sig={hmac.new(SECRET.encode(), url.encode(), 'sha256').hexdigest()}"
 
