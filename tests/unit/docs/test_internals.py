@@ -1,0 +1,24 @@
+"""The pages about internals match the code."""
+
+import re
+
+from photo_pipeline.tools.soak.fleet import replicas
+from photo_pipeline.tools.soak.plan import KINDS, make_plan
+from support.manual import PACKAGE, page, section
+
+
+def test_the_files_of_the_architecture_exist() -> None:
+    text = page("internals/architecture")
+    tables = section(text, "Source tree") + section(text, "Where to add what")
+    names = set(re.findall(r"`((?:[\w-]+/)*(?:[\w-]+/|[\w-]+\.py))`", tables))
+    assert len(names) > 30
+    for name in names - {"src/photo_pipeline/"}:
+        assert any(PACKAGE.rglob(name.rstrip("/"))), name  # some are relative to their row's folder
+
+
+def test_soak_example_matches_its_seed() -> None:
+    (example,) = re.findall(
+        r"^(# seed 1: .*?)^#     …$", page("internals/reliability"), flags=re.DOTALL | re.MULTILINE
+    )
+    plan = make_plan(photos=500, kinds=KINDS, seed=1, workers=list(replicas(fused=False)))
+    assert "".join(f"# {line}\n" for line in plan.lines()).startswith(example)

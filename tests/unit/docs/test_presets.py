@@ -1,0 +1,61 @@
+"""The presets, formats and limits in the pages match the code."""
+
+import re
+import tomllib
+
+from photo_pipeline.api.uploading.file_names import MAX_NAME_LENGTH
+from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.presets.metadata import MAX_FIELD
+from photo_pipeline.domain.presets.preset import Serve, make_presets
+from photo_pipeline.imaging.decode import header, limited_reads
+from photo_pipeline.imaging.decode.animation import MAX_DECODED_PIXELS
+from photo_pipeline.imaging.decode.readers import gif, jpeg, profiles
+from photo_pipeline.stages import load
+from support.manual import PAGES, blocks, page, section
+
+
+def test_the_page_lists_all_input_formats() -> None:
+    table = section(page("reference/presets"), "Input formats")
+    rows = re.findall(r"^\| ([A-Z][^|]*) \| (`.*?`) \|", table, flags=re.MULTILINE)
+    assert {title: tuple(re.findall(r"`(\w+)`", suffixes)) for title, suffixes in rows} == {
+        format_.title: format_.suffixes for format_ in FORMATS.values()
+    }
+
+
+def test_the_page_states_the_limits_of_pictures() -> None:
+    rows = section(page("reference/presets"), "Input formats").partition("\n### Limits\n")[2]
+    for limit in (
+        header.MAX_SIDE,
+        limited_reads.MAX_READS,
+        *(jpeg.MAX_SCANS, gif.MAX_SUB_BLOCKS, gif.MAX_FRAMES, MAX_NAME_LENGTH, MAX_FIELD),
+    ):
+        assert f"| {limit:,}" in rows
+    for limit in (jpeg.MAX_SCANNED_PIXELS, MAX_DECODED_PIXELS):
+        assert f" {limit // 10**6:,} million pixels" in rows
+    assert f"{profiles.HEAD_BYTES >> 20} MiB each" in rows
+
+
+def test_the_presets_of_the_pages_are_valid() -> None:
+    stages = {name: load(name) for name in PIPELINE}
+    examples = {name: blocks("toml", text) for name, text in PAGES.items()}
+    del examples["docs/reference/extending.md"]  # for a stage that is not installed here
+    assert sum(map(len, examples.values())) == 8
+    for example in (one for each in examples.values() for one in each):
+        make_presets(tomllib.loads(example), stages)
+    shop = examples["docs/reference/presets.md"][0]
+    sizes = make_presets(tomllib.loads(shop), stages).named("shop").stages["resize"]["sizes"]
+    assert list(sizes) == [2048, 640]
+    held, _ = examples["docs/reference/moderation.md"]
+    assert make_presets(tomllib.loads(held), stages).named("community").gate is Gate.HOLD
+    signed, sold = examples["docs/reference/access.md"]
+    assert make_presets(tomllib.loads(sold), stages).named("agency").reserved
+    assert make_presets(tomllib.loads(signed), stages).named("members").serve is Serve.SIGNED
+
+
+def test_the_example_of_blurred_faces_works_by_itself() -> None:
+    (example,) = re.findall(r"`(detect\.blur_faces = .*?)`", page("reference/detection"))
+    stages = {name: load(name) for name in PIPELINE}
+    preset = make_presets({"blurred": tomllib.loads(example)}, stages).named("blurred")
+    assert len(preset.stages["detect"]["blur_faces"]) == 2
