@@ -49,71 +49,120 @@ reading, storing, recording and publishing under load."""
 
 
 class Section(BaseModel):
-    """A group of settings."""
+    """A group of settings; the docstrings of sections and fields are the settings reference."""
 
     # The value of a setting may be a secret, so errors must not contain it.
     model_config = ConfigDict(frozen=True, extra="forbid", hide_input_in_errors=True)
 
 
 class BrokerSettings(Section):
-    """The connection to RabbitMQ, and which queues it has.
-
-    ``subscribers`` are those of this installation; None: all.
-    """
+    """RabbitMQ and its queues."""
 
     amqp_url: AmqpUrl = "amqp://guest:guest@127.0.0.1:5672/"
+    """The URL of RabbitMQ 3.10 or newer. For a cluster, list its nodes:
+    `amqp://user:password@a:5672,b:5672,c:5672/`."""
     topology_prefix: TopologyPrefix = ""
+    """A prefix for every queue and exchange, to separate pipelines that share a broker."""
     retry_delays_s: Delays = Field((5, 30, 120, 600), min_length=1, max_length=10)
+    """The delays before retries. A photo gets one more attempt than there are delays. Each delay
+    names a queue, so none may repeat: write `120,121`, not `120,120`."""
     subscribers: Names | None = None
+    """A list of the subscribers that this installation runs, or `none`. Use the same value for all
+    roles. Default: all."""
 
 
 class StoreSettings(Section):
-    """The storage of photos and the database of status documents."""
+    """MongoDB and the photo storage."""
 
     mongo_url: MongoUrl = "mongodb://127.0.0.1:27017/photo_pipeline"
+    """The URL of a standalone MongoDB or a replica set, with the database in the path."""
     storage_url: FolderUrl = Field(default_factory=lambda: Path("data/photos").resolve().as_uri())
+    """The folder for originals and renditions, which all roles share: `file:///absolute/folder` or
+    `s3://bucket/folder`. See docs/operations/storage.md. Default: `./data/photos`."""
 
 
 class HttpSettings(Section):
-    """The API and the probe port."""
+    """HTTP server and uploads."""
 
-    url: str | None = None  # of the service, for the commands that call it
+    url: str | None = None
+    """The URL of the service, for commands that call it, such as `submit`."""
     http_host: Hosts = "127.0.0.1"
+    """A list of IP addresses to listen on. Containers use `0.0.0.0`, and `::` means all IPv6 and
+    IPv4 addresses. To listen beyond this machine, the API needs keys or `PHOTO_OPEN_TO_EVERYBODY`.
+    """
     http_port: int = Field(8000, ge=0, le=65_535)
-    health_host: Hosts | None = None  # depends on strict or legacy defaults: storage/defaults.py
+    """The port of the API. With 0, the system chooses a free port."""
+    health_host: Hosts | None = None
+    """A list of IP addresses on which the probe port listens. Containers use `0.0.0.0`. Default:
+    `127.0.0.1`, except with legacy defaults."""
     health_port: int = Field(0, ge=0, le=65_535)
+    """The port for probes and metrics, in any role. 0 turns it off."""
     public_url: PublicUrlSetting = UNKNOWN
+    """The URL at which clients reach the API, such as `https://example.org/photos-api`. See
+    docs/operations/proxy.md."""
     allowed_origins: Origins = ()
+    """A list of origins whose web pages may call the API (CORS), such as `https://gallery.example`.
+    """
     picture_delivery: Delivery = "api"
+    """With `api`, the API sends pictures itself. With `redirect`, it redirects clients to S3. See
+    docs/operations/storage.md."""
     tdm_policy_url: WebPage | None = None
+    """The URL of your terms for text and data mining. Pictures link to it in the `tdm-policy`
+    header."""
     max_upload_bytes: Bytes = Field(100 * MIB, ge=1)
+    """The size of the largest accepted upload."""
     refused_formats: Names = ()
-    reject_reasons: Sentences = Field((), max_length=9)  # digit keys 1 to 9 in the web UI
-    # Each may use 2 MiB of memory. An idle API process uses 60 MiB, and its container has 512.
+    """A list of input formats to refuse, such as `heic,avif`."""
+    reject_reasons: Sentences = Field((), max_length=9)
+    """Up to nine rejection reasons, which the web UI offers to moderators on the keys 1 to 9.
+    Separate them with semicolons or line breaks."""
     max_uploads: int = Field(100, ge=1, le=10_000)
-    min_upload_bytes_per_s: Bytes = Field(1000, ge=0)  # slower than any phone; 0: no limit
-    # Room for a hundred uploads of 4 MB, for their renditions, and for those of earlier uploads.
+    """The number of concurrent uploads per API process. Each can use 2 MiB of memory; the default
+    suits a container with 512 MiB."""
+    min_upload_bytes_per_s: Bytes = Field(1000, ge=0)
+    """The API aborts an upload whose average speed is lower after 30 seconds. The default is slower
+    than any phone. 0 turns the limit off."""
     storage_reserve_bytes: Bytes = Field(1024 * MIB, ge=0)
+    """The API refuses uploads when the photo storage has less free space, so that accepted photos
+    can still be processed. The default has room for a hundred uploads of 4 MB and their renditions.
+    """
 
 
 class AccessSettings(Section):
-    """Who may call the API: everybody, unless there are keys or trusted proxies.
+    """Access control.
 
-    ``open_to_everybody`` allows listening beyond this machine without either. ``strict_defaults``
-    overrides the installation's choice of strict or legacy defaults.
+    Everybody may call the API unless you configure keys or trusted proxies. See
+    docs/reference/access.md.
     """
 
     open_to_everybody: bool = False
+    """Allows the API to listen beyond this machine without keys or trusted proxies."""
     strict_defaults: bool | None = None
-    api_keys: str = ""  # their hashes
-    api_keys_file: FilePath | None = None  # a setting of its own, because the file is read again
+    """Chooses between strict and legacy defaults. Use the same value for all roles. Default:
+    `true`, except for installations that an earlier release created."""
+    api_keys: str = ""
+    """The lines of a key file, separated by semicolons or line breaks."""
+    api_keys_file: FilePath | None = None
+    """The file with the hashes of the API keys. The API reloads it when it changes, and on SIGHUP.
+    """
     trusted_proxies: Networks = ()
+    """A list of IP addresses and networks of proxies that authenticate users, such as
+    `10.0.3.7,fd00::/8`."""
     proxy_user_header: str = "X-Forwarded-User"
+    """The header in which a trusted proxy sends the user's name."""
     proxy_groups_header: str = "X-Forwarded-Groups"
+    """The header in which a trusted proxy sends the user's groups."""
     group_scopes: str = ""
-    api_key: SecretStr | None = None  # for the commands that call the service
-    signing_secrets: Secrets = Field((), max_length=2)  # the first signs, both are valid
+    """The scopes of each group, such as `moderators=read,review; *=read`. Required with
+    `PHOTO_TRUSTED_PROXIES`."""
+    api_key: SecretStr | None = None
+    """The key that commands such as `submit` send to the service."""
+    signing_secrets: Secrets = Field((), max_length=2)
+    """One or two secrets for signed picture URLs, each of at least 16 characters. The first one
+    signs, and both are accepted. Use the same value for all roles."""
     signing_lifetime_s: Seconds = Field(86_400, ge=60, le=30 * 86_400)
+    """The longest time for which a signed URL is valid. It is valid for at least half of this time.
+    """
 
     @model_validator(mode="after")
     def _consistent(self) -> Self:
@@ -140,18 +189,34 @@ class AccessSettings(Section):
 
 
 class WorkSettings(Section):
-    """Stage workers."""
+    """Workers and models."""
 
     concurrency: int = Field(1, ge=1, le=256)
-    max_pixels: Pixels = Field(110_000_000, ge=1)  # phones of 108 megapixels
+    """The number of photos that a stage processes at once, each in a child process. It is also the
+    number of concurrent events for subscribers that set no limit of their own."""
+    max_pixels: Pixels = Field(110_000_000, ge=1)
+    """The largest accepted image, in pixels. The default admits photos from 108-megapixel phones.
+    """
     stage_timeout_s: Seconds = Field(60, gt=0, le=86_400)
+    """The time limit for one photo in one stage. With the default of `PHOTO_CONSUMER_TIMEOUT_S`, it
+    can be at most 690 seconds."""
     stage_memory_bytes: Bytes = Field(2048 * MIB, ge=256 * MIB)
+    """The address space of a child process. The image model gets another 160 MiB."""
     consumer_timeout_s: Seconds = Field(1800, ge=600, le=7 * 86_400)
+    """RabbitMQ's `consumer_timeout`. Set it if your broker uses another value. RabbitMQ redelivers
+    messages that are not acknowledged in this time, so workers settle them earlier."""
     understanding: Understanding = "tags"
+    """Which parts of the image-text model run: `off`, `tags` (tags and similar photos) or `search`
+    (also search by description and moderation rules). See docs/reference/detection.md."""
     models_dir: FilePath | None = None
+    """The folder that models are read from and downloaded to. Default: the user's cache folder."""
     object_model: FilePath | None = None
+    """The ONNX file of an object detector. See docs/reference/detection.md."""
     object_labels: FilePath | None = None
+    """A text file with the object detector's class names, one per line. `detect` checks it at
+    startup. Default: the names in the model, or else those of COCO."""
     c2pa_trust_file: FilePath | None = None
+    """A PEM file with the certificates to trust in the Content Credentials of uploads."""
 
     @property
     def handling_s(self) -> float:
@@ -176,18 +241,31 @@ class WorkSettings(Section):
 
 
 class SearchSettings(Section):
-    """The role ``search``; ``min_match`` is a logit of the model, ``min_similar`` a cosine."""
+    """Search by description.
+
+    The `search` role reads these settings. See docs/reference/search.md.
+    """
 
     search_max_photos: int = Field(1_000_000, ge=1)
+    """The largest number of photos in the in-memory index."""
     min_match: float = Field(-8, ge=-16, le=10)
+    """The lowest score of a hit for `about`, on the model's logit scale. With `-5`, you get fewer
+    but more reliable hits."""
     min_similar: float = Field(0.75, ge=0, le=1)
+    """The lowest `score` (cosine similarity) of a similar photo."""
 
 
 class SigningSettings(Section):
-    """The certificate that signs renditions, and its key, which never enters the sandbox."""
+    """Content Credentials.
+
+    To get a certificate, see docs/reference/content-credentials.md.
+    """
 
     c2pa_chain_file: FilePath | None = None
+    """A PEM file with the certificate that signs renditions, and its chain up to the root."""
     c2pa_key_file: FilePath | None = None
+    """A PEM file with its private key, which never enters the sandbox. Required with
+    `PHOTO_C2PA_CHAIN_FILE`."""
 
     @model_validator(mode="after")
     def _complete(self) -> Self:
@@ -197,16 +275,24 @@ class SigningSettings(Section):
 
 
 class NotifySettings(Section):
-    """The webhooks of the subscriber ``notify``; without a URL it sends none."""
+    """Webhooks.
+
+    The `notify` role reads these settings. See docs/reference/webhooks.md.
+    """
 
     webhook_urls: WebhookUrls = ()
+    """A list of the URLs that receive webhooks."""
     webhook_secret: SecretStr | None = Field(None, min_length=16)
+    """The secret that signs webhooks: `whsec_` followed by base64, at least 16 characters. Required
+    with `PHOTO_WEBHOOK_URLS`. To rotate it, set two secrets: `OLD,NEW`."""
     webhook_allowed_networks: Networks = ()
-    # Three days, as the example of Standard Webhooks 1.0.0: 5 s, 5 and 30 min, 2, 5, 10, 14, 20 and
-    # 24 h. A receiver can be repaired on a Monday.
+    """A list of private networks that webhooks may reach, such as `10.1.0.0/16,fd00::/8`."""
     webhook_retry_delays_s: Delays = Field(
         (5, 300, 1800, 7200, 18_000, 36_000, 50_400, 72_000, 86_400), min_length=1, max_length=10
     )
+    """Up to ten delays before retries, each at most a day. The default is the schedule that
+    Standard Webhooks suggests: it lasts three days, so a receiver can be repaired after a weekend.
+    If only `PHOTO_RETRY_DELAYS_S` is set, that applies to webhooks too."""
 
     @model_validator(mode="after")
     def _has_secret(self) -> Self:
@@ -216,26 +302,39 @@ class NotifySettings(Section):
 
 
 class ArchiveSettings(Section):
-    """The storage of the subscriber ``archive``; without a URL it copies nothing.
+    """Archive.
 
-    ``archive_erase``: a photo that is deleted is also erased there.
+    The `archive` role reads these settings. See docs/operations/backup.md.
     """
 
     archive_url: FolderUrl | None = None
+    """The folder of the archive, written like `PHOTO_STORAGE_URL`. Without it, nothing is archived.
+    """
     archive_erase: bool = False
+    """Whether deleting a photo also erases it from the archive."""
 
 
 class ProcessSettings(Section):
-    """Presets, embedded servers, shutdown, logging and traces."""
+    """Presets, shutdown and logging."""
 
     presets_file: FilePath | None = None
+    """A TOML file with your presets. The API reloads it when it changes, and on SIGHUP. See
+    docs/reference/presets.md."""
     embedded_port: int = Field(0, ge=0, le=65_000)
+    """The first of 20 ports that the embedded servers use. With 0, they choose ports between 20000
+    and 32000."""
     shutdown_grace_s: Seconds = Field(30, ge=0, le=3600)
+    """The time that photos and requests in progress get to finish after SIGTERM."""
     log_format: LogFormat = Field(
         default_factory=lambda: "console" if sys.stderr.isatty() else "json"
     )
+    """The format of the log: `console` or `json`. Default: `console` on a terminal, otherwise
+    `json`."""
     log_level: LogLevel = "info"
+    """The lowest level that is logged: `debug`, `info`, `warning` or `error`."""
     traces_url: WebUrl | None = None
+    """The URL of an OpenTelemetry collector (OTLP over HTTP), such as `http://collector:4318`. The
+    `monitor` role sends traces to it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
