@@ -62,7 +62,7 @@ async def test_a_picture_is_served_with_a_valid_signature_only(
     async with fleet.http.get(large) as response:
         data, etag = await response.read(), response.headers["ETag"]
         cached = re.fullmatch(
-            r"public, max-age=(\d+), must-revalidate", response.headers["Cache-Control"]
+            r"private, max-age=(\d+), must-revalidate", response.headers["Cache-Control"]
         )
     assert cached
     expiry = int(re.findall(r"exp=(\d+)", large)[0])

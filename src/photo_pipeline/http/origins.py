@@ -15,6 +15,7 @@ from aiohttp import hdrs, web
 from aiohttp.typedefs import Handler
 
 from photo_pipeline.errors import ForeignOriginError
+from photo_pipeline.http.cache_tags import TAG_HEADERS
 from photo_pipeline.http.middleware import REQUEST_ID
 
 log = structlog.get_logger()
@@ -23,7 +24,7 @@ EXPOSED: Final = (
     *(hdrs.ACCEPT_RANGES, hdrs.ALLOW, hdrs.CONTENT_DISPOSITION, hdrs.CONTENT_RANGE, hdrs.ETAG),
     *("Idempotency-Replayed", hdrs.LINK, hdrs.LOCATION, hdrs.RETRY_AFTER, hdrs.WWW_AUTHENTICATE),
     *("tdm-policy", "tdm-reservation", hdrs.VARY, REQUEST_ID, "Ignored-Parameters"),
-    "Reserved-Rendition",
+    *("Reserved-Rendition", *TAG_HEADERS),
 )
 """Headers of the API that a page may read, besides those that every page may read."""
 

@@ -106,6 +106,13 @@ class HttpSettings(Section):
     picture_delivery: Delivery = "api"
     """With `api`, the API sends pictures itself. With `redirect`, it redirects clients to S3. See
     docs/operations/storage.md."""
+    gated_max_age_s: Seconds = Field(0, ge=0, le=365 * 86_400)
+    """How long shared caches may keep the passed or approved pictures of presets with a gate.
+    Browsers always revalidate them. Without a purge, a rejection takes this long to reach a CDN.
+    See docs/guides/cdn.md."""
+    cache_signed_urls: bool = False
+    """Lets shared caches keep pictures with signed URLs until the URLs expire. Set it only if every
+    cache has the whole query string in its key."""
     tdm_policy_url: WebPage | None = None
     """The URL of your terms for text and data mining. Pictures link to it in the `tdm-policy`
     header."""

@@ -57,7 +57,7 @@ async def test_redirect_requires_the_signed_url(client: TestClient[Any, Any], wo
     path = f"/photos/{photo.id}/one"
     assert (await _get(client, path))[:2] == (403, "")
     status, location, cached = await _get(client, SIGNER.sign(path, "v=1"))
-    assert (status, cached) == (302, "no-cache")
+    assert (status, cached) == (302, PRIVATE_CACHE)
     assert location.startswith("https://storage.example/renditions/")
 
 

@@ -22,6 +22,7 @@ from photo_pipeline.api.serving.routes import routes, rules
 from photo_pipeline.api.serving.shadowed_renditions import prefer_renditions
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER, UploadLimiter
 from photo_pipeline.http.addresses import local_url
+from photo_pipeline.http.cache_tags import set_tag_headers
 from photo_pipeline.http.listening import listen
 from photo_pipeline.http.middleware import METRICS, observe, set_common_headers
 from photo_pipeline.http.origins import CrossOriginRules
@@ -65,7 +66,7 @@ def make_app(
     if public_url.path:
         app.router.register_resource(PrefixedRoutes(public_url.path, table))
     app.add_routes(table)
-    app.on_response_prepare.extend([set_common_headers, origins.set_headers])
+    app.on_response_prepare.extend([set_common_headers, origins.set_headers, set_tag_headers])
     app.on_shutdown.append(_end_streams)
     return app
 

@@ -4,16 +4,20 @@ from typing import Final
 
 from photo_pipeline import errors
 from photo_pipeline.api.contract.endpoint import Response
-from photo_pipeline.api.contract.parts import EXAMPLES, header, in_header
+from photo_pipeline.api.contract.parts import EXAMPLES, PHOTO_ID, header, in_header
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints.pictures.caching import VERSIONED_CACHE, redirect_cache
 from photo_pipeline.api.endpoints.pictures.sending import IGNORED_PARAMETERS
 from photo_pipeline.domain.provenance import TDM_POLICY, TDM_RESERVATION
+from photo_pipeline.http.cache_tags import TAG_HEADERS
 
 IMAGE: Final = {"image/*": {"type": "string", "format": "binary"}}
 _STORAGE_URL: Final = "https://photos.s3.eu-west-1.amazonaws.com/renditions/9c/1280.jpg"
 _ETAG: Final = f'"{EXAMPLES["getStatus 200"]["sha256"]}"'
 
+_TAGS: Final = dict.fromkeys(
+    TAG_HEADERS, header("The photo's id, by which a CDN purges all its pictures.", PHOTO_ID)
+)
 _INFO_HEADERS: Final = {
     IGNORED_PARAMETERS: header(
         "Query parameters such as `w` that had no effect. A size belongs in the path: `w480`.",
@@ -40,6 +44,7 @@ def file_responses(
     cached = {
         "ETag": header("The SHA-256 of the file in hex.", _ETAG),
         "Cache-Control": cache_control,
+        **_TAGS,
     }
     served = {
         **cached,
@@ -63,11 +68,17 @@ def file_responses(
                     "Valid no longer than the URL.", redirect_cache(VERSIONED_CACHE)
                 ),
                 "Vary": header("CORS requests get another URL.", "Sec-Fetch-Mode, Origin"),
+                **_TAGS,
                 **headers,
                 **_INFO_HEADERS,
             },
         ),
         304: Response("Your copy is up to date.", headers=cached),
+        308: Response(
+            "A redirect to the canonical URL: without percent-encoding or a trailing slash, and "
+            "for a size with the next available width.",
+            headers={"Location": header("That URL.", f"/photos/{PHOTO_ID}/w960"), **_TAGS},
+        ),
     }
 
 

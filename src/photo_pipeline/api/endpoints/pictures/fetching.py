@@ -11,14 +11,15 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.control import has_key_to_read
 from photo_pipeline.api.access.rules import PUBLIC, READ_OR_SIGNED, REVIEW, for_owners
 from photo_pipeline.api.access.signatures import seconds_left
-from photo_pipeline.api.contract.endpoint import Endpoint, Response
-from photo_pipeline.api.contract.parts import ID, PHOTO_ID, PHOTOS, TEXT, header, in_path, in_query
+from photo_pipeline.api.contract.endpoint import Endpoint
+from photo_pipeline.api.contract.parts import ID, PHOTOS, TEXT, header, in_path, in_query
 from photo_pipeline.api.endpoints.pictures.caching import (
     OUTDATED_CACHE,
     PLAIN_CACHE,
     PRIVATE_CACHE,
     REVIEW_CACHE,
     VERSIONED_CACHE,
+    gated_cache,
     signed_cache,
 )
 from photo_pipeline.api.endpoints.pictures.description import (
@@ -28,6 +29,7 @@ from photo_pipeline.api.endpoints.pictures.description import (
     file_responses,
 )
 from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, check_exists, find_picture
+from photo_pipeline.api.endpoints.pictures.purgeable import make_purgeable
 from photo_pipeline.api.endpoints.pictures.sending import RESERVED_RENDITION, send_file
 from photo_pipeline.api.endpoints.pictures.stored_file import (
     StoredFile,
@@ -101,8 +103,9 @@ async def get_original(request: web.Request) -> web.StreamResponse:
     responses=file_responses(
         header(
             f"With the current `{VERSION}`. Without: `{PLAIN_CACHE}`; with an old one: "
-            f"`{OUTDATED_CACHE}`. If the preset has a gate: `{PRIVATE_CACHE}`. With a "
-            f"signed URL, until it expires: `{signed_cache(3600)}`.",
+            f"`{OUTDATED_CACHE}`. If the preset has a gate: `{PRIVATE_CACHE}`, or "
+            f"`{gated_cache(600)}` with `PHOTO_GATED_MAX_AGE_S=600`. With a signed URL, until it "
+            f"expires: `{signed_cache(3600)}`, or `public` with `PHOTO_CACHE_SIGNED_URLS`.",
             VERSIONED_CACHE,
         ),
         {**IMAGE, CONTENT_TYPE: IMAGE["image/*"]},
@@ -119,13 +122,7 @@ async def get_original(request: web.Request) -> web.StreamResponse:
                 required=False,
             )
         },
-    )
-    | {
-        308: Response(
-            "A redirect to the next available width.",
-            headers={"Location": header("Its URL.", f"/photos/{PHOTO_ID}/w960")},
-        )
-    },
+    ),
     errors=(*FILE_ERRORS, *_HELD, errors.UnknownRenditionError, errors.NotReadyError, *_UNSIGNED),
 )
 async def get_rendition(request: web.Request) -> web.StreamResponse:
@@ -156,6 +153,7 @@ async def get_reviewed_picture(request: web.Request) -> web.StreamResponse:
 async def _respond(
     request: web.Request, find: Callable[[web.Request, Photo], Awaitable[StoredFile]]
 ) -> web.StreamResponse:
+    make_purgeable(request)
     file = await find(request, await _photo(request))
     try:
         return await send_file(request, file)

@@ -123,12 +123,11 @@ def _cache_control(
     request: web.Request, photo: Photo, left_s: int | None, source: Rendition | Credentials
 ) -> str:
     """Return the Cache-Control of *source*, or of an on-demand size that is made from it."""
-    if photo.moderation is not None:
-        return PRIVATE_CACHE
     requested, current = request.query.get(VERSION), version(source)
     if requested != current and requested in {*map(version, photo.renditions)}:
         requested = None  # not outdated, but it would not change with these bytes
-    return rendition_cache(requested, current, left_s)
+    settings, moderated = request.app[SERVICES].settings.http, photo.moderation is not None
+    return rendition_cache(requested, current, left_s, settings, moderated=moderated)
 
 
 def _sidecar(rendition: Rendition) -> Credentials:

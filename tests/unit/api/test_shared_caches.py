@@ -1,0 +1,131 @@
+"""What shared caches get: tags, one spelling of each path, and the lifetimes of pictures."""
+
+from collections.abc import AsyncIterator
+from dataclasses import replace
+from typing import Any
+
+import pytest
+from aiohttp.test_utils import TestClient, TestServer
+from yarl import URL
+
+from photo_pipeline.api.endpoints.pictures.caching import (
+    PRIVATE_CACHE,
+    redirect_cache,
+    rendition_cache,
+)
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.settings import HttpSettings
+from photo_pipeline.storage.interfaces import LINK_VALID_S
+from photo_pipeline.urls.public_url import PublicUrl
+from support.api import api_over
+from support.pipeline import World, make_photo
+
+Client = TestClient[Any, Any]
+
+GATED = HttpSettings(gated_max_age_s=600)
+SIGNED = HttpSettings(cache_signed_urls=True)
+BOTH = HttpSettings(gated_max_age_s=200_000, cache_signed_urls=True)
+
+
+@pytest.fixture
+async def client(world: World) -> AsyncIterator[Client]:
+    app = api_over(world, public_url=PublicUrl("https://example.org/api"))
+    app[SERVICES] = replace(app[SERVICES], settings=replace(app[SERVICES].settings, http=GATED))
+    async with TestClient(TestServer(app)) as client:
+        yield client
+
+
+@pytest.fixture
+async def photo_id(world: World) -> str:
+    photo = make_photo()
+    await world.accept(photo)
+    await world.run()
+    return photo.id
+
+
+async def _get(client: Client, path: str, **headers: str) -> tuple[int, Any]:
+    url = URL(f"{client.make_url('')}{path}", encoded=True)
+    async with client.session.get(url, headers=headers, allow_redirects=False) as response:
+        return response.status, response.headers
+
+
+async def test_every_response_has_the_photos_id_as_tag(client: Client, photo_id: str) -> None:
+    path = f"/photos/{photo_id}"
+    etag = (await _get(client, f"{path}/one"))[1]["ETag"]
+    for name, sent, expected in (
+        ("one", {}, 200),
+        ("one", {"Range": "bytes=0-1"}, 206),
+        ("one", {"If-None-Match": etag}, 304),
+        ("w313", {}, 308),
+        ("unknown", {}, 404),
+    ):
+        status, headers = await _get(client, f"{path}/{name}", **sent)
+        assert (status, headers["Cache-Tag"], headers["Surrogate-Key"]) == (
+            expected,
+            photo_id,
+            photo_id,
+        )
+
+
+@pytest.mark.parametrize("prefix", ["", "/api"])
+async def test_other_spellings_redirect(client: Client, photo_id: str, prefix: str) -> None:
+    encoded = f"%{ord(photo_id[0]):x}{photo_id[1:]}"
+    for sent, name in (
+        (f"/photos/{encoded}/one", "one"),
+        (f"/%70hotos/{photo_id}/one", "one"),
+        (f"/photos/{photo_id}/%6Fn%65", "one"),
+        (f"/photos/{photo_id}/one/", "one"),
+        (f"/photos/{photo_id}/%6friginal", "original"),
+        (f"/photos/{photo_id}/w8%D9%A0%D9%A0%2Ejpg", "w800.jpg"),  # Arabic-Indic zeros
+    ):
+        status, headers = await _get(client, f"{prefix}{sent}?v=1&a=%26")
+        assert (status, headers["Location"]) == (308, f"/api/photos/{photo_id}/{name}?v=1&a=%26")
+    assert (await _get(client, f"{prefix}/photos/{photo_id}/one"))[0] == 200
+
+
+async def test_paths_that_name_no_picture_do_not_redirect(client: Client, photo_id: str) -> None:
+    for path in (f"{photo_id.upper()}/one", f"{photo_id}/ONE", f"{photo_id}/a%2Fb", "a%0Ab/one"):
+        assert (await _get(client, f"/photos/{path}"))[0] == 404
+
+
+async def test_only_released_renditions_get_the_gated_lifetime(
+    client: Client, world: World, photo_id: str
+) -> None:
+    for verdict in Verdict:
+        moderation = Moderation(gate=Gate.HOLD, verdict=verdict)
+        document = world.photos._documents[photo_id]
+        document["moderation"] = moderation.model_dump(mode="python")
+        document["revision"] += 1
+        _, headers = await _get(client, f"/photos/{photo_id}/one")
+        shared = "public, max-age=0, s-maxage=600, must-revalidate"
+        assert headers["Cache-Control"] == (shared if moderation.released else "no-store")
+
+
+@pytest.mark.parametrize(
+    ("settings", "requested", "left_s", "moderated", "expected"),
+    [
+        (HttpSettings(), "now", None, True, PRIVATE_CACHE),
+        (HttpSettings(), "now", 50, False, "private, max-age=50, must-revalidate"),
+        (HttpSettings(), "old", 50, False, PRIVATE_CACHE),
+        (SIGNED, "now", 50, False, "public, max-age=50, must-revalidate"),
+        (SIGNED, "now", 50, True, PRIVATE_CACHE),
+        (GATED, "now", 50, True, PRIVATE_CACHE),
+        (GATED, "old", None, True, "no-cache"),
+        (BOTH, "now", 0, False, PRIVATE_CACHE),
+        (BOTH, "now", 50, True, "public, max-age=0, s-maxage=50, must-revalidate"),
+        (BOTH, None, None, True, "public, max-age=0, s-maxage=86400, must-revalidate"),
+    ],
+)
+def test_the_strictest_lifetime_applies(
+    settings: HttpSettings,
+    requested: str | None,
+    left_s: int | None,
+    moderated: bool,
+    expected: str,
+) -> None:
+    assert rendition_cache(requested, "now", left_s, settings, moderated=moderated) == expected
+
+
+def test_shared_caches_keep_a_redirect_no_longer_than_its_target_is_valid() -> None:
+    assert redirect_cache("max-age=0, s-maxage=86400") == f"max-age=0, s-maxage={LINK_VALID_S}"
