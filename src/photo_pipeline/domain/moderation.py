@@ -32,11 +32,11 @@ class Verdict(StrEnum):
     """The moderation status of a photo with a gate, or of one on the blocklist."""
 
     PENDING = "pending"  #: detection has not run yet
-    PASSED = "passed"  #: by detection
-    REVIEW = "review"  #: waits for a moderator
-    BLOCKED = "blocked"  #: by detection, or by the blocklist; a moderator may approve it
-    APPROVED = "approved"  #: by a moderator
-    REJECTED = "rejected"  #: by a moderator
+    PASSED = "passed"  #: detection found nothing
+    REVIEW = "review"  #: it waits for a moderator
+    BLOCKED = "blocked"  #: detection or the blocklist blocked it; a moderator may approve it
+    APPROVED = "approved"  #: a moderator approved it
+    REJECTED = "rejected"  #: a moderator rejected it
 
 
 RELEASED: Final = frozenset({Verdict.PASSED, Verdict.APPROVED})
@@ -52,32 +52,30 @@ _LOST_GATE: Final = "moved to a preset without a gate before detection had passe
 
 
 class Flag(BaseModel, frozen=True, extra="ignore"):
-    """A cause for review: a rule of the preset with its ``name``, or a code with its format.
+    """A moderation rule or a code for which detection holds the photo."""
 
-    ``checked`` is false if detection could not look for it.
-    """
-
-    kind: Literal["rule", "code"]
-    name: str
-    checked: bool = True
+    kind: Literal["rule", "code"] = Field(description="What was found.")
+    name: str = Field(description="The rule's name or the code's format.")
+    checked: bool = Field(default=True, description="False if detection could not check for it.")
 
 
 class Moderation(BaseModel, frozen=True, extra="ignore"):
-    """The verdict on a photo, with its reason and time.
+    """The verdict on a photo, with its reason and time."""
 
-    ``score`` (0 to 1) and ``band`` (ok, review, block) come from detection and are null if it did
-    not run. ``by`` is the moderator, null if none has decided. ``flags`` are the rules and codes
-    for which detection held the photo; missing if there are none.
-    """
-
-    gate: Gate
-    verdict: Verdict = Verdict.PENDING
-    score: float | None = None
-    band: str | None = None
-    reason: str | None = None
-    by: str | None = None
-    at: datetime | None = None
-    flags: tuple[Flag, ...] = Field((), exclude_if=lambda flags: not flags)
+    gate: Gate = Field(description="The gate of the photo's preset.")
+    verdict: Verdict = Field(Verdict.PENDING, description="Whether the photo may be served.")
+    score: float | None = Field(
+        None, description="The unsafe score, from 0 to 1. Null if detection has not run."
+    )
+    band: str | None = Field(None, description="The band of that score: `ok`, `review` or `block`.")
+    reason: str | None = Field(None, description="Why the photo got this verdict.")
+    by: str | None = Field(None, description="The moderator, or null if none has decided.")
+    at: datetime | None = Field(None, description="When the verdict was given.")
+    flags: tuple[Flag, ...] = Field(
+        (),
+        exclude_if=lambda flags: not flags,
+        description="Why detection held the photo. Missing if there are none.",
+    )
 
     @property
     def released(self) -> bool:

@@ -56,23 +56,24 @@ class _Facts(BaseModel):
 
 
 class StageError(_Facts):
-    """Why an attempt failed: a stable code, a sentence, and whether a retry may help."""
+    """Why an attempt failed."""
 
-    code: str
-    message: str
-    retryable: bool
+    code: str = Field(description="A stable failure code.")
+    message: str = Field(description="An explanation for people.")
+    retryable: bool = Field(description="Whether another attempt may succeed.")
 
 
 class PhotoError(_Facts):
-    """Why the photo failed, and in which stage.
+    """Why the photo failed."""
 
-    ``fingerprint`` is that of its dead letter: failures with the same cause have the same one.
-    """
-
-    code: str
-    message: str
-    stage: str | None = None
-    fingerprint: str | None = Field(None, exclude_if=lambda fingerprint: fingerprint is None)
+    code: str = Field(description="A stable failure code.")
+    message: str = Field(description="An explanation for people.")
+    stage: str | None = Field(None, description="The stage that failed.")
+    fingerprint: str | None = Field(
+        None,
+        exclude_if=lambda fingerprint: fingerprint is None,
+        description="The fingerprint of the dead letter. Failures with the same cause share it.",
+    )
 
 
 class Rendition(_Facts):

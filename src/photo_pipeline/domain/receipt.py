@@ -21,28 +21,30 @@ class _Receipt(BaseModel):
 
 
 class PrivacyReceipt(_Receipt):
-    """Which metadata was removed and which was kept.
+    """Which metadata was removed and which was kept."""
 
-    ``removed`` lists the groups that the source has and the rendition does not have. ``kept``
-    contains the fields of the rendition with their values. ``found`` counts forbidden metadata by
-    group, and is empty for a correct rendition.
-    """
-
-    removed: tuple[str, ...] = ()
-    kept: Mapping[str, str] = Field(default_factory=dict)
-    found: Mapping[str, int] = Field(default_factory=dict)
+    removed: tuple[str, ...] = Field(
+        (), description="The groups of metadata that the source has and the rendition lacks."
+    )
+    kept: Mapping[str, str] = Field(
+        default_factory=dict, description="The rendition's metadata fields and values."
+    )
+    found: Mapping[str, int] = Field(
+        default_factory=dict,
+        description="Counts of forbidden metadata by group. Empty for a correct rendition.",
+    )
 
 
 class FidelityReceipt(_Receipt):
-    """How similar the rendition is to its source, compared at a small size.
+    """How similar the rendition is to its upright, colour-managed source, at a small size."""
 
-    The source is upright and colour-managed. ``ssim`` is the structural similarity (Wang et al.
-    2004), 1 if equal. ``colour_difference`` is the mean CIEDE2000 (ISO/CIE 11664-6), 0 if equal.
-    Pictures with a side below 16 px are too small to judge: ``ssim`` is null.
-    """
-
-    ssim: float | None
-    colour_difference: float
+    ssim: float | None = Field(
+        description="The structural similarity (Wang et al. 2004), which is 1 for equal "
+        "pictures. Null if the picture cannot be judged, for example with a side below 16 px."
+    )
+    colour_difference: float = Field(
+        description="The mean CIEDE2000 (ISO/CIE 11664-6), which is 0 for equal pictures."
+    )
 
     @property
     def deviations(self) -> tuple[str, ...]:
@@ -66,11 +68,15 @@ UNLIKE: Final = FidelityReceipt(ssim=-1.0, colour_difference=100.0)
 
 
 class Receipt(_Receipt):
-    """The result of checking one rendition; ``credentials`` are missing if it is not signed."""
+    """The result of checking a rendition after it was written."""
 
-    privacy: PrivacyReceipt
-    fidelity: FidelityReceipt
-    credentials: CredentialsReceipt | None = Field(None, exclude_if=lambda signed: signed is None)
+    privacy: PrivacyReceipt = Field(description="The check of its metadata.")
+    fidelity: FidelityReceipt = Field(description="The check of its pixels.")
+    credentials: CredentialsReceipt | None = Field(
+        None,
+        exclude_if=lambda signed: signed is None,
+        description="Its C2PA manifest. Missing if it is not signed.",
+    )
 
     @property
     def leaks(self) -> tuple[str, ...]:

@@ -21,25 +21,25 @@ class StageStatus(StrEnum):
     PENDING = "pending"  #: not started
     RUNNING = "running"  #: a worker processes it
     RETRYING = "retrying"  #: failed; waits for its next attempt
-    DONE = "done"
-    FAILED = "failed"
+    DONE = "done"  #: finished
+    FAILED = "failed"  #: failed permanently
 
 
 class EventType(StrEnum):
     """What happened to a photo."""
 
-    PHOTO_QUEUED = "photo.queued"
-    STAGE_STARTED = "stage.started"
-    STAGE_DONE = "stage.done"
-    STAGE_RETRYING = "stage.retrying"
-    STAGE_FAILED = "stage.failed"
-    PHOTO_DONE = "photo.done"
-    PHOTO_FAILED = "photo.failed"
-    PHOTO_DELETED = "photo.deleted"
-    PHOTO_APPROVED = "photo.approved"  #: by a moderator, independent of processing
-    PHOTO_REJECTED = "photo.rejected"
-    PHOTO_UNDECIDED = "photo.undecided"  #: a moderator has withdrawn the decision
-    PHOTO_EDITED = "photo.edited"  #: a text or the metadata has changed, in whatever status
+    PHOTO_QUEUED = "photo.queued"  #: The photo was accepted, or another run was requested.
+    STAGE_STARTED = "stage.started"  #: A worker started an attempt.
+    STAGE_DONE = "stage.done"  #: A stage finished.
+    STAGE_RETRYING = "stage.retrying"  #: An attempt failed, and another one will follow.
+    STAGE_FAILED = "stage.failed"  #: A stage failed permanently.
+    PHOTO_DONE = "photo.done"  #: All stages are done.
+    PHOTO_FAILED = "photo.failed"  #: The photo failed; `error` says why.
+    PHOTO_DELETED = "photo.deleted"  #: The photo was deleted.
+    PHOTO_APPROVED = "photo.approved"  #: A moderator approved the photo.
+    PHOTO_REJECTED = "photo.rejected"  #: A moderator rejected the photo.
+    PHOTO_UNDECIDED = "photo.undecided"  #: A moderator withdrew the decision.
+    PHOTO_EDITED = "photo.edited"  #: A text or the metadata changed.
 
 
 # A redelivered message starts a running stage again, and a parallel attempt may finish a stage that

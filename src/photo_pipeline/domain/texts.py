@@ -60,9 +60,9 @@ GROUPS: Final[Mapping[str, Group]] = {
 class Camera(BaseModel, frozen=True, extra="ignore"):
     """The camera that took a photo."""
 
-    make: str | None = None
-    model: str | None = None
-    lens: str | None = None
+    make: str | None = Field(None, description="The manufacturer.")
+    model: str | None = Field(None, description="The camera model.")
+    lens: str | None = Field(None, description="The lens model.")
 
 
 class TextLayers(BaseModel, frozen=True, extra="ignore"):

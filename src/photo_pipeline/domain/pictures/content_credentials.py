@@ -24,15 +24,14 @@ CONTENT_TYPE: Final = "application/c2pa"
 
 
 class CredentialsReceipt(BaseModel, frozen=True, extra="ignore"):
-    """The manifest of a rendition: where it is, its size, and its SHA-256 in hex.
+    """The C2PA manifest of a rendition."""
 
-    ``parent``: whether the upload had a manifest, which renditions never contain.
-    """
-
-    kind: Kind
-    bytes: int
-    sha256: str
-    parent: Literal["none", "dropped"]
+    kind: Kind = Field(description="Whether the manifest is embedded or a sidecar file.")
+    bytes: int = Field(description="The size of the manifest.")
+    sha256: str = Field(description="The SHA-256 of the manifest.")
+    parent: Literal["none", "dropped"] = Field(
+        description="`dropped` if the upload had a manifest, which renditions never contain."
+    )
 
 
 class Credentials(CredentialsReceipt):

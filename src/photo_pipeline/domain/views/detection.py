@@ -24,7 +24,7 @@ class _Result(BaseModel):
 class DetectedName(_Result):
     """A tag, label, group or rule that applies to the photo."""
 
-    name: str
+    name: str = Field(description="The name, such as `dog`.")
     score: Score
 
 
@@ -34,14 +34,14 @@ class DetectedFace(_Result):
     box: Box
     score: Score
     landmarks: dict[str, list[float]] = Field(
-        default_factory=dict, description="x and y of the eyes, the nose and the mouth's corners."
+        default_factory=dict, description="The x and y of the eyes, nose and mouth corners."
     )
 
 
 class DetectedObject(_Result):
     """An object that the operator's own model has found."""
 
-    label: str
+    label: str = Field(description="The name of the object's class.")
     score: Score
     box: Box
 
@@ -49,8 +49,8 @@ class DetectedObject(_Result):
 class DetectedCode(_Result):
     """A QR code or barcode. Its text comes from the uploader: do not trust it."""
 
-    format: str = Field(examples=["qr_code"])
-    text: str
+    format: str = Field(examples=["qr_code"], description="The kind of code, such as `qr_code`.")
+    text: str = Field(description="The decoded content.")
     box: Box
 
 
@@ -58,89 +58,109 @@ class UnsafeScore(_Result):
     """How likely the photo is pornographic, in its worst view."""
 
     score: Score
-    band: Literal["ok", "review", "block"]
-    view: str | None = Field(None, description="Missing for the ordinary picture.")
+    band: Literal["ok", "review", "block"] = Field(
+        description="The score's band, by the preset's thresholds."
+    )
+    view: str | None = Field(
+        None, description="The view with that score. Missing for the ordinary picture."
+    )
 
 
 class DetectedView(_Result):
     """Another picture that the file can show, such as a frame of an animation."""
 
-    name: str
-    dct_hash: str
+    name: str = Field(description="Which view this is.")
+    dct_hash: str = Field(description="The view's perceptual hash.")
     unsafe: Score | None = None
 
 
 class DominantColour(_Result):
     """A colour, and the share of the picture that has it."""
 
-    hex: str
-    share: float
-    name: str
+    hex: str = Field(description="The colour, such as `#c3c5c9`.")
+    share: float = Field(description="Its share of the picture, from 0 to 1.")
+    name: str = Field(description="Its everyday name, such as `grey`.")
 
 
 class Sharpness(_Result):
     """How sharp the photo is."""
 
-    variance_of_laplacian: float
-    verdict: Literal["sharp", "soft", "blurred"]
+    variance_of_laplacian: float = Field(description="Higher values mean sharper edges.")
+    verdict: Literal["sharp", "soft", "blurred"] = Field(description="The same in a word.")
 
 
 class Exposure(_Result):
-    """The mean luma from 0 to 1, and the shares of clipped pixels."""
+    """How bright the photo is."""
 
-    mean: float
-    clipped_shadows: float
-    clipped_highlights: float
-    verdict: Literal["under", "normal", "over"]
+    mean: float = Field(description="The mean luma, from 0 to 1.")
+    clipped_shadows: float = Field(description="The share of black pixels.")
+    clipped_highlights: float = Field(description="The share of white pixels.")
+    verdict: Literal["under", "normal", "over"] = Field(description="The same in a word.")
 
 
 class PerceptualHash(_Result):
-    """A hash in hexadecimal digits that is similar for similar pictures."""
+    """A hash that is similar for similar pictures."""
 
-    algorithm: str
-    value: str
+    algorithm: str = Field(description="The algorithm, such as `phash64`.")
+    value: str = Field(description="The hash in hexadecimal digits.")
 
 
 class DetectorReport(_Result):
     """Whether a detector has run, and with which model."""
 
-    status: Literal["run", "not_run", "failed"]
-    reason: str | None = None
-    version: int | None = None
-    model_sha256: str | None = None
-    thresholds: dict[str, float] = Field(default_factory=dict)
+    status: Literal["run", "not_run", "failed"] = Field(description="Whether the detector ran.")
+    reason: str | None = Field(None, description="Why it did not run, or failed.")
+    version: int | None = Field(None, description="The version of the detector.")
+    model_sha256: str | None = Field(None, description="The SHA-256 of its model.")
+    thresholds: dict[str, float] = Field(
+        default_factory=dict, description="The lowest scores that it reported."
+    )
 
 
 class Detection(_Result):
     """What the photo shows. A field is missing if its detector has not run; others may be added."""
 
-    tags: list[DetectedName] = Field(default_factory=list, description="Everyday words.")
-    labels: list[DetectedName] = Field(default_factory=list, description="Classes of ImageNet.")
-    groups: list[DetectedName] = Field(default_factory=list, description="Groups of labels.")
-    rules: list[DetectedName] = Field(
-        default_factory=list, description="The rules of the preset that are met."
+    tags: list[DetectedName] = Field(
+        default_factory=list, description="Everyday words for the subject."
     )
-    faces: list[DetectedFace] = Field(default_factory=list)
-    objects: list[DetectedObject] = Field(default_factory=list)
-    codes: list[DetectedCode] = Field(default_factory=list)
+    labels: list[DetectedName] = Field(default_factory=list, description="ImageNet classes.")
+    groups: list[DetectedName] = Field(
+        default_factory=list, description="Groups of labels, such as `dog`."
+    )
+    rules: list[DetectedName] = Field(
+        default_factory=list, description="The preset's moderation rules that match."
+    )
+    faces: list[DetectedFace] = Field(default_factory=list, description="The faces.")
+    objects: list[DetectedObject] = Field(
+        default_factory=list, description="The objects that your own model found."
+    )
+    codes: list[DetectedCode] = Field(default_factory=list, description="QR codes and barcodes.")
     flags: list[Flag] = Field(
         default_factory=list, description="The rules and codes for which a gate holds the photo."
     )
-    extra_tags_missing: str | None = Field(None, description="Why they were not checked.")
-    unsafe: UnsafeScore | None = None
-    views: list[DetectedView] = Field(default_factory=list)
+    extra_tags_missing: str | None = Field(
+        None, description="Why the preset's `extra_tags` were not checked."
+    )
+    unsafe: UnsafeScore | None = Field(None, description="The score for unsafe content.")
+    views: list[DetectedView] = Field(
+        default_factory=list, description="The other views that were checked."
+    )
     unchecked: list[str] = Field(
         default_factory=list, description="The parts of the file that could not be rendered."
     )
     blurred: dict[str, int] = Field(
         default_factory=dict, description="The number of blurred faces, by rendition."
     )
-    colours: list[DominantColour] = Field(default_factory=list)
-    sharpness: Sharpness | None = None
-    exposure: Exposure | None = None
-    perceptual_hash: PerceptualHash | None = None
-    dct_hash: PerceptualHash | None = None
-    detectors: dict[str, DetectorReport] = Field(default_factory=dict)
+    colours: list[DominantColour] = Field(default_factory=list, description="The dominant colours.")
+    sharpness: Sharpness | None = Field(None, description="How sharp the photo is.")
+    exposure: Exposure | None = Field(None, description="How bright the photo is.")
+    perceptual_hash: PerceptualHash | None = Field(
+        None, description="The hash for finding duplicates."
+    )
+    dct_hash: PerceptualHash | None = Field(None, description="The hash for the blocklist.")
+    detectors: dict[str, DetectorReport] = Field(
+        default_factory=dict, description="A report from each detector, by name."
+    )
     timings_ms: dict[str, float] = Field(default_factory=dict, description="CPU time by detector.")
 
 
