@@ -167,6 +167,8 @@ CASES = [
     Case(200, "/downloads/{download}"),
     Case(404, "/downloads/nothing"),
     Case(308, "/photos/{done}/w313"),
+    Case(308, "/photos/{done}/original/"),
+    Case(308, "/review/{done}/640/"),
     Case(404, "/photos/{lost}/original"),
     Case(403, "/photos/{proof}/original"),
     Case(403, "/photos/{proof}/640"),

@@ -80,7 +80,18 @@ async def test_concurrent_requests_make_a_size_once(photo: Photo, client: Client
 @pytest.mark.parametrize(
     ("name", "accept", "content_type", "varies"),
     [
-        ("w320", "image/avif,image/webp,*/*", "image/webp", True),
+        ("w320", "image/avif,image/webp,*/*", "image/avif", True),
+        ("w3840", "image/avif,image/webp,image/apng,image/*,*/*;q=0.8", "image/avif", True),
+        ("w3840", "image/webp,image/png,image/*;q=0.8", "image/webp", True),
+        ("w320", "image/avif;q=0.5, IMAGE/WEBP", "image/webp", True),
+        ("w320", "image/avif; q=0,image/webp;q=0.0,*/*", "image/jpeg", True),
+        ("w320", "image/jpeg,image/avif;q=0.9", "image/jpeg", True),
+        ("w320", "image/png,image/svg+xml,image/*;q=0.8,*/*;q=0.5", "image/jpeg", True),
+        ("w320", "image/jpeg;q=0,image/*", "image/png", True),
+        ("w320", "image/*", "image/jpeg", True),
+        ("w320", "text/html;q=x,,;", "image/jpeg", True),
+        ("w320.jpeg", "image/avif", "image/jpeg", False),
+        ("w320.png", "image/avif", "image/png", False),
         ("w320", "*/*", "image/jpeg", True),
         ("w320.avif", "*/*", "image/avif", False),
         ("w320.jpg", "image/webp", "image/jpeg", False),
@@ -93,7 +104,8 @@ async def test_extension_or_accept_selects_the_format(
         assert response.content_type == content_type
         assert ("Vary" in response.headers) is varies
         extension = re.sub("jpeg", "jpg", content_type.partition("/")[2])
-        assert f'filename="photo-w320.{extension}"' in response.headers["Content-Disposition"]
+        width = 1000 if name == "w3840" else 320
+        assert f'filename="photo-w{width}.{extension}"' in response.headers["Content-Disposition"]
 
 
 async def test_larger_picture_is_served_without_a_worker(
@@ -132,13 +144,13 @@ async def test_a_size_is_immutable_only_with_the_version_of_its_source(
 
 async def test_a_size_of_a_new_photo_is_not_ready(world: World, client: Client) -> None:
     await world.accept(photo := make_photo())
-    for name, *expected in (("w320", 409, "not_ready"), ("w2561", 404, "unknown_rendition")):
+    for name, *expected in (("w320", 409, "not_ready"), ("w320.gif", 404, "unknown_rendition")):
         async with client.get(f"/photos/{photo.id}/{name}") as response:
             assert [response.status, (await response.json())["code"]] == expected
 
 
 async def test_a_photo_is_never_enlarged(photo: Photo, client: Client, world: World) -> None:
-    for width in (1280, 2560):
+    for width in (1280, 3840):
         async with client.get(f"/photos/{photo.id}/w{width}") as response:
             assert (response.status, response.headers["ETag"]) == (
                 200,
@@ -149,11 +161,26 @@ async def test_a_photo_is_never_enlarged(photo: Photo, client: Client, world: Wo
 
 async def test_other_widths_redirect_to_the_next_step(photo: Photo, client: Client) -> None:
     base = f"/photos/{photo.id}"
-    for name, step in (("w813?v=1", "w960?v=1"), ("w2.webp", "w160.webp")):
+    for name, step in (("w900?v=1", "w960?v=1"), ("w2.webp", "w16.webp"), ("w100000", "w3840")):
         async with client.get(f"{base}/{name}", allow_redirects=False) as response:
             assert (response.status, response.headers["Location"]) == (308, f"{base}/{step}")
-    async with client.get(f"{base}/w2561") as response:
-        assert (response.status, (await response.json())["code"]) == (404, "unknown_rendition")
+
+
+@pytest.mark.usefixtures("worker")
+async def test_default_widths_of_next_image_need_no_redirect(photo: Photo, client: Client) -> None:
+    async def status(width: int) -> int:
+        async with client.get(f"/photos/{photo.id}/w{width}", allow_redirects=False) as response:
+            return response.status
+
+    widths = (16, 32, 48, 64, 96, 128, 256, 384, 640, 750, 828, 1080, 1200, 1920, 2048, 3840)
+    assert {*await asyncio.gather(*map(status, widths))} == {200}
+
+
+async def test_unknown_extension_is_refused_with_the_known(photo: Photo, client: Client) -> None:
+    async with client.get(f"/photos/{photo.id}/w800.gif") as response:
+        problem = await response.json()
+    assert (response.status, problem["code"]) == (404, "unknown_rendition")
+    assert ".avif, .webp, .jpg, .jpeg, .png" in problem["detail"]
 
 
 async def test_arbitrary_sizes_need_a_signed_url(photo: Photo, client: Client) -> None:

@@ -3,7 +3,8 @@
 import pytest
 
 from photo_pipeline.domain.photo import Photo, Rendition, StageSlot
-from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
+from photo_pipeline.domain.pictures.content_credentials import Credentials
+from photo_pipeline.domain.pictures.on_demand import Size, negotiated_picture, sized_picture
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.transforms.resize import resize
@@ -17,8 +18,12 @@ from support.pipeline import make_photo
     ("text", "size", "step"),
     [
         ("w800", Size(800), 800),
-        ("w813", Size(813), 960),
-        ("w1", Size(1), 160),
+        ("w813", Size(813), 828),
+        ("w1", Size(1), 16),
+        ("w3841", Size(3840), 3840),
+        ("h100000.png", Size(None, 3840, "png"), None),
+        ("7680x4000.jpeg", Size(3840, 2000, "jpeg"), None),
+        ("9999x1", Size(3840, 1), None),
         ("w2560.webp", Size(2560, None, "webp"), 2560),
         ("w320.jpg", Size(320, None, "jpeg"), 320),
         ("h600.avif", Size(None, 600, "avif"), None),
@@ -32,7 +37,7 @@ def test_size_is_parsed(text: str, size: Size, step: int | None) -> None:
 
 @pytest.mark.parametrize(
     "text",
-    ["w2561", "w0", "w", "w-5", "w8e2", "W800", "800", "w800.gif", "w800.", "800x", "9999x1", "w٣"],
+    ["w0", "w", "w-5", "w8e2", "W800", "800", "w800.gif", "w800.", "800x", "w٣"],
 )
 def test_invalid_size_parses_to_none(text: str) -> None:
     assert Size.parse(text) is None
@@ -97,15 +102,15 @@ def test_source_is_a_public_rendition(
 ) -> None:
     requested = Size.parse(size)
     assert requested
-    picture = sized_picture(photo_of(*renditions, **preset), requested, None)
+    picture = negotiated_picture(photo_of(*renditions, **preset), requested, ())
     assert picture
     assert picture.source == source
 
 
 def test_no_source_if_all_renditions_are_withheld_or_cropped() -> None:
     size = Size(320)
-    assert sized_picture(photo_of(LARGE, **WITHHELD), size, None) is None
-    assert sized_picture(photo_of(CARD), size, None) is None
+    assert negotiated_picture(photo_of(LARGE, **WITHHELD), size, ()) is None
+    assert sized_picture(photo_of(CARD), size, "jpeg") is None
 
 
 @pytest.mark.parametrize(
@@ -126,7 +131,7 @@ def test_existing_rendition_of_that_size_is_reused(
 ) -> None:
     requested = Size.parse(size + {None: "", "jpeg": ".jpg", "webp": ".webp"}[format_])
     assert requested
-    picture = sized_picture(photo_of(LARGE), requested, format_)
+    picture = negotiated_picture(photo_of(LARGE), requested, ())
     assert picture
     assert picture.source_suffices is source_suffices
 
@@ -139,9 +144,9 @@ def test_avif_is_served_only_on_request() -> None:
         ((avif,), "avif", avif, True),
         ((LARGE, avif), None, LARGE, True),
         ((LARGE, avif), "avif", avif, True),
-        ((LARGE, avif, WATERMARKED), "avif", WATERMARKED, True),
+        ((LARGE, avif, WATERMARKED), "avif", WATERMARKED, False),
     ):
-        picture = sized_picture(photo_of(*renditions), size, format_)
+        picture = negotiated_picture(photo_of(*renditions), size, (format_,) if format_ else ())
         assert picture
         assert (picture.source, picture.source_suffices) == (source, source_suffices)
 
@@ -156,9 +161,59 @@ def test_the_fallback_format_keeps_transparency(alpha: int, expected: str, has_f
     if not has_fact:
         facts.pop("transparent", None)
     photo = photo_of(rendition("1280", "resize", 1280, 960, format="webp"))
-    picture = sized_picture(with_slot(photo, "resize", facts=facts), Size(480), None)
+    picture = negotiated_picture(
+        with_slot(photo, "resize", facts=facts), Size(480), ("jpeg", "png")
+    )
     assert picture
     assert picture.format == expected
+
+
+CHROME = ("avif", "webp", "jpeg", "png")
+
+
+def served(photo: Photo, size: Size, accepted: tuple[str, ...] = CHROME) -> tuple[str, str]:
+    """Return size and format of the picture, after checking that a worker makes the same one."""
+    picture = negotiated_picture(photo, size, accepted)
+    assert picture
+    assert sized_picture(photo, picture.size, picture.format) == picture
+    return picture.size.name, picture.format
+
+
+def test_sizes_above_the_largest_rendition_share_one_picture() -> None:
+    photo = photo_of(LARGE, SMALL)
+    assert {served(photo, Size(width)) for width in (1280, 1600, 3840)} == {("w1280", "avif")}
+    assert {served(photo, Size(None, height)) for height in (960, 3840)} == {("h960", "avif")}
+
+
+def test_hdr_photo_stays_jpeg_where_that_has_a_gain_map() -> None:
+    photo = with_slot(photo_of(LARGE), "resize", facts={"hdr": 2.0})
+    assert [served(photo, Size(width))[1] for width in (480, 640, 3840)] == ["avif", "jpeg", "jpeg"]
+    assert served(photo, Size(640, format="avif")) == served(photo, Size(640), ("avif",))
+
+
+@pytest.mark.parametrize(("kind", "format_"), [("embedded", "jpeg"), ("sidecar", "avif")])
+def test_rendition_with_embedded_credentials_is_not_converted(kind: str, format_: str) -> None:
+    signed = Credentials(
+        kind=kind, bytes=1, sha256="a", parent="none", signer="b", unsigned_sha256="c"
+    )
+    photo = photo_of(LARGE.model_copy(update={"credentials": signed}))
+    assert served(photo, Size(3840)) == ("w1280", format_)
+    assert served(photo, Size(960)) == ("w960", "avif")
+
+
+def test_format_that_cannot_hold_the_picture_is_skipped() -> None:
+    photo = photo_of(rendition("tall", "resize", 500, 20_000))
+    photo = photo.model_copy(update={"width": 500, "height": 20_000})
+    assert served(photo, Size(480), ("webp", "jpeg")) == ("w480", "jpeg")
+    assert served(photo, Size(320), ("webp", "jpeg")) == ("w320", "webp")
+
+
+def test_avif_of_a_transparent_photo_is_not_made_from_its_jpeg() -> None:
+    webp = rendition("cutout", "resize", 1280, 960, format="webp")
+    photo = with_slot(photo_of(webp, LARGE), "resize", facts={"transparent": True})
+    picture = negotiated_picture(photo, Size(800), CHROME)
+    assert picture
+    assert (picture.format, picture.source) == ("avif", webp)
 
 
 def test_hash_changes_with_every_input() -> None:

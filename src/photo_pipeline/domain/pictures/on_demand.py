@@ -7,25 +7,29 @@ import hashlib
 import json
 import re
 from base64 import b64decode
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from typing import Any, Final, Self
 
 from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
+from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
 from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.presets.rendition import RenditionParameters
+from photo_pipeline.domain.presets.rendition import RenditionParameters, scaled
 from photo_pipeline.domain.presets.resize import ResizeParameters
-from photo_pipeline.domain.stage import PLACEHOLDER, TRANSPARENT
+from photo_pipeline.domain.stage import HDR, PLACEHOLDER, TRANSPARENT
 from photo_pipeline.domain.views.uncropped import whole_pictures
 
-WIDTHS: Final = (160, 240, 320, 480, 640, 800, 960, 1280, 1600, 1920, 2560)
+SRCSET_WIDTHS: Final = (160, 320, 480, 640, 960, 1280, 1600, 1920, 2560, 3840)
+_NEXT_JS_WIDTHS: Final = (16, 32, 48, 64, 96, 128, 256, 384, 640, 750, 828, 1080, 1200, 1920, 2048)
+"""The default ``imageSizes`` and ``deviceSizes`` of next/image, which end with 3840."""
+WIDTHS: Final = tuple(sorted({240, 800, *SRCSET_WIDTHS, *_NEXT_JS_WIDTHS}))
 """The widths that need no signature: few, so that caches share them and nobody fills the
 storage."""
+EXTENSIONS: Final = {"avif": "avif", "webp": "webp", "jpg": "jpeg", "jpeg": "jpeg", "png": "png"}
+"""The format that each extension in a URL selects."""
 
-_SIZE: Final = re.compile(
-    r"(?:w([1-9]\d{0,4})|h([1-9]\d{0,4})|([1-9]\d{0,4})x([1-9]\d{0,4}))(?:\.(webp|avif|jpg))?"
-)
-_FORMATS: Final = {"webp": "webp", "avif": "avif", "jpg": "jpeg"}
+_SIDE: Final = r"([1-9]\d{0,8})"
+_SIZE: Final = re.compile(rf"(?:w{_SIDE}|h{_SIDE}|{_SIDE}x{_SIDE})(?:\.({'|'.join(EXTENSIONS)}))?")
 _SHOWN_EVERYWHERE: Final = ("jpeg", "png")
 
 
@@ -39,14 +43,18 @@ class Size:
 
     @classmethod
     def parse(cls, text: str) -> Self | None:
-        """Return the size that the last segment of a URL names, or None."""
+        """Return the size that the last segment of a URL names, or None.
+
+        A size above the largest of WIDTHS is reduced to it.
+        """
         found = _SIZE.fullmatch(text)
         if found is None:
             return None
         width, height = int(found[1] or found[3] or 0), int(found[2] or found[4] or 0)
-        if max(width, height) > WIDTHS[-1]:
-            return None
-        return cls(width or None, height or None, _FORMATS.get(found[5]))
+        if (longest := max(width, height)) > WIDTHS[-1]:
+            reduced = scaled((width, height), WIDTHS[-1], longest)
+            width, height = width and reduced[0], height and reduced[1]
+        return cls(width or None, height or None, EXTENSIONS.get(found[5]))
 
     @property
     def name(self) -> str:
@@ -78,10 +86,16 @@ class SizedPicture:
         source, width, height = self.source, self.size.width, self.size.height
         crops = bool(width and height) and (source.width, source.height) != (width, height)
         smaller = source.width <= (width or 0) or source.height <= (height or 0)
-        is_format = source.format == self.format or (
-            self.size.format is None and source.format in _SHOWN_EVERYWHERE
-        )
-        return smaller and not crops and is_format and not source.moving
+        return smaller and not crops and source.format == self.format and not source.moving
+
+    @property
+    def dimensions(self) -> tuple[int, int]:
+        """Width and height in pixels. A box is smaller than this if the source cannot fill it."""
+        source, width, height = self.source, self.size.width, self.size.height
+        if width and height:
+            return width, height
+        new, old = (width, source.width) if width else (height or 0, source.height)
+        return scaled((source.width, source.height), min(new, old), old)
 
     @property
     def parameters(self) -> Mapping[str, Any]:
@@ -118,25 +132,85 @@ class SizedPicture:
         return FORMATS[self.format].extension
 
 
-def sized_picture(photo: Photo, size: Size, format_: str | None) -> SizedPicture | None:
-    """Return what to make for *size*, or None if no rendition shows the whole photo.
+def sized_picture(photo: Photo, size: Size, format_: str) -> SizedPicture | None:
+    """Return what to make for exactly *size*, or None if no rendition shows the whole photo.
 
-    Without a format it has that of its source. If not every client supports that format, it is a
-    JPEG, or a PNG if the photo is transparent.
+    The API and the workers must agree on it, also those of different releases: its hash names the
+    file.
     """
-    width, height = size.width or 0, size.height or 0
-    # Among equal sizes take the last one, which is watermarked if any is.
-    sources = [*reversed(whole_pictures(photo))]
-    large = [r for r in sources if r.width >= width and r.height >= height]
+    sources = whole_pictures(photo)
+    return _in_format(photo, size, _closest(sources, size), format_) if sources else None
+
+
+def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> SizedPicture | None:
+    """Return what to serve for *size*, or None if no rendition shows the whole photo.
+
+    *accepted* are the client's formats, best first. All widths or heights above that of the largest
+    rendition give the same picture, so that it is made and stored once.
+    """
+    sources = whole_pictures(photo)
     if not sources:
         return None
+    if size.width and not size.height:
+        size = replace(size, width=min(size.width, max(r.width for r in sources)))
+    elif size.height and not size.width:
+        size = replace(size, height=min(size.height, max(r.height for r in sources)))
+    closest = _closest(sources, size)
+    if size.format:
+        return _in_format(photo, size, closest, size.format)
+    plain = _in_format(photo, size, closest, _plain_format(photo, closest, accepted))
+    if plain.format in accepted and _would_lose_content(plain):
+        return plain
+    longest = max(plain.dimensions)
+    for format_ in accepted:
+        if format_ == plain.format:
+            break
+        if format_ not in _SHOWN_EVERYWHERE and longest <= FORMATS[format_].max_side:
+            return _in_format(photo, size, closest, format_)
+    return plain
+
+
+def _closest(sources: Sequence[Rendition], size: Size) -> list[Rendition]:
+    """Return the smallest of *sources* that is large enough, in each format that it exists in."""
+    # Among equal sizes take the last one, which is watermarked if any is.
+    sources = sources[::-1]
+    large = [r for r in sources if r.width >= (size.width or 0) and r.height >= (size.height or 0)]
     source = min(large, key=_pixels) if large else max(sources, key=_pixels)
-    formats = (format_,) if format_ else _SHOWN_EVERYWHERE
-    same = [r for r in sources if (r.stage, _pixels(r)) == (source.stage, _pixels(source))]
-    source = next((r for r in same if r.format in formats), source)
-    if format_ is None and source.format not in _SHOWN_EVERYWHERE:
-        format_ = "png" if _is_transparent(photo) else "jpeg"
-    return SizedPicture(photo=photo, size=size, source=source, format=format_ or source.format)
+    return [r for r in sources if (r.stage, _pixels(r)) == (source.stage, _pixels(source))]
+
+
+def _in_format(
+    photo: Photo, size: Size, closest: Sequence[Rendition], format_: str
+) -> SizedPicture:
+    source = next((r for r in closest if r.format == format_), closest[0])
+    if source.format == "jpeg" != format_ and closest[1:] and _is_transparent(photo):
+        source = next((r for r in closest if r.format != "jpeg"), source)
+    return SizedPicture(photo=photo, size=size, source=source, format=format_)
+
+
+def _plain_format(photo: Photo, closest: Sequence[Rendition], accepted: Sequence[str]) -> str:
+    """Return JPEG or PNG: that of a rendition, or PNG if the photo is transparent.
+
+    Their weights do not decide, because Safari and Firefox rank PNG above JPEG. The other one is
+    taken only if the client accepts it alone.
+    """
+    format_ = next((r.format for r in closest if r.format in _SHOWN_EVERYWHERE), None) or (
+        "png" if _is_transparent(photo) else "jpeg"
+    )
+    allowed = [each for each in accepted if each in _SHOWN_EVERYWHERE]
+    return allowed[0] if len(allowed) == 1 else format_
+
+
+def _would_lose_content(plain: SizedPicture) -> bool:
+    """Return whether *plain* has a gain map or embedded Content Credentials.
+
+    Only JPEG can have a gain map, and on-demand sizes are not signed.
+    """
+    credentials = plain.source.credentials
+    if credentials and credentials.kind == "embedded" and plain.source_suffices:
+        return True
+    is_hdr = HDR in plain.photo.facts(RESIZE) and plain.format == plain.source.format == "jpeg"
+    return is_hdr and max(plain.dimensions) >= MIN_HDR_SIDE
 
 
 def _is_transparent(photo: Photo) -> bool:

@@ -10,8 +10,8 @@ from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures.caching import PRIVATE_CACHE, rendition_cache
 from photo_pipeline.api.endpoints.pictures.sizing import (
     SUBSTITUTE_CACHE,
+    check_extension,
     find_sized,
-    negotiated_format,
     redirect_to_step,
 )
 from photo_pipeline.api.endpoints.pictures.stored_file import (
@@ -25,10 +25,11 @@ from photo_pipeline.domain.document import VERSION, sidecar_url, version
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import EXTENSION, Credentials
-from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, sized_picture
+from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, negotiated_picture
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import TERMINAL, PhotoStatus
 from photo_pipeline.domain.views.uncropped import is_uncropped
+from photo_pipeline.http.accept import accepted_formats
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.urls.signed_urls import SIGNATURE
 
@@ -81,14 +82,16 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
             left_s = await wanted.signed_for_s()
         if left_s is None:  # whoever signs a URL may choose any width
             redirect_to_step(request, photo, wanted.name)
-        if picture := sized_picture(photo, size, negotiated_format(size, wanted.accepted)):
+        if picture := negotiated_picture(photo, size, accepted_formats(wanted.accepted)):
             cache_control = SUBSTITUTE_CACHE  # a later stage may watermark or blur its source
             if photo.status in TERMINAL:
                 cache_control = _cache_control(request, photo, left_s, picture.source)
             file = await find_sized(request, picture, cache_control)
-            better = _larger_reserved(picture) if SIGNATURE in request.query else None
+            better = _larger_reserved(picture, size) if SIGNATURE in request.query else None
             return replace(file, reserved_rendition=better)
     if rendition is None:
+        if photo.preset.on_demand:
+            check_extension(wanted.name)
         plans = request.app[SERVICES].plans
         if photo.status not in TERMINAL and (size or name in plans.renditions(photo)):
             raise errors.NotReadyError(f"rendition {name!r} is not ready yet")
@@ -101,12 +104,12 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
     return replace(rendition_file(photo, rendition, cache_control), manifest_url=url)
 
 
-def _larger_reserved(picture: SizedPicture) -> str | None:
-    """Return the reserved rendition that comes closest to the size, if the source is too small.
+def _larger_reserved(picture: SizedPicture, size: Size) -> str | None:
+    """Return the reserved rendition that comes closest to *size*, if the source is too small.
 
     The size is not made from it: a site that signs every URL would publish the clean picture.
     """
-    photo, size = picture.photo, picture.size
+    photo = picture.photo
 
     def fills(rendition: Rendition) -> bool:
         return rendition.width >= (size.width or 0) and rendition.height >= (size.height or 0)

@@ -15,8 +15,7 @@ from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.broker.topology import SIZE_TIMEOUT_S
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture
+from photo_pipeline.domain.pictures.on_demand import EXTENSIONS, Size, SizedPicture
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.storage.blobs import size_key
 
@@ -31,9 +30,10 @@ _POLL_BACKOFF: Final = 1.4
 def next_step(name: str) -> str:
     """Return ``w960`` for ``w900``: the next of the WIDTHS; other names stay as they are."""
     size = Size.parse(name)
-    if size is None or size.step in (None, size.width):
+    if size is None or size.step is None:
         return name
-    return name.replace(str(size.width), str(size.step))
+    _, dot, extension = name.partition(".")
+    return f"w{size.step}{dot}{extension}"
 
 
 def redirect_to_step(request: web.Request, photo: Photo, name: str) -> None:
@@ -45,9 +45,14 @@ def redirect_to_step(request: web.Request, photo: Photo, name: str) -> None:
         )
 
 
-def negotiated_format(size: Size, accepted: str) -> str | None:
-    """Return the format that *size* names, else WebP if it is among the *accepted* types."""
-    return size.format or ("webp" if FORMATS["webp"].content_type in accepted else None)
+def check_extension(name: str) -> None:
+    """Raise UnknownRenditionError if *name* is a size with an extension that no format has."""
+    stem, dot, extension = name.partition(".")
+    if dot and extension not in EXTENSIONS and Size.parse(stem):
+        raise errors.UnknownRenditionError(
+            f"a size cannot have the extension {extension!r}: use .{', .'.join(EXTENSIONS)}, or "
+            "none to let the header Accept decide"
+        )
 
 
 async def find_sized(request: web.Request, picture: SizedPicture, cache_control: str) -> StoredFile:

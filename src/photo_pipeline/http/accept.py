@@ -1,0 +1,28 @@
+"""Read from an Accept header which image formats a client wants (RFC 9110, 12.5.1).
+
+aiohttp has no parser for it.
+"""
+
+import re
+from functools import lru_cache
+from typing import Final
+
+_SMALLEST_FIRST: Final = ("avif", "webp", "jpeg", "png")
+_COVERED_BY_WILDCARDS: Final = ("jpeg", "png")
+"""Clients that cannot decode AVIF or WebP send ``image/*`` and ``*/*`` too."""
+_WEIGHT: Final = re.compile(r";\s*q\s*=\s*(\d*\.?\d+)")
+
+
+@lru_cache(maxsize=64)  # browsers send only a few different headers
+def accepted_formats(header: str) -> tuple[str, ...]:
+    """Return the formats that *header* allows: by their ``q``, and then the smallest first."""
+    weights: dict[str, float] = {}
+    for media_range in header.lower().split(","):
+        weight = _WEIGHT.search(media_range)
+        weights[media_range.partition(";")[0].strip()] = float(weight[1]) if weight else 1
+    wildcard = weights.get("image/*", weights.get("*/*", 0))
+    allowed = {
+        name: weights.get(f"image/{name}", wildcard if name in _COVERED_BY_WILDCARDS else 0)
+        for name in _SMALLEST_FIRST
+    }
+    return tuple(sorted(filter(allowed.__getitem__, allowed), key=lambda name: -allowed[name]))
