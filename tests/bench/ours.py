@@ -88,9 +88,9 @@ async def pipeline(
         )
 
 
-async def upload(api: Role, photo: Path, http: aiohttp.ClientSession) -> str:
+async def upload(api: Role, photo: Path, http: aiohttp.ClientSession, preset: str = "") -> str:
     """Upload a photo and return its id."""
-    form = aiohttp.FormData()
+    form = aiohttp.FormData({"preset": preset} if preset else {})
     form.add_field("file", photo.read_bytes(), filename=photo.name)
     async with http.post(f"{api.url}/upload/", data=form, raise_for_status=True) as response:
         return str((await response.json())["id"])

@@ -41,13 +41,13 @@ class Role:
 
 @asynccontextmanager
 async def started(
-    command: Sequence[str], environment: Mapping[str, str], log: Path
+    command: Sequence[str], environment: Mapping[str, str], log: Path, program: str = sys.executable
 ) -> AsyncIterator[Process]:
-    """Run Python with *command* while the block runs; write its output to *log*."""
+    """Run *program* with *command* while the block runs; write its output to *log*."""
     outside = {name: value for name, value in os.environ.items() if not name.startswith("PHOTO_")}
     with log.open("ab") as output:
         process = await asyncio.create_subprocess_exec(
-            *(sys.executable, *command),
+            *(program, *command),
             env={**outside, "PYTHONPATH": str(SOURCE), **environment},
             stdin=DEVNULL,
             stdout=output,
@@ -75,21 +75,20 @@ async def running(
     start = time.monotonic()
     async with started(
         ("-m", "photo_pipeline", "--role", role),
-        {**environment, **ports, "PHOTO_LOG_LEVEL": "warning"},
+        {"PHOTO_LOG_LEVEL": "warning", **environment, **ports},
         log,
     ) as process:
-        await _until_ready(process, f"http://127.0.0.1:{probe}/readyz", log, http)
+        await until_ready(process, f"http://127.0.0.1:{probe}/readyz", log, http)
         port = web if role in ("api", "all") else probe
         yield Role(process, f"http://127.0.0.1:{port}", time.monotonic() - start)
 
 
-async def _until_ready(
-    process: Process, probe: str, log: Path, http: aiohttp.ClientSession
-) -> None:
+async def until_ready(process: Process, probe: str, log: Path, http: aiohttp.ClientSession) -> None:
+    """Wait until the URL *probe* responds; raise with the end of *log* if *process* exits."""
     async with asyncio.timeout(START_WITHIN_S):
         while True:
             if process.returncode is not None:
-                raise RuntimeError(f"ended with status {process.returncode}, see {log}")
+                raise RuntimeError(f"exit status {process.returncode}: {log.read_text()[-2000:]}")
             with suppress(aiohttp.ClientError):
                 async with http.get(probe) as response:
                     if response.ok:
@@ -106,9 +105,9 @@ def cpu_ms(pids: Iterable[int]) -> float:
     """Return the CPU time (user and system) of *pids* so far, in milliseconds."""
     seconds = 0.0
     for pid in pids:
-        with suppress(psutil.NoSuchProcess):  # RabbitMQ starts short-lived programs
-            times = psutil.Process(pid).cpu_times()
-            seconds += times.user + times.system
+        with suppress(OSError):  # RabbitMQ starts short-lived programs
+            # The clock of clock_getcpuclockid(3), which Python lacks. /proc counts in 10 ms steps.
+            seconds += time.clock_gettime(~pid << 3 | 2)
     return seconds * 1000
 
 

@@ -1,0 +1,81 @@
+"""Serve the same pictures with bare aiohttp, nginx and thumbor, each in one process."""
+
+import shutil
+import sys
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
+from pathlib import Path
+from typing import Final
+
+import aiohttp
+
+from bench.load import Load, View
+from bench.processes import started, until_ready
+from photo_pipeline.tools.embedded.ports import free_ports
+
+BARE: Final = "bare aiohttp"
+PICTURE_SERVERS: Final = (BARE, "nginx", "thumbor")
+NGINX: Final = "/usr/sbin/nginx"
+# thumbor needs other versions of Pillow and webcolors, so it has an environment of its own.
+THUMBOR: Final = Path(sys.prefix, "thumbor", "bin", "thumbor")
+
+_NGINX_CONF: Final = """
+daemon off;
+master_process off;
+pid nginx.pid;
+events {{}}
+http {{
+    access_log off;
+    sendfile on;
+    client_body_temp_path temp;
+    proxy_temp_path temp;
+    fastcgi_temp_path temp;
+    uwsgi_temp_path temp;
+    scgi_temp_path temp;
+    server {{ listen 127.0.0.1:{port}; root {files}; }}
+}}
+"""
+_THUMBOR_CONF: Final = """
+LOADER = "thumbor.loaders.file_loader"
+FILE_LOADER_ROOT_PATH = "{files}"
+STORAGE = "thumbor.storages.no_storage"
+RESULT_STORAGE = "thumbor.result_storages.file_storage"
+RESULT_STORAGE_FILE_STORAGE_ROOT_PATH = "{files}-results"
+RESULT_STORAGE_STORES_UNSAFE = True
+QUALITY = 82
+"""
+
+
+@asynccontextmanager
+async def picture_server(
+    name: str, pictures: Sequence[bytes], folder: Path, http: aiohttp.ClientSession
+) -> AsyncIterator[Load]:
+    """Run the server *name* with these JPEG *pictures*, and yield the requests for them."""
+    (port,) = free_ports(1)
+    files, log, conf = folder / name / "files", folder / name / "log", folder / name / "conf"
+    files.mkdir(parents=True)
+    for number, picture in enumerate(pictures):
+        (files / f"{number}.jpg").write_bytes(picture)
+    url = f"http://127.0.0.1:{port}"
+    if name == "nginx":
+        conf.write_text(_NGINX_CONF.format(port=port, files=files))
+        program, command = NGINX, ("-p", conf.parent, "-c", conf, "-e", log)
+    elif name == "thumbor":
+        conf.write_text(_THUMBOR_CONF.format(files=files))
+        program, command = str(THUMBOR), ("--ip", "127.0.0.1", "--port", port, "--conf", conf)
+        url += "/unsafe/fit-in/1280x1280"
+    else:
+        program, command = sys.executable, (Path(__file__).with_name("bare_files.py"), port, files)
+    async with started([str(each) for each in command], {}, log, program) as process:
+        await until_ready(process, f"{url}/0.jpg", log, http)
+        views = [View(f"{url}/{number}.jpg", picture) for number, picture in enumerate(pictures)]
+        if name == "thumbor":
+            views = [View(view.url, await download(view.url, http)) for view in views]
+            shutil.rmtree(files)  # from now on, only its result storage has the pictures
+        yield Load([process.pid], views)
+
+
+async def download(url: str, http: aiohttp.ClientSession) -> bytes:
+    """Return the body of *url*."""
+    async with http.get(url, raise_for_status=True) as response:
+        return await response.read()
