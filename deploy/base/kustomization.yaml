@@ -13,7 +13,7 @@ labels:
 images:
   - name: photo-pipeline
     newName: photo-pipeline # the name in your registry
-    newTag: 0.2.0
+    newTag: 0.3.0
 
 resources:
   - namespace.yaml

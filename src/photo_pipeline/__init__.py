@@ -2,4 +2,4 @@
 
 import photo_pipeline.moved_names  # noqa: F401  # from here on, old names are found
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"

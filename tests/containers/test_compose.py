@@ -7,6 +7,8 @@ import os
 import sys
 import time
 from collections import Counter
+from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import aiohttp
@@ -71,6 +73,43 @@ async def test_single_photo_is_processed(stack: Stack, client: Fleet) -> None:
     document = await client.outcome(stack, await client.upload(stack, PHOTO))
     show(f"one photo done after {time.monotonic() - started:.2f} s")
     assert document["status"] == "done"
+
+
+async def test_search_finds_a_photo_by_description(stack: Stack, client: Fleet) -> None:
+    cup = await client.upload(stack, SAMPLES / "coffee-gps.jpg")
+    await client.outcome(stack, cup)
+
+    async def found() -> bool:
+        query = {"about": "a cup of coffee"}
+        async with client.http.get(f"{stack.url}/photos", params=query) as response:
+            assert response.status == 200
+            return cup in {item["id"] for item in (await response.json())["items"]}
+
+    await until(found, within_s=60)
+
+
+async def test_own_presets_are_used_and_reloaded(
+    stack: Stack, client: Fleet, tmp_path: Path
+) -> None:
+    tmp_path.chmod(0o755)
+    presets = tmp_path / "presets.toml"
+
+    async def drawn() -> str:
+        photo_id = await client.upload(stack, PHOTO, preset="own", creator="मीरा")
+        return (await client.outcome(stack, photo_id))["facts"]["watermark"]["text"]
+
+    async def reloaded() -> bool:
+        return await drawn() == "Photo: मीरा"
+
+    presets.write_text('[own]\nwatermark.text = "© {creator}"\n')
+    mounted = replace(stack, environment={**stack.environment, "PRESETS_DIR": str(tmp_path)})
+    await _up(mounted, files=("compose.yml", "deploy/compose/presets.yml"))
+    try:
+        assert await drawn() == "© मीरा"  # in a font that only the image has
+        presets.write_text('[own]\nwatermark.text = "Photo: {creator}"\n')
+        await until(reloaded, within_s=60)
+    finally:
+        await _up(stack)
 
 
 async def test_every_outcome_is_archived(stack: Stack, client: Fleet) -> None:

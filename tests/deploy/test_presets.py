@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 from support.deployment.containers import read_compose, role_services
-from support.deployment.manifests import OWN_PRESETS, roles
+from support.deployment.manifests import OWN_PRESETS, instructions, roles
 from support.paths import ROOT
 
 READERS = {"api", "archive"}
@@ -27,7 +27,7 @@ def test_compose_mounts_the_folder_of_the_presets() -> None:
 
 
 def test_kubernetes_mounts_the_whole_config_map() -> None:
-    guide = (ROOT / "docs/operations/kubernetes.md").read_text()
+    guide = instructions("presets")
     found = set()
     for name, workload in roles(OWN_PRESETS).items():
         for file in (v["value"] for v in workload.main["env"] if v["name"] == "PHOTO_PRESETS_FILE"):

@@ -28,6 +28,7 @@ from support.deployment.manifests import (
     SINGLE_NODE,
     Workload,
     environment,
+    instructions,
     mount_of,
     named,
     of_kind,
@@ -200,8 +201,7 @@ def test_any_ingress_controller_fits() -> None:
 
 def test_with_s3_the_roles_share_no_volume(tmp_path: Path) -> None:
     assert not of_kind(IN_S3, "PersistentVolumeClaim")
-    guide = (ROOT / "docs" / "operations/kubernetes.md").read_text()
-    assert all(f"- {setting}\n" in guide for setting in S3_SETTINGS)
+    assert all(f"- {setting}\n" in instructions("s3") for setting in S3_SETTINGS)
     for name, workload in roles(IN_S3).items():
         settings = _settings(IN_S3, workload, tmp_path)
         assert [settings.store.storage_url, settings.archive.archive_url] == [
@@ -215,7 +215,7 @@ def test_with_s3_the_roles_share_no_volume(tmp_path: Path) -> None:
         assert _bytes(volumes["tmp"]["emptyDir"]["sizeLimit"]) >= needed
 
 
-def test_the_init_containers_of_the_guide_check_their_role() -> None:
+def test_the_init_containers_check_their_role() -> None:
     for name in PIPELINE:
         workload = roles(SIGNED)[name]
         (container,) = workload.pod["initContainers"]

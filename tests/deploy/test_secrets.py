@@ -20,6 +20,7 @@ from support.deployment.manifests import (
     RENDERED,
     SIGNED,
     SINGLE_NODE,
+    instructions,
     mount_of,
     named,
     of_kind,
@@ -29,9 +30,6 @@ from support.deployment.manifests import (
     workloads,
 )
 from support.deployment.schemas import check_core
-from support.paths import ROOT
-
-GUIDE: Final = (ROOT / "docs" / "operations/kubernetes.md").read_text()
 
 # Made by an operator, or by hand before: docs/operations/kubernetes.md says which.
 SECRETS: Final[Mapping[str, Mapping[str, set[str]]]] = {
@@ -72,14 +70,14 @@ def test_referenced_secrets_are_created(folder: str) -> None:
         assert key in {**made, **OPTIONAL_SECRETS}[name], (name, key)
 
 
-def test_s3_credentials_match_the_guide() -> None:
+def test_s3_credentials_match_the_instructions() -> None:
     keys = {key for name, key in _secret_keys(list(render(IN_S3))) if name == "photo-storage"}
-    command = re.findall(r"secret generic photo-storage.*?```", GUIDE, flags=re.DOTALL)[0]
+    command = re.findall(r"secret generic photo-storage.*", instructions("s3"))[0]
     assert keys == set(re.findall(r"--from-literal=([\w-]+)=", command))
 
 
 def test_only_stages_get_the_certificate() -> None:
-    command = re.findall(r"secret generic photo-credentials.*", GUIDE)[0]
+    command = re.findall(r"secret generic photo-credentials.*", instructions("credentials"))[0]
     made = set(re.findall(r"--from-file=([\w.]+)", command))
     for name, workload in roles(SIGNED).items():
         keys = {key for owner, key in _secret_keys(workload.pod) if owner == "photo-credentials"}

@@ -1,4 +1,10 @@
-# Sign renditions with Content Credentials. The Secret to create first: docs/operations/kubernetes.md#content-credentials.
+# Signs renditions with Content Credentials. Only the stages get the key. Create the Secret first:
+#
+#   kubectl -n photo-pipeline create secret generic photo-credentials --from-file=chain.pem --from-file=key.pem
+#
+# After a renewal, replace the Secret and restart the stages:
+#
+#   kubectl -n photo-pipeline rollout restart deployment/resize deployment/watermark deployment/detect
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

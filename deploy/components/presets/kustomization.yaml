@@ -1,4 +1,11 @@
-# Your own presets, with their logos and fonts. The ConfigMap to create first: docs/operations/kubernetes.md#presets.
+# Mounts your own presets. Put presets.toml, with its logos and fonts, in a folder "presets". This command creates or
+# updates the ConfigMap:
+#
+#   kubectl -n photo-pipeline create configmap photo-presets --from-file=presets --dry-run=client -o yaml \
+#     | kubectl apply --server-side -f -
+#
+# The API reloads the presets within about a minute. Check its log for presets.invalid: running pods keep the previous
+# presets, but new pods do not start. A ConfigMap holds 1 MiB, so add larger fonts to your image and use absolute paths.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,4 +1,18 @@
-# Photos and archive in S3 instead of shared volumes. Your overlay sets the URLs: docs/operations/kubernetes.md#photos-in-s3.
+# Stores the photos and the archive in S3, so that the cluster needs no ReadWriteMany volume. Set the URLs in your overlay:
+#
+#   configMapGenerator:
+#     - name: photo-pipeline
+#       behavior: merge
+#       literals:
+#         - PHOTO_STORAGE_URL=s3://my-bucket/photos?region=eu-central-1
+#         - PHOTO_ARCHIVE_URL=s3://my-bucket/archive?region=eu-central-1
+#
+# On EKS, give the service account a role (IRSA or Pod Identity). Elsewhere, create a Secret:
+#
+#   kubectl -n photo-pipeline create secret generic photo-storage --from-literal=access-key-id=… --from-literal=secret-access-key=…
+#
+# The network policy roles-to-s3 allows HTTPS to public IP addresses, and the agent of EKS Pod Identity. Add a policy for
+# a server in your own network or a VPC endpoint. For a private CA, also use the component tls.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

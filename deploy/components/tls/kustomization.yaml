@@ -1,5 +1,12 @@
-# Encrypt the connections to RabbitMQ and MongoDB, with certificates of your own CA. Which Secrets and ConfigMap to create
-# first: docs/operations/kubernetes.md#tls. A patch without its resource changes nothing, so this also fits servers of your own.
+# Encrypts the connections to RabbitMQ (port 5671) and MongoDB with certificates from your own CA, for example from
+# cert-manager. Create these first:
+#
+#   ConfigMap private-ca    ca.crt: the certificate of the CA
+#   Secret rabbitmq-tls     tls.crt and tls.key for rabbitmq.photo-pipeline.svc
+#   Secret mongodb-tls      tls.crt and tls.key for *.mongodb-svc.photo-pipeline.svc.cluster.local
+#
+# The operators then update the servers and their URLs. With your own servers, you need only the ConfigMap, and URLs
+# with amqps:// and tls=true.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

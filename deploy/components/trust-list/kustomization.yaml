@@ -1,4 +1,7 @@
-# The trusted signers of Content Credentials in uploads. The ConfigMap to create first: docs/operations/kubernetes.md#content-credentials.
+# Names the signers whose Content Credentials are trusted in uploads. Create the ConfigMap first, and restart the stages
+# whenever you replace it:
+#
+#   kubectl -n photo-pipeline create configmap photo-trust-list --from-file=trust.pem
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -1,5 +1,23 @@
-# Several nodes: three RabbitMQ nodes and three MongoDB members, run by their operators; autoscaling;
-# metrics and alerts. What to install first, and what to change here: docs/operations/kubernetes.md.
+# Three RabbitMQ nodes and three MongoDB members, run by their operators, with autoscaling, metrics and alerts.
+# docs/operations/kubernetes.md#production has the commands. The cluster needs:
+#
+# - at least three nodes, a network plugin that enforces network policies, and an ingress controller;
+# - the RabbitMQ cluster operator 2.12 or newer, whose Secret has the key connection_string. It must watch the namespace
+#   photo-pipeline;
+# - MongoDB Controllers for Kubernetes 1.0.1 or newer. It must watch that namespace, and have its service account and
+#   roles there;
+# - metrics-server, and KEDA 2.17 or newer in the namespace keda;
+# - the Prometheus operator in the namespace monitoring, selecting the monitors and rules of all namespaces (in
+#   kube-prometheus-stack: …SelectorNilUsesHelmValues: false), and Grafana with the dashboard sidecar;
+# - a storage class photo-pipeline-rwx with ReadWriteMany, fsync and atomic rename, such as NFS 4, CephFS, EFS or
+#   Filestore. The component s3 replaces it. Give the volume "archive" a different storage class than the photos.
+#
+# If KEDA, Prometheus or the ingress controller run in other namespaces, add those to base/network.yaml and
+# servers/network.yaml.
+#
+# Set these here or in a copy of this overlay: the image (images: with newName and newTag), the host (PHOTO_PUBLIC_URL and
+# patches/ingress.yaml), its certificate, and the sizes and storage classes of the volumes. If you set
+# PHOTO_TOPOLOGY_PREFIX, also add it to the queue names in components/.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 

@@ -1,7 +1,6 @@
 """Render the Kubernetes manifests in deploy/ with kustomize."""
 
 import os
-import re
 import subprocess
 import tempfile
 from collections.abc import Iterator, Mapping
@@ -23,19 +22,13 @@ RENDERED: Final = ("base", *OVERLAYS)
 ENCRYPTED: Final = "overlays/production + tls"
 OWN_SERVERS: Final = "base + autoscaling + monitoring + tls"
 IN_S3: Final = "overlays/production + s3"
-SIGNED: Final = "overlays/production + credentials + trust-list"
-"""Also with the init containers of docs/operations/kubernetes.md."""
+SIGNED: Final = "overlays/production + credentials + trust-list + check"
 OWN_PRESETS: Final = "overlays/production + presets"
 VARIANTS: Final = (ENCRYPTED, OWN_SERVERS, IN_S3, SIGNED, OWN_PRESETS)
 """The same with optional components, as somebody would combine them."""
 S3_SETTINGS: Final = (
     "PHOTO_STORAGE_URL=s3://my-bucket/photos?region=eu-central-1",
     "PHOTO_ARCHIVE_URL=s3://my-bucket/archive?region=eu-central-1",
-)
-(INIT_CONTAINERS,) = re.findall(
-    r"^```yaml\n(patches:.+?)^```",
-    (ROOT / "docs/operations/kubernetes.md").read_text(),
-    re.DOTALL | re.MULTILINE,
 )
 
 NAME: Final = "app.kubernetes.io/name"
@@ -93,8 +86,6 @@ def render(folder: str) -> tuple[Object, ...]:
         if "s3" in components:
             settings = {"name": "photo-pipeline", "behavior": "merge", "literals": [*S3_SETTINGS]}
             overlay["configMapGenerator"] = [settings]
-        if "credentials" in components:
-            overlay |= yaml.safe_load(INIT_CONTAINERS)
         Path(own, "kustomization.yaml").write_text(yaml.safe_dump(overlay))
         target = own if components else DEPLOY / base
         run = subprocess.run(
@@ -103,6 +94,12 @@ def render(folder: str) -> tuple[Object, ...]:
     assert run.returncode == 0, run.stderr
     assert not run.stderr, run.stderr  # kustomize reports deprecations here
     return tuple(yaml.safe_load_all(run.stdout))
+
+
+def instructions(component: str) -> str:
+    """Return the comment at the top of a component, which says how to use it."""
+    text = (DEPLOY / "components" / component / "kustomization.yaml").read_text()
+    return text.partition("apiVersion")[0]
 
 
 def of_kind(folder: str, *kinds: str) -> list[Object]:
