@@ -2,6 +2,10 @@
 
 A package declares them as entry points in the group STAGES or SUBSCRIBERS. An entry point maps the
 name of the stage or subscriber to its module.
+
+Every process should have the package. Without it, the API does not start if a preset names the
+stage, and ``reconcile`` does not find photos whose message at that stage was lost. If no worker has
+it, photos wait in the stage's queue. A module that fails to load ends only the roles that need it.
 """
 
 import re

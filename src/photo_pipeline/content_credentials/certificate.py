@@ -1,4 +1,8 @@
-"""Load the operator's certificate, and sign deterministically with its key."""
+"""Load the operator's certificate, and sign deterministically with its key.
+
+The same photo must always give the same bytes. So RSA keys, whose signatures are random, are not
+supported. Neither are timestamps, which would also need a request to an authority per rendition.
+"""
 
 from collections.abc import Sequence
 from datetime import UTC, datetime

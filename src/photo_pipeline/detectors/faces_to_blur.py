@@ -1,4 +1,9 @@
-"""Find the faces to blur. Missing a face is worse here than a false positive."""
+"""Find the faces to blur. Missing a face is worse here than a false positive.
+
+Each rendition is searched separately. A face that is found in one is also blurred in smaller ones
+with the same crop. A rendition with a gain map or transparency is searched in its views too, which
+takes three to four times as long.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

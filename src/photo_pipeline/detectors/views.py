@@ -1,4 +1,8 @@
-"""Judge the other views of a photo (``imaging/views.py``), for the gate and the blocklist."""
+"""Judge the other views of a photo (``imaging/views.py``), for the gate and the blocklist.
+
+Each view takes about 20 ms of CPU time. Tags, labels, faces and objects come only from the ordinary
+picture.
+"""
 
 from typing import Any
 

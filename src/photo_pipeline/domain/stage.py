@@ -96,8 +96,13 @@ class Picture:
 
     ``format`` is a key of FORMATS, ``moving`` is true for animations. ``receipt`` is the result of
     decoding and checking ``data`` again. ``edits`` are for Content Credentials: what was done
-    beyond size, crop and format. ``in_srcset`` says that pages may show the picture in place of the
-    photo, because it looks the same; those of the built-in stages always do.
+    beyond size, crop and format (``c2pa.edited``, ``c2pa.filtered`` or ``c2pa.addedText``).
+    ``in_srcset`` says that pages may show the picture in place of the photo, because it looks the
+    same; those of the built-in stages always do.
+
+    A name such as ``640-monochrome`` makes it a copy of the rendition ``640``. To get a receipt,
+    pass it to ``imaging.checks.receipts.certified``. To change a field, use
+    ``dataclasses.replace``.
     """
 
     name: str
@@ -187,8 +192,12 @@ class Stage(Generic[P]):
     """Whether ``transform`` works without files, programs and the network.
 
     If so, its process can only read the files of the program. An attacker who takes it over with a
-    crafted photo then gets no further. Load other files in ``warm``. None means False, but the
-    worker also logs a warning."""
+    crafted photo then gets no further. Load other files in ``warm``, and use ``io.BytesIO``
+    instead of temporary files.
+
+    If not, it can do whatever the worker's user can, but the service's settings (``PHOTO_…``,
+    ``AWS_…``) are not in its environment. In a worker with several stages, it gets child processes
+    of its own, which take memory. None means False, but the worker also logs a warning."""
 
     for_photo: Callable[[P, Subject], P] = lambda parameters, _: parameters
     """Adapt the preset's parameters to the subject of one photo.

@@ -1,4 +1,9 @@
-"""Keep the index in step with the collection of vectors, and off the event loop."""
+"""Keep the index in step with the collection of vectors, and off the event loop.
+
+Beyond about five million photos, replace this module with a vector database, such as Qdrant or
+``$vectorSearch`` of MongoDB 8.2 with mongot. The stored vectors (768 little-endian float16 values)
+can be copied as they are.
+"""
 
 import asyncio
 from collections.abc import Callable

@@ -6,6 +6,9 @@ The hub's usual variables apply: ``HF_ENDPOINT`` names a mirror, ``HF_HUB_OFFLIN
 downloads, and ``HF_HUB_DOWNLOAD_TIMEOUT`` extends the interval for a slow mirror.
 
 ``hf_hub_download`` is not used, because it cannot fetch a byte range, and keeps the whole file.
+
+From a mirror without byte ranges, the image model takes 1.5 GB and the text model 1.9 GB.
+Converting a model takes a few seconds and up to 520 MiB of memory.
 """
 
 import fcntl

@@ -11,22 +11,21 @@ from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import EventType
 from photo_pipeline.stages import load
-from support.manual import blocks, first_cells, page, section
+from support.manual import blocks, page, section
 from support.paths import SAMPLES
 
 
 def test_the_modules_to_rely_on_exist() -> None:
-    modules = first_cells(
-        section(page("reference/extending"), "Which names you may rely on"), "module"
-    )
+    modules = re.findall(r"``([\w.]+)``", sdk.__doc__ or "")
+    assert len(modules) > 50
     for name in modules:
         import_module(f"photo_pipeline.{name}")
 
 
 def test_the_page_lists_the_sdk_and_its_examples_import_nothing_else() -> None:
     text = page("reference/extending")
-    table = section(text, "Which names you may rely on").partition("| for | names |")[2]
-    assert sorted(re.findall(r"`(\w+)`", table.partition("\n\n")[0])) == sorted(sdk.__all__)
+    names = section(text, "Which names you may rely on").partition("\n- ")[2]
+    assert sorted(re.findall(r"`(\w+)`", names.partition("\n\n")[0])) == sorted(sdk.__all__)
     assert all(hasattr(sdk, name) for name in sdk.__all__)
     assert set(re.findall(r"^from (photo_pipeline\S*)", text, re.MULTILINE)) == {sdk.__name__}
 

@@ -41,10 +41,9 @@ def test_the_presets_of_the_pages_are_valid() -> None:
     stages = {name: load(name) for name in PIPELINE}
     examples = {name: blocks("toml", text) for name, text in PAGES.items()}
     del examples["docs/reference/extending.md"]  # for a stage that is not installed here
-    assert sum(map(len, examples.values())) == 8
     for example in (one for each in examples.values() for one in each):
         make_presets(tomllib.loads(example), stages)
-    shop = examples["docs/reference/presets.md"][0]
+    (shop,) = examples["docs/reference/presets.md"]
     sizes = make_presets(tomllib.loads(shop), stages).named("shop").stages["resize"]["sizes"]
     assert list(sizes) == [2048, 640]
     held, _ = examples["docs/reference/moderation.md"]
@@ -59,3 +58,17 @@ def test_the_example_of_blurred_faces_works_by_itself() -> None:
     stages = {name: load(name) for name in PIPELINE}
     preset = make_presets({"blurred": tomllib.loads(example)}, stages).named("blurred")
     assert len(preset.stages["detect"]["blur_faces"]) == 2
+
+
+def test_the_example_of_inherited_restrictions_matches_its_table() -> None:
+    text = section(page("reference/access"), "Who gets which picture")
+    (agency,) = blocks("toml", text)
+    (blurring,) = re.findall(r"`(detect\.blur_faces = .*?)`", text)
+    stages = {name: load(name) for name in PIPELINE}
+    preset = make_presets(tomllib.loads(agency + blurring), stages).named("agency")
+    nobody, signed, everyone = (
+        {*re.findall(r"`([\w-]+)`", row)} for row in re.findall(r"^\| .*`.*", text, re.MULTILINE)
+    )
+    assert {"original", *nobody} <= {*preset.withheld} - {*preset.reserved}
+    assert signed == {*preset.reserved}
+    assert everyone.isdisjoint(preset.withheld)

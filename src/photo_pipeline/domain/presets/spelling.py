@@ -1,4 +1,7 @@
-"""Normalize the spelling of keys and values in a presets file to that of the stage models."""
+"""Normalize the spelling of keys and values in a presets file to that of the stage models.
+
+Case, hyphens and American spellings make no difference: ``Bottom Right``, ``center``, ``license``.
+"""
 
 from collections.abc import Collection, Iterator, Mapping
 from typing import Annotated, Any, Literal, get_args, get_origin

@@ -1,6 +1,10 @@
 """Read a DNG: the camera's own rendering if it has the full size, else the developed sensor data.
 
 The rendering has what LibRaw lacks, such as the local tone mapping of Apple ProRAW.
+
+Developing applies the camera's white balance, crop and lens shading maps, and automatic brightness.
+The result is plainer than the camera's JPEG, because it has no tone curves, distortion corrections
+or Lightroom edits. Sensor data that is compressed with JPEG XL cannot be developed.
 """
 
 import io

@@ -1,4 +1,8 @@
-"""Read a JPEG."""
+"""Read a JPEG.
+
+It may be baseline or progressive, and grey, RGB, CMYK or YCCK. Inks are taken as inverted, with or
+without Adobe's marker.
+"""
 
 import struct
 from typing import IO, Final

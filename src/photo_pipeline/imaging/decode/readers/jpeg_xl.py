@@ -2,6 +2,8 @@
 
 It is called through its C interface (``jxl/decode.h``), because the Python function of imagecodecs
 returns no colour profile: wide-gamut and HDR photos would get wrong colours.
+
+The first frame is decoded to 8 bits before its colours are converted.
 """
 
 import ctypes

@@ -1,4 +1,7 @@
-"""Read a TIFF."""
+"""Read a TIFF.
+
+It may have strips or tiles, compression such as LZW, CMYK, 16 bits, or grey as floats.
+"""
 
 from collections.abc import Mapping
 from typing import IO, Any, Final
