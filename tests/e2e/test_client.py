@@ -1,6 +1,5 @@
 """The Python client against a real service."""
 
-import re
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
@@ -9,21 +8,23 @@ import pytest
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.keys import key_line, make_key
 from photo_pipeline.client import Client, RefusedError
-from support.paths import ROOT, SAMPLES
+from support.paths import SAMPLES
 from support.servers.processes import Fleet
 from support.waiting import until
 
 KEY = make_key()
-GUIDE = (ROOT / "docs" / "guides/build-an-app.md").read_text()
 CAT = SAMPLES / "cat-small.jpg"
 
 
 async def test_life_of_an_owner(fleet: Fleet, tmp_path: Path) -> None:
     environment = {"PHOTO_API_KEYS": key_line("site", Scope, KEY), "PHOTO_UNDERSTANDING": "tags"}
     api = await fleet.start_api("api,workers,search,reconcile", environment=environment)
-    client, guide = Client(api.url, KEY), {}
-    exec(re.findall(r"```python\n(.*?)```", GUIDE, flags=re.DOTALL)[0], guide)  # noqa: S102
-    (turned,) = await guide["publish"](api.url, KEY, str(CAT))
+    client, album = Client(api.url, KEY), {"album": "Iceland"}
+    turned = (await client.upload(str(CAT), owner="ada", metadata=album)).id
+    await client.wait(turned)
+    await client.update(turned, edit={"rotate": 90})
+    await client.wait(turned)
+    assert [each.id async for each in client.photos(owner="ada", metadata=album)] == [turned]
 
     logo = (SAMPLES / "fig-cutout-alpha.png").read_bytes()
     await client.set_owner("ada", name="Ada", logo=logo, max_photos=1)

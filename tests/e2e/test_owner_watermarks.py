@@ -1,7 +1,6 @@
 """One preset gives each photographer their own watermark, in real processes."""
 
 import json
-import re
 from base64 import b64encode
 from io import BytesIO
 from pathlib import Path
@@ -11,7 +10,6 @@ from PIL import Image, ImageStat
 
 from photo_pipeline.urls.signed_urls import Signer
 from support import noto
-from support.paths import ROOT
 from support.pictures import save
 from support.servers.commands import run_command
 from support.servers.processes import Fleet, Space
@@ -82,9 +80,7 @@ async def test_each_owner_gets_their_own_watermark(  # noqa: PLR0915  # one serv
     async def has_presets() -> bool:
         return "community" in [each["name"] for each in (await call("GET", "/presets"))["presets"]]
 
-    quickstart = (ROOT / "docs/start/quickstart.md").read_text()
-    (protected,) = re.findall(r"^\[protected\].*?(?=```)", quickstart, re.MULTILINE | re.DOTALL)
-    presets.write_text(f"{PRESETS}\n{protected}detect = false\n")
+    presets.write_text(PRESETS)
     await until(has_presets)
 
     still, moving, exif = tmp_path / "still.jpg", tmp_path / "moving.gif", Image.Exif()
@@ -132,10 +128,6 @@ async def test_each_owner_gets_their_own_watermark(  # noqa: PLR0915  # one serv
 
     await call("DELETE", f"/photos/{photo_id}")
     assert not (await call("GET", f"/status/{photo_id}")).get("facts", {}).get("watermark")
-
-    # The quickstart's preset serves nothing without a watermark.
-    document = await fleet.outcome(api, await fleet.upload(api, still, preset="protected"))
-    assert {each["name"].partition("-")[2] for each in document["renditions"]} == {"watermarked"}
 
     # A signed width is a preview too, and its response names the clean picture.
     photo_id = await fleet.upload(api, still, preset="agency")

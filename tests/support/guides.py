@@ -1,0 +1,172 @@
+"""Follow a page of the manual block by block, as its reader would.
+
+- A ``sh`` block runs in bash, in a folder that has ``samples`` and ``.venv`` like a clone. Later
+  blocks see its variables. A block that ends with ``&`` starts the reader's site.
+- ``make run`` restarts the API with the shell's settings. Other targets have their own tests.
+- A ``json`` or ``text`` block is the output of the preceding commands; ``…`` stands for any text.
+- Any other block is appended to the file that its paragraph names, such as "Save this as `a.py`:".
+  Without such a name, it is an excerpt and is skipped.
+
+Free ports replace 8000 (the API) and 3000 (the reader's site).
+"""
+
+import asyncio
+import os
+import re
+import signal
+import sys
+import tomllib
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
+from pathlib import Path
+from typing import Any, Final
+
+import aiohttp
+
+from support.paths import SAMPLES
+from support.servers.ports import own_ports
+from support.servers.processes import Fleet, RoleProcess
+from support.waiting import until
+
+MAX_BLOCK_S: Final = 240
+UNDERSTANDING: Final = {"PHOTO_UNDERSTANDING": "search"}
+"""As in ``make run``."""
+
+_BLOCK: Final = re.compile(r"((?:^(?!```).+\n)*)\n```(\w+)\n((?s:.*?))^```$", re.MULTILINE)
+_FILE: Final = re.compile(r"`([\w-]+\.(?:py|m?js|html|toml|csv))`")
+_SHELL: Final = """
+set -aeo pipefail
+make() { if [ "$1" = run ]; then env -0 >.make-run; fi; }
+trap 'env -0 >.variables' EXIT
+"""
+
+
+class Reader:
+    """A terminal in *folder*, and an API process in front of the workers of *fleet*."""
+
+    def __init__(self, fleet: Fleet, folder: Path) -> None:
+        self.fleet, self.folder = fleet, folder
+        self._ports = {port: str(next(own_ports())) for port in ("8000", "3000")}
+        self.url, self.site = (f"http://localhost:{port}" for port in self._ports.values())
+        self.variables = {
+            **{name: value for name, value in os.environ.items() if not name.startswith("PHOTO_")},
+            "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
+            "PHOTO_HTTP_PORT": self._ports["8000"],
+        }
+        self._api: RoleProcess | None = None
+        self._has_presets_file = False
+        self._groups: list[int] = []
+        (folder / "samples").symlink_to(SAMPLES)
+        (folder / ".venv").symlink_to(sys.prefix)
+
+    async def follow(self, text: str) -> str:
+        """Carry out all blocks of *text*, and return what the commands print."""
+        outputs = []
+        text = re.sub(r"(?<=:)(?:8000|3000)\b|(?<=port=)3000\b", lambda m: self._ports[m[0]], text)
+        for paragraph, language, code in _BLOCK.findall(text):
+            if language == "sh":
+                outputs.append(await self.run(code))
+            elif language in {"json", "text"}:
+                assert _matches(code, outputs[-1]), f"expected:\n{code}printed:\n{outputs[-1]}"
+            elif names := _FILE.findall(paragraph):
+                await self._append(names[-1], code)
+        assert outputs, "the text has no commands"
+        return "".join(outputs)
+
+    async def run(self, commands: str) -> str:
+        """Run *commands*, which must succeed, and return their standard output."""
+        # Not pipes, which a program in the background would keep open.
+        output, errors = (self.folder / f".{name}-{len(self._groups)}" for name in ("out", "err"))
+        with output.open("wb") as stdout, errors.open("wb") as stderr:
+            shell = await asyncio.create_subprocess_exec(
+                *("bash", "-c", _SHELL + commands),
+                cwd=self.folder,
+                env=self.variables,
+                stdin=asyncio.subprocess.DEVNULL,
+                stdout=stdout,
+                stderr=stderr,
+                start_new_session=True,
+            )
+        self._groups.append(shell.pid)
+        status = await asyncio.wait_for(shell.wait(), MAX_BLOCK_S)
+        assert status == 0, f"{commands}{output.read_text()}{errors.read_text()}"
+        self.variables = _read_variables(self.folder / ".variables")
+        if (restart := self.folder / ".make-run").exists():
+            await self.start_api(_read_variables(restart))
+            restart.unlink()
+        if commands.rstrip().endswith("&"):
+            await until(self._site_responds)
+        return output.read_text()
+
+    def printed(self) -> str:
+        """Return all standard output so far, also that of programs in the background."""
+        return "".join(file.read_text() for file in self.folder.glob(".out-*"))
+
+    async def get(self, path: str) -> Any:
+        """Return the JSON at *path* of the API, with the shell's key if it has one."""
+        key = self.variables.get("PHOTO_API_KEY")
+        headers = {"Authorization": f"Bearer {key}"} if key else {}
+        async with self.fleet.http.get(self.url + path, headers=headers) as response:
+            assert response.status == 200, await response.text()
+            return await response.json()
+
+    async def start_api(self, variables: dict[str, str]) -> None:
+        """Replace the API process by one with the settings among *variables*."""
+        await self._stop_api()
+        settings = {
+            name: str(self.folder / value) if name.endswith("_FILE") else value
+            for name, value in variables.items()
+            if name.startswith("PHOTO_")
+        }
+        self._has_presets_file = "PHOTO_PRESETS_FILE" in settings
+        roles = "api,notify" if "PHOTO_WEBHOOK_URLS" in settings else "api"
+        self._api = await self.fleet.start_api(roles, environment=UNDERSTANDING | settings)
+
+    async def close(self) -> None:
+        """End the API, and whatever the commands have left running."""
+        for group in self._groups:
+            with suppress(ProcessLookupError):
+                os.killpg(group, signal.SIGKILL)
+        await self._stop_api()
+
+    async def _stop_api(self) -> None:
+        if api := self._api:
+            self._api = None
+            await api.terminate()
+
+    async def _append(self, name: str, code: str) -> None:
+        with (self.folder / name).open("a") as file:
+            file.write(code)
+
+        async def is_loaded() -> bool:
+            presets = (await self.get("/presets"))["presets"]
+            return tomllib.loads(code).keys() <= {preset["name"] for preset in presets}
+
+        if name == "presets.toml" and self._has_presets_file:
+            await until(is_loaded)
+
+    async def _site_responds(self) -> bool:
+        with suppress(aiohttp.ClientError):
+            async with aiohttp.request("HEAD", self.site):
+                return True
+        return False
+
+
+@asynccontextmanager
+async def reading(fleet: Fleet, folder: Path) -> AsyncIterator[Reader]:
+    """Yield a reader who has just started the service with ``make run``."""
+    reader = Reader(fleet, folder)
+    try:
+        await reader.start_api(reader.variables)
+        yield reader
+    finally:
+        await reader.close()
+
+
+def _matches(expected: str, printed: str) -> bool:
+    parts = "".join(expected.split()).split("…")
+    return re.fullmatch(".*".join(map(re.escape, parts)), "".join(printed.split())) is not None
+
+
+def _read_variables(file: Path) -> dict[str, str]:
+    return dict(entry.split("=", 1) for entry in file.read_text().split("\0") if entry)
