@@ -57,16 +57,17 @@ def _kinds(at: datetime) -> Iterator[Mapping[str, Any]]:
             }
 
 
-async def fill(database: Database, many: int, *, rare: int) -> Photo:
+async def fill(database: Database, many: int, *, rare: int, history: bool = True) -> Photo:
     """Store *many* photos that are done, and older ones: *rare* of every other kind.
 
     A query that scans the newest photos first must read all to find a rare one. Return one of those
-    with the SAME checksum.
+    with the SAME checksum. Without *history*, the documents are smaller and are stored sooner.
     """
     # Test data may be lost: wait neither for a majority nor for the journal.
     collection = database["photos"].with_options(write_concern=WriteConcern(w=1))
     chance = random.Random(7)  # noqa: S311  # not for secrets
-    photo = _with_history(await finished_photo(FakePhotos(), FakeBlobs(), small_photo(chance)))
+    photo = await finished_photo(FakePhotos(), FakeBlobs(), small_photo(chance))
+    photo = _with_history(photo) if history else photo.model_copy(update={"position": None})
     example = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
     example["preset"] = photo.preset.document()
     now = datetime.now(UTC)
