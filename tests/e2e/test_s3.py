@@ -20,6 +20,7 @@ from photo_pipeline.running.cache_folder import cache_folder
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.inventory import aged_pages
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.paths import SAMPLES
@@ -176,10 +177,8 @@ async def test_sweeps_deletions_and_new_runs_leave_exactly_what_is_referenced(
     s3_space: Space,
     s3_credentials: S3Server,
     tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """The sweep takes every file for old, as it would after a day."""
-    monkeypatch.setattr(orphaned_files, "AGE", timedelta(0))
     presets = [f"quality-{quality}" for quality in (40, 50, 60)]
     file = tmp_path / "presets.toml"
     file.write_text("".join(f"[{name}.resize]\nquality = {name[-2:]}\n" for name in presets))
@@ -230,7 +229,8 @@ async def _sweeping(space: Space, blobs: Blobs, ids: Sequence[str]) -> AsyncIter
             photos = MongoPhotos(database)
             while not stop.is_set():
                 for shard in {photo_id[-2:] for photo_id in ids}:
-                    await orphaned_files.sweep(shard, photos, blobs, Metrics(), stop)
+                    async for aged in aged_pages(blobs, shard, utc_now()):
+                        await orphaned_files.sweep(aged, photos, blobs, Metrics(), stop)
 
     sweeping = asyncio.create_task(sweep())
     try:

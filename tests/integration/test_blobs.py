@@ -541,6 +541,24 @@ async def test_the_aged_blobs_of_a_shard_are_grouped_by_photo(blobs: Blobs) -> N
     assert [found async for found in blobs.aged("00", before=soon)] == []
 
 
+async def test_aged_blobs_come_in_order_and_resume_after_a_photo(
+    blobs: Blobs, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("photo_pipeline.storage.local.files._NAMES_PER_LISTING", 3)
+    monkeypatch.setattr("photo_pipeline.storage.s3.blobs.PAGE", 2)
+    expected = []
+    for n in range(6):  # some have only an original, some only renditions
+        photo_id = f"0189000{n}-0000-7000-8000-0000000000ab"
+        renditions = [rendition_key(photo_id, "r", name, "jpg") for name in "ab"]
+        keys = [original_key(photo_id, "a.jpg")] * (n % 3 != 1) + renditions * (n % 3 != 2)
+        await blobs.write_all(dict.fromkeys(keys, b"bytes"))
+        expected.append((photo_id, keys))
+    soon = utc_now() + timedelta(hours=1)
+    for skipped, after in enumerate(["", *(photo_id for photo_id, _ in expected)]):
+        found = [(id_, sorted(keys)) async for id_, keys in blobs.aged("ab", soon, after)]
+        assert found == expected[skipped:]
+
+
 async def test_abandoned_temporary_files_are_deleted(tmp_path: Path) -> None:
     blobs = FileBlobs(tmp_path)
     assert await blobs.drop_stale(before=utc_now()) == 0

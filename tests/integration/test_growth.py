@@ -25,6 +25,8 @@ from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.search.terms import BANDS
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus, StageStatus
 from photo_pipeline.errors import QuotaExceededError
+from photo_pipeline.storage.inventory import recorded_files
+from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.owners import MongoOwners
 from photo_pipeline.storage.mongo.photo_counts import MongoPhotoCounts
@@ -139,6 +141,7 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     ),
     "ids": ("ids", lambda _: (Selection(statuses=NOT_DELETED, words=("harb",)),)),
     "runs": ("runs", lambda photo: ([photo.id],)),
+    "keys of pictures": ("picture_keys", lambda photo: ([photo.id],)),
     "one": ("get", lambda photo: (photo.id,)),
     "some": ("get_all", lambda photo: ([photo.id, "nothing"],)),
     "same upload": ("exact_duplicates", lambda photo: (photo, PAGE)),
@@ -245,6 +248,21 @@ async def test_no_query_costs_more_than_it_finds(question: str, crowd: Crowd) ->
         assert not (plan.get("hasSortStage") and plan.get("keysExamined")), details
     assert documents <= 2 * found + 1
     assert keys <= 2 * (found + len(NOT_DELETED)) + ALLOWED.get(question, 0)
+
+
+async def test_picture_keys_are_the_recorded_files(crowd: Crowd) -> None:
+    (done,) = await crowd.photos.page(Selection(statuses=(PhotoStatus.DONE,), tag="tag-1"), 1)
+    (deleted,) = await crowd.photos.page(Selection(statuses=(PhotoStatus.DELETED,)), 1)
+    found = await crowd.photos.picture_keys([done.id, deleted.id, "unknown"])
+    assert found == {done.id: set(recorded_files(done)), deleted.id: set()}
+
+
+async def test_bookmark_gives_one_round_to_all_processes(crowd: Crowd) -> None:
+    first, second = (MongoBookmark(crowd.database, "task") for _ in range(2))
+    assert await first.take(timedelta(hours=1)) == ""
+    await first.move("ab/photo")
+    assert await second.take(timedelta(hours=1)) is None
+    assert await second.take(timedelta(0)) == "ab/photo"
 
 
 async def test_quota_check_reads_no_photo(crowd: Crowd) -> None:

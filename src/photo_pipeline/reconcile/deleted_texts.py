@@ -1,4 +1,4 @@
-"""Remove the texts of deleted photos from dead letters and from old tombstones.
+"""Remove the texts of deleted photos from dead letters.
 
 A deletion erases the photo's case files itself. This task removes their messages from RabbitMQ,
 and finds what earlier releases have left.
@@ -41,21 +41,18 @@ async def erase_of_deleted(
 
 @dataclass(slots=True, kw_only=True)
 class DeletedTexts:
-    """The periodic task; *clear_tombstones* runs once, and returns how many it has changed."""
+    """The periodic task."""
 
     dead_letters: DeadLetters
     photos: Photos
     remove_dead_messages: Callable[[str, Collection[str]], Awaitable[int]]
-    clear_tombstones: Callable[[asyncio.Event], Awaitable[int]]
     scanned_at: datetime = _NEVER
     since: datetime = _NEVER
 
     async def __call__(self, stop: asyncio.Event) -> int:
-        """Return how many tombstones and case files still had texts."""
+        """Return how many case files still had texts."""
         now, changed = utc_now(), 0
         if now - self.scanned_at > FULL_SCAN_INTERVAL:
-            if self.scanned_at == _NEVER:
-                changed += await self.clear_tombstones(stop)
             async for photo_ids in self.dead_letters.photo_ids():
                 if stop.is_set():
                     return changed

@@ -7,9 +7,8 @@ same way, and made again on request.
 """
 
 import asyncio
-import itertools
-import random
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import aclosing
 from datetime import timedelta
 from typing import Final
 
@@ -17,10 +16,11 @@ import structlog
 
 from photo_pipeline.domain.photo import created_at, utc_now
 from photo_pipeline.domain.status import UNFINISHED, PhotoStatus
-from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.metrics import Metrics
+from photo_pipeline.running.periodic import SPREAD
 from photo_pipeline.storage.blobs import SHARDS, Blobs, is_size
-from photo_pipeline.storage.inventory import is_photo_id, is_shared, recorded_files
+from photo_pipeline.storage.bookmarks import Bookmark
+from photo_pipeline.storage.inventory import aged_pages, is_photo_id, is_shared, recorded_files
 from photo_pipeline.storage.photos import Photos, Selection
 
 log = structlog.get_logger()
@@ -33,36 +33,66 @@ AGE_UNKNOWN: Final = timedelta(days=7)
 does not contain today's photos; this leaves time to notice and repair that."""
 
 INTERVAL_S: Final = 300.0
-"""Sweeps the 256 shards one by one within a day, without load peaks on a large storage."""
+"""A round sweeps one of the 256 shards at most, so a small library takes about a day."""
+
+MIN_PAUSE: Final = timedelta(seconds=INTERVAL_S * SPREAD[0])
+"""The time between two rounds, however many processes run or restart: 384 rounds a day at most."""
+
+PHOTOS_PER_ROUND: Final = 2500
+"""With MIN_PAUSE, the sweep looks at less than a million photos a day."""
 
 
 def sweep_task(
-    photos: Photos, blobs: Blobs, metrics: Metrics
+    photos: Photos, blobs: Blobs, metrics: Metrics, bookmark: Bookmark
 ) -> Callable[[asyncio.Event], Awaitable[int]]:
-    """Return a periodic task that sweeps another shard each time; it may raise a RetryableError.
-
-    Their order is random, so that several replicas, or one that restarts often, cover them all.
-    """
-    shards = itertools.cycle(random.sample(SHARDS, len(SHARDS)))
+    """Return a periodic task that resumes at *bookmark*; it may raise a RetryableError."""
 
     async def sweep_next(stop: asyncio.Event) -> int:
-        stale = await blobs.drop_stale(before=utc_now() - AGE)
-        metrics.reconciled.labels("stale").inc(stale)
-        return stale + await sweep(next(shards), photos, blobs, metrics, stop)
+        deleted = await blobs.drop_stale(before=utc_now() - AGE)
+        metrics.reconciled.labels("stale").inc(deleted)
+        if (position := await bookmark.take(MIN_PAUSE)) is None:
+            return deleted
+        shard, _, after = (position or SHARDS[0]).partition("/")
+        budget = PHOTOS_PER_ROUND
+        async with aclosing(aged_pages(blobs, shard, utc_now() - AGE, after)) as pages:
+            async for page in pages:
+                # First, so that a file that cannot be deleted does not hold up all later ones.
+                await bookmark.move(f"{shard}/{max(page)}")
+                deleted += await sweep(page, photos, blobs, metrics, stop)
+                if (budget := budget - len(page)) <= 0 or stop.is_set():
+                    return deleted
+        await bookmark.move(SHARDS[(SHARDS.index(shard) + 1) % len(SHARDS)])
+        return deleted
 
     return sweep_next
 
 
 async def sweep(
-    shard: str, photos: Photos, blobs: Blobs, metrics: Metrics, stop: asyncio.Event
+    aged: Mapping[str, Sequence[str]],
+    photos: Photos,
+    blobs: Blobs,
+    metrics: Metrics,
+    stop: asyncio.Event,
 ) -> int:
-    """Delete the orphaned files of *shard*; return how many. May raise a RetryableError."""
+    """Delete the orphans among the *aged* keys of some photos; return how many.
+
+    Only the few photos with other files than their pictures are read whole. May raise a
+    RetryableError.
+    """
     deleted = 0
-    shared = await is_shared(blobs)
-    async for photo_id, keys in blobs.aged(shard, before=utc_now() - AGE):
+    pictures = await photos.picture_keys(list(aged))
+    shared = len(pictures) < len(aged) and await is_shared(blobs)
+    for photo_id, keys in aged.items():
         if stop.is_set():
             break
-        for key in await _orphans(photo_id, keys, photos, shared=shared):
+        if photo_id in pictures:
+            others = [key for key in keys if key not in pictures[photo_id]]
+            orphans = await _orphans(photo_id, others, photos) if others else []
+        elif not shared and await _was_never_accepted(photo_id, photos):
+            orphans = list(keys)
+        else:
+            continue  # it may be a photo of another installation, or of a lost document
+        for key in orphans:
             if not is_size(key):
                 log.warning("reconcile.orphan", photo_id=photo_id, key=key)
             await blobs.delete(key)
@@ -71,16 +101,11 @@ async def sweep(
     return deleted
 
 
-async def _orphans(photo_id: str, keys: list[str], photos: Photos, *, shared: bool) -> list[str]:
-    try:
-        photo = await photos.get(photo_id)
-    except UnknownPhotoError:
-        if shared or not await _was_never_accepted(photo_id, photos):
-            return []  # it may be a photo of another installation, or of a lost document
-        return keys
-    if photo.status in UNFINISHED:
-        return []  # the run may still write files
-    recorded = {} if photo.status is PhotoStatus.DELETED else recorded_files(photo)
+async def _orphans(photo_id: str, keys: list[str], photos: Photos) -> list[str]:
+    found = await photos.get_all([photo_id])
+    if not found or found[0].status in UNFINISHED:
+        return []  # the document is unreadable, or the run may still write files
+    recorded = {} if found[0].status is PhotoStatus.DELETED else recorded_files(found[0])
     return [key for key in keys if key not in recorded]
 
 

@@ -19,20 +19,21 @@ from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.outbox import erase_dead_letters
 from photo_pipeline.reconcile import (
     deleted_texts,
-    deleted_vectors,
     lost_messages,
     orphaned_files,
     outbox,
     search_keys,
     stranded_events,
+    tombstones,
 )
 from photo_pipeline.reconcile.dead_letters import PREFETCH, DeadLetterRecorder
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
-from photo_pipeline.storage.mongo import tombstones
+from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.installation import MongoSubscriberUses, MongoTopologyPrefixes
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
+from photo_pipeline.storage.mongo.tombstones import MongoTombstones
 
 LINK_TIMEOUT_S: Final = 5.0  # ample for connecting, and short enough not to delay a stop
 
@@ -132,14 +133,19 @@ def _periodic_tasks(
         MongoTopologyPrefixes(resources.database),
         partial(count_stranded, settings.broker.amqp_url, resources.topology),
     )
-    sweep = orphaned_files.sweep_task(photos, blobs, metrics)
+    bookmark = partial(MongoBookmark, resources.database)
+    sweep = orphaned_files.sweep_task(photos, blobs, metrics, bookmark("orphaned files"))
     renew_keys = search_keys.reindex_task(MongoSearchKeys(resources.database))
-    remove_vectors = partial(deleted_vectors.remove_deleted_vectors, photos)
+    clean_tombstones = partial(
+        tombstones.clean_tombstones,
+        MongoTombstones(resources.database),
+        photos,
+        bookmark("tombstones"),
+    )
     erase_texts = deleted_texts.DeletedTexts(
         dead_letters=dead_letters,
         photos=photos,
         remove_dead_messages=dead_queues.remove_dead_messages,
-        clear_tombstones=partial(tombstones.clear_texts, resources.database),
     )
     return (
         PeriodicTask("outbox", outbox.INTERVAL_S, flush_outbox),
@@ -150,6 +156,6 @@ def _periodic_tasks(
         PeriodicTask("orphaned files", orphaned_files.INTERVAL_S, sweep),
         PeriodicTask("search keys", search_keys.INTERVAL_S, renew_keys),
         PeriodicTask("texts of deleted photos", deleted_texts.INTERVAL_S, erase_texts),
-        PeriodicTask("vectors of deleted photos", deleted_vectors.INTERVAL_S, remove_vectors),
+        PeriodicTask("tombstones", tombstones.INTERVAL_S, clean_tombstones),
         PeriodicTask("left events", stranded_events.INTERVAL_S, warn_of_stranded_events),
     )

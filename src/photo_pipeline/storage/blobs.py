@@ -1,7 +1,7 @@
 """The interface of a blob store, and the keys that the pipeline stores its files under."""
 
 import re
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Mapping
+from collections.abc import AsyncGenerator, Callable, Mapping
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
 from datetime import datetime
@@ -108,8 +108,13 @@ class Blobs(Protocol):
     async def names(self, folder: str) -> list[str]:
         """Return the names of the blobs in *folder*, without subfolders."""
 
-    def aged(self, shard: str, before: datetime) -> AsyncIterator[tuple[str, list[str]]]:
-        """Yield the blobs of one of the SHARDS written before *before*, as photo id and keys."""
+    def aged(
+        self, shard: str, before: datetime, after: str = ""
+    ) -> AsyncGenerator[tuple[str, list[str]], None]:
+        """Yield the blobs of one of the SHARDS written before *before*, as photo id and keys.
+
+        The photos follow the id *after* in order. Only a page of the listing is in memory.
+        """
 
     async def drop_stale(self, before: datetime) -> int:
         """Discard abandoned uploads, last written to before *before*; return how many."""

@@ -7,7 +7,8 @@ the backup. If several installations share the storage, they may be photos of an
 import asyncio
 import hashlib
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
-from datetime import timedelta
+from contextlib import aclosing
+from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from photo_pipeline.domain.photo import Photo, created_at, utc_now
@@ -20,6 +21,7 @@ from photo_pipeline.storage.photos import Photos, Selection
 
 MIN_AGE: Final = timedelta(minutes=1)  # An upload stores its file just before its status document.
 PAGE: Final = 50  # documents in memory, about 10 kB each
+AGED_PAGE: Final = 250  # photos whose keys are in memory, about 1 kB each
 
 
 class RecordedFile(NamedTuple):
@@ -64,19 +66,27 @@ async def unknown_photos(photos: Photos, blobs: Blobs) -> AsyncIterator[tuple[st
     """Yield id and key of every original without a status document."""
     before = utc_now() - MIN_AGE
     for shard in SHARDS:
-        originals = {
-            photo_id: key
-            async for photo_id, keys in blobs.aged(shard, before)
-            for key in keys
-            if key.startswith(f"{ORIGINALS}/") and is_photo_id(photo_id)
-        }
-        ids = list(originals)
-        for start in range(0, len(ids), PAGE):
-            page = ids[start : start + PAGE]
-            known = {photo.id for photo in await photos.get_all(page)}
-            for photo_id in page:
-                if photo_id not in known:
-                    yield photo_id, originals[photo_id]
+        async for page in aged_pages(blobs, shard, before):
+            known = await photos.runs(list(page))
+            for photo_id, keys in page.items():
+                originals = [key for key in keys if key.startswith(f"{ORIGINALS}/")]
+                if originals and photo_id not in known and is_photo_id(photo_id):
+                    yield photo_id, originals[-1]
+
+
+async def aged_pages(
+    blobs: Blobs, shard: str, before: datetime, after: str = ""
+) -> AsyncGenerator[dict[str, list[str]], None]:
+    """Yield what ``Blobs.aged`` does, as the keys of AGED_PAGE photos at a time."""
+    page: dict[str, list[str]] = {}
+    async with aclosing(blobs.aged(shard, before, after)) as aged:
+        async for photo_id, keys in aged:
+            page.setdefault(photo_id, []).extend(keys)
+            if len(page) == AGED_PAGE:
+                yield page
+                page = {}
+    if page:
+        yield page
 
 
 async def is_shared(blobs: Blobs) -> bool:

@@ -208,6 +208,12 @@ class Photos(Protocol):
     async def runs(self, photo_ids: Sequence[str]) -> Mapping[str, tuple[int, PhotoStatus]]:
         """Return run and status of the photos with these ids, without unknown ones."""
 
+    async def picture_keys(self, photo_ids: Sequence[str]) -> Mapping[str, set[str]]:
+        """Return the keys of the original and the renditions of each photo, without unknown ones.
+
+        A deleted photo has none.
+        """
+
     async def exact_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
         """Return at most *limit* other undeleted photos with the same SHA-256, newest first."""
 

@@ -86,7 +86,9 @@ class FakeBlobs:
     async def names(self, folder: str) -> list[str]:
         return [Path(key).name for key in self.data if key.startswith(f"{folder}/")]
 
-    async def aged(self, shard: str, before: datetime) -> AsyncIterator[tuple[str, list[str]]]:
+    async def aged(
+        self, shard: str, before: datetime, after: str = ""
+    ) -> AsyncGenerator[tuple[str, list[str]], None]:
         found: defaultdict[str, list[str]] = defaultdict(list)
         for key in self.data:
             kind, its_shard, photo_id, *_ = (*key.split("/"), "")
@@ -96,8 +98,9 @@ class FakeBlobs:
                 and self.written_at[key] < before
             ):
                 found[photo_id].append(key)
-        for photo_id, keys in found.items():
-            yield photo_id, keys
+        for photo_id, keys in sorted(found.items()):
+            if photo_id > after:
+                yield photo_id, keys
 
     async def drop_stale(self, before: datetime) -> int:
         return 0  # there are no temporary files

@@ -156,6 +156,14 @@ class FakePhotos:
     async def runs(self, photo_ids: Sequence[str]) -> Mapping[str, tuple[int, PhotoStatus]]:
         return {photo.id: (photo.run, photo.status) for photo in await self.get_all(photo_ids)}
 
+    async def picture_keys(self, photo_ids: Sequence[str]) -> Mapping[str, set[str]]:
+        return {
+            photo.id: {photo.original, *(key for each in photo.renditions for key in each.files)}
+            if photo.status in NOT_DELETED
+            else set()
+            for photo in await self.get_all(photo_ids)
+        }
+
     async def exact_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
         return [each for each in await self._others(photo) if each.sha256 == photo.sha256][:limit]
 

@@ -140,9 +140,6 @@ async def test_dead_letter_that_arrives_after_an_erasure_is_discarded(world: Wor
 
 
 async def test_periodic_task_erases_old_cases_and_removes_their_messages(world: World) -> None:
-    async def no_tombstones(_: asyncio.Event) -> int:
-        return 0
-
     store, queues = FakeDeadLetters(), Queues()
     stages = ("processed_images.removed", NOTIFY, NOTIFY)
     orphaned, old, recent = [await _failed_webhook(world, stage) for stage in stages]
@@ -154,7 +151,6 @@ async def test_periodic_task_erases_old_cases_and_removes_their_messages(world: 
         dead_letters=store,
         photos=world.photos,
         remove_dead_messages=queues.remove,
-        clear_tombstones=no_tombstones,
     )
     assert await task(asyncio.Event()) == 2
     assert [SECRET in repr(case) for case in store.cases.values()] == [False, False, True]
@@ -178,7 +174,6 @@ def _task(world: World, store: FakeDeadLetters, queues: Queues) -> deleted_texts
         dead_letters=store,
         photos=world.photos,
         remove_dead_messages=queues.remove,
-        clear_tombstones=AsyncMock(return_value=0),
     )
 
 
@@ -214,7 +209,6 @@ async def test_next_full_scan_finds_deletions_of_an_earlier_release(world: World
     task.scanned_at -= 2 * deleted_texts.FULL_SCAN_INTERVAL
     assert await task(stop) == 1
     assert SECRET not in repr(store.cases)
-    task.clear_tombstones.assert_awaited_once()
 
 
 async def test_repeated_deletion_publishes_one_event(world: World) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 from datetime import timedelta
+from unittest.mock import AsyncMock
 from uuid import UUID
 
 import pytest
@@ -11,9 +12,12 @@ from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.photo import Photo, created_at, new_photo_id, utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.metrics import Metrics
+from photo_pipeline.reconcile import orphaned_files
 from photo_pipeline.reconcile.orphaned_files import AGE, AGE_UNKNOWN, sweep, sweep_task
+from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import _SIZES, IDENTITIES, SHARDS, original_key, rendition_key
 from support.fakes.blobs import FakeBlobs
+from support.fakes.bookmarks import FakeBookmark
 from support.fakes.photos import FakePhotos
 from support.pipeline import World, make_photo
 
@@ -27,8 +31,8 @@ def _id_of(age: timedelta) -> str:
 
 
 async def _sweep_all(photos: FakePhotos, blobs: FakeBlobs) -> int:
-    stop = asyncio.Event()
-    return sum([await sweep(shard, photos, blobs, Metrics(), stop) for shard in SHARDS])
+    task = sweep_task(photos, blobs, Metrics(), FakeBookmark())
+    return sum([await task(asyncio.Event()) for _ in SHARDS])
 
 
 async def _old(blobs: FakeBlobs, *keys: str) -> None:
@@ -123,7 +127,7 @@ async def test_sweep_task_handles_one_shard_per_call() -> None:
     await photos.insert(make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)}))
     for shard in SHARDS:
         await _old(blobs, original_key(_id_of(AGE_UNKNOWN * 2)[:-2] + shard, "a.jpg"))
-    task = sweep_task(photos, blobs, Metrics())
+    task = sweep_task(photos, blobs, Metrics(), FakeBookmark())
     for left in reversed(range(len(SHARDS))):
         assert await task(asyncio.Event()) == 1
         assert len(blobs.data) == left
@@ -142,7 +146,39 @@ async def test_on_demand_size_is_deleted_without_a_warning(done: tuple[World, Ph
 async def test_nothing_is_deleted_after_a_stop(done: tuple[World, Photo]) -> None:
     world, photo = done
     world.entomb(photo.id)
-    shard, stop = photo.original.split("/")[1], asyncio.Event()
+    aged, stop = {photo.id: list(world.blobs.data)}, asyncio.Event()
     stop.set()
-    assert await sweep(shard, world.photos, world.blobs, Metrics(), stop) == 0
-    assert await sweep(shard, world.photos, world.blobs, Metrics(), asyncio.Event()) > 0
+    assert await sweep(aged, world.photos, world.blobs, Metrics(), stop) == 0
+    assert await sweep(aged, world.photos, world.blobs, Metrics(), asyncio.Event()) > 0
+
+
+async def test_round_ends_at_its_budget_and_another_process_resumes(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(inventory, "AGED_PAGE", 2)
+    monkeypatch.setattr(orphaned_files, "PHOTOS_PER_ROUND", 4)
+    photos, blobs, bookmark = FakePhotos(), FakeBlobs(), FakeBookmark()
+    await photos.insert(make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)}))
+    ids = sorted(_id_of(AGE_UNKNOWN * 2)[:-2] + SHARDS[0] for _ in range(9))
+    await _old(blobs, *(original_key(photo_id, "a.jpg") for photo_id in ids))
+
+    async def in_a_new_process() -> tuple[int, str]:
+        deleted = await sweep_task(photos, blobs, Metrics(), bookmark)(asyncio.Event())
+        return deleted, bookmark.position
+
+    assert await in_a_new_process() == (4, f"00/{ids[3]}")
+    bookmark.due = False
+    assert await in_a_new_process() == (0, f"00/{ids[3]}")
+    bookmark.due = True
+    assert await in_a_new_process() == (4, f"00/{ids[7]}")
+    assert await in_a_new_process() == (1, "01")
+
+
+async def test_photo_without_other_files_is_not_read_whole(
+    done: tuple[World, Photo], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    world, photo = done
+    keys = await world.photos.picture_keys([photo.id])
+    monkeypatch.setattr(world.photos, "picture_keys", AsyncMock(return_value=keys))
+    monkeypatch.setattr(world.photos, "get", AsyncMock(side_effect=AssertionError))
+    assert await _sweep_all(world.photos, world.blobs) == 0

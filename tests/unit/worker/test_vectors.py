@@ -1,6 +1,5 @@
 """The vector of a photo through its runs, crashes and deletion."""
 
-import asyncio
 from functools import partial
 from typing import Any
 
@@ -12,7 +11,7 @@ from photo_pipeline.domain.search.messages import MAX_PHRASES, SearchRequest, Se
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import StoreUnavailableError, UnreadableImageError
 from photo_pipeline.outbox import erase
-from photo_pipeline.reconcile.deleted_vectors import remove_deleted_vectors
+from photo_pipeline.reconcile.tombstones import remove_vectors
 from photo_pipeline.tools.recovery.vectors import replace_vectors
 from photo_pipeline.worker.phrase_vectors import PhraseVectors
 from support.fakes.dead_letters import FakeDeadLetters
@@ -139,7 +138,7 @@ async def test_reconcile_removes_what_an_earlier_release_left() -> None:
     await world.accept(kept := make_photo(tuple(STAGES)))
     await world.run()
     world.entomb(deleted.id)
-    sweep = partial(remove_deleted_vectors, world.photos, asyncio.Event())
+    sweep = partial(remove_vectors, [deleted.id], world.photos)
     assert (await sweep(), await sweep()) == (1, 0)
     assert (await _vector(world, deleted), await _vector(world, kept)) == (None, vector())
 

@@ -116,9 +116,11 @@ class ConfirmedBlobs:
         await self._identity.require()
         return await self._blobs.names(folder)
 
-    async def aged(self, shard: str, before: datetime) -> AsyncIterator[tuple[str, list[str]]]:
+    async def aged(
+        self, shard: str, before: datetime, after: str = ""
+    ) -> AsyncGenerator[tuple[str, list[str]], None]:
         await self._identity.compare()
-        async for photo_id, keys in self._blobs.aged(shard, before):
+        async for photo_id, keys in self._blobs.aged(shard, before, after):
             yield photo_id, keys
 
     async def drop_stale(self, before: datetime) -> int:

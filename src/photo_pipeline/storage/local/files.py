@@ -2,13 +2,15 @@
 
 import asyncio
 import errno
+import heapq
 import os
 import shutil
-from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping
+from collections.abc import AsyncGenerator, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from datetime import datetime
 from functools import partial
 from io import FileIO
+from itertools import product
 from pathlib import Path
 from typing import BinaryIO, Final
 from uuid import uuid4
@@ -29,6 +31,8 @@ from photo_pipeline.storage.local.durable import (
 from photo_pipeline.storage.local.os_errors import os_errors
 
 _REMOVE_ATTEMPTS: Final = 3
+_NAMES_PER_LISTING: Final = 2000  # about 200 kB
+_PHOTOS_PER_CALL: Final = 100  # whose files one call in a thread looks at
 
 
 class FileBlobs:
@@ -113,11 +117,17 @@ class FileBlobs:
             return await aiofiles.os.listdir(self._path(folder))
         return []
 
-    async def aged(self, shard: str, before: datetime) -> AsyncIterator[tuple[str, list[str]]]:
+    async def aged(
+        self, shard: str, before: datetime, after: str = ""
+    ) -> AsyncGenerator[tuple[str, list[str]], None]:
+        folders = [self._root / kind / shard for kind in (ORIGINALS, RENDITIONS)]
         with os_errors(f"shard {shard}"):
-            found = await asyncio.to_thread(_aged, self._root, shard, before)
-        for photo_id, keys in found.items():
-            yield photo_id, keys
+            while names := await asyncio.to_thread(_next_names, folders, after):
+                for start in range(0, len(names), _PHOTOS_PER_CALL):
+                    some = names[start : start + _PHOTOS_PER_CALL]
+                    for found in await asyncio.to_thread(_aged, self._root, folders, some, before):
+                        yield found
+                after = names[-1]
 
     async def drop_stale(self, before: datetime) -> int:
         with os_errors("the temporary folder"):
@@ -175,16 +185,31 @@ def _remove_tree(folder: Path) -> None:
         sync_folder(folder.parent)
 
 
-def _aged(root: Path, shard: str, before: datetime) -> dict[str, list[str]]:
+def _next_names(folders: Sequence[Path], after: str) -> list[str]:
+    """Return the first names in *folders* that follow *after*, in order.
+
+    A file system lists a folder in no order and cannot resume, so this reads all of its names.
+    """
+    names = (name for folder in folders for name in _names(folder) if name > after)
+    return sorted(set(heapq.nsmallest(_NAMES_PER_LISTING, names)))
+
+
+def _names(folder: Path) -> Iterator[str]:
+    with suppress(FileNotFoundError), os.scandir(folder) as entries:
+        yield from (entry.name for entry in entries)
+
+
+def _aged(
+    root: Path, folders: Sequence[Path], photo_ids: Sequence[str], before: datetime
+) -> list[tuple[str, list[str]]]:
     found: dict[str, list[str]] = {}
-    for kind in (ORIGINALS, RENDITIONS):
-        for folder, _, names in os.walk(root / kind / shard):
+    for photo_id, shard in product(photo_ids, folders):
+        for folder, _, names in os.walk(shard / photo_id):
             for path in (Path(folder, name) for name in names):
                 with suppress(FileNotFoundError):  # deleted since it was listed
                     if path.stat().st_mtime < before.timestamp():
-                        key = path.relative_to(root)
-                        found.setdefault(key.parts[SHARED_FOLDERS], []).append(key.as_posix())
-    return found
+                        found.setdefault(photo_id, []).append(path.relative_to(root).as_posix())
+    return list(found.items())
 
 
 def _drop_stale(folder: Path, before: datetime) -> int:

@@ -54,6 +54,13 @@ _WITHOUT_TEXTS: Final[Document] = {
     "texts": {"$in": [None, {}]},
 }
 
+_RENDITION_KEYS: Final[Document] = {
+    "$map": {
+        "input": {"$objectToArray": "$stages"},
+        "in": ["$$this.v.renditions.key", "$$this.v.renditions.credentials.key"],
+    }
+}
+
 _STANDINGS: Final[Sequence[Document]] = (
     # {"$gt": ""} instead of {"$exists": True}: only then does the index cover the query.
     {
@@ -69,6 +76,13 @@ _STANDINGS: Final[Sequence[Document]] = (
         }
     },
 )
+
+
+def _picture_keys(document: Document) -> set[str]:
+    if document.get("status") == PhotoStatus.DELETED:
+        return set()
+    lists = [keys or () for stage in document.get("keys") or () for keys in stage]
+    return {document.get("original", ""), *(key for keys in lists for key in keys if key)}
 
 
 class MongoPhotos:
@@ -168,6 +182,12 @@ class MongoPhotos:
                 document["_id"]: (document["run"], PhotoStatus(document["status"]))
                 async for document in found
             }
+
+    async def picture_keys(self, photo_ids: Sequence[str]) -> Mapping[str, set[str]]:
+        fields = {"status": True, "original": True, "keys": _RENDITION_KEYS}
+        with mongo_errors():
+            found = self._collection.find({"_id": {"$in": list(photo_ids)}}, fields)
+            return {each["_id"]: _picture_keys(each) for each in await found.to_list(None)}
 
     async def exact_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
         duplicates: Document = {

@@ -4,7 +4,6 @@ import asyncio
 import os
 import re
 import tempfile
-from collections import defaultdict
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta
@@ -235,17 +234,32 @@ class S3Blobs:
             pages = obstore.list(self._store, checked_key(folder), chunk_size=PAGE)
             return [found["path"].rpartition("/")[2] async for page in pages for found in page]
 
-    async def aged(self, shard: str, before: datetime) -> AsyncIterator[tuple[str, list[str]]]:
-        aged: defaultdict[str, list[str]] = defaultdict(list)
-        for folder in (f"{kind}/{shard}" for kind in (ORIGINALS, RENDITIONS)):
-            with s3_errors(folder):
-                async for page in obstore.list(self._store, folder, chunk_size=PAGE):
-                    for found in page:
-                        if found["last_modified"] < before:
-                            photo_id = found["path"].split("/")[SHARED_FOLDERS]
-                            aged[photo_id].append(found["path"])
-        for photo_id, keys in aged.items():
+    async def aged(
+        self, shard: str, before: datetime, after: str = ""
+    ) -> AsyncGenerator[tuple[str, list[str]], None]:
+        # S3 lists keys in order, so the two folders can be merged while they are read.
+        listings = [
+            self._aged(f"{kind}/{shard}", before, after) for kind in (ORIGINALS, RENDITIONS)
+        ]
+        heads = [await anext(listing, None) for listing in listings]
+        while any(heads):
+            photo_id, keys = min(head[0] for head in heads if head), []
+            for index, listing in enumerate(listings):
+                while (head := heads[index]) and head[0] == photo_id:
+                    keys.append(head[1])
+                    heads[index] = await anext(listing, None)
             yield photo_id, keys
+
+    async def _aged(
+        self, folder: str, before: datetime, after: str
+    ) -> AsyncIterator[tuple[str, str]]:
+        """Yield photo id and key of each old object in *folder*."""
+        offset = f"{folder}/{after}0" if after else None  # "0" follows "/"
+        with s3_errors(folder):
+            async for page in obstore.list(self._store, folder, offset=offset, chunk_size=PAGE):
+                for found in page:
+                    if found["last_modified"] < before:
+                        yield found["path"].split("/")[SHARED_FOLDERS], found["path"]
 
     async def drop_stale(self, before: datetime) -> int:  # noqa: ARG002
         return 0  # temporary files end with their process, unfinished parts by a rule of the bucket

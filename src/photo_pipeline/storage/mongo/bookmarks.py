@@ -1,0 +1,32 @@
+"""Remember how far a periodic task has got, so that any process resumes it there."""
+
+from datetime import timedelta
+
+from pymongo.errors import DuplicateKeyError
+
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.storage.mongo.client import Database, mongo_errors
+
+
+class MongoBookmark:
+    """The bookmark of the task *name*, in the collection ``installation``."""
+
+    def __init__(self, database: Database, name: str) -> None:
+        self._collection = database["installation"]
+        self._own = {"_id": f"bookmark {name}"}
+
+    async def take(self, pause: timedelta) -> str | None:
+        now = utc_now()
+        due = {**self._own, "taken_at": {"$lte": now - pause}}
+        try:
+            with mongo_errors():
+                before = await self._collection.find_one_and_update(
+                    due, {"$set": {"taken_at": now}}, upsert=True
+                )
+        except DuplicateKeyError:  # it exists, and is not due
+            return None
+        return str((before or {}).get("position", ""))
+
+    async def move(self, position: str) -> None:
+        with mongo_errors():
+            await self._collection.update_one(self._own, {"$set": {"position": position}})
