@@ -157,6 +157,7 @@ test-programs: servers ## Install Chromium, nginx and other programs for the tes
 	@sh .ci/install-package chromium-headless-shell /usr/lib/chromium/chromium-headless-shell \
 		chromium-headless-shell
 	@sh .ci/install-package nginx /usr/sbin/nginx nginx
+	@sh .ci/install-package varnish /usr/sbin/varnishd varnishd
 	@sh .ci/install-package openssl /usr/bin/openssl openssl
 	@sh .ci/install-package libimage-exiftool-perl /usr/bin/exiftool exiftool
 

@@ -282,7 +282,7 @@ class SigningSettings(Section):
 
 
 class NotifySettings(Section):
-    """Webhooks.
+    """Webhooks and cache purges.
 
     The `notify` role reads these settings. See docs/reference/webhooks.md.
     """
@@ -300,11 +300,19 @@ class NotifySettings(Section):
     """Up to ten delays before retries, each at most a day. The default is the schedule that
     Standard Webhooks suggests: it lasts three days, so a receiver can be repaired after a weekend.
     If only `PHOTO_RETRY_DELAYS_S` is set, that applies to webhooks too."""
+    purge_urls: WebhookUrls = ()
+    """A list of the purge URLs of Varnish, Fastly or Cloudflare. Each gets a photo's id as cache
+    tag when its pictures are withdrawn or replaced. Failed purges are retried like webhooks. See
+    docs/guides/cdn.md."""
+    purge_token: SecretStr | None = None
+    """The CDN's API token. It is sent to each of `PHOTO_PURGE_URLS`."""
 
     @model_validator(mode="after")
-    def _has_secret(self) -> Self:
+    def _consistent(self) -> Self:
         if self.webhook_urls and self.webhook_secret is None:
             raise ValueError("PHOTO_WEBHOOK_SECRET is missing; it signs webhooks")
+        if self.purge_token and not self.purge_token.get_secret_value().isprintable():
+            raise ValueError("PHOTO_PURGE_TOKEN must be a single line")
         return self
 
 

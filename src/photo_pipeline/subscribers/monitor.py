@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from datetime import datetime
 from functools import partial
-from ipaddress import ip_network
 from typing import Final
 
 import structlog
@@ -18,6 +17,7 @@ from photo_pipeline.domain.trace_context import current_trace
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.subscribers import Handle, Subscriber, Tools
+from photo_pipeline.webhooks.addresses import ALL_NETWORKS
 from photo_pipeline.webhooks.receiver import Receiver
 from photo_pipeline.webhooks.sender import open_sender, place
 
@@ -27,8 +27,6 @@ TRACES_PATH: Final = "/v1/traces"  # as defined by OTLP/HTTP
 EXPORT_TIMEOUT_S: Final = 2.0  # a collector responds at once, and a trace is not worth a delay
 
 _JSON: Final = {"Content-Type": "application/json"}
-_ALL_NETWORKS: Final = (ip_network("0.0.0.0/0"), ip_network("::/0"))
-"""The operator configures the collector, which is usually in a private network."""
 
 
 @asynccontextmanager
@@ -72,7 +70,7 @@ async def _open_export(url: str, metrics: Metrics) -> AsyncIterator[Handle]:
     """Yield a function that sends the trace of a run to the collector at *url*, once."""
     endpoint = url if url.endswith(TRACES_PATH) else url.rstrip("/") + TRACES_PATH
     collector = Receiver(place(endpoint))  # so that one that hangs delays few events
-    async with open_sender(_ALL_NETWORKS, timeout_s=EXPORT_TIMEOUT_S) as send:
+    async with open_sender(ALL_NETWORKS, timeout_s=EXPORT_TIMEOUT_S) as send:
 
         async def export(event: OutcomeEvent) -> None:
             request = trace_request(event, current_trace() or "")

@@ -3,6 +3,8 @@
 Each URL has its own queue, retries and entries in the delivery log. So a slow or broken receiver
 does not delay the others, and no URL gets an event twice. Only a crash between a response and its
 log entry repeats a call; receivers recognize it by its ``webhook-id``.
+
+Each of PHOTO_PURGE_URLS is a receiver too, with its own queue and retries.
 """
 
 import time
@@ -24,9 +26,11 @@ from photo_pipeline.errors import (
     WebhookTimeoutError,
     reading_setting,
 )
-from photo_pipeline.settings import Settings
+from photo_pipeline.settings import NotifySettings, Settings
 from photo_pipeline.storage.delivery_log import DeliveryLog, delivery_key
 from photo_pipeline.subscribers import ALL_EVENTS, Handle, Subscriber, Tools
+from photo_pipeline.webhooks.addresses import ALL_NETWORKS
+from photo_pipeline.webhooks.purge import Purge
 from photo_pipeline.webhooks.receiver import MAX_CALLS, Receiver
 from photo_pipeline.webhooks.sender import Send, open_sender, place
 from photo_pipeline.webhooks.signing import (
@@ -97,17 +101,39 @@ def _raise_anew(error: PhotoPipelineError) -> Never:
 
 
 def missing_setting(settings: Settings) -> str | None:
-    """Return PHOTO_WEBHOOK_URLS if it is not set."""
-    return None if settings.notify.webhook_urls else "PHOTO_WEBHOOK_URLS"
+    """Return PHOTO_WEBHOOK_URLS if there is no URL to call."""
+    notify = settings.notify
+    return None if notify.webhook_urls or notify.purge_urls else "PHOTO_WEBHOOK_URLS"
 
 
 @asynccontextmanager
 async def open_subscriber(tools: Tools) -> AsyncIterator[Handle | Mapping[str, Handle]]:
     """Yield a handler for each URL; without a URL, one that ignores every event."""
+    async with _open_webhooks(tools) as webhooks, _open_purges(tools.settings.notify) as purges:
+        yield {**webhooks, **purges} or _ignore
+
+
+@asynccontextmanager
+async def _open_purges(settings: NotifySettings) -> AsyncIterator[Mapping[str, Handle]]:
+    if not settings.purge_urls:
+        yield {}
+        return
+    log.info("purges.on", caches=[place(url) for url in settings.purge_urls])
+    async with open_sender(ALL_NETWORKS) as send:
+        yield {
+            f"purge-{receiver_id(url)}": Purge(
+                url=url, token=settings.purge_token, send=send, receiver=Receiver(place(url))
+            )
+            for url in settings.purge_urls
+        }
+
+
+@asynccontextmanager
+async def _open_webhooks(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
     settings = tools.settings.notify
     if not settings.webhook_urls or settings.webhook_secret is None:
         log.info("webhooks.off", reason="PHOTO_WEBHOOK_URLS is not set")
-        yield _ignore
+        yield {}
         return
     with reading_setting("PHOTO_WEBHOOK_SECRET"):
         keys = signing_keys(settings.webhook_secret.get_secret_value())

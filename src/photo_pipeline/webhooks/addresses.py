@@ -11,6 +11,10 @@ from typing import Final
 Address = IPv4Address | IPv6Address
 Network = IPv4Network | IPv6Network
 
+ALL_NETWORKS: Final = (IPv4Network("0.0.0.0/0"), IPv6Network("::/0"))
+"""The operator's own servers, such as caches and trace collectors, usually have private
+addresses."""
+
 # The IANA IPv4 Special-Purpose Address Registry (RFC 6890) and multicast (RFC 5771).
 _IPV4_NOT_PUBLIC: Final = tuple(
     IPv4Network(network)

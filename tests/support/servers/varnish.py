@@ -1,0 +1,44 @@
+"""Run a local Varnish with the configuration in ``deploy/varnish``."""
+
+import asyncio
+import shutil
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+from typing import Final
+
+from photo_pipeline.tools.embedded.ports import is_free
+from support.paths import ROOT
+from support.waiting import until
+
+VARNISHD: Final = "/usr/sbin/varnishd"
+
+
+@asynccontextmanager
+async def running_varnish(
+    folder: Path, *, api_port: int, port: int, purge_port: int
+) -> AsyncIterator[None]:
+    """Serve the API at *api_port* on *port* of localhost; only the API's port is replaced."""
+    shutil.copytree(ROOT / "deploy/varnish", folder)
+    main, log = folder / "default.vcl", folder / "output.log"
+    main.write_text(main.read_text().replace('"8000"', f'"{api_port}"'))
+    with log.open("wb") as output:
+        process = await asyncio.create_subprocess_exec(
+            # Without a jail, because its user could not enter the test's folder.
+            *(VARNISHD, "-j", "none", "-F", "-n", str(folder / "state"), "-T", "none"),
+            *("-f", str(main), "-a", f"127.0.0.1:{port}", "-a", f"purge=127.0.0.1:{purge_port}"),
+            stdout=output,
+            stderr=output,
+        )
+
+    async def listening() -> bool:
+        assert process.returncode is None, log.read_text()
+        return "Child starts" in log.read_text() and not is_free(purge_port)
+
+    try:
+        await until(listening)
+        yield
+    finally:
+        if process.returncode is None:
+            process.terminate()
+        await process.wait()

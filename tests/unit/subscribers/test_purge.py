@@ -1,0 +1,79 @@
+"""Which events purge a photo from caches, and with which requests."""
+
+import json
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import Any
+
+import pytest
+from pydantic import SecretStr
+
+from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.status import EventType
+from photo_pipeline.errors import SettingsError
+from photo_pipeline.settings import read_settings
+from photo_pipeline.webhooks import purge
+from photo_pipeline.webhooks.purge import Purge
+from photo_pipeline.webhooks.receiver import Receiver
+from support.pipeline import make_outcome
+
+DONE = make_outcome()
+BLOCKED = Moderation(gate=Gate.OFF, verdict=Verdict.BLOCKED)
+
+
+def _event(kind: EventType, age_s: float = 60, **photo: Any) -> OutcomeEvent:
+    at = utc_now() - timedelta(seconds=age_s)
+    return DONE.model_copy(
+        update={"type": kind, "at": at, "photo": DONE.photo.model_copy(update=photo)}
+    )
+
+
+async def _requests(event: OutcomeEvent, url: str = "http://cache.example") -> list[Any]:
+    sent = []
+
+    async def send(url: str, body: bytes, headers: Mapping[str, str]) -> int:
+        sent.append((body, headers))
+        return 200
+
+    await Purge(url=url, token=SecretStr("token"), send=send, receiver=Receiver(url))(event)
+    return sent
+
+
+@pytest.mark.parametrize(
+    ("event", "purges"),
+    [
+        (_event(EventType.PHOTO_DONE), 0),
+        (_event(EventType.PHOTO_APPROVED), 0),
+        (_event(EventType.PHOTO_DONE, moderation=BLOCKED), 1),  # it was public until detection
+        (_event(EventType.PHOTO_DONE, timeline=[*DONE.photo.timeline] * 2), 1),
+        (_event(EventType.PHOTO_FAILED), 1),
+        (_event(EventType.PHOTO_REJECTED), 1),
+        (_event(EventType.PHOTO_UNDECIDED), 1),
+        (_event(EventType.PHOTO_DELETED), 1),
+    ],
+)
+async def test_only_withdrawals_and_further_runs_purge(event: OutcomeEvent, purges: int) -> None:
+    assert len(await _requests(event)) == purges
+
+
+async def test_a_recent_change_is_purged_twice(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(purge, "REPEAT_AFTER_S", 0.01)
+    assert len(await _requests(_event(EventType.PHOTO_DELETED, age_s=-3600))) == 2
+
+
+async def test_each_cdn_gets_the_request_of_its_api() -> None:
+    event = _event(EventType.PHOTO_DELETED)
+    assert await _requests(event, "https://api.fastly.com/service/a/purge") == [
+        (b"", {"Surrogate-Key": event.photo_id, "Fastly-Key": "token"})
+    ]
+    cloudflare = "https://api.cloudflare.com/client/v4/zones/a/purge_cache"
+    ((body, headers),) = await _requests(event, cloudflare)
+    assert json.loads(body) == {"tags": [event.photo_id]}
+    assert headers["Authorization"] == "Bearer token"
+
+
+def test_a_token_of_several_lines_is_refused() -> None:
+    with pytest.raises(SettingsError, match="PHOTO_PURGE_TOKEN"):
+        read_settings({"PHOTO_PURGE_TOKEN": "one\ntwo"})
