@@ -154,6 +154,7 @@ servers: ## Install RabbitMQ if it is missing (Debian)
 
 test-programs: servers ## Install Chromium, nginx and other programs for the tests (Debian)
 	@sh .ci/install-package curl /usr/bin/curl curl
+	@sh .ci/install-package jq /usr/bin/jq jq
 	@sh .ci/install-package chromium-headless-shell /usr/lib/chromium/chromium-headless-shell \
 		chromium-headless-shell
 	@sh .ci/install-package nginx /usr/sbin/nginx nginx
