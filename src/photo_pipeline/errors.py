@@ -1,7 +1,7 @@
 """Every error that the package raises on purpose.
 
 The class determines its HTTP status, and whether a retry may succeed. The first line of a docstring
-is shown to users and in the API documentation.
+is shown to users and in the API documentation; the errors reference adds its paragraph "Remedy".
 """
 
 import re
@@ -74,6 +74,8 @@ class StoreUnavailableError(RetryableError):
     """The database is unavailable.
 
     ``in_doubt`` means that MongoDB may have executed the operation, or may still execute it.
+
+    Remedy: Retry after `Retry-After`. If it lasts, check MongoDB.
     """
 
     def __init__(self, *args: object, in_doubt: bool = True) -> None:
@@ -82,25 +84,36 @@ class StoreUnavailableError(RetryableError):
 
 
 class OverloadedError(RetryableError):
-    """There are too many concurrent uploads or streams."""
+    """There are too many concurrent uploads or streams.
+
+    Remedy: Retry after `Retry-After`, or raise `PHOTO_MAX_UPLOADS`.
+    """
 
     retry_after_s = 2  # most uploads take a second or two
 
 
 class RequestInProgressError(RetryableError, http_status=409):
-    """A request with this Idempotency-Key is still in progress."""
+    """A request with this Idempotency-Key is still in progress.
+
+    Remedy: Retry after `Retry-After`. Only release 0.1.0 sends this code.
+    """
 
     retry_after_s = 5  # by then most uploads have ended
 
 
 class UploadInProgressError(RetryableError, http_status=409):
-    """Another upload to this URL is still in progress."""
+    """Another upload to this URL is still in progress.
+
+    Remedy: Wait for that upload to end.
+    """
 
 
 class DailyLimitError(RetryableError, http_status=429):
     """The key has reached its daily upload limit.
 
     ``retry_after_s`` is the time until the next day.
+
+    Remedy: Retry after `Retry-After`, or use a key with a higher limit.
     """
 
     def __init__(self, message: str = "", retry_after_s: int = 3600) -> None:
@@ -109,21 +122,34 @@ class DailyLimitError(RetryableError, http_status=429):
 
 
 class DetectionUnavailableError(RetryableError):
-    """The preset needs a detector that is not installed."""
+    """The preset needs a detector that is not installed.
+
+    Remedy: The preset has a gate, so install the model that checks its photos: `photo-pipeline
+    download-models`.
+    """
 
     retry_after_s = 60  # an operator has to install it
 
 
 class BrokerUnavailableError(RetryableError):
-    """RabbitMQ is unavailable."""
+    """RabbitMQ is unavailable.
+
+    Remedy: Retry after `Retry-After`. If it lasts, check RabbitMQ.
+    """
 
 
 class DecoderCrashedError(RetryableError):
-    """The process that worked on this photo crashed."""
+    """The process that worked on this photo crashed.
+
+    Remedy: Check the file and the worker's memory limit, then replay.
+    """
 
 
 class StageTimeoutError(RetryableError):
-    """The stage did not finish this photo within its time limit."""
+    """The stage did not finish this photo within its time limit.
+
+    Remedy: Raise `PHOTO_STAGE_TIMEOUT_S` or give the worker more CPU, then replay.
+    """
 
 
 class MissingSettingError(RetryableError, own_code=False):
@@ -131,11 +157,17 @@ class MissingSettingError(RetryableError, own_code=False):
 
 
 class SandboxUnavailableError(RetryableError):
-    """The worker could not start a process for this photo."""
+    """The worker could not start a process for this photo.
+
+    Remedy: Check the worker's log, memory and process limit.
+    """
 
 
 class WebhookFailedError(RetryableError):
-    """The webhook's receiver did not accept the event."""
+    """The webhook's receiver did not accept the event.
+
+    Remedy: Repair the receiver, then replay.
+    """
 
     def __init__(self, *args: object, wait_s: float = 0.0) -> None:
         super().__init__(*args)
@@ -143,7 +175,10 @@ class WebhookFailedError(RetryableError):
 
 
 class WebhookGoneError(WebhookFailedError):
-    """The webhook's receiver wants no more events (410 Gone)."""
+    """The webhook's receiver wants no more events (410 Gone).
+
+    Remedy: Remove its URL from `PHOTO_WEBHOOK_URLS`.
+    """
 
     retryable = False
 
@@ -153,34 +188,54 @@ class WebhookTimeoutError(WebhookFailedError, own_code=False):
 
 
 class TrialUnansweredError(RetryableError):
-    """No worker responded to the dry run of the dead letter in time."""
+    """No worker responded to the dry run of the dead letter in time.
+
+    Remedy: Check that the stage has a worker and is not paused.
+    """
 
 
 class SearchUnavailableError(RetryableError):
-    """The role search is not running, or lacks its model."""
+    """The role search is not running, or lacks its model.
+
+    Remedy: Run the role and check `PHOTO_UNDERSTANDING`. `detail` says what is missing.
+    """
 
 
 class UnexpectedError(RetryableError, code="unexpected_error", http_status=500):
-    """An unexpected error occurred."""
+    """An unexpected error occurred.
+
+    Remedy: Read the traceback with `photo-pipeline dead show`.
+    """
 
 
 class PrivacyViolationError(UnexpectedError):
-    """A rendition contains metadata that must not be published."""
+    """A rendition contains metadata that must not be published.
+
+    Remedy: Report it as a bug. The rendition was not published.
+    """
 
 
 class FidelityViolationError(UnexpectedError):
-    """A rendition differs too much from its photo."""
+    """A rendition differs too much from its photo.
+
+    Remedy: Raise a very low `quality`, or report it as a bug. The rendition was not published.
+    """
 
 
 class BlurUnavailableError(UnexpectedError):
     """Faces must be blurred, but this worker has no face detector.
 
     Retryable, because another worker may have one.
+
+    Remedy: Install the `detect` extra and its models, then replay.
     """
 
 
 class BlobUnavailableError(RetryableError, code="storage_unavailable"):
-    """The photo storage or the archive is unavailable."""
+    """The photo storage or the archive is unavailable.
+
+    Remedy: Run `photo-pipeline check`, repair the storage, and try again.
+    """
 
 
 class StorageDownError(BlobUnavailableError, own_code=False):
@@ -191,7 +246,10 @@ class StorageDownError(BlobUnavailableError, own_code=False):
 
 
 class StorageFullError(BlobUnavailableError):
-    """The photo storage or the archive is full."""
+    """The photo storage or the archive is full.
+
+    Remedy: Free some space. Uploads stop at `PHOTO_STORAGE_RESERVE_BYTES`.
+    """
 
     retry_after_s = 60  # an operator has to free space
 
@@ -220,7 +278,10 @@ class PermanentError(PhotoPipelineError, own_code=False):
 
 
 class MalformedMessageError(PermanentError):
-    """The message cannot be parsed."""
+    """The message cannot be parsed.
+
+    Remedy: Correct the program that published it, and discard the dead letter.
+    """
 
 
 class AccessError(PermanentError, own_code=False):
@@ -230,55 +291,91 @@ class AccessError(PermanentError, own_code=False):
 
 
 class NotAuthenticatedError(AccessError, http_status=401):
-    """The request needs a valid key."""
+    """The request needs a valid key.
+
+    Remedy: Send a key or token as `Authorization: Bearer …`.
+    """
 
     challenge = 'Bearer realm="photo-pipeline"'
 
 
 class MissingScopeError(AccessError, http_status=403):
-    """The key is valid, but lacks the scope that this request needs."""
+    """The key is valid, but lacks the scope that this request needs.
+
+    Remedy: Use a key with the scope that `detail` names.
+    """
 
     challenge = f'{NotAuthenticatedError.challenge}, error="insufficient_scope"'
 
 
 class PresetNotAllowedError(PermanentError, http_status=403):
-    """The key may only upload with another preset."""
+    """The key may only upload with another preset.
+
+    Remedy: Leave out `preset`, or use another key.
+    """
 
 
 class QuotaExceededError(PermanentError, http_status=403):
-    """The photo would exceed its owner's quota of photos or bytes."""
+    """The photo would exceed its owner's quota of photos or bytes.
+
+    Remedy: Delete photos, or raise the quota with `PUT /owners/{owner}`.
+    """
 
 
 class ForeignOriginError(PermanentError, http_status=403):
-    """A web page of another origin sent the request, and PHOTO_ALLOWED_ORIGINS lacks it."""
+    """A web page of another origin sent the request, and PHOTO_ALLOWED_ORIGINS lacks it.
+
+    Remedy: Add the origin to that setting.
+    """
 
 
 class ForeignHostError(PermanentError, http_status=403):
-    """The request was sent to a host name that is not the API's own, and the API has no keys."""
+    """The request was sent to a host name that is not the API's own, and the API has no keys.
+
+    Remedy: Configure keys, or set `PHOTO_PUBLIC_URL`.
+    """
 
 
 class WithheldError(PermanentError, http_status=403):
-    """The photo's preset allows only its watermarked or blurred pictures to be served."""
+    """The photo's preset allows only its watermarked or blurred pictures to be served.
+
+    Remedy: Use a rendition that the status document lists.
+    """
 
 
 class InvalidSignatureError(PermanentError, http_status=403):
-    """The picture needs a signed URL, which the status document provides."""
+    """The picture needs a signed URL, which the status document provides.
+
+    Remedy: Use that URL unchanged, or send a key.
+    """
 
 
 class SignatureExpiredError(PermanentError, http_status=403):
-    """The signed URL has expired; the status document has a new one."""
+    """The signed URL has expired; the status document has a new one.
+
+    Remedy: Read the status document again.
+    """
 
 
 class HeldError(PermanentError, http_status=403):
-    """Detection flagged the photo, or a moderator rejected it; only its status is available."""
+    """Detection flagged the photo, or a moderator rejected it; only its status is available.
+
+    Remedy: A moderator can approve it with `POST /review/{id}`.
+    """
 
 
 class PhotoDeletedError(PermanentError, http_status=410):
-    """The photo was deleted."""
+    """The photo was deleted.
+
+    Remedy: Remove your links to it.
+    """
 
 
 class StageFailedError(PermanentError):
-    """The stage failed earlier, with the error ``stored_code``."""
+    """The stage failed earlier, with the error ``stored_code``.
+
+    Remedy: Fix the earlier error, then replay.
+    """
 
     def __init__(self, message: str, stored_code: str) -> None:
         super().__init__(message)
@@ -286,119 +383,206 @@ class StageFailedError(PermanentError):
 
 
 class UnroutableError(PermanentError):
-    """No queue accepts the message."""
+    """No queue accepts the message.
+
+    Remedy: Start the role that consumes the queue once, then replay.
+    """
 
 
 class ForwardFailedError(PermanentError):
-    """The stage is done, but its worker cannot forward the photo."""
+    """The stage is done, but its worker cannot forward the photo.
+
+    Remedy: Start the next stage's role once if it has no queue yet, then replay.
+    """
 
 
 class CrashLoopError(PermanentError):
-    """The stage was started many times for this photo and never finished."""
+    """The stage was started many times for this photo and never finished.
+
+    Remedy: Find out why the worker dies, often from a memory limit, then replay.
+    """
 
 
 class MemoryLimitError(PermanentError, code="memory_limit_exceeded"):
-    """The photo needs more memory than a stage may use."""
+    """The photo needs more memory than a stage may use.
+
+    Remedy: Raise `PHOTO_STAGE_MEMORY_BYTES`, then replay.
+    """
 
 
 class ArchiveCorruptError(PermanentError):
-    """The stored file does not match its checksum in the status document."""
+    """The stored file does not match its checksum in the status document.
+
+    Remedy: Restore the file from a backup or reprocess the photo, then replay.
+    """
 
 
 class InvalidPresetError(PermanentError):
-    """The preset is invalid."""
+    """The preset is invalid.
+
+    Remedy: Correct the parameters for this version of the stage, and reprocess the photo.
+    """
 
 
 class WebhookRefusedError(PermanentError):
-    """The webhook's URL is not allowed."""
+    """The webhook's URL is not allowed.
+
+    Remedy: Add a private network to `PHOTO_WEBHOOK_ALLOWED_NETWORKS`, then replay.
+    """
 
 
 class UnknownPhotoError(PermanentError, http_status=404):
-    """There is no photo with this id."""
+    """There is no photo with this id.
+
+    Remedy: Check the id. An owner's token finds only that owner's photos.
+    """
 
 
 class UnknownOwnerError(PermanentError, http_status=404):
-    """The owner has never had a photo, a name, a logo or a quota."""
+    """The owner has never had a photo, a name, a logo or a quota.
+
+    Remedy: Check the id, which is compared exactly.
+    """
 
 
 class UnknownUploadAddressError(PermanentError, http_status=404):
-    """There is no such upload URL."""
+    """There is no such upload URL.
+
+    Remedy: Create one with `POST /uploads`.
+    """
 
 
 class UploadAddressUsedError(PermanentError, http_status=409):
-    """A photo was already uploaded to this URL."""
+    """A photo was already uploaded to this URL.
+
+    Remedy: Create another URL with `POST /uploads`.
+    """
 
 
 class OwnerErasedError(PermanentError, http_status=410):
-    """The photo's owner was erased during the upload."""
+    """The photo's owner was erased during the upload.
+
+    Remedy: Do not retry.
+    """
 
 
 class UploadAddressExpiredError(PermanentError, http_status=410):
-    """The upload URL has expired."""
+    """The upload URL has expired.
+
+    Remedy: Create another URL with `POST /uploads`.
+    """
 
 
 class UnknownDownloadError(PermanentError, http_status=404):
-    """There is no such download, or it has expired."""
+    """There is no such download, or it has expired.
+
+    Remedy: Prepare it again with `POST /downloads`.
+    """
 
 
 class UnknownRenditionError(PermanentError, http_status=404):
-    """The photo has no rendition with this name."""
+    """The photo has no rendition with this name.
+
+    Remedy: Use a name from `renditions` in the status document.
+    """
 
 
 class MissingBlobError(PermanentError, http_status=404):
-    """The stored file is missing."""
+    """The stored file is missing.
+
+    Remedy: Check the storage, then run `photo-pipeline recover`.
+    """
 
 
 class UnknownDeadLetterError(PermanentError, http_status=404):
-    """There is no dead letter with this id."""
+    """There is no dead letter with this id.
+
+    Remedy: Take the id from `GET /dead`.
+    """
 
 
 class UnknownJobError(PermanentError, http_status=404):
-    """There is no job with this id."""
+    """There is no job with this id.
+
+    Remedy: Take the id from `GET /jobs`.
+    """
 
 
 class UnknownPictureError(PermanentError, http_status=404):
-    """There is no blocklist entry with this id."""
+    """There is no blocklist entry with this id.
+
+    Remedy: Take the id from `GET /known`.
+    """
 
 
 class KnownPicturesFullError(PermanentError, http_status=409):
-    """The blocklist is full."""
+    """The blocklist is full.
+
+    Remedy: Remove entries. It holds a million.
+    """
 
 
 class JobEndedError(PermanentError, http_status=409):
-    """The job has ended."""
+    """The job has ended.
+
+    Remedy: Create a new job.
+    """
 
 
 class NotReadyError(PermanentError, http_status=409):
-    """The rendition is not ready yet."""
+    """The rendition is not ready yet.
+
+    Remedy: Wait for the outcome with `GET /status/{id}?wait=30`.
+    """
 
 
 class NotFinishedError(PermanentError, http_status=409):
-    """The photo is still being processed."""
+    """The photo is still being processed.
+
+    Remedy: Wait for the outcome with `GET /status/{id}?wait=30`.
+    """
 
 
 class AwaitingDetectionError(PermanentError, http_status=409):
-    """The photo is held back until detection has checked it."""
+    """The photo is held back until detection has checked it.
+
+    Remedy: Wait for the outcome with `GET /status/{id}?wait=30`.
+    """
 
 
 class NotModeratedError(PermanentError, http_status=409):
-    """The photo has no verdict: it has no gate, or detection has not checked it yet."""
+    """The photo has no verdict: it has no gate, or detection has not checked it yet.
+
+    Remedy: Wait for detection. Such a photo can only be rejected.
+    """
 
 
 class StageNotReusableError(PermanentError, http_status=409):
-    """The run must start earlier: a stage before it is not done, or has other parameters."""
+    """The run must start earlier: a stage before it is not done, or has other parameters.
+
+    Remedy: Leave out `from_stage`, or name an earlier stage.
+    """
 
 
 class DeadLetterClosedError(PermanentError, http_status=409):
-    """The dead letter has already been replayed or discarded."""
+    """The dead letter has already been replayed or discarded.
+
+    Remedy: No action is needed.
+    """
 
 
 class DeadLetterObsoleteError(PermanentError, http_status=409):
-    """The dead letter is obsolete: its photo was deleted or has moved on."""
+    """The dead letter is obsolete: its photo was deleted or has moved on.
+
+    Remedy: Discard it.
+    """
 
 
 class NotReplayableError(PermanentError, http_status=409):
-    """The dead letter cannot be replayed, only discarded."""
+    """The dead letter cannot be replayed, only discarded.
+
+    Remedy: Discard it.
+    """
 
 
 class BadInputError(PermanentError, own_code=False):
@@ -408,19 +592,31 @@ class BadInputError(PermanentError, own_code=False):
 
 
 class InvalidRequestError(BadInputError):
-    """The request is malformed."""
+    """The request is malformed.
+
+    Remedy: Correct what `detail` names.
+    """
 
 
 class FieldTooLargeError(BadInputError):
-    """A form field is too long."""
+    """A form field is too long.
+
+    Remedy: Shorten the field that `detail` names.
+    """
 
 
 class PreconditionFailedError(BadInputError, http_status=412):
-    """The stored file, or the revision of the photo, does not match If-Match."""
+    """The stored file, or the revision of the photo, does not match If-Match.
+
+    Remedy: Read the resource again, and retry with its current `ETag`.
+    """
 
 
 class RangeNotSatisfiableError(BadInputError, http_status=416):
-    """The requested range starts after the end of the file."""
+    """The requested range starts after the end of the file.
+
+    Remedy: Take the file's size from `Content-Range`.
+    """
 
     def __init__(self, size: int) -> None:
         super().__init__(f"the file has {size} bytes")
@@ -428,39 +624,67 @@ class RangeNotSatisfiableError(BadInputError, http_status=416):
 
 
 class StalledUploadError(BadInputError, http_status=408):
-    """The upload stalled before it was complete."""
+    """The upload stalled before it was complete.
+
+    Remedy: Retry. An upload must send something every 60 seconds, and reach
+    `PHOTO_MIN_UPLOAD_BYTES_PER_S`.
+    """
 
 
 class BodyTooLargeError(BadInputError, http_status=413):
-    """The upload is too large."""
+    """The upload is too large.
+
+    Remedy: Send less, or raise `PHOTO_MAX_UPLOAD_BYTES` or the upload URL's limit.
+    """
 
 
 class UnsupportedFormatError(BadInputError, http_status=415):
-    """The file is not an image in a supported format."""
+    """The file is not an image in a supported format.
+
+    Remedy: Convert it to an input format: see docs/reference/presets.md.
+    """
 
 
 class KeyReusedError(BadInputError, http_status=422, code="idempotency_key_reused"):
-    """This Idempotency-Key was already used for a different upload."""
+    """This Idempotency-Key was already used for a different upload.
+
+    Remedy: Use a new key for each upload.
+    """
 
 
 class UnknownPresetError(BadInputError, http_status=422):
-    """There is no preset with this name."""
+    """There is no preset with this name.
+
+    Remedy: Take the name from `GET /presets`.
+    """
 
 
 class UnknownStageError(BadInputError, http_status=422):
-    """There is no stage with this name."""
+    """There is no stage with this name.
+
+    Remedy: Use a stage that `GET /presets` shows.
+    """
 
 
 class EmptyFileError(BadInputError, http_status=422):
-    """The file is empty."""
+    """The file is empty.
+
+    Remedy: Check that the client sends the content of the file.
+    """
 
 
 class UnreadableImageError(BadInputError, http_status=422):
-    """The image cannot be read."""
+    """The image cannot be read.
+
+    Remedy: The file is damaged, so ask the uploader for another copy.
+    """
 
 
 class TooManyPixelsError(BadInputError, http_status=422):
-    """The image has too many pixels."""
+    """The image has too many pixels.
+
+    Remedy: Scale it down, or raise `PHOTO_MAX_PIXELS`.
+    """
 
 
 class SetupError(PhotoPipelineError):

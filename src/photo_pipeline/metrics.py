@@ -61,7 +61,7 @@ class Metrics:
         )
         self.certificate_expiry = gauge(
             "photo_certificate_expiration_timestamp_seconds",
-            "When a certificate of this process expires, in Unix seconds.",
+            "When the certificate for Content Credentials expires, in Unix seconds.",
             ["certificate"],
         )
         self.outcomes = counter(
@@ -76,12 +76,12 @@ class Metrics:
             buckets=_OUTCOME_BUCKETS,
         )
         self.traces = counter(
-            "photo_traces", "Traces of runs for PHOTO_TRACES_URL: sent, failed.", ["result"]
+            "photo_traces", "Traces for PHOTO_TRACES_URL by result: sent, failed.", ["result"]
         )
         self.subscriber_events = counter(
             "photo_subscriber_events",
             "Outcome events by result: handled, repeated, ignored, retrying, postponed, failed. "
-            "With several webhooks, each counts.",
+            "Each webhook URL counts separately.",
             ["subscriber", "result"],
         )
         self.archived_files = counter(
@@ -99,20 +99,20 @@ class Metrics:
         )
         self.reconciled = counter(
             "photo_reconciled",
-            "What reconcile has repaired: dispatch, verdict, erase, lost (message), orphan or "
-            "stale (file).",
+            "Repairs by the reconcile role, by kind: dispatch, verdict, erase, lost (a message), "
+            "orphan or stale (a file).",
             ["kind"],
         )
         self.search_seconds = histogram(
             "photo_search_seconds",
-            "Seconds that the role search takes for a request (about, similar, phrases), by "
+            "Seconds that the search role takes for a request (about, similar, phrases), by "
             "result: ok, unavailable.",
             ["kind", "result"],
             buckets=_REQUEST_BUCKETS,
         )
         self.search_vectors = gauge(
             "photo_search_vectors",
-            "Vectors by state: indexed, or evicted from an index that is full.",
+            "Photos by state: indexed for search, or evicted because the index is full.",
             ["state"],
         )
         self.http_requests = counter(
@@ -120,13 +120,14 @@ class Metrics:
         )
         self.http_seconds = histogram(
             "photo_http_request_seconds",
-            "Seconds until the response was complete, without streams.",
+            "Seconds until a response was complete. Streams are not counted.",
             ["method", "route"],
             buckets=_REQUEST_BUCKETS,
         )
         self.event_loop_lag = histogram(
             "photo_event_loop_lag_seconds",
-            "How late the event loop runs scheduled callbacks; every connection waits that long.",
+            "How late the event loop runs scheduled callbacks. Every connection waits that long. "
+            "A 99th percentile above 0.05 means that the process has too little CPU.",
             buckets=_LAG_BUCKETS,
         )
 

@@ -54,7 +54,7 @@ app = App(
     version=__version__,
     error_formatter=_format_error,
     default_parameter=Parameter(converter=_convert),
-    help="Resize, watermark and analyse photos in stages connected by RabbitMQ.\n\n"
+    help="Resize, watermark, moderate, search and serve photos.\n\n"
     "Run a command, or run pipeline roles with --role until SIGINT or SIGTERM.\n\n"
     "The service describes its API at /docs. The manual is in the folder docs of the source.",
 )

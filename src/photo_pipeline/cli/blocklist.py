@@ -48,6 +48,20 @@ def known_add(*files: _Files, label: str, url: Url = None, json: Json = False) -
     ----------
     label
         Label that moderators see, such as spam, or the name of the list.
+
+    Notes
+    -----
+    The sandbox has no network and no files, so a dangerous or illegal picture is neither uploaded
+    nor decoded anywhere else. The sandbox needs Linux. On other systems, add such a picture by its
+    SHA-256.
+
+    A list is a text file or a table with one picture per line: the SHA-256 of the file, the
+    `dct_hash` from a status document (16 hexadecimal digits), or both. Other columns, a title, a
+    header, blank lines and lines that begin with `#` are ignored, so the output of `sha256sum`
+    works too. If a line has no hash, nothing is added, and the error names the line.
+
+    Hashes of nearly blank pictures are skipped. MD5, PhotoDNA and PDQ hashes are not supported.
+    Adding a list again changes only its label. Adding 100,000 lines takes about 20 seconds.
     """
     from photo_pipeline.running.log import set_up_logging
     from photo_pipeline.settings import ProcessSettings

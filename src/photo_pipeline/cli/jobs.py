@@ -29,12 +29,12 @@ def reprocess(
 ) -> int:
     """Process photos again, without delaying new uploads.
 
-    Shows the progress; ^C stops the display, not the job.
+    The command shows the progress. Ctrl+C stops the display, but not the job.
 
     Parameters
     ----------
     to
-        Preset to use from now on. Default: that of each photo, in its current version.
+        Preset to use from now on. Default: the current version of each photo's preset.
     from_stage
         First stage to repeat. The stages before it must be done, with the same parameters.
     """
@@ -51,7 +51,7 @@ def delete(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = Fals
     Parameters
     ----------
     yes
-        Do not ask.
+        Do not ask for confirmation.
     """
     from photo_pipeline.tools.client.jobs import run_job
 
@@ -76,7 +76,7 @@ def archive(*terms: _Terms, missing: Flag = False, url: Url = None, json: Json =
 def read_metadata(*terms: _Terms, url: Url = None, json: Json = False) -> int:
     """Fill in the date taken, title, creator and camera of stored photos.
 
-    Reads the originals again; makes no renditions, and publishes no outcomes.
+    The job reads the originals again. It makes no renditions and publishes no outcomes.
     """
     from photo_pipeline.tools.client.jobs import run_job
 

@@ -48,8 +48,8 @@ _TEXTS: Final = ("text", "fallback_text")
 class OwnLook(Parameters):
     """A rendition whose watermark differs from the others; missing fields are inherited.
 
-    Its ``text`` replaces a logo, its ``image`` a text; both replace the owner's logo, unless it
-    sets ``owner_logo`` too.
+    Its `text` replaces a logo, and its `image` replaces a text. Both replace the owner's logo,
+    unless the table also sets `owner_logo`.
     """
 
     name: PictureName
@@ -80,39 +80,24 @@ Marked = Annotated[
 class WatermarkParameters(WatermarkStyle):
     """Which renditions get a watermark, and how it looks.
 
-    - ``renditions``: names, or tables with a ``name`` and the fields that differ for it. If a
-      preset has other sizes than the default ones, the default is its first two renditions.
-    - ``text``, or ``image``: one line of text, or a PNG logo in base64, which replaces the text.
-      The text may have placeholders (``domain/presets/placeholders.py``).
-    - ``fallback_text``: replaces a text whose placeholders have no value that can be drawn.
-    - ``owner_logo``: the logo of the photo's owner, if there is one, replaces text and image.
-    - ``fonts``: TrueType or OpenType fonts in base64, which are tried before the usual ones.
-    - ``tone``: ``light``, ``dark``, or ``auto``, which is light on a dark background and dark on a
-      light one. Logos with colours keep them.
-    - ``opacity``: 0.1 to 1. It is raised, and a halo drawn, where contrast would be too low.
-    - ``contrast``: the ratio to reach, 1 to 21, as in WCAG 2.2 (measured by
-      ``imaging/watermark/legibility.py``). 1 leaves the watermark as given.
-    - ``position``, ``scale``, ``margin``: where it goes, its width as a share of the picture's
-      width, and its distance from the edges as a share of the picture's shorter side.
-    - ``tile``: true, or a table with ``angle`` and ``gap``, repeats it all over the picture.
-    - ``encoding``: how to write the copies. Without it they have the format of their rendition,
-      and JPEGs its quality too. With it, but no ``format`` in it, only the format stays.
-    - ``unmarked``: who gets the original and the renditions without a watermark: everybody
-      (``served``), clients with a signed URL (``signed``), or nobody (``withheld``).
-    - ``placeholder_values``, ``owner_logo_data``: set by the worker for each photo. They come from
-      users, so only the sandbox draws or decodes them.
-    - ``original_metadata``: set by the worker too: the photo's texts for a copy of the original.
-
-    The lower limits keep the watermark visible: an invisible one is always a mistake.
+    The lower limits keep the watermark visible, because an invisible one is always a mistake. See
+    docs/guides/watermarks.md.
     """
 
     renditions: Annotated[tuple[Marked, ...], Field(max_length=MAX_RENDITIONS)] = RENDITIONS
+    """The renditions that get a watermarked copy, such as `1280-watermarked`. If the preset has
+    other sizes, the default is its first two renditions."""
     unmarked: Literal["served", "signed", "withheld"] = "served"
+    """Who gets the original and the renditions without a watermark: everybody (`served`), clients
+    with a signed URL (`signed`) or nobody (`withheld`)."""
     placeholder_values: Mapping[str, str] = Field({}, exclude_if=lambda values: not values)
+    """Internal: set for each photo. They come from users, so only the sandbox draws them."""
     owner_logo_data: str | None = Field(None, exclude_if=lambda logo: logo is None)
+    """Internal: set for each photo, and decoded only in the sandbox."""
     original_metadata: MetadataParameters = Field(
         MetadataParameters(), exclude_if=lambda metadata: metadata == MetadataParameters()
     )
+    """Internal: the photo's texts, for a copy of the original."""
 
     @model_validator(mode="before")
     @classmethod

@@ -4,16 +4,16 @@ from enum import StrEnum
 
 
 class Result(StrEnum):
-    """The values are labels of the metrics."""
+    """The values of the metric label `result` for attempts and events."""
 
-    DONE = "done"
-    REUSED = "reused"  #: an earlier run had the same results
-    REPEATED = "repeated"  #: an earlier attempt had done everything
-    OBSOLETE = "obsolete"  #: the photo is on another run, or was deleted
-    HANDLED = "handled"  #: by the subscriber
-    IGNORED = "ignored"  #: the subscriber does not take such events
-    RETRYING = "retrying"
-    POSTPONED = "postponed"  #: the photo did not cause the failure
-    FAILED = "failed"
-    UNHANDLED = "unhandled"  #: the failure could not be recorded; there is a dead letter
-    RETURNED = "returned"  #: nor could it be handled now: the message is requeued
+    DONE = "done"  #: The stage did its work.
+    REUSED = "reused"  #: An earlier run had the same results.
+    REPEATED = "repeated"  #: An earlier attempt had done everything.
+    OBSOLETE = "obsolete"  #: The photo is in another run, or was deleted.
+    HANDLED = "handled"  #: The subscriber handled the event.
+    IGNORED = "ignored"  #: The subscriber does not take such events.
+    RETRYING = "retrying"  #: The attempt failed, and another one will follow.
+    POSTPONED = "postponed"  #: The photo did not cause the failure, so no attempt is used up.
+    FAILED = "failed"  #: The attempt failed permanently.
+    UNHANDLED = "unhandled"  #: The failure could not be recorded, but there is a dead letter.
+    RETURNED = "returned"  #: The failure could not be handled, so the message was requeued.

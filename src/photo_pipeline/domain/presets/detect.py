@@ -45,53 +45,59 @@ def blurred_name(rendition: str) -> str:
 class DetectParameters(Parameters):
     """What to look for, from which score it counts as found, and which faces to blur.
 
-    - ``rendition``: the picture to look at. A larger one shows smaller faces. If a preset has no
-      rendition ``1280``, the default is the next larger size, else its largest, else the original.
-    - ``detectors``: which detectors to run. One whose model is missing is reported as ``not_run``.
-      The default is all of them.
-    - ``min_label``, ``min_group``, ``min_face``, ``min_object``: the lowest score, 0 to 1, of a
-      class, a group of classes, a face and an object. The limits keep noise out of the search.
-    - ``min_tag``, ``min_rule``: the lowest score of a tag, and of a rule that is met.
-    - ``extra_tags``: words to look for beside the vocabulary.
-    - ``rules``: phrases by the name of a rule. A gate holds photos that match one of them.
-    - ``review_codes``: whether a gate holds photos with a QR code or barcode.
-    - ``review``, ``block``: the scores at which these two bands of unsafe content begin. Below
-      ``review`` the band is ``ok``.
-    - ``colours``: the largest number of dominant colours.
-    - ``blur_faces``: renditions to copy with blurred faces. If there are any, only these copies
-      are public. Each rendition is searched separately, with more effort. Faces found in
-      ``rendition`` or in a larger copy are blurred too, unless a copy is cropped differently.
-    - ``blur_score``: the lowest score of a face to blur. It is lower than ``min_face``, because a
-      blurred stone does less harm than a visible face.
-    - ``blur_encoding``: how to write these copies, like ``encoding`` of the watermark stage.
-    - ``unblurred``: who gets everything else, if there are such copies: clients with a signed URL
-      (``signed``), or nobody (``withheld``).
-
-    ``phrase_vectors`` is not part of a preset: the worker adds it for the sandbox.
+    The lower limits of the scores keep noise out of the search. See docs/reference/detection.md.
     """
 
     rendition: PictureName = RENDITION
+    """The picture to analyse. A larger one shows smaller faces. If the preset has no rendition
+    `1280`, the default is the next larger size, or else the largest size, or else the original."""
     detectors: Annotated[tuple[DetectorName, ...], Field(max_length=MAX_DETECTORS)] = _ALL
+    """The detectors to run. A detector whose model is missing is reported as `not_run`. `GET
+    /presets` shows the default as `labels`, `faces`, `unsafe`, `objects`, in this order. Default:
+    all."""
     min_label: Annotated[float, Field(ge=0.05, le=1)] = 0.15
+    """The lowest score of a label."""
     min_group: Annotated[float, Field(ge=0.1, le=1)] = 0.4
+    """The lowest score of a group of labels."""
     min_face: Annotated[float, Field(ge=0.5, le=1)] = 0.9
+    """The lowest score of a face."""
     review: Annotated[float, Field(ge=0.01, le=1)] = 0.2
+    """The unsafe score at which the band `review` begins. Below it, the band is `ok`."""
     block: Annotated[float, Field(ge=0.01, le=1)] = 0.8
+    """The unsafe score at which the band `block` begins."""
     min_object: Annotated[float, Field(ge=0.1, le=1)] = 0.5
+    """The lowest score of an object."""
     colours: Annotated[int, Field(ge=1, le=MAX_COLOURS)] = 5
+    """The largest number of dominant colours."""
     blur_faces: Annotated[tuple[PictureName, ...], Field(max_length=MAX_RENDITIONS)] = ()
+    """The renditions that get a copy with blurred faces, such as `1280-blurred`. Only these copies
+    are then public. Each rendition is searched separately and with more effort. Faces found in
+    `rendition` or in a larger copy are blurred too, unless the copy is cropped differently."""
     blur_score: Annotated[float, Field(ge=0.3, le=1)] = 0.6
+    """The lowest score of a face to blur. It is lower than `min_face`, because a blurred stone does
+    less harm than a visible face."""
     blur_encoding: Encoding = Encoding()
+    """How to encode the blurred copies. Default: like the rendition."""
     unblurred: Literal["signed", "withheld"] = Field(
         "withheld", exclude_if=lambda served: served == "withheld"
     )
+    """Who gets all other pictures if there are blurred copies: clients with a signed URL (`signed`)
+    or nobody (`withheld`)."""
     min_tag: _MinScore = DEFAULT_MIN_SCORE
+    """The lowest score of a tag."""
     min_rule: _MinScore = DEFAULT_MIN_SCORE
+    """The lowest score at which a rule matches."""
     extra_tags: Annotated[Sequence[str], BeforeValidator(parse_extra_tags), _OMIT_EMPTY] = ()
+    """Your own tags to look for, in addition to the vocabulary."""
     rules: Annotated[Mapping[str, Sequence[str]], BeforeValidator(parse_rules), _OMIT_EMPTY] = {}
+    """Your own moderation rules, such as `rules.weapon = ["a gun"]`. A gate holds photos that match
+    a phrase. Rules and extra tags can have 200 phrases in total."""
     review_codes: Annotated[bool, _OMIT_EMPTY] = False
+    """Whether a gate holds photos with a QR code or barcode."""
     phrase_vectors: PhraseVectors = Field("no text model", exclude=True)
+    """Internal: the worker adds them for the sandbox."""
     edit: EditParameter = None
+    """Internal: the photo's edit."""
 
     @field_validator("detectors", "blur_faces")
     @classmethod

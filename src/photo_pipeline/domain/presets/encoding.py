@@ -17,21 +17,24 @@ WrittenFormat = Literal["jpeg", "png", "webp", "avif"]
 
 
 class Encoding(Parameters):
-    """How to encode a rendition.
-
-    ``format`` is ``jpeg``, ``png``, ``webp``, ``avif`` or ``auto``: JPEG for photographs, WebP for
-    graphics and for photographs with transparent pixels. ``quality`` (1 to 95) is for all but PNG;
-    the defaults, 82 and for AVIF 60, look alike, and graphics in WebP are lossless without it.
-    ``effort`` trades time for size at the same quality, from 0 (fast) to 9 (small); the default is
-    the least that pays off in each format. ``progressive`` is for JPEG: browsers show a rough
-    picture early, and encoding takes four times as long. ``chroma`` is for JPEG and AVIF: 4:4:4
-    keeps full colour resolution for proofs, fine coloured lines and text. ``background`` replaces
-    transparency in formats without it.
-    """
+    """How to encode a picture."""
 
     format: Literal["auto", WrittenFormat] = "auto"
+    """`auto` chooses JPEG for photographs, and WebP for graphics and for photographs with
+    transparency. See docs/reference/presets.md."""
     quality: Annotated[int, Field(ge=1, le=MAX_QUALITY)] | None = None
+    """The quality of all formats but PNG. Without it, graphics in WebP are lossless, and a photo
+    that keeps its size gets no higher quality than its upload. Default: 82, or 60 for AVIF, which
+    looks alike."""
     effort: Annotated[int, Field(ge=0, le=MAX_EFFORT)] | None = None
+    """Trades encoding time for size at the same quality: 0 is fast and 9 is small. Default: the
+    least effort that pays off in each format."""
     progressive: bool = False
+    """Writes a progressive JPEG. Browsers show a rough picture early, but encoding takes four times
+    as long."""
     chroma: Literal["4:2:0", "4:4:4"] = "4:2:0"
+    """The chroma subsampling of JPEG and AVIF. `4:4:4` keeps the full colour resolution, for
+    proofs, fine coloured lines and text."""
     background: Annotated[str, AfterValidator(parse_colour)] = "#ffffff"
+    """The colour that replaces transparency in formats without it: `#ffffff`, `#fff` or a CSS name.
+    A picture that would be invisible on it, such as a white logo, gets a dark background."""

@@ -119,26 +119,32 @@ def with_implied(keep: Iterable[str]) -> frozenset[str]:
 class MetadataParameters(Parameters):
     """The metadata that renditions keep; everything else is removed.
 
-    - ``keep``: groups of fields. ``copyright``; ``creator`` (with credit and ``origin``);
-      ``licence`` (with usage terms, web page and data mining); ``origin`` (the digital source type,
-      by which AI pictures are labelled, and the AI system; never a prompt); ``alt_text``;
-      ``title``; ``caption`` (with the headline); ``keywords``; ``camera`` (make, model, lens,
-      exposure; never a serial number); ``capture_time``; ``panorama`` (what viewers need to show a
-      360° photo). An empty list keeps nothing.
-    - ``data_mining``: the default for photos that do not specify it.
-    - ``alt_text``: overrides the embedded alt text; that of an upload takes precedence.
-    - ``texts``: other fields that override the embedded metadata; they come from the upload.
-    - ``sidecar``: the fields of the upload's sidecar, which ``texts`` override.
+    - `copyright` is the copyright notice.
+    - `creator` is the creator and the credit line. It includes `origin`.
+    - `licence` is the usage terms, the licence URLs, and the constraints, such as data mining.
+    - `origin` is the label of AI pictures (IPTC digital source type) and the name and version of
+      the AI system, but never the prompt.
+    - `alt_text`, `title` and `keywords` are these texts, and `caption` includes the headline.
+    - `camera` is the make, model, lens and exposure, but never a serial number.
+    - `capture_time` is the date taken, with its time zone.
+    - `panorama` is what viewers need to show a 360° photo (`GPano`). Crops do not keep it.
+
+    Copies with blurred faces never have `alt_text`, `title`, `caption` or `keywords`.
     """
 
     keep: Annotated[tuple[Keepable, ...], Field(max_length=11)] = _KEPT_BY_DEFAULT
+    """The groups of fields to keep. An empty list keeps nothing."""
     # Left out of stored presets and recipe hashes unless set, so that older ones stay valid.
     data_mining: ReservedRight | None = Field(None, exclude_if=lambda value: value is None)
+    """What renditions say about data mining if the photo itself says nothing."""
     alt_text: Annotated[str, Field(max_length=MAX_FIELD)] | None = Field(
         None, exclude_if=lambda value: value is None
     )
+    """Overrides the alt text in the file. The alt text of an upload takes precedence."""
     texts: Mapping[str, str] = Field(default_factory=dict, exclude_if=lambda value: not value)
+    """Internal: the upload's fields, which override the embedded metadata."""
     sidecar: Mapping[str, str] = Field(default_factory=dict, exclude_if=lambda value: not value)
+    """Internal: the fields of the upload's sidecar, which ``texts`` override."""
 
     @field_validator("keep")
     @classmethod

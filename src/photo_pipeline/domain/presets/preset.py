@@ -50,7 +50,7 @@ DESCRIPTION: Final = "description"
 GATE: Final = "gate"
 SERVE: Final = "serve"
 ON_DEMAND: Final = "on_demand"
-_OWN_KEYS: Final = (DESCRIPTION, GATE, SERVE, ON_DEMAND)
+OWN_KEYS: Final = (DESCRIPTION, GATE, SERVE, ON_DEMAND)
 """What a preset has beside its stages."""
 VERSION: Final = "version"
 MAX_DESCRIPTION: Final = 200
@@ -76,12 +76,11 @@ class Preset(BaseModel, frozen=True):
     stages whose renditions must not be served at all, because those of earlier runs may have other
     names. Names that are also in ``reserved`` and ``reserved_stages`` are for clients with a signed
     URL; releases that do not know these fields serve them to nobody. ``visibility.py`` fills them.
-
-    ``on_demand`` allows on-demand sizes.
     """
 
     name: str
     description: str = ""
+    """A note of at most 200 characters, which `GET /presets` shows."""
     stages: Mapping[str, Mapping[str, Any]]
     left_out: tuple[str, ...] = ()
     withheld: tuple[str, ...] = ()
@@ -89,8 +88,13 @@ class Preset(BaseModel, frozen=True):
     reserved: tuple[str, ...] = ()
     reserved_stages: tuple[str, ...] = ()
     gate: Gate = Gate.OFF
+    """What happens to photos that detection flags. With `hold`, they wait for a moderator. With
+    `block`, unsafe photos are blocked and doubtful ones wait. See docs/reference/moderation.md."""
     serve: Serve = Serve.PUBLIC
+    """Who gets the renditions: everybody, or only clients with a signed URL. See
+    docs/reference/access.md."""
     on_demand: bool = True
+    """Allows on-demand sizes such as `/photos/{id}/w800`."""
 
     @model_validator(mode="wrap")
     @classmethod
@@ -172,7 +176,7 @@ def make_presets(tables: Mapping[str, Any], stages: Mapping[str, Stage[Any]]) ->
     """
     errors: list[str] = []
     presets: dict[str, Preset] = {}
-    keys = (*_OWN_KEYS, *stages)
+    keys = (*OWN_KEYS, *stages)
     for name, typed in {DEFAULT_PRESET: {}, **tables}.items():
         if not isinstance(typed, Mapping):
             errors.append(f"{name}: must be a table of stages")
@@ -240,7 +244,7 @@ def is_usual(name: str, stage: Stage[Any]) -> bool:
 
 def _unknown(key: str, own: object, keys: Sequence[str]) -> str:
     if isinstance(own, Mapping | bool) and not find_similar(key, keys):
-        stages = ", ".join(keys[len(_OWN_KEYS) :])
+        stages = ", ".join(keys[len(OWN_KEYS) :])
         return f"no stage with this name is installed here (installed: {stages})"
     return unknown_key(key, keys)
 

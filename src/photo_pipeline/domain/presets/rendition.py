@@ -37,30 +37,34 @@ Name = Annotated[str, AfterValidator(_is_name)]
 
 
 class RenditionParameters(Encoding):
-    """One rendition of a photo, in one size and format.
+    """One rendition, in one size and format.
 
-    Set the size in pixels with ``longest_side``, or with ``width`` and ``height``. With
-    ``fit = "fit"`` the whole photo is scaled into that box; with ``"fill"`` it fills the box and is
-    cropped. Photos more than four times as long as wide may exceed ``longest_side``: their shorter
-    side has a quarter of it. The crop keeps the focal point of the upload, otherwise the heads in
-    the photo, otherwise what ``gravity`` says: ``"smart"`` the most salient part, ``"centre"`` the
-    middle. Unless ``enlarge`` is true, a rendition is not larger than the photo allows, and keeps
-    its proportions. Animations give their first frame, or with ``animation = "all"`` all frames, as
-    WebP. If the service has a certificate, ``credentials`` says where the manifest of Content
-    Credentials goes: ``embedded`` into the file (not of AVIF), ``sidecar`` into one beside it,
-    ``none``, or ``auto``: into files from 1000 px.
+    Set either `longest_side`, or `width` and `height`.
     """
 
     name: Name
+    """The name in URLs: lower-case letters, digits, `-` and `_`."""
     longest_side: Side | None = None
+    """The longest side in pixels. A picture more than four times as long as it is wide exceeds it:
+    its shorter side gets a quarter of this size."""
     width: Side | None = None
+    """The largest width in pixels."""
     height: Side | None = None
+    """The largest height in pixels."""
     fit: Literal["fit", "fill"] = "fit"
+    """`fit` scales the whole photo into the box. `fill` fills the box and crops the photo."""
     gravity: Literal["smart", "centre"] = "smart"
+    """What a crop keeps if the photo has neither a focal point nor faces: the most salient part
+    (`smart`) or the middle (`centre`)."""
     enlarge: bool = False
+    """Allows a rendition that is larger than the photo. Otherwise it stays smaller than the box,
+    with the same proportions."""
     animation: Literal["first", "all"] = "first"
+    """Whether an animation keeps its first frame or all frames. `all` needs `format = "webp"`."""
     # Left out of stored presets and recipe hashes unless set, so that older ones stay valid.
     credentials: Choice = Field("auto", exclude_if=lambda choice: choice == "auto")
+    """Where the C2PA manifest goes if the service has a certificate: into the file (`embedded`, not
+    for AVIF) or into a `sidecar` file. `auto` embeds it from 1000 px."""
 
     @model_validator(mode="after")
     def _consistent(self) -> Self:

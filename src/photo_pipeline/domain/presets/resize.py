@@ -15,33 +15,31 @@ MAX_TOLERANCE: Final = 0.1
 
 
 class ResizeParameters(Parameters):
-    """Which renditions to make of a photo.
-
-    - ``sizes``: longest sides in pixels. Each makes a rendition of the whole photo, named after
-      the size, in the format ``auto``.
-    - ``quality``: the quality of these JPEGs, 1 to 95; 82 if it is missing.
-    - ``renditions``: tables that describe further renditions, such as crops and other formats.
-    - ``tolerance``: how much smaller than asked the largest rendition may be, as a fraction. A JPEG
-      can be decoded at 1/2, 1/4 or 1/8 of its size for less than half the cost: with 0.05, the
-      rendition ``2048`` of a photo of 4000 px has 2000 px. 0 gives exact sizes. Renditions that
-      fill a box (``fit = "fill"``) always have the exact size.
-    - ``hdr``: whether JPEGs from 640 px on keep the gain map of an HDR photo, which is then as
-      bright on an HDR screen as the phone shows it.
-    - ``metadata``: which metadata the renditions keep.
-    - ``focal_point`` and ``faces``: what crops should show. The focal point given with an upload
-      replaces that of the preset. Without both, crops show the faces in the photo.
-    """
+    """Which renditions to make of a photo."""
 
     sizes: Annotated[tuple[Side, ...], Field(max_length=MAX_RENDITIONS)] = (2048, 1280, 640, 320)
+    """Longest sides in pixels. Each makes a rendition of the whole photo in the format `auto`,
+    named after the size."""
     quality: Annotated[int, Field(ge=1, le=MAX_QUALITY)] | None = None
+    """The quality of the renditions in `sizes`. Default: 82."""
     renditions: Annotated[tuple[RenditionParameters, ...], Field(max_length=MAX_RENDITIONS)] = ()
+    """More renditions, such as crops and other formats."""
     tolerance: Annotated[float, Field(ge=0, le=MAX_TOLERANCE)] = 0.05
+    """How much smaller than requested the largest rendition may be. A JPEG decodes to 1/2, 1/4 or
+    1/8 of its size at less than half the cost, so with 0.05 a photo of 4000 px gets a `2048` of
+    2000 px. 0 gives exact sizes, which `fit = "fill"` always has."""
     # Left out of stored presets and recipe hashes unless false, so that older ones stay valid.
     hdr: bool = Field(default=True, exclude_if=lambda hdr: hdr)
+    """Whether JPEGs of 640 px or more keep the gain map of an HDR photo."""
     metadata: MetadataParameters = MetadataParameters()
+    """Which metadata the renditions keep."""
     focal_point: tuple[Fraction, Fraction] | None = None
+    """The point that crops keep, as fractions of width and height. The focal point of an upload
+    overrides it."""
     faces: Annotated[tuple[Box, ...], Field(max_length=MAX_FACES)] = ()
+    """Internal: the faces that crops show if there is no focal point."""
     edit: EditParameter = None
+    """Internal: the photo's edit."""
 
     @field_validator("sizes")
     @classmethod

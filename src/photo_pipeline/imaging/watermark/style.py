@@ -79,14 +79,12 @@ def _valid_logo(image: str) -> str:
 
 
 class Tile(Parameters):
-    """A pattern of watermarks over the whole picture.
-
-    ``angle`` is in degrees, counterclockwise. ``gap`` is the distance between watermarks and
-    between lines, as a share of the watermark's width.
-    """
+    """A pattern of watermarks over the whole picture."""
 
     angle: Annotated[float, Field(ge=-90, le=90)] = 30
+    """The rotation in degrees, counterclockwise."""
     gap: Annotated[float, Field(ge=0.05, le=4)] = 0.5
+    """The distance between watermarks and between lines, as a share of the watermark's width."""
 
 
 def _as_table(tile: Any) -> Any:
@@ -128,7 +126,7 @@ class PhotoInputs(NamedTuple):
 
 
 class WatermarkStyle(Parameters):
-    """The watermark of one rendition; ``stages/watermark.py`` describes each field.
+    """The watermark of one rendition.
 
     Fields with ``exclude_if`` are stored only if they are used, so that the versions and recipe
     hashes of other presets stay the same.
@@ -136,15 +134,37 @@ class WatermarkStyle(Parameters):
 
     # First, because the texts are checked against them.
     fonts: tuple[Font64, ...] = Field((), max_length=MAX_FONTS, exclude_if=lambda fonts: not fonts)
+    """TrueType or OpenType fonts in base64, up to 10 MiB each, which are tried before the built-in
+    fonts. In a presets file, `font_files` takes their paths instead, relative to the file."""
     text: Text = "© Photo Pipeline"
+    """One line of text. It can contain the placeholders `{creator}`, `{owner}`, `{copyright}`,
+    `{year}` and `{metadata.KEY}`."""
     fallback_text: Text = Field(DEFAULT_FALLBACK, exclude_if=lambda text: text == DEFAULT_FALLBACK)
+    """Replaces a text whose placeholders have no value that can be drawn."""
     image: Image64 | None = None
+    """A PNG logo in base64, which replaces the text. In a presets file, `image_file` takes its path
+    instead, relative to the file."""
     owner_logo: bool = Field(default=False, exclude_if=lambda used: not used)
+    """Draws the logo of the photo's owner, if there is one, instead of `text` or `image`."""
     tone: ToneWanted = "auto"
+    """`auto` is light on a dark background and dark on a light one. A coloured logo keeps its
+    colours."""
     opacity: Opacity = 0.6
+    """The opacity, unless `contrast` raises it."""
     contrast: Contrast = LEGIBLE
+    """The contrast ratio to reach (WCAG 2.2). Below it, the watermark gets an outline and then more
+    opacity. With 1, it stays unchanged."""
     position: Position = "bottom-right"
+    """Where the watermark goes."""
     scale: Scale = 0.25
+    """The watermark's width, as a share of the picture's width, or of four times its height if that
+    is less. A watermark is at least 10 px high. A picture too small for that gets none, unless
+    `unmarked` restricts pictures without a watermark."""
     margin: Margin = 0.02
+    """The distance from the edges, as a share of the picture's shorter side."""
     tile: Tiling = False
+    """Repeats the watermark over the whole picture. `true` uses the default pattern."""
     encoding: Encoding = Encoding()
+    """How to encode the copies. Without it, they keep the rendition's format: in a JPEG only the
+    rows under the watermark change, and WebP and AVIF get their default quality. If the table has
+    no `format`, only the format is kept."""
