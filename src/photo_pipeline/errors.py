@@ -75,7 +75,7 @@ class StoreUnavailableError(RetryableError):
 
     ``in_doubt`` means that MongoDB may have executed the operation, or may still execute it.
 
-    Remedy: Retry after `Retry-After`. If it lasts, check MongoDB.
+    Remedy: Check MongoDB if it lasts. Clients retry after `Retry-After`.
     """
 
     def __init__(self, *args: object, in_doubt: bool = True) -> None:
@@ -134,7 +134,7 @@ class DetectionUnavailableError(RetryableError):
 class BrokerUnavailableError(RetryableError):
     """RabbitMQ is unavailable.
 
-    Remedy: Retry after `Retry-After`. If it lasts, check RabbitMQ.
+    Remedy: Check RabbitMQ if it lasts. Clients retry after `Retry-After`.
     """
 
 
@@ -372,7 +372,9 @@ class PhotoDeletedError(PermanentError, http_status=410):
 
 
 class StageFailedError(PermanentError):
-    """The stage failed earlier, with the error ``stored_code``.
+    """The stage had already failed.
+
+    ``stored_code`` is the code of that error.
 
     Remedy: Fix the earlier error, then replay.
     """

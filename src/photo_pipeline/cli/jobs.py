@@ -13,8 +13,8 @@ _Terms = Annotated[
     Parameter(
         name="TERMS",
         allow_leading_hyphen=True,
-        help="Which photos: the parameters of GET /photos as options, such as --preset web "
-        "--label dog, or as preset=web label=dog. Default: all.",
+        help="Which photos: the parameters of `GET /photos`, written as `--preset web --label dog` "
+        "or as `preset=web label=dog`. Default: all.",
     ),
 ]
 _Id = Annotated[str, Parameter(help="Number of the job; `photo-pipeline jobs` prints it.")]
@@ -46,7 +46,7 @@ def reprocess(
 def delete(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = False) -> int:
     """Delete photos with all their files, after a confirmation.
 
-    --q also matches the Spanish names of labels: --q pie finds stone walls (piedra).
+    --q also matches the Spanish names of labels: `--q pie` finds stone walls (piedra).
 
     Parameters
     ----------

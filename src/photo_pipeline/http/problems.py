@@ -24,14 +24,16 @@ Headers = Mapping[str, str] | Mapping[istr, str]
 
 
 class Problem(BaseModel):
-    """A problem detail (RFC 9457); ``code`` is stable, ``detail`` is human-readable."""
+    """A problem detail (RFC 9457)."""
 
-    type: str = Field("about:blank", description="Always about:blank; see code.")
-    title: str
-    status: int
-    code: str
-    detail: str | None = None
-    instance: str | None = None
+    type: str = Field("about:blank", description="Always `about:blank`; see `code`.")
+    title: str = Field(description="The name of the HTTP status.")
+    status: int = Field(description="The HTTP status.")
+    code: str = Field(description="The stable code of the error, for programs.")
+    detail: str | None = Field(
+        None, description="An explanation for people. Its wording may change."
+    )
+    instance: str | None = Field(None, description="The path of the request.")
 
 
 def problem_of(request: web.Request, error: Exception) -> web.Response:
