@@ -116,9 +116,15 @@ services:
       PHOTO_API_KEYS: ${PHOTO_API_KEYS:-}
       # docs/reference/http-api.md#data-mining: the web page with your terms.
       PHOTO_TDM_POLICY_URL: ${PHOTO_TDM_POLICY_URL:-}
+      # docs/guides/cdn.md: what shared caches may keep.
+      PHOTO_GATED_MAX_AGE_S: ${PHOTO_GATED_MAX_AGE_S:-}
+      PHOTO_CACHE_SIGNED_URLS: ${PHOTO_CACHE_SIGNED_URLS:-}
+      # Each process gets a CPU. Set API_MEMORY to 512m for each too.
+      PHOTO_API_PROCESSES: ${PHOTO_API_PROCESSES:-}
+    cpus: ${PHOTO_API_PROCESSES:-1}
     ports: ["${API_ADDRESS:-127.0.0.1}:${API_PORT:-8000}:8000"]
     networks: [inside, outside]
-    mem_limit: 512m # uploads are streamed: memory depends on how many run at the same time
+    mem_limit: ${API_MEMORY:-512m} # uploads are streamed: memory depends on how many run at the same time
 
   resize:
     <<: *stage
@@ -145,6 +151,9 @@ services:
       PHOTO_WEBHOOK_SECRET: ${PHOTO_WEBHOOK_SECRET:-}
       PHOTO_WEBHOOK_ALLOWED_NETWORKS: ${PHOTO_WEBHOOK_ALLOWED_NETWORKS:-}
       PHOTO_WEBHOOK_RETRY_DELAYS_S: ${PHOTO_WEBHOOK_RETRY_DELAYS_S:-}
+      # docs/guides/cdn.md: where to purge withdrawn pictures.
+      PHOTO_PURGE_URLS: ${PHOTO_PURGE_URLS:-}
+      PHOTO_PURGE_TOKEN: ${PHOTO_PURGE_TOKEN:-}
     networks: [inside, outside]
 
   archive:

@@ -1,6 +1,7 @@
 """Define the Prometheus metrics of a process."""
 
 import asyncio
+from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Final, Never
 
@@ -25,6 +26,9 @@ that lasts longer."""
 
 class Metrics:
     """All metrics of a process, in a registry of their own so that tests can have several."""
+
+    gather: Callable[[], Awaitable[CollectorRegistry]] | None = None
+    """Return the metrics of all processes on this port, if there are several."""
 
     def __init__(self) -> None:
         self.registry = CollectorRegistry()

@@ -201,6 +201,26 @@ def test_the_api_names_the_conditions_for_data_mining() -> None:
     assert api["environment"]["PHOTO_TDM_POLICY_URL"] == url
 
 
+def test_each_api_process_gets_a_cpu() -> None:
+    compose = read_compose(ROOT / "compose.yml", PHOTO_API_PROCESSES="3", API_MEMORY="1536m")
+    api = compose["services"]["api"]
+    assert (api["environment"]["PHOTO_API_PROCESSES"], float(api["cpus"])) == ("3", 3)
+    assert int(api["mem_limit"]) == 3 * int(SERVICES["api"]["mem_limit"])
+
+
+def test_varnish_is_purged_on_a_port_that_is_not_published() -> None:
+    cdn = "https://api.fastly.com/service/a/purge"
+    files = (ROOT / "compose.yml", ROOT / "deploy/compose/varnish.yml")
+    services = read_compose(*files, PHOTO_PURGE_URLS=cdn)["services"]
+    varnish, notify = services["varnish"], read_settings(services["notify"]["environment"]).notify
+    assert notify.purge_urls == ("http://varnish:6092", cdn)
+    assert "purge=:6092" in varnish["command"]
+    assert [(port["target"], port["host_ip"]) for port in varnish["ports"]] == [(8080, "127.0.0.1")]
+    (mount,) = varnish["volumes"]
+    configuration = Path(varnish["entrypoint"][-1].replace(mount["target"], mount["source"]))
+    assert '.host = "api";' in configuration.read_text()
+
+
 def test_only_api_and_management_ports_are_published() -> None:
     published = {
         (name, port["target"], port["published"], port.get("host_ip"))

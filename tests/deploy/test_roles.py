@@ -149,6 +149,10 @@ def test_resource_limits_cover_the_settings(folder: str, tmp_path: Path) -> None
         requests, limits = resources["requests"], resources["limits"]
         assert _bytes(requests["memory"]) <= _bytes(limits["memory"])
         assert _cores(requests["cpu"]) <= _cores(limits["cpu"])
+        if name == "api":
+            processes = _settings(folder, workload, tmp_path).http.api_processes
+            assert processes == _cores(limits["cpu"])
+            assert _bytes(limits["memory"]) >= processes * _bytes("512Mi")
         if name in PIPELINE:
             # A photo that needs too much must hit the child's own limit before the container's:
             # beyond that the kernel kills the whole container.

@@ -15,6 +15,9 @@ spec:
       containers:
         - name: photo-pipeline
           args: [--role, api]
+          env:
+            # One for each CPU of the limit, with 512Mi each.
+            - {name: PHOTO_API_PROCESSES, value: "2"}
           resources:
-            requests: {cpu: 250m, memory: 192Mi}
-            limits: {cpu: "2", memory: 512Mi}
+            requests: {cpu: 250m, memory: 384Mi}
+            limits: {cpu: "2", memory: 1Gi}

@@ -53,13 +53,20 @@ def service(url: str | None) -> Service:
 
 def set_up(*, quiet: bool = False) -> "Settings":
     """Read all settings, and prepare this process; *quiet*: log only warnings by default."""
+    from photo_pipeline.settings import read_settings
+
+    settings = read_settings()
+    prepare_process(settings, quiet=quiet)
+    return settings
+
+
+def prepare_process(settings: "Settings", *, quiet: bool = False) -> None:
+    """Apply the settings that concern the whole process."""
     from photo_pipeline.detectors.inference.model_folder import use_models_folder
     from photo_pipeline.detectors.models import use_understanding
     from photo_pipeline.running.lifecycle import raise_open_files_limit
     from photo_pipeline.running.log import set_up_logging
-    from photo_pipeline.settings import read_settings
 
-    settings = read_settings()
     process = settings.process
     if quiet and "log_level" not in process.model_fields_set:
         process = process.model_copy(update={"log_level": "warning"})
@@ -67,7 +74,6 @@ def set_up(*, quiet: bool = False) -> "Settings":
     raise_open_files_limit()
     use_models_folder(settings.work.models_dir)
     use_understanding(settings.work.understanding)
-    return settings
 
 
 def check_start(roles: Collection[str], settings: "Settings") -> None:

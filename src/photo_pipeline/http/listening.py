@@ -1,13 +1,37 @@
 """Listen on several addresses at the same port."""
 
+import asyncio
+import socket
+from collections.abc import Sequence
+from contextlib import ExitStack
+
 from aiohttp import web
 
 from photo_pipeline.http.addresses import each_address
 
 
-async def listen(runner: web.BaseRunner, host: str, port: int) -> int:
-    """Serve *runner* at all addresses of *host*; return the port, where 0 picks a free one."""
-    for address in each_address(host):
-        await web.TCPSite(runner, address, port).start()
-        port = port or runner.addresses[0][1]
-    return port
+async def open_listeners(host: str, port: int) -> list[socket.socket]:
+    """Return sockets that listen at all addresses of *host*; port 0 picks a free one."""
+    loop, listeners = asyncio.get_running_loop(), []
+    with ExitStack() as unless_all_open:
+        for address in each_address(host):
+            # Only to bind: it resolves names, and skips address families that are unavailable.
+            async with await loop.create_server(
+                asyncio.Protocol, address, port, start_serving=False
+            ) as server:
+                for bound in server.sockets:
+                    listeners.append(unless_all_open.enter_context(bound.dup()))
+                    listeners[-1].listen()
+            port = port or listeners[0].getsockname()[1]
+        unless_all_open.pop_all()
+    return listeners
+
+
+async def listen(
+    runner: web.BaseRunner, host: str, port: int, listeners: Sequence[socket.socket] = ()
+) -> int:
+    """Serve *runner* at *listeners*, or else at new ones for *host*; return their port."""
+    listeners = listeners or await open_listeners(host, port)
+    for listener in listeners:
+        await web.SockSite(runner, listener).start()
+    return int(listeners[0].getsockname()[1])

@@ -92,6 +92,10 @@ class HttpSettings(Section):
     """
     http_port: int = Field(8000, ge=0, le=65_535)
     """The port of the API. With 0, the system chooses a free port."""
+    api_processes: int = Field(1, ge=1, le=64)
+    """The number of API processes that share the port; each can use one CPU core. Each needs its
+    own memory, and has its own `PHOTO_MAX_UPLOADS`. Other roles run only once. See
+    docs/operations/running.md."""
     health_host: Hosts | None = None
     """A list of IP addresses on which the probe port listens. Containers use `0.0.0.0`. Default:
     `127.0.0.1`, except with legacy defaults."""

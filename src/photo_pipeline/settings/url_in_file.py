@@ -19,6 +19,9 @@ class UrlInFile(str):
         followed._latest, followed._read = url, read
         return followed
 
+    def __reduce__(self) -> tuple[type[Self], tuple[str, Callable[[], str]]]:
+        return type(self), (str(self), self._read)  # for the children of an API process
+
     def latest(self) -> str:
         """Read the URL again; return the last valid one while the file is being replaced."""
         with suppress(OSError, ValueError):

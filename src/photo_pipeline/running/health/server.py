@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from functools import partial
 from typing import Any, Final
 
 import structlog
@@ -50,12 +51,18 @@ async def readiness(health: Health, *, with_reasons: bool = True) -> web.Respons
     return json_response(report, status=200 if ready else 503)
 
 
+async def metrics_response(metrics: Metrics, request: web.Request) -> web.StreamResponse:
+    """Return the metrics of this process, and of those that share its port."""
+    registry = await metrics.gather() if metrics.gather else metrics.registry
+    return await make_aiohttp_handler(registry)(request)
+
+
 def health_routes(metrics: Metrics) -> list[web.RouteDef]:
     """Return the routes for probes and metrics."""
     return [
         web.get("/healthz", get_healthz),
         web.get("/readyz", get_readyz),
-        web.get("/metrics", make_aiohttp_handler(metrics.registry)),
+        web.get("/metrics", partial(metrics_response, metrics)),
     ]
 
 

@@ -1,0 +1,105 @@
+"""Collect the metrics of all processes that share a port, because a scrape reaches only one.
+
+Each process has a mailbox, a pair of datagram sockets. Another process sends it one end of a new
+connection, and reads the metrics from the other. Unlike the multiprocess mode of prometheus_client,
+this needs no files, and keeps computed gauges and the metrics of CPU time and memory.
+"""
+
+import asyncio
+import pickle
+import socket
+from collections.abc import AsyncIterator, Iterable, Sequence
+from contextlib import asynccontextmanager, suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import Final, NamedTuple
+
+from prometheus_client import CollectorRegistry, Metric
+from prometheus_client.registry import Collector
+
+from photo_pipeline.metrics import Metrics
+from photo_pipeline.running.lifecycle import cancel_all
+
+LABEL: Final = "process"
+TIMEOUT_S: Final = 2.0  # then a scrape goes without the process, which may be restarting
+
+
+class Mailbox(NamedTuple):
+    """The two ends of a process's mailbox."""
+
+    reader: socket.socket
+    writer: socket.socket
+
+
+def new_mailbox() -> Mailbox:
+    """Return a mailbox, whose sockets the caller must close."""
+    return Mailbox(*socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM))
+
+
+@asynccontextmanager
+async def sharing_metrics(
+    metrics: Metrics, mailboxes: Sequence[Mailbox], index: int
+) -> AsyncIterator[None]:
+    """Respond to the mailbox *index*, and let *metrics* expose those of all *mailboxes*."""
+    loop, reader = asyncio.get_running_loop(), mailboxes[index].reader
+    for end in mailboxes[index]:
+        end.settimeout(0)
+    responses: set[asyncio.Task[None]] = set()
+
+    def on_request() -> None:
+        with suppress(BlockingIOError):
+            for descriptor in socket.recv_fds(reader, 1, 1)[1]:
+                task = loop.create_task(_respond(socket.socket(fileno=descriptor), metrics))
+                responses.add(task)
+                task.add_done_callback(responses.discard)
+
+    loop.add_reader(reader.fileno(), on_request)
+    metrics.gather = partial(_gather, mailboxes)
+    try:
+        yield
+    finally:
+        metrics.gather = None
+        loop.remove_reader(reader.fileno())
+        await cancel_all(*responses)
+
+
+async def _respond(connection: socket.socket, metrics: Metrics) -> None:
+    with connection, suppress(OSError):  # the other process has stopped waiting
+        connection.settimeout(0)
+        families = pickle.dumps(list(metrics.registry.collect()))
+        await asyncio.get_running_loop().sock_sendall(connection, families)
+
+
+async def _ask(mailbox: Mailbox) -> list[Metric]:
+    ours, theirs = socket.socketpair()
+    with ours, suppress(OSError, EOFError, pickle.UnpicklingError):
+        ours.settimeout(0)
+        with theirs:
+            socket.send_fds(mailbox.writer, [b"?"], [theirs.fileno()])
+        received = bytearray()
+        async with asyncio.timeout(TIMEOUT_S):
+            while data := await asyncio.get_running_loop().sock_recv(ours, 65_536):
+                received += data
+        return list(pickle.loads(received))  # noqa: S301  # only our processes have the sockets
+    return []
+
+
+async def _gather(mailboxes: Sequence[Mailbox]) -> CollectorRegistry:
+    merged: dict[str, Metric] = {}
+    for index, families in enumerate(await asyncio.gather(*map(_ask, mailboxes))):
+        for family in families:
+            samples, family.samples = family.samples, []
+            merged.setdefault(family.name, family).samples += [
+                sample._replace(labels={**sample.labels, LABEL: str(index)}) for sample in samples
+            ]
+    registry = CollectorRegistry(auto_describe=True)
+    registry.register(_Collected(merged.values()))
+    return registry
+
+
+@dataclass(frozen=True, eq=False)
+class _Collected(Collector):
+    families: Iterable[Metric]
+
+    def collect(self) -> Iterable[Metric]:
+        return self.families
