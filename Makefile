@@ -13,7 +13,7 @@ NODE_TOOLS := node_modules/.installed
 WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 
 .DEFAULT_GOAL := help
-.PHONY: bench byte-code check clean compose-check coverage demo example format help lock run servers
+.PHONY: bench byte-code check clean compose-check coverage demo docs example format help lock run servers
 .PHONY: models test test-long test-newest test-programs test-quick
 
 help: ## List the targets
@@ -34,6 +34,11 @@ run: $(VENV)/.embedded servers ## Serve on http://localhost:8000, at first with 
 
 example: $(VENV)/.example servers ## Serve the example application on http://localhost:3000
 	@$(BIN)/python docs/example/run.py $(DATA)/example
+
+docs: $(VENV)/.dev ## Generate the reference pages, and build the manual into build/site
+	$(BIN)/python -m docs.generate
+	$(BIN)/zensical build --strict --clean
+	@echo "read it: $(BIN)/python -m http.server --bind 127.0.0.1 --directory build/site 8001"
 
 test: ## Run linters, type checks and all tests except the long ones
 	@$(MAKE) --no-print-directory --jobs=2 test-programs models check byte-code

@@ -57,9 +57,9 @@ def blocks() -> Iterator[str]:
     yield field_table(schema("Problem")["properties"], {})
     yield "## HTTP error codes"
     yield table(
-        ("Status", "Code", "Meaning", "Remedy"),
+        ("Code", "Status", "Meaning", "Remedy"),
         [
-            (str(status), code(name), detail, _WITHOUT_CLASS.get(name) or _remedy(classes[name]))
+            (code(name), str(status), detail, _WITHOUT_CLASS.get(name) or _remedy(classes[name]))
             for (status, name), detail in sorted(documented.items())
         ],
     )

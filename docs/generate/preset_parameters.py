@@ -59,7 +59,7 @@ def blocks() -> Iterator[str]:
 def _table(model: type[BaseModel], names: Iterable[str]) -> str:
     schema = model.model_json_schema()
     rows = []
-    for name in names:
+    for name in sorted(names):
         text, default = field_doc(model, name)
         if not text.startswith("Internal"):
             values = _values(schema["properties"][name], schema.get("$defs", {}))
