@@ -1,6 +1,6 @@
 """Serving files that change, vanish or fail mid-response; with fakes and real HTTP."""
 
-from collections.abc import AsyncGenerator, AsyncIterator
+from collections.abc import AsyncIterator
 
 import aiohttp
 import pytest
@@ -9,7 +9,7 @@ from aiohttp.test_utils import TestClient, TestServer
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.errors import BlobUnavailableError
-from photo_pipeline.storage.blobs import CHUNK_BYTES
+from photo_pipeline.storage.blobs import CHUNK_BYTES, Fetched
 from support.api import Client, api_over
 from support.fakes.blobs import FakeBlobs
 from support.pipeline import STAGES, World, make_photo
@@ -57,17 +57,17 @@ async def test_head_matches_get(client: Client, photo: Photo) -> None:
 async def test_rendition_replaced_meanwhile_is_served_in_its_new_version(
     client: Client, photo: Photo, world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    size = FakeBlobs.size
+    read = FakeBlobs.read
     old = photo.rendition("one")
     assert old is not None
 
-    async def just_then(self: FakeBlobs, key: str) -> int | None:
-        monkeypatch.setattr(FakeBlobs, "size", size)
+    async def just_then(self: FakeBlobs, key: str) -> bytes:
+        monkeypatch.setattr(FakeBlobs, "read", read)
         await world.reprocess(photo.id, _changed())
         await world.run()
-        return await size(self, key)
+        return await read(self, key)
 
-    monkeypatch.setattr(FakeBlobs, "size", just_then)
+    monkeypatch.setattr(FakeBlobs, "read", just_then)
     async with client.get(f"/photos/{photo.id}/one", params={"v": old.sha256[:16]}) as response:
         assert response.status == 200
         assert await response.read() == b"otohp!"
@@ -77,15 +77,14 @@ async def test_rendition_replaced_meanwhile_is_served_in_its_new_version(
 async def test_rendition_deleted_meanwhile_is_gone(
     client: Client, photo: Photo, world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    size = FakeBlobs.size
+    read = FakeBlobs.read
 
-    async def just_then(self: FakeBlobs, key: str) -> int | None:
-        found = await size(self, key)
+    async def just_then(self: FakeBlobs, key: str) -> bytes:
         world.entomb(photo.id)
         world.erase(photo.id)
-        return found
+        return await read(self, key)
 
-    monkeypatch.setattr(FakeBlobs, "size", just_then)
+    monkeypatch.setattr(FakeBlobs, "read", just_then)
     async with client.get(f"/photos/{photo.id}/one") as response:
         assert response.status == 410
         assert (await response.json())["code"] == "photo_deleted"
@@ -104,11 +103,11 @@ async def test_failure_mid_response_aborts_the_connection(
 ) -> None:
     """A problem document in the middle of a picture would be taken for picture data."""
 
-    async def tears() -> AsyncGenerator[bytes, None]:
-        yield b"ph"
+    async def tears() -> Fetched:
+        yield b"ph", len(b"photo")
         raise BlobUnavailableError("EIO")
 
-    monkeypatch.setattr(FakeBlobs, "stream", lambda *_: tears())
+    monkeypatch.setattr(FakeBlobs, "fetch", lambda *_: tears())
     async with client.get(f"/photos/{photo.id}/original") as response:
         assert response.status == 200
         with pytest.raises(aiohttp.ClientPayloadError):

@@ -12,6 +12,7 @@ from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.recent import RecentResponses
+from photo_pipeline.api.services.served_photos import ServedPhotos
 from photo_pipeline.api.serving.app import make_app
 from photo_pipeline.api.serving.routes import rules
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
@@ -33,6 +34,7 @@ from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.jobs import FakeJobs
 from support.fakes.owners import FakeOwners, FakeTokens
+from support.fakes.picture_records import FakePictureRecords
 from support.fakes.stores import (
     FakeBatches,
     FakeDeliveries,
@@ -85,6 +87,7 @@ def api_over(
     keys: FakeIdempotencyKeys | None = None,
     access: AccessControl | None = None,
     plans: Plans | None = None,
+    records: FakePictureRecords | None = None,
     **more: Any,
 ) -> web.Application:
     """Return the API for *world*, as a new process would build it; *more* goes to ``make_app``."""
@@ -107,6 +110,7 @@ def api_over(
                 blocklist=world.blocklist,
                 erasures=AsyncMock(Erasures),  # tested with MongoDB only
             ),
+            served=ServedPhotos(records or FakePictureRecords(world.photos)),
             blobs=world.blobs,
             remove_dead_messages=_nothing_there,
             ask_worker=_no_response,

@@ -7,6 +7,7 @@ from functools import partial
 from photo_pipeline.api.access.keyless import keyless_access
 from photo_pipeline.api.access.opening import open_access
 from photo_pipeline.api.services import Services
+from photo_pipeline.api.services.served_photos import ServedPhotos
 from photo_pipeline.api.serving.app import make_app, serving
 from photo_pipeline.api.streaming.change_feed import running_change_feed
 from photo_pipeline.api.streaming.hints import HintRouter
@@ -23,6 +24,7 @@ from photo_pipeline.roles.receiver_queues import count_with_receivers
 from photo_pipeline.roles.resources import Resources, refused_formats
 from photo_pipeline.storage.backends import open_picture_links
 from photo_pipeline.storage.mongo.installation import MongoStagePauses, MongoSubscriberUses
+from photo_pipeline.storage.mongo.picture_records import MongoPictureRecords
 
 
 @asynccontextmanager
@@ -35,16 +37,23 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
     url, names, topology = settings.broker.amqp_url, resources.names, resources.topology
     name = f"api@{resources.worker}"
     throughput, uses = StageThroughput(), MongoSubscriberUses(resources.database)
+    records = MongoPictureRecords(resources.database)
+    served = ServedPhotos(records)
     async with AsyncExitStack() as stack:
         plans = await stack.enter_async_context(following_presets_file(settings))
         change_feed = await stack.enter_async_context(running_change_feed(resources.stores.photos))
-        hint_router = HintRouter(change_feed.offer, throughput.record)
+        hint_router = HintRouter(
+            change_feed.offer,
+            throughput.record,
+            lambda hint: served.note_change(hint.photo_id, hint.revision),
+        )
         link = await stack.enter_async_context(
             listening(url, names.status, hint_router.on_body, name=name, topology=topology)
         )
         services = Services(
             settings=settings,
             stores=resources.stores,
+            served=served,
             blobs=resources.blobs,
             remove_dead_messages=DeadLetterQueues(url, names).remove_dead_messages,
             ask_worker=partial(ask_worker, url, names),
@@ -83,6 +92,8 @@ async def api_role(resources: Resources) -> AsyncIterator[str]:
         )
         health = resources.health
         health.serves_api()
+        read_secondary = partial(records.read, [""], secondary=True)
+        health.falls_back("mongodb", "mongodb secondary", read_secondary)
         stack.enter_context(health.watching("status feed", link.check, needs_broker=True))
         space = app[UPLOAD_LIMITER].check_space
         stack.enter_context(health.watching("uploads", space, optional=True))

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import AsyncGenerator, Callable, Mapping
-from contextlib import AbstractAsyncContextManager
+from contextlib import AbstractAsyncContextManager, aclosing
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import PurePosixPath
@@ -32,6 +32,7 @@ _MISREAD: Final = re.compile(r"(?<=Slow)(?=Down)|(?<=Internal)(?=Error)")
 _SIZES: Final = "size-"
 
 T = TypeVar("T")
+Fetched = AsyncGenerator[tuple[bytes, int], None]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,6 +85,13 @@ class Blobs(Protocol):
         generator (``contextlib.aclosing``).
         """
 
+    def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
+        """Yield the chunks of ``stream``, each with the size of the whole blob.
+
+        An empty range gives one empty chunk. This takes one request, unless the range begins past
+        the end of the blob.
+        """
+
     async def write(self, key: str, data: bytes) -> None:
         """Store *data* durably under *key*. Writing the same bytes again is harmless."""
 
@@ -124,6 +132,14 @@ class Blobs(Protocol):
 
 
 SHARDS: Final = tuple(f"{n:02x}" for n in range(256))
+
+
+async def without_sizes(fetched: Fetched) -> AsyncGenerator[bytes, None]:
+    """Turn the result of ``Blobs.fetch`` into that of ``Blobs.stream``."""
+    async with aclosing(fetched):
+        async for chunk, _ in fetched:
+            if chunk:
+                yield chunk
 
 
 def checked_key(key: str) -> str:

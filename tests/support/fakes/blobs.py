@@ -11,7 +11,7 @@ from typing import BinaryIO, TypeVar
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import MissingBlobError
-from photo_pipeline.storage.blobs import CHUNK_BYTES, ORIGINALS, RENDITIONS, Written
+from photo_pipeline.storage.blobs import CHUNK_BYTES, ORIGINALS, RENDITIONS, Fetched, Written
 from support.fakes.faults import FaultInjector
 
 T = TypeVar("T")
@@ -70,6 +70,12 @@ class FakeBlobs:
         data = (await self.read(key))[start:stop]
         for begin in range(0, len(data), CHUNK_BYTES):
             yield data[begin : begin + CHUNK_BYTES]
+
+    async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
+        whole = await self.read(key)
+        data = whole[start:stop]
+        for begin in range(0, len(data) or 1, CHUNK_BYTES):
+            yield data[begin : begin + CHUNK_BYTES], len(whole)
 
     async def write(self, key: str, data: bytes) -> None:
         with self._injector.effect(f"write {Path(key).name}"):

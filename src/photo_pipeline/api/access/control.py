@@ -90,7 +90,7 @@ async def identify(request: web.Request) -> Caller:
     access = request.app[ACCESS]
     if not access.enabled:
         access.keyless.check(request)
-    if token := _sent_token(request):
+    if token := sent_token(request):
         return await authenticate(request, token)
     if not access.enabled:
         return await _caller_of_session(request) or ANYBODY
@@ -127,7 +127,7 @@ async def _find_caller(request: web.Request, digest: bytes) -> Caller | None:
     return token_caller(token, access.keyring if access.enabled else None) if token else None
 
 
-def _sent_token(request: web.Request) -> str | None:
+def sent_token(request: web.Request) -> str | None:
     """Return the owner's token in a header, or in the query of a GET.
 
     A WebSocket, an EventSource or a link on another site can send neither headers nor the cookie.
@@ -189,7 +189,7 @@ async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> we
         except (InvalidSignatureError, SignatureExpiredError) as error:
             refused = error  # unless a key allows the request
     # A session restricts nothing that is public: the browser sends its cookie with every picture.
-    if not needed and not (rule.for_owners and _sent_token(request)):
+    if not needed and not (rule.for_owners and sent_token(request)):
         return await handler(request)
     caller = await identify(request)
     if caller.owner and not rule.for_owners:

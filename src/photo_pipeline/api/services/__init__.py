@@ -9,6 +9,7 @@ from aiohttp import web
 
 from photo_pipeline.api.services.background import BackgroundTasks
 from photo_pipeline.api.services.recent import RecentResponses
+from photo_pipeline.api.services.served_photos import ServedPhotos
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.summaries import RecentSummaries
@@ -37,6 +38,7 @@ class Services:
 
     settings: Settings
     stores: Stores
+    served: ServedPhotos
     blobs: Blobs
     stage_pauses: StagePauses
     remove_dead_messages: Callable[[str, Collection[str]], Awaitable[int]]

@@ -17,6 +17,7 @@ from photo_pipeline.api.access.upload_tokens import UPLOAD_URLS
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.serving.connections import Connections
+from photo_pipeline.api.serving.failover import bypass_lookups
 from photo_pipeline.api.serving.requests import RequestTracker
 from photo_pipeline.api.serving.routes import routes, rules
 from photo_pipeline.api.serving.shadowed_renditions import prefer_renditions
@@ -49,14 +50,15 @@ def make_app(
     origins = CrossOriginRules(allowed_origins, public_url.origin)
     app = web.Application(
         # Preflights have no key, so they are handled before keys are checked.
-        middlewares=[observe, origins.check, prefer_renditions, authorize],
+        middlewares=[observe, origins.check, prefer_renditions, bypass_lookups, authorize],
         client_max_size=services.settings.http.max_upload_bytes,
     )
     app[PUBLIC_URL] = public_url
     app[ACCESS] = access
     app[UPLOAD_URLS] = services.stores.upload_urls
     app[TOKENS] = services.stores.tokens
-    app[SERVICES] = replace(services, stores=scoped(services.stores))
+    stores = replace(services.stores, photos=services.served.noting_changes(services.stores.photos))
+    app[SERVICES] = replace(services, stores=scoped(stores))
     app[UPLOAD_LIMITER] = UploadLimiter(services.settings.http, services.blobs)
     app[HEALTH] = services.health
     app[METRICS] = services.metrics
@@ -68,11 +70,16 @@ def make_app(
     app.add_routes(table)
     app.on_response_prepare.extend([set_common_headers, origins.set_headers, set_tag_headers])
     app.on_shutdown.append(_end_streams)
+    app.on_cleanup.append(_stop_reading)
     return app
 
 
 async def _end_streams(app: web.Application) -> None:
     app[SERVICES].stopping.set()
+
+
+async def _stop_reading(app: web.Application) -> None:
+    await app[SERVICES].served.close()
 
 
 @asynccontextmanager

@@ -8,6 +8,7 @@ from aiohttp.typedefs import Handler
 
 from photo_pipeline.api.access.control import authorize_by
 from photo_pipeline.api.endpoints.pictures.fetching import get_rendition
+from photo_pipeline.api.endpoints.pictures.finding import will_have
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.http.path_prefix import PUBLIC_URL, public_path
@@ -30,9 +31,10 @@ async def prefer_renditions(request: web.Request, handler: Handler) -> web.Strea
 
 
 async def _has_rendition(request: web.Request, photo_id: str, name: str) -> bool:
-    services = request.app[SERVICES]
     try:
-        photo = await services.stores.photos.get(photo_id)
+        photo, stale = await request.app[SERVICES].served.get(photo_id)
+        if photo.rendition(name) is not None:
+            return True
+        return not stale and await will_have(request, photo_id, name)
     except UnknownPhotoError:
         return False
-    return photo.rendition(name) is not None or name in services.plans.renditions(photo)

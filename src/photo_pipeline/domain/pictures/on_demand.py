@@ -9,6 +9,7 @@ import re
 from base64 import b64decode
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import Any, Final, Self
 
 from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
@@ -71,7 +72,7 @@ class Size:
         return next(width for width in WIDTHS if width >= self.width)
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True)
 class SizedPicture:
     """A picture to make of *source*."""
 
@@ -120,7 +121,7 @@ class SizedPicture:
             }
         ).model_dump(mode="json")
 
-    @property
+    @cached_property
     def sha256(self) -> str:
         """A hash of all that the picture depends on; it also identifies the bytes."""
         depends = json.dumps([self.source.sha256, self.parameters], sort_keys=True)

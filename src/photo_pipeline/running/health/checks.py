@@ -1,7 +1,8 @@
 """Readiness: a process is ready when the checks of the resources that it needs pass.
 
 Load balancers send requests only to a process that is ready. The API accepts uploads and serves
-photos without RabbitMQ, so a process that serves it is ready then, whatever else it runs.
+photos without RabbitMQ, so a process that serves it is ready then, whatever else it runs. The same
+holds while MongoDB has no primary, but a secondary from which the API serves public pictures.
 """
 
 import asyncio
@@ -12,7 +13,7 @@ from typing import Final
 
 from photo_pipeline.errors import SetupError
 
-Check = Callable[[], Awaitable[None]]
+Check = Callable[[], Awaitable[object]]
 
 CHECK_TIMEOUT_S: Final = 2.0  # below the usual timeout of probes, so that they get the reasons
 
@@ -24,6 +25,7 @@ class Health:
         self._checks: dict[str, Check] = {"start-up": _still_starting}
         self._need_broker: set[str] = set()
         self._optional: set[str] = set()
+        self._fallbacks: dict[str, tuple[str, Check]] = {}
         self._serves_api = False
         self.expiries: dict[str, str] = {}
 
@@ -56,6 +58,13 @@ class Health:
             self._need_broker.discard(name)
             self._optional.discard(name)
 
+    def falls_back(self, name: str, fallback: str, check: Check) -> None:
+        """Stay ready while the check *name* fails, as long as *check* passes.
+
+        Only then does the report include it, as *fallback*.
+        """
+        self._fallbacks[name] = fallback, check
+
     def expires(self, certificate: str, at: datetime) -> None:
         """Record until when *certificate* is valid, for operators."""
         self.expiries[certificate] = at.isoformat()
@@ -66,8 +75,14 @@ class Health:
         A reason that several checks have is given once; the others refer to it.
         """
         names = list(self._checks)
-        results = await asyncio.gather(*(_result(self._checks[name]) for name in names))
+        results, fallbacks = await asyncio.gather(
+            asyncio.gather(*(_result(self._checks[name]) for name in names)),
+            asyncio.gather(*(_result(check) for _, check in self._fallbacks.values())),
+        )
         report = dict(zip(names, results, strict=True))
+        for (name, (fallback, _)), result in zip(self._fallbacks.items(), fallbacks, strict=True):
+            if result == "ok" != report[name]:
+                report[fallback] = result
         for index, (name, reason) in enumerate(zip(names, results, strict=True), 1):
             for later in names[index:] if reason != "ok" else ():
                 report[later] = report[later].replace(reason, f"see {name}")
@@ -76,6 +91,7 @@ class Health:
     def is_ready(self, results: Mapping[str, str]) -> bool:
         """Return whether *results* of the checks make the process ready."""
         optional = self._optional | (self._need_broker if self._serves_api else set())
+        optional |= {name for name, (other, _) in self._fallbacks.items() if other in results}
         return all(result == "ok" for name, result in results.items() if name not in optional)
 
 

@@ -7,7 +7,7 @@ from typing import BinaryIO, Final
 
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, StorageFullError
 from photo_pipeline.settings import MIB
-from photo_pipeline.storage.blobs import Blobs, Upload
+from photo_pipeline.storage.blobs import Blobs, Fetched, Upload
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 
 ROOM_BYTES: Final = 64 * MIB
@@ -69,6 +69,13 @@ class ConfirmedBlobs:
         self, key: str, start: int = 0, stop: int | None = None
     ) -> AsyncGenerator[bytes, None]:
         async with self._reading(), aclosing(self._blobs.stream(key, start, stop)) as chunks:
+            async for chunk in chunks:
+                yield chunk
+
+    async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
+        """Do not compare after a MissingBlobError, because this must work without MongoDB."""
+        await self._identity.require()
+        async with aclosing(self._blobs.fetch(key, start, stop)) as chunks:
             async for chunk in chunks:
                 yield chunk
 

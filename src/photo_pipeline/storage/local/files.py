@@ -6,7 +6,7 @@ import heapq
 import os
 import shutil
 from collections.abc import AsyncGenerator, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from datetime import datetime
 from functools import partial
 from io import FileIO
@@ -15,11 +15,18 @@ from pathlib import Path
 from typing import BinaryIO, Final
 from uuid import uuid4
 
-import aiofiles
 import aiofiles.os
 
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError
-from photo_pipeline.storage.blobs import CHUNK_BYTES, ORIGINALS, RENDITIONS, SHARED_FOLDERS
+from photo_pipeline.storage.blobs import (
+    CHUNK_BYTES,
+    ORIGINALS,
+    RENDITIONS,
+    SHARED_FOLDERS,
+    Fetched,
+    checked_key,
+    without_sizes,
+)
 from photo_pipeline.storage.buffered_upload import BufferedUpload
 from photo_pipeline.storage.local.durable import (
     TEMPORARY,
@@ -57,19 +64,22 @@ class FileBlobs:
         with _reading(key):
             return await asyncio.to_thread(self._path(key).open, "rb", buffering=0)
 
-    async def stream(
+    def stream(
         self, key: str, start: int = 0, stop: int | None = None
     ) -> AsyncGenerator[bytes, None]:
+        return without_sizes(self.fetch(key, start, stop))
+
+    async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
         with _reading(key):
-            async with aiofiles.open(self._path(key), "rb") as file:
-                await file.seek(start)
-                while True:
-                    wanted = CHUNK_BYTES if stop is None else min(CHUNK_BYTES, stop - start)
-                    chunk = await file.read(wanted) if wanted > 0 else b""
-                    if not chunk:
-                        return
-                    yield chunk
+            path = f"{self._root}/{checked_key(key)}"
+            loop = asyncio.get_running_loop()
+            file, chunk, size = await loop.run_in_executor(None, _begin_read, path, start, stop)
+            with closing(file):
+                yield chunk, size
+                while not file.closed:
                     start += len(chunk)
+                    chunk = await asyncio.to_thread(_read_chunk, file, size, start, stop)
+                    yield chunk, size
 
     async def write(self, key: str, data: bytes) -> None:
         await self.write_all({key: data})
@@ -136,6 +146,26 @@ class FileBlobs:
     async def free_bytes(self) -> int:
         with os_errors("the storage folder"):
             return await asyncio.to_thread(_free_bytes, self._root)
+
+
+def _begin_read(path: str, start: int, stop: int | None) -> tuple[FileIO, bytes, int]:
+    """Return the file, its first chunk and its size, so that a small one takes one thread call."""
+    file = FileIO(path)
+    try:
+        size = os.fstat(file.fileno()).st_size
+        return file, _read_chunk(file, size, start, stop), size
+    except OSError:
+        file.close()
+        raise
+
+
+def _read_chunk(file: FileIO, size: int, start: int, stop: int | None) -> bytes:
+    """Return the chunk at *start*, and close the file after the last one."""
+    left = max(0, (size if stop is None else min(size, stop)) - start)
+    chunk = os.pread(file.fileno(), min(left, CHUNK_BYTES), start)
+    if len(chunk) in (left, 0):
+        file.close()
+    return chunk
 
 
 def _create_temporary(folder: Path) -> FileIO:

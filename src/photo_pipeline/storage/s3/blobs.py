@@ -22,7 +22,9 @@ from photo_pipeline.storage.blobs import (
     ORIGINALS,
     RENDITIONS,
     SHARED_FOLDERS,
+    Fetched,
     checked_key,
+    without_sizes,
 )
 from photo_pipeline.storage.buffered_upload import BufferedUpload, reopened
 from photo_pipeline.storage.local import durable
@@ -51,6 +53,7 @@ UNLIMITED: Final = 2**62  # bytes
 _MISREAD: Final = re.compile(r"SlowDown|InternalError")
 """The client takes these words for a failure where S3 repeats the key, after an upload in parts.
 Only photos of earlier releases have such keys."""
+_PAST_THE_END: Final = re.compile(r"status code: 416|<Code>InvalidRange<")
 _WANTS_CHECKSUMS: Final = re.compile(r"(?:Content-MD5|x-amz-checksum).* required", re.IGNORECASE)
 """The error of S3 for writes without a checksum if the bucket has Object Lock."""
 
@@ -134,23 +137,35 @@ class S3Blobs:
         with s3_errors(key):
             yield from obstore.get(self._store, key).stream(CHUNK_BYTES)
 
-    async def stream(
+    def stream(
         self, key: str, start: int = 0, stop: int | None = None
     ) -> AsyncGenerator[bytes, None]:
-        options: obstore.GetOptions = {}
-        if start or stop is not None:  # S3 refuses a range without any bytes
-            size = await self.size(key)
-            if size is None:
+        return without_sizes(self.fetch(key, start, stop))
+
+    async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
+        found = None
+        if stop is None or start < stop:
+            options: obstore.GetOptions = {}
+            if start or stop:
+                options = {"range": (start, stop) if stop else {"offset": start}}
+            with s3_errors(key):
+                try:
+                    found = await obstore.get_async(self._store, checked_key(key), options=options)
+                except BaseError as error:
+                    if not _PAST_THE_END.search(str(error)):
+                        raise
+        if found is None:  # S3 refuses a range without any bytes
+            if (size := await self.size(key)) is None:
                 raise MissingBlobError(f"{key} is missing")
-            stop = size if stop is None else min(size, stop)
-            if start >= stop:
-                return
-            options = {"range": (start, stop)}
+            yield b"", size
+            return
+        size = found.meta["size"]
+        if not size:
+            yield b"", size
         with s3_errors(key):
-            found = await obstore.get_async(self._store, checked_key(key), options=options)
             async for chunk in found.stream(CHUNK_BYTES):
                 for at in range(0, len(chunk), CHUNK_BYTES):
-                    yield chunk[at : at + CHUNK_BYTES]
+                    yield chunk[at : at + CHUNK_BYTES], size
 
     async def write(self, key: str, data: bytes) -> None:
         await self._put(key, data)

@@ -49,8 +49,9 @@ async def get_liveness(_: web.Request) -> web.Response:
     PUBLIC,
     PROBES,
     "Check every connection and consumer of this process. The API is ready while MongoDB and the "
-    "photo storage work: without RabbitMQ it accepts uploads and serves photos. `checks` shows "
-    "that failure too.",
+    "photo storage work: without RabbitMQ it accepts uploads and serves photos. It also stays "
+    "ready while MongoDB has only secondaries, because it serves public pictures from them. "
+    "`checks` shows these failures too.",
     responses={
         200: Response("Ready; `checks` has the state of RabbitMQ too.", _READINESS),
         503: Response("Not ready; `checks` has the reasons.", _READINESS),

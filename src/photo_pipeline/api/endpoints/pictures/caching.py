@@ -16,6 +16,10 @@ PRIVATE_CACHE: Final = "private, no-cache"
 cached copy after a sign-out or a deletion."""
 REVIEW_CACHE: Final = "private, no-store"
 
+STALE_MAX_AGE_S: Final = 10
+"""The lifetime of a picture that is served during a failover. The photo may have been withdrawn and
+purged just before."""
+
 _LIFETIME: Final = re.compile(r"(max-age|s-maxage)=(\d+)")
 
 
@@ -63,8 +67,16 @@ def gated_cache(max_age_s: int) -> str:
 
 def redirect_cache(cache_control: str) -> str:
     """Return the value for a redirect to a picture with *cache_control*."""
+    return _at_most(cache_control, LINK_VALID_S)
 
+
+def stale_cache(cache_control: str) -> str:
+    """Return the value for a picture with *cache_control* that the primary has not confirmed."""
+    return _at_most(cache_control, STALE_MAX_AGE_S)
+
+
+def _at_most(cache_control: str, max_age_s: int) -> str:
     def shorter(found: re.Match[str]) -> str:
-        return f"{found[1]}={min(int(found[2]), LINK_VALID_S)}"
+        return f"{found[1]}={min(int(found[2]), max_age_s)}"
 
     return _LIFETIME.sub(shorter, cache_control).removesuffix(", immutable")

@@ -1,6 +1,8 @@
 """Serve originals and renditions, if the client may have them."""
 
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -21,6 +23,7 @@ from photo_pipeline.api.endpoints.pictures.caching import (
     VERSIONED_CACHE,
     gated_cache,
     signed_cache,
+    stale_cache,
 )
 from photo_pipeline.api.endpoints.pictures.description import (
     CONDITIONAL_HEADERS,
@@ -31,14 +34,15 @@ from photo_pipeline.api.endpoints.pictures.description import (
 from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, check_exists, find_picture
 from photo_pipeline.api.endpoints.pictures.purgeable import make_purgeable
 from photo_pipeline.api.endpoints.pictures.sending import RESERVED_RENDITION, send_file
+from photo_pipeline.api.endpoints.pictures.sizing import Lookup
 from photo_pipeline.api.endpoints.pictures.stored_file import (
     StoredFile,
     original_file,
     rendition_file,
 )
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.served_photos import NEEDS_PRIMARY, Served
 from photo_pipeline.domain.document import VERSION
-from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE
 from photo_pipeline.domain.pictures.on_demand import WIDTHS
 from photo_pipeline.domain.stage import ORIGINAL
@@ -46,6 +50,8 @@ from photo_pipeline.http.origins import allow_any_origin
 from photo_pipeline.urls.signed_urls import EXPIRY, SIGNATURE
 
 log = structlog.get_logger()
+
+Find = Callable[[web.Request, Served, Lookup], Awaitable[StoredFile]]
 
 _HELD: Final = (errors.WithheldError, errors.HeldError, errors.AwaitingDetectionError)
 _UNSIGNED: Final = (errors.InvalidSignatureError, errors.SignatureExpiredError)
@@ -152,37 +158,58 @@ async def get_reviewed_picture(request: web.Request) -> web.StreamResponse:
     return await _respond(request, _find_reviewed)
 
 
-async def _respond(
-    request: web.Request, find: Callable[[web.Request, Photo], Awaitable[StoredFile]]
-) -> web.StreamResponse:
+async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
     make_purgeable(request)
-    file = await find(request, await _photo(request))
+    services, photo_id = request.app[SERVICES], request.match_info["id"]
+    file = await _file(request, find, await services.served.get(photo_id), Lookup.ASSUME)
     try:
         return await send_file(request, file)
     except errors.MissingBlobError:
-        # Look again, because a new run may have replaced the file, or a request deleted the photo.
-        current = await find(request, await _photo(request))
+        # Look again: an on-demand size may not exist yet, a new run may have replaced the file, or
+        # a request deleted the photo.
+        served = await services.served.get(photo_id)
+        if served.stale:
+            current = await _file(request, find, served, Lookup.SUBSTITUTE)
+        else:  # the whole document, so that the API and the worker agree on the file of a size
+            whole = Served(await services.stores.photos.get(photo_id))
+            current = await _file(request, find, whole, Lookup.WAIT)
         if current == file:
+            if served.stale:
+                raise errors.StoreUnavailableError(NEEDS_PRIMARY) from None
+            await services.blobs.size(file.key)  # raises if this is not the database's storage
             log.error("blob.missing", key=file.key)
             raise
     return await send_file(request, current)
 
 
-async def _photo(request: web.Request) -> Photo:
-    photo = await request.app[SERVICES].stores.photos.get(request.match_info["id"])
-    check_exists(photo)
-    return photo
+async def _file(request: web.Request, find: Find, served: Served, lookup: Lookup) -> StoredFile:
+    """Return the file; of a stale photo only one that shared caches may keep anyway."""
+    check_exists(served.photo)
+    if not served.stale:
+        return await find(request, served, lookup)
+    if served.photo.moderation is None:
+        # A later revision may allow what this one refuses.
+        with suppress(errors.PhotoPipelineError):
+            file = await find(request, served, lookup)
+            if not file.cache_control.startswith("private"):
+                return replace(file, cache_control=stale_cache(file.cache_control))
+    raise errors.StoreUnavailableError(NEEDS_PRIMARY)
 
 
-async def _find_picture(request: web.Request, photo: Photo) -> StoredFile:
-    name = request.match_info.get("rendition", ORIGINAL)
-    accepted = request.headers.get(hdrs.ACCEPT, "")
-    return await find_picture(
-        PictureRequest(request, name, partial(_signed_for_s, request, photo), accepted), photo
+async def _find_picture(request: web.Request, served: Served, lookup: Lookup) -> StoredFile:
+    wanted = PictureRequest(
+        request,
+        request.match_info.get("rendition", ORIGINAL),
+        partial(_signed_for_s, request, served),
+        request.headers.get(hdrs.ACCEPT, ""),
+        lookup,
+        served.stale,
     )
+    return await find_picture(wanted, served.photo)
 
 
-async def _find_reviewed(request: web.Request, photo: Photo) -> StoredFile:
+async def _find_reviewed(request: web.Request, served: Served, _: Lookup) -> StoredFile:
+    photo = served.photo
     name = request.match_info["rendition"]
     if photo.moderation is None:
         raise errors.NotModeratedError(f"preset {photo.preset.name!r} of the photo has no gate")
@@ -194,14 +221,16 @@ async def _find_reviewed(request: web.Request, photo: Photo) -> StoredFile:
     return rendition_file(photo, rendition, REVIEW_CACHE)
 
 
-async def _signed_for_s(request: web.Request, photo: Photo) -> int:
+async def _signed_for_s(request: web.Request, served: Served) -> int:
     """Return how many seconds the signed URL is valid; 0 if only a key allows the request.
 
     Raises InvalidSignatureError or SignatureExpiredError.
     """
+    if served.stale and not request.app[SERVICES].settings.http.cache_signed_urls:
+        raise errors.StoreUnavailableError(NEEDS_PRIMARY)
     try:
         return seconds_left(request)
     except _UNSIGNED:
-        if await has_key_to_read(request, photo.owner):
+        if not served.stale and await has_key_to_read(request, served.photo.owner):
             return 0
         raise

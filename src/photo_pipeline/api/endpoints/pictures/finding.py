@@ -10,6 +10,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures.caching import PRIVATE_CACHE, rendition_cache
 from photo_pipeline.api.endpoints.pictures.sizing import (
     SUBSTITUTE_CACHE,
+    Lookup,
     check_extension,
     find_sized,
     redirect_to_step,
@@ -42,12 +43,15 @@ class PictureRequest:
 
     *signed_for_s* returns how many seconds the signed URL is valid, and 0 if none is needed;
     else it raises InvalidSignatureError or SignatureExpiredError. *accepted* are content types.
+    *stale*: the photo was not read from the primary of MongoDB.
     """
 
     request: web.Request
     name: str
     signed_for_s: Callable[[], Awaitable[int]]
     accepted: str = ""
+    lookup: Lookup = Lookup.WAIT
+    stale: bool = False
 
 
 def check_exists(photo: Photo) -> None:
@@ -86,14 +90,14 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
             cache_control = SUBSTITUTE_CACHE  # a later stage may watermark or blur its source
             if photo.status in TERMINAL:
                 cache_control = _cache_control(request, photo, left_s, picture.source)
-            file = await find_sized(request, picture, cache_control)
+            file = await find_sized(request, picture, cache_control, wanted.lookup)
             better = _larger_reserved(picture, size) if SIGNATURE in request.query else None
             return replace(file, reserved_rendition=better)
     if rendition is None:
         if photo.preset.on_demand:
             check_extension(wanted.name)
-        plans = request.app[SERVICES].plans
-        if photo.status not in TERMINAL and (size or name in plans.renditions(photo)):
+        unfinished = photo.status not in TERMINAL
+        if unfinished and (size or wanted.stale or await will_have(request, photo.id, name)):
             raise errors.NotReadyError(f"rendition {name!r} is not ready yet")
         raise errors.UnknownRenditionError(f"photo {photo.id} has no rendition {name!r}")
     manifest = _sidecar(rendition) if name != wanted.name else None
@@ -102,6 +106,15 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
         return manifest_file(photo, rendition, manifest, cache_control)
     url = sidecar_url(photo, rendition, request.app[PUBLIC_URL])
     return replace(rendition_file(photo, rendition, cache_control), manifest_url=url)
+
+
+async def will_have(request: web.Request, photo_id: str, name: str) -> bool:
+    """Return whether the photo's preset makes the rendition *name*.
+
+    This reads the whole status document, because the stages check their parameters, logos too.
+    """
+    services = request.app[SERVICES]
+    return name in services.plans.renditions(await services.stores.photos.get(photo_id))
 
 
 def _larger_reserved(picture: SizedPicture, size: Size) -> str | None:

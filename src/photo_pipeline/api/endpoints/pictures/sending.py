@@ -1,16 +1,18 @@
 """Send a stored file: whole, in part, or as a redirect to the storage."""
 
 from contextlib import aclosing
+from dataclasses import replace
 from typing import Final
 
 from aiohttp import hdrs, web
 
 from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures.caching import redirect_cache
-from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
+from photo_pipeline.api.endpoints.pictures.stored_file import UNKNOWN_SIZE, StoredFile
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.provenance import tdm_headers
 from photo_pipeline.http.ranges import Part, not_modified, requested_part
+from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.interfaces import PictureLinks
 
 _MODE: Final = "Sec-Fetch-Mode"
@@ -26,10 +28,12 @@ them would break pages that show such URLs."""
 
 
 async def send_file(request: web.Request, file: StoredFile) -> web.StreamResponse:
-    """Respond to *request* with *file*, or raise MissingBlobError."""
+    """Respond to *request* with *file*, or raise MissingBlobError.
+
+    The request that reads a file also shows whether it is complete. A 304 or a redirect needs no
+    request, so neither notices that a rendition is missing.
+    """
     services = request.app[SERVICES]
-    if await services.blobs.size(file.key) != file.size:
-        raise errors.MissingBlobError(f"{file.key} is missing")
     if not_modified(request, file.sha256):
         headers = {
             hdrs.ETAG: f'"{file.sha256}"',
@@ -37,27 +41,23 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
             **file.vary,
         }
         return web.Response(status=304, headers=headers)
+    links, is_head = services.picture_links, request.method == hdrs.METH_HEAD
+    if is_head or (file.size == UNKNOWN_SIZE and (links or hdrs.RANGE in request.headers)):
+        file = replace(file, size=await _stored_size(services.blobs, file))
     part = requested_part(request, file.sha256, file.size)
     notices = {
         **tdm_headers(file.data_mining, services.settings.http.tdm_policy_url),
         **_ignored_parameters(request),
         **({RESERVED_RENDITION: file.reserved_rendition} if file.reserved_rendition else {}),
     }
-    if services.picture_links is not None and request.method == hdrs.METH_GET:
-        redirect = _redirect(request, file, services.picture_links)
+    if links is not None and not is_head:
+        redirect = _redirect(request, file, links)
         redirect.headers.update(notices)
         return redirect
-    response = web.StreamResponse(status=206 if part.partial else 200, headers=file.headers)
-    response.headers.update(notices)
-    if part.partial:
-        response.headers[hdrs.CONTENT_RANGE] = f"bytes {part.start}-{part.stop - 1}/{file.size}"
-    response.content_length = part.stop - part.start
-    if request.method == hdrs.METH_GET:
-        await _stream(request, response, file.key, part)
-    else:
-        await response.prepare(request)
-    await response.write_eof()
-    return response
+    headers = file.headers | notices
+    if is_head:
+        return web.Response(headers={**headers, hdrs.CONTENT_LENGTH: str(file.size)})
+    return await _send(request, file, part, headers)
 
 
 def _ignored_parameters(request: web.Request) -> dict[str, str]:
@@ -90,12 +90,37 @@ def _redirect(request: web.Request, file: StoredFile, links: PictureLinks) -> we
     return web.Response(status=302, headers=headers)
 
 
-async def _stream(request: web.Request, response: web.StreamResponse, key: str, part: Part) -> None:
-    blobs = request.app[SERVICES].blobs
-    async with aclosing(blobs.stream(key, part.start, part.stop)) as chunks:
+async def _send(
+    request: web.Request, file: StoredFile, part: Part, headers: dict[str, str]
+) -> web.StreamResponse:
+    status, stop = (206, part.stop) if part.partial else (200, None)
+    async with aclosing(request.app[SERVICES].blobs.fetch(file.key, part.start, stop)) as chunks:
         # Read before sending the status line, so that a missing file still gives a 404.
-        first = await anext(chunks)
+        first, size = await anext(chunks)
+        _check_size(file, size)
+        if part.partial:
+            headers[hdrs.CONTENT_RANGE] = f"bytes {part.start}-{part.stop - 1}/{size}"
+        length = (stop or size) - part.start
+        if len(first) == length:  # aiohttp sends headers and body with one system call
+            return web.Response(status=status, body=first, headers=headers)
+        response = web.StreamResponse(status=status, headers=headers)
+        response.content_length = length
         await response.prepare(request)
         await response.write(first)
-        async for chunk in chunks:
+        async for chunk, _ in chunks:
             await response.write(chunk)
+    await response.write_eof()
+    return response
+
+
+async def _stored_size(blobs: Blobs, file: StoredFile) -> int:
+    # Not blobs.size, which asks MongoDB about a missing file.
+    async with aclosing(blobs.fetch(file.key, 0, 0)) as chunks:
+        _, size = await anext(chunks)
+    _check_size(file, size)
+    return size
+
+
+def _check_size(file: StoredFile, size: int) -> None:
+    if file.size not in (size, UNKNOWN_SIZE):
+        raise errors.MissingBlobError(f"{file.key} is missing")

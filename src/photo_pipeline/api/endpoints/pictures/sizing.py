@@ -2,6 +2,7 @@
 
 import asyncio
 from dataclasses import replace
+from enum import Enum, auto
 from functools import partial
 from typing import Final
 
@@ -9,7 +10,12 @@ import structlog
 from aiohttp import web
 
 from photo_pipeline import errors
-from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile, rendition_file, sized_file
+from photo_pipeline.api.endpoints.pictures.stored_file import (
+    UNKNOWN_SIZE,
+    StoredFile,
+    rendition_file,
+    sized_file,
+)
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.broker.topology import SIZE_TIMEOUT_S
@@ -25,6 +31,14 @@ SUBSTITUTE_CACHE: Final = "no-store"
 """A larger fallback is not cached, because the next request may find the right size."""
 _FIRST_POLL_S: Final = 0.03
 _POLL_BACKOFF: Final = 1.4
+
+
+class Lookup(Enum):
+    """How to find the file of an on-demand size."""
+
+    ASSUME = auto()  #: assume that it exists, which saves a request to the storage
+    WAIT = auto()  #: look for it, and wait for a worker if it is missing
+    SUBSTITUTE = auto()  #: take its source, because no worker can make it now
 
 
 def next_step(name: str) -> str:
@@ -55,25 +69,32 @@ def check_extension(name: str) -> None:
         )
 
 
-async def find_sized(request: web.Request, picture: SizedPicture, cache_control: str) -> StoredFile:
+async def find_sized(
+    request: web.Request, picture: SizedPicture, cache_control: str, lookup: Lookup
+) -> StoredFile:
     """Return the file of *picture*, or its larger source if no worker makes it in time."""
     if picture.source_suffices:
         file = rendition_file(picture.photo, picture.source, cache_control)
+    elif (size := await _file_size(picture, request.app, lookup)) is not None:
+        file = sized_file(picture, size, cache_control)
     else:
-        file = await _made(picture, request.app, cache_control)
+        larger = rendition_file(picture.photo, picture.source, SUBSTITUTE_CACHE)
+        file = replace(larger, too_large=True)
     return replace(file, by_accept=picture.size.format is None)
 
 
-async def _made(picture: SizedPicture, app: web.Application, cache_control: str) -> StoredFile:
-    # Requests for the same picture are serialized: the first waits for a worker, the others find
-    # it.
-    found = await app[SERVICES].recent.share(
-        ("size", size_key(picture)), partial(_wait_for, picture, app)
-    )
-    if found is None:
-        larger = rendition_file(picture.photo, picture.source, SUBSTITUTE_CACHE)
-        return replace(larger, too_large=True)
-    return sized_file(picture, found, cache_control)
+async def _file_size(picture: SizedPicture, app: web.Application, lookup: Lookup) -> int | None:
+    match lookup:
+        case Lookup.ASSUME:
+            return UNKNOWN_SIZE
+        case Lookup.SUBSTITUTE:
+            return None
+        case Lookup.WAIT:
+            # Requests for the same picture are serialized: the first waits for a worker, and the
+            # others find it.
+            return await app[SERVICES].recent.share(
+                ("size", size_key(picture)), partial(_wait_for, picture, app)
+            )
 
 
 async def _wait_for(picture: SizedPicture, app: web.Application) -> int | None:

@@ -14,6 +14,9 @@ from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.uploads.file_names import with_extension, without_extension
 from photo_pipeline.storage.blobs import safe_name, size_key
 
+UNKNOWN_SIZE: Final = -1
+"""The size of an on-demand picture that is only assumed to exist."""
+
 _MAX_STEM_LENGTH: Final = 70  # characters, so that safe_name keeps the name of the rendition
 
 

@@ -1,0 +1,155 @@
+"""Find the photo of a requested picture, also while MongoDB has no primary.
+
+Every request reads the photo's record from the primary, so a deletion or a verdict takes effect at
+once in all API processes, whichever release wrote it. Nothing depends on status hints, which may be
+lost. Concurrent requests share one read, and a record is decoded again only if it has changed.
+
+Without a primary, a secondary is read. If none responds, a record that this process has read
+recently stands in. Both may be stale.
+"""
+
+import time
+from collections import OrderedDict
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, Final, NamedTuple, cast
+
+from photo_pipeline.api.access.owner_scope import current_owner
+from photo_pipeline.api.services.shared_reads import SharedReads
+from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
+from photo_pipeline.settings import MIB
+from photo_pipeline.storage.photos import Applied, Photos
+from photo_pipeline.storage.picture_records import PictureRecords
+
+NEEDS_PRIMARY: Final = "MongoDB: this picture needs the primary, which is unavailable"
+
+MAX_KEPT_BYTES: Final = 32 * MIB  # about 600 photos
+_DECODED_FACTOR: Final = 7  # a record and its decoded photo take this many times its length
+
+MAX_KEPT_AGE_S: Final = 300.0
+"""How long after its last read a kept record may stand in. That covers a restart of MongoDB, and is
+far less than the day for which caches may keep the picture."""
+
+MAX_KNOWN_CHANGES: Final = 10_000  # photos; at 60 uploads a second, longer than a secondary may lag
+_MAX_ID_LENGTH: Final = 100
+
+
+class Served(NamedTuple):
+    """An incomplete photo (see ``PictureRecords``); *stale* if the primary has not confirmed it."""
+
+    photo: Photo
+    stale: bool = False
+
+
+@dataclass(slots=True)
+class _Kept:
+    record: bytes
+    photo: Photo
+    read_at: float = 0.0
+
+
+class ServedPhotos:
+    """The photos whose pictures are requested. A token's request finds only those of its owner."""
+
+    def __init__(
+        self, records: PictureRecords, clock: Callable[[], float] = time.monotonic
+    ) -> None:
+        self._decode = records.decode
+        self._clock = clock
+        self._primary = SharedReads("primary", records.read)
+        self._secondary = SharedReads("secondary", partial(records.read, secondary=True))
+        self._kept: OrderedDict[str, _Kept] = OrderedDict()  # least recently read first
+        self._kept_bytes = 0
+        self._revisions: OrderedDict[str, int] = OrderedDict()
+
+    async def get(self, photo_id: str) -> Served:
+        """Return the photo; raise UnknownPhotoError or StoreUnavailableError."""
+        served = None
+        # An id that cannot be sent to MongoDB would fail the read for all that share it.
+        if photo_id.isascii() and len(photo_id) <= _MAX_ID_LENGTH:
+            served = await self._find(photo_id)
+        if served is None or current_owner() not in (None, served.photo.owner):
+            raise UnknownPhotoError(f"no photo {photo_id}")
+        return served
+
+    async def has_primary(self) -> bool:
+        """Return whether the primary responds."""
+        with suppress(StoreUnavailableError):
+            await self._primary.get("")
+            return True
+        return False
+
+    def noting_changes(self, photos: Photos) -> Photos:
+        """Return *photos* such that each change is noted, without the help of RabbitMQ."""
+        return cast("Photos", _NotingPhotos(photos, self))
+
+    def note_change(self, photo_id: str, revision: int) -> None:
+        """Record that the photo has reached *revision*, so that no earlier one stands in."""
+        self._revisions[photo_id] = max(revision, self._revisions.pop(photo_id, 0))
+        if len(self._revisions) > MAX_KNOWN_CHANGES:
+            self._revisions.popitem(last=False)
+        if (kept := self._kept.get(photo_id)) and kept.photo.revision < revision:
+            self._forget(photo_id)
+
+    async def close(self) -> None:
+        """Stop reading."""
+        await self._primary.close()
+        await self._secondary.close()
+
+    async def _find(self, photo_id: str) -> Served | None:
+        try:
+            record = await self._primary.get(photo_id)
+        except StoreUnavailableError:
+            if photo := await self._stand_in(photo_id):
+                return Served(photo, stale=True)
+            raise
+        if record is None:
+            self._forget(photo_id)
+            return None
+        return Served(self._keep(photo_id, record, self._photo(photo_id, record)))
+
+    async def _stand_in(self, photo_id: str) -> Photo | None:
+        """Return the latest revision that is available, unless a later one is known to exist."""
+        with suppress(StoreUnavailableError):
+            if record := await self._secondary.get(photo_id):
+                photo, kept = self._photo(photo_id, record), self._kept.get(photo_id)
+                if kept is None or kept.photo.revision <= photo.revision:
+                    self._keep(photo_id, record, photo)
+        kept = self._kept.get(photo_id)
+        if kept is None or self._clock() - kept.read_at > MAX_KEPT_AGE_S:
+            return None
+        return kept.photo if kept.photo.revision >= self._revisions.get(photo_id, 0) else None
+
+    def _photo(self, photo_id: str, record: bytes) -> Photo:
+        kept = self._kept.get(photo_id)
+        return kept.photo if kept and kept.record == record else self._decode(record)
+
+    def _keep(self, photo_id: str, record: bytes, photo: Photo) -> Photo:
+        self._forget(photo_id)
+        self._kept[photo_id] = _Kept(record, photo, self._clock())
+        self._kept_bytes += len(record) * _DECODED_FACTOR
+        while self._kept_bytes > MAX_KEPT_BYTES:
+            self._forget(next(iter(self._kept)))
+        return photo
+
+    def _forget(self, photo_id: str) -> None:
+        if kept := self._kept.pop(photo_id, None):
+            self._kept_bytes -= len(kept.record) * _DECODED_FACTOR
+
+
+@dataclass(frozen=True, slots=True)
+class _NotingPhotos:
+    _photos: Photos
+    _served: ServedPhotos
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._photos, name)
+
+    async def apply(self, photo_id: str, run: int, *changes: Change) -> Applied:
+        result = await self._photos.apply(photo_id, run, *changes)
+        self._served.note_change(photo_id, result.photo.revision)
+        return result

@@ -1,0 +1,96 @@
+"""Let concurrent requests share one read, and fail at once while its server is unavailable."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Collection, Mapping
+from contextlib import suppress
+from contextvars import Context
+from itertools import islice
+from typing import Final
+
+import structlog
+
+from photo_pipeline.errors import StoreUnavailableError
+
+log = structlog.get_logger()
+
+MAX_BATCH: Final = 200  # records, so that a read stays far below its time limit
+PROBE_INTERVAL_S: Final = 0.1
+MAX_IDLE_S: Final = 30.0  # probing ends when no request has asked for this long
+
+Read = Callable[[Collection[str]], Awaitable[Mapping[str, bytes]]]
+_Waiting = dict[str, list[asyncio.Future[bytes | None]]]
+
+
+class SharedReads:
+    """Reads records by id, one batch at a time; *name* identifies the server in the log.
+
+    Each caller gets the result of a read that began after its call, so it sees every write that was
+    acknowledged before. After a failed read, calls fail at once until a probe succeeds.
+    """
+
+    def __init__(self, name: str, read: Read) -> None:
+        self._name = name
+        self._read = read
+        self._waiting: _Waiting = {}
+        self._task: asyncio.Task[None] | None = None
+        self._failure: str | None = None
+        self._asked_at = 0.0
+
+    async def get(self, key: str) -> bytes | None:
+        """Return the record, or None if there is none; raise StoreUnavailableError."""
+        loop = asyncio.get_running_loop()
+        if self._failure is not None:
+            self._asked_at = loop.time()
+            raise StoreUnavailableError(self._failure, in_doubt=False)
+        result: asyncio.Future[bytes | None] = loop.create_future()
+        self._waiting.setdefault(key, []).append(result)
+        if self._task is None or self._task.done():
+            # An empty context, because the task does not belong to this request.
+            self._task = loop.create_task(self._run(), context=Context())
+        return await result
+
+    async def close(self) -> None:
+        """Stop reading and probing."""
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+
+    async def _run(self) -> None:
+        while self._waiting:
+            batch = {key: self._waiting.pop(key) for key in [*islice(self._waiting, MAX_BATCH)]}
+            try:
+                records = await self._read(batch.keys())
+            except StoreUnavailableError as error:
+                _fail(batch, error)
+                _fail(self._waiting, error)
+                self._waiting = {}
+                await self._probe(batch.keys(), error)
+            except Exception as error:  # noqa: BLE001  # each request raises it
+                _fail(batch, error)
+            else:
+                for key, results in batch.items():
+                    for result in results:
+                        if not result.done():  # else its request was cancelled
+                            result.set_result(records.get(key))
+
+    async def _probe(self, keys: Collection[str], error: StoreUnavailableError) -> None:
+        """Repeat the failed read until it succeeds; a ping would not notice one failed shard."""
+        log.warning("pictures.store_unavailable", member=self._name, error=error.message)
+        now = asyncio.get_running_loop().time
+        self._failure, self._asked_at = error.message, now()
+        try:
+            while now() < self._asked_at + MAX_IDLE_S:
+                with suppress(StoreUnavailableError):
+                    await self._read(keys)
+                    log.info("pictures.store_available", member=self._name)
+                    return
+                await asyncio.sleep(PROBE_INTERVAL_S)
+        finally:
+            self._failure = None
+
+
+def _fail(waiting: _Waiting, error: Exception) -> None:
+    for results in waiting.values():
+        for result in results:
+            if not result.done():
+                result.set_exception(error)

@@ -1,0 +1,33 @@
+"""The interface for reading the parts of status documents that serving pictures needs."""
+
+from collections.abc import Collection, Mapping
+from typing import Final, Protocol
+
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.pipeline import PIPELINE
+
+LEFT_OUT: Final = (
+    *("timeline", "found", "metadata", "caption", "keywords", "details"),
+    *("embedded", "text_layers", "texts"),
+    *(f"stages.{stage}.renditions.receipt" for stage in PIPELINE),
+)
+"""The large fields that decide nothing about a picture. A new field is read until it is listed."""
+
+
+class PictureRecords(Protocol):
+    """Status documents without the fields in LEFT_OUT, and without the logos of their presets.
+
+    A record is the encoded document, so that a reader can see cheaply whether it has changed.
+    """
+
+    async def read(
+        self, photo_ids: Collection[str], *, secondary: bool = False
+    ) -> Mapping[str, bytes]:
+        """Return the records of the photos that exist, by id.
+
+        A *secondary* may lack the latest changes. Raises StoreUnavailableError instead of waiting
+        for the election of a primary.
+        """
+
+    def decode(self, record: bytes) -> Photo:
+        """Return the incomplete photo in *record*, which must never be stored or shown."""

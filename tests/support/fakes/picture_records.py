@@ -1,0 +1,45 @@
+"""The records for serving pictures, from a primary and a secondary in memory."""
+
+import pickle
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.errors import StoreUnavailableError
+from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.picture_records import LEFT_OUT
+
+
+class FakePictureRecords:
+    """Reads *primary* and ``secondary``; None is a member that is unavailable."""
+
+    def __init__(self, primary: Photos) -> None:
+        self.primary: Photos | None = primary
+        self.secondary: Photos | None = None
+
+    async def read(
+        self, photo_ids: Collection[str], *, secondary: bool = False
+    ) -> Mapping[str, bytes]:
+        member = self.secondary if secondary else self.primary
+        if member is None:
+            raise StoreUnavailableError("no such member")
+        records = {}
+        for photo in await member.get_all(list(photo_ids)):
+            document = photo.model_dump(by_alias=True)
+            for path in LEFT_OUT:
+                _remove(document, path.split("."))
+            records[photo.id] = pickle.dumps(document)
+        return records
+
+    def decode(self, record: bytes) -> Photo:
+        return Photo.model_validate(pickle.loads(record) | {"timeline": ()})  # noqa: S301
+
+
+def _remove(value: Any, path: Sequence[str]) -> None:
+    if isinstance(value, list | tuple):
+        for item in value:
+            _remove(item, path)
+    elif len(path) == 1:
+        value.pop(path[0], None)
+    elif path[0] in value:
+        _remove(value[path[0]], path[1:])
