@@ -53,7 +53,7 @@ class _Attribution(TypedDict, total=False):
 
 
 class UploadFields(_Attribution, total=False):
-    """The form fields of ``POST /upload/``: see docs/reference/http-api.md."""
+    """The form fields of ``POST /upload/``: see docs/reference/endpoints.md#post-upload."""
 
     focal_point: tuple[float, float]
     alt_text: str

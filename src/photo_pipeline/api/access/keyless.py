@@ -21,7 +21,7 @@ log = structlog.get_logger()
 _REMEDY: Final = (
     "make a key with `photo-pipeline key` and name its file in PHOTO_API_KEYS_FILE; or set "
     "PHOTO_OPEN_TO_EVERYBODY=yes, if something else keeps others out, such as a port that Docker "
-    "28.3.3 or newer publishes on 127.0.0.1 only. See docs/reference/access.md"
+    "28.3.3 or newer publishes on 127.0.0.1 only. See docs/reference/access.md#without-keys"
 )
 _DANGER: Final = "everybody who reaches this address may delete photos and see originals"
 
@@ -59,7 +59,7 @@ class KeylessAccess:
         raise ForeignHostError(
             f"the API has no keys, and {host} is not one of its names: call it by localhost or an "
             "IP address, set PHOTO_PUBLIC_URL to the URL that people use, or make a key with "
-            "`photo-pipeline key`. See docs/reference/access.md"
+            "`photo-pipeline key`. See docs/reference/access.md#without-keys"
         )
 
 

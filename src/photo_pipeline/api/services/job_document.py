@@ -31,7 +31,7 @@ class JobDocument(BaseModel):
         description="When a job with `begins_in_s` begins; null for others."
     )
     finished_at: datetime | None
-    by: str | None = Field(description="The key or person that created it.")
+    by: str | None = Field(description="The key or user that created the job.")
     ends_at: datetime | None = Field(description="An estimate.")
     reason: str | None = Field(description="Why the job has stopped by itself.")
     last_error: str | None = Field(description="Why the latest photo failed.")

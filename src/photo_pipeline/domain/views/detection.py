@@ -71,7 +71,7 @@ class DetectedView(_Result):
 
     name: str = Field(description="Which view this is.")
     dct_hash: str = Field(description="The view's perceptual hash.")
-    unsafe: Score | None = None
+    unsafe: Score | None = Field(None, description="The view's unsafe score, from 0 to 1.")
 
 
 class DominantColour(_Result):

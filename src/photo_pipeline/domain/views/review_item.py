@@ -36,7 +36,7 @@ class ReviewThresholds(BaseModel):
 
 
 class MetRule(BaseModel):
-    """A rule of the preset that the photo meets, with its score from 0 to 1."""
+    """A moderation rule that the photo matches, with its score from 0 to 1."""
 
     name: str
     score: float
@@ -50,7 +50,7 @@ class Code(BaseModel):
 
 
 class OtherPhotos(BaseModel):
-    """How many other photos of the same uploader wait or were rejected, up to MAX_COUNTED."""
+    """How many other photos of the same uploader wait for review or were rejected."""
 
     waiting: int
     rejected: int
@@ -98,7 +98,7 @@ class ReviewItem(BaseModel, extra="ignore"):
     )
     folder: str | None = Field(None, description=FOLDER_MEANS)
     metadata: Mapping[str, Any] = Field(
-        default_factory=dict, description="What the client has sent with the photo."
+        default_factory=dict, description="Your own data about the photo."
     )
     alt_text: str | None = Field(None, description=ALT_TEXT_MEANS)
     title: str | None = None

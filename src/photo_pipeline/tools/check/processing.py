@@ -51,7 +51,8 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
     if pool.missing_barriers:
         barriers = " and ".join(sorted(pool.missing_barriers))
         return warning(
-            f"decoders are not fully confined, without {barriers}", "see docs/operations/running.md"
+            f"decoders are not fully confined, without {barriers}",
+            "see docs/operations/running.md#sandbox",
         )
     if missing:
         reasons = ", ".join(f"{name} ({reason})" for name, reason in missing.items())

@@ -116,7 +116,11 @@ async def sandbox(stages: Sequence[str], settings: WorkSettings) -> AsyncIterato
     use_trust_list(settings.c2pa_trust_file)  # only the children need it, but errors belong here
     confined = {name: load(name).confined for name in stages}
     if undecided := [name for name in stages if confined[name] is None]:
-        log.warning("stage.not_confined", stages=undecided, see="docs/reference/extending.md")
+        log.warning(
+            "stage.not_confined",
+            stages=undecided,
+            see="docs/reference/extending.md#what-a-stage-may-do",
+        )
     pools = {
         flag: ChildPool([n for n in stages if bool(confined[n]) is flag], settings, confined=flag)
         for flag in {bool(each) for each in confined.values()}

@@ -29,7 +29,7 @@ def _close_codes(*more: str) -> str:
     rows = "\n".join(
         (
             *more,
-            f"| 1001 | this replica shuts down, or a proxy must authenticate you again | {again} |",
+            f"| 1001 | the API process stops, or a proxy must authenticate you again | {again} |",
             "| 1008 | the key, the token or the session has ended | connect with a valid key |",
             f"| 1011 | an unexpected error | {again} |",
             f"| 1013 | {slow} | {again} |",
@@ -42,7 +42,7 @@ The server sends a ping every {HEARTBEAT_S:g} s. It closes the stream with one o
 | --- | --- | --- |
 {rows}
 
-The page `/docs` cannot open a WebSocket: "Execute" shows the response to a plain request.
+Swagger UI at `/docs` cannot open a WebSocket: "Execute" shows the response to a plain request.
 """
 
 
@@ -56,7 +56,7 @@ Then comes one frame for each new entry of the timeline (schema `StatusEvent`):
 {_frames(_SNAPSHOT, *_EVENTS[:2], _EVENTS[-1])}
 
 With `since` there is no snapshot: the frames begin with the first change after that revision. \
-Revisions come in order, without gaps or repeats, from any replica. \
+Revisions come in order, without gaps or repeats, from any API process. \
 After a lost connection, reconnect with the last revision you received.
 
 {_close_codes(_ENDED)}"""
@@ -72,7 +72,7 @@ Then comes one frame for each change of any photo (schema `StatusEvent`):
 With `since`, a time, there is no snapshot: the frames begin with the changes from that time on. \
 The revisions of one photo come in order and without gaps; changes of different photos come in any \
 order. After a lost connection, reconnect with the `at` of the last frame you received, and ignore \
-revisions that you already have.
+revisions that you already have. If `since` is more than an hour ago, you get a snapshot again.
 
 With `photos=true`, a frame that changes the photo's list entry has one more field, \
 `photo`: the summary as in `GET /photos`. Of several changes that are sent at once, only the last \

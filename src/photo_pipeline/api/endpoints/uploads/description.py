@@ -37,7 +37,7 @@ _FIELDS: Final[Json] = {
         "default": "",
     },
     "alt_text": _text(
-        "What the photo shows, for people who do not see it. By default the alt "
+        "What the photo shows, for screen readers. By default the alt "
         f"text in the file. At most {MAX_ALT_TEXT_LENGTH} characters."
     ),
     **{

@@ -107,7 +107,7 @@ class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
 
 
 class FollowLinks(BaseModel):
-    """Where a page follows its photo without a key."""
+    """The URLs at which a browser follows the photo's progress without a key."""
 
     self: str = Field(description="The status document.")
     stream: str = Field(description="The WebSocket.")
