@@ -3,6 +3,7 @@
 import re
 import tomllib
 
+from photo_pipeline import errors
 from support.manual import PACKAGE, first_cells, page
 from support.paths import ROOT
 
@@ -19,6 +20,7 @@ def test_installation_lists_all_extras_for_users() -> None:
 def test_troubleshooting_quotes_real_messages() -> None:
     text = page("guides/troubleshooting")
     source = "".join(path.read_text() for path in PACKAGE.rglob("*.py"))
+    source += " ".join(getattr(each, "code", "") for each in vars(errors).values())
     messages = re.findall(r"^### `(.*)`$", text, flags=re.MULTILINE) + first_cells(text, "Code")
     assert len(messages) > 15
     for message in messages:
