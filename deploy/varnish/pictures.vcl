@@ -46,8 +46,9 @@ sub purge_photo {
 
 # Reduces the many Accept headers of browsers to four, so that they share their copies.
 sub normalize_accept {
-  # No current browser gives these formats a weight; the API decides for the clients that do.
-  if (req.http.Accept ~ "(?i)image/(avif|webp|jpeg|png)\s*;") {
+  # The API decides for clients that weigh formats, or insist on JPEG or PNG. Browsers do neither.
+  if (req.http.Accept ~ "(?i)image/(avif|webp|jpeg|png)\s*;"
+      || (req.http.Accept ~ "(?i)image/(jpeg|png)" && req.http.Accept !~ "/\*")) {
     return (pass);
   }
   if (req.http.Accept ~ "(?i)image/avif" && req.http.Accept ~ "(?i)image/webp") {
@@ -81,9 +82,10 @@ sub vcl_backend_response {
     return (deliver);
   }
   unset beresp.http.X-Request-ID;
-  # Signed and moderated pictures, and redirects to S3, are never served after they expire.
+  # An expired copy is served while it is refreshed, but not if it is signed, moderated or a
+  # redirect to S3.
   if (beresp.status == 200 && beresp.http.Cache-Control !~ "must-revalidate") {
-    set beresp.grace = 1d;
+    set beresp.grace = beresp.ttl;
   } else {
     set beresp.grace = 0s;
   }

@@ -119,7 +119,9 @@ class Reader:
             if name.startswith("PHOTO_")
         }
         self._has_presets_file = "PHOTO_PRESETS_FILE" in settings
-        roles = "api,notify" if "PHOTO_WEBHOOK_URLS" in settings else "api"
+        roles = (
+            "api,notify" if settings.keys() & {"PHOTO_WEBHOOK_URLS", "PHOTO_PURGE_URLS"} else "api"
+        )
         self._api = await self.fleet.start_api(roles, environment=UNDERSTANDING | settings)
 
     async def close(self) -> None:

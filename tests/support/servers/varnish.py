@@ -14,14 +14,20 @@ from support.waiting import until
 VARNISHD: Final = "/usr/sbin/varnishd"
 
 
+def copy_configuration(folder: Path, api_port: int) -> None:
+    """Copy the configuration to *folder*, and replace nothing but the API's port."""
+    shutil.copytree(ROOT / "deploy/varnish", folder)
+    main = folder / "default.vcl"
+    main.write_text(main.read_text().replace('"8000"', f'"{api_port}"'))
+
+
 @asynccontextmanager
 async def running_varnish(
     folder: Path, *, api_port: int, port: int, purge_port: int
 ) -> AsyncIterator[None]:
-    """Serve the API at *api_port* on *port* of localhost; only the API's port is replaced."""
-    shutil.copytree(ROOT / "deploy/varnish", folder)
+    """Serve the API at *api_port* on *port* of localhost."""
+    copy_configuration(folder, api_port)
     main, log = folder / "default.vcl", folder / "output.log"
-    main.write_text(main.read_text().replace('"8000"', f'"{api_port}"'))
     with log.open("wb") as output:
         process = await asyncio.create_subprocess_exec(
             # Without a jail, because its user could not enter the test's folder.

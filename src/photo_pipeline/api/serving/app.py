@@ -1,9 +1,10 @@
 """Build the web application and serve it."""
 
 import asyncio
-from collections.abc import AsyncIterator, Collection
+from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
+from socket import socket
 from typing import Final
 
 import structlog
@@ -83,10 +84,12 @@ async def _stop_reading(app: web.Application) -> None:
 
 
 @asynccontextmanager
-async def serving(app: web.Application, host: str, port: int, grace_s: float) -> AsyncIterator[str]:
+async def serving(
+    app: web.Application, host: str, port: int, grace_s: float, listeners: Sequence[socket] = ()
+) -> AsyncIterator[str]:
     """Serve *app* while the block runs, and yield its URL; port 0 picks a free port.
 
-    *host* may be a list.
+    *host* may be a list. *listeners* are its sockets, if they are open already.
 
     At the end, refuse new connections, and give the requests and background tasks in progress
     *grace_s* seconds altogether.
@@ -103,7 +106,7 @@ async def serving(app: web.Application, host: str, port: int, grace_s: float) ->
     )
     await runner.setup()
     try:
-        bound = await listen(runner, host, port)
+        bound = await listen(runner, host, port, listeners)
         log.info("api.listening", host=host, port=bound)
         async with connections.closing_unused(runner):
             yield local_url(host, bound)

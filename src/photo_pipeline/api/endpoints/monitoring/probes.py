@@ -3,7 +3,6 @@
 from typing import Final
 
 from aiohttp import web
-from prometheus_client.aiohttp import make_aiohttp_handler
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Scope
@@ -14,7 +13,7 @@ from photo_pipeline.api.contract.parts import JSON, PROBES, TEXT, in_query
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.http.middleware import METRICS
 from photo_pipeline.http.problems import json_response
-from photo_pipeline.running.health.server import HEALTH, readiness
+from photo_pipeline.running.health.server import HEALTH, metrics_response, readiness
 
 
 def _health(*statuses: str, **more: Json) -> dict[str, Json]:
@@ -79,7 +78,7 @@ async def get_readiness(request: web.Request) -> web.StreamResponse:
 )
 async def get_metrics(request: web.Request) -> web.StreamResponse:
     """Read metrics."""
-    return await make_aiohttp_handler(request.app[METRICS].registry)(request)
+    return await metrics_response(request.app[METRICS], request)
 
 
 async def _may_operate(request: web.Request) -> bool:

@@ -1,20 +1,26 @@
-"""Varnish with the configuration in ``deploy/varnish``, in front of real roles."""
+"""Real roles purge caches, such as Varnish with the configuration in ``deploy/varnish``."""
 
 import asyncio
+from collections import deque
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import aiohttp
 import pytest
+from aiohttp import web
 from yarl import URL
 
+from support.guides import reading
+from support.manual import page
 from support.paths import SAMPLES
 from support.servers.ports import own_ports
 from support.servers.processes import Fleet
-from support.servers.varnish import running_varnish
+from support.servers.varnish import copy_configuration, running_varnish
 from support.waiting import until
+from support.webhook_receiver import receiving
 
 PHOTO = SAMPLES / "cat-small.jpg"
 PRESETS = """
@@ -129,15 +135,53 @@ async def test_pictures_are_cached_until_they_are_withdrawn(
         assert (await cache.view(deleted[1]))[0] == 503
 
 
+async def test_a_failed_purge_is_retried_beside_webhooks(fleet: Fleet) -> None:
+    async with receiving() as receiver:
+        receiver.responses["/purge"] = deque([web.Response(status=429)])
+        environment = {
+            "PHOTO_PURGE_URLS": f"{receiver.url}/purge",
+            "PHOTO_WEBHOOK_URLS": f"{receiver.url}/hook",
+            "PHOTO_WEBHOOK_SECRET": "a-secret-of-this-test",
+            "PHOTO_WEBHOOK_ALLOWED_NETWORKS": "127.0.0.1/32",
+        }
+        api = await fleet.start_api("api,notify", environment=environment)
+        photo_id = await fleet.upload(api, PHOTO)
+        await fleet.http.delete(f"{api.url}/photos/{photo_id}", raise_for_status=True)
+        calls = await until(partial(receiver.received, "/purge", 2))
+        assert {call.headers["Surrogate-Key"] for call in calls} == {photo_id}
+        assert len(await until(partial(receiver.received, "/hook"))) == 1
+
+
+async def test_the_guide(fleet: Fleet, tmp_path: Path) -> None:
+    await fleet.start("workers")
+    (tmp_path / "reader").mkdir()
+    async with reading(fleet, tmp_path / "reader") as reader:
+        copy_configuration(reader.folder / "deploy/varnish", URL(reader.url).port or 0)
+        text = page("guides/cdn").replace(":8080", ":3000")
+        before, after = text.replace(":6092", f":{next(own_ports())}").split("A moment later")
+        await reader.follow(before)
+
+        async def is_purged() -> bool:
+            async with aiohttp.request("GET", reader.site + reader.variables["URL"]) as response:
+                return response.status == 410
+
+        await until(is_purged)
+        await reader.follow(after)
+
+
 async def _browsers_share_their_formats(cache: Cache, path: str) -> None:
     for accept, expected in ((CHROME, "avif"), ("image/webp,*/*", "webp"), ("*/*", "jpeg")):
         await cache.fill(path, Accept=accept)
         async with cache.http.get(cache.url + path, headers={"Accept": accept}) as response:
             assert response.content_type == f"image/{expected}"
     assert await cache.view(path, Accept=FIREFOX) == (200, "HIT")
-    refusing = {"Accept": "image/avif;q=0, image/webp"}
-    async with cache.http.get(cache.url + path, headers=refusing) as response:
-        assert response.content_type == "image/webp"
+    for accept, expected in (("image/avif;q=0, image/webp", "webp"), ("image/png", "png")):
+
+        async def has_format(accept: str = accept, expected: str = expected) -> bool:
+            async with cache.http.get(cache.url + path, headers={"Accept": accept}) as response:
+                return response.content_type == f"image/{expected}"
+
+        await until(has_format)
 
 
 async def _only_the_purge_port_purges(cache: Cache, photo_id: str, path: str) -> None:

@@ -1,0 +1,50 @@
+"""The program of an API process's children: see ``roles/api_processes.py``."""
+
+import asyncio
+import os
+import pickle
+import signal
+import sys
+from contextlib import suppress
+from dataclasses import replace
+
+import structlog
+
+from photo_pipeline.cli.environment import prepare_process, run_service
+from photo_pipeline.roles.api import api_role
+from photo_pipeline.roles.api_processes import Assignment
+from photo_pipeline.roles.resources import open_resources
+from photo_pipeline.running.garbage import freeze_existing_objects
+
+
+async def _serve(assignment: Assignment) -> None:
+    loop, stop = asyncio.get_running_loop(), asyncio.Event()
+
+    def on_end_of_input() -> None:
+        loop.remove_reader(sys.stdin.fileno())
+        stop.set()
+
+    loop.add_reader(sys.stdin.fileno(), on_end_of_input)
+    loop.add_signal_handler(signal.SIGTERM, stop.set)
+    http = assignment.settings.http.model_copy(update={"health_port": 0})  # the parent has it
+    async with (
+        open_resources(replace(assignment.settings, http=http)) as resources,
+        api_role(resources, assignment.open()),
+    ):
+        resources.health.started()
+        freeze_existing_objects()
+        with suppress(ConnectionError):  # the parent was killed
+            os.write(sys.stdout.fileno(), b"\n")
+        await stop.wait()
+
+
+def main() -> None:
+    """Serve the API until standard input ends."""
+    assignment: Assignment = pickle.load(sys.stdin.buffer)  # noqa: S301  # from the parent
+    prepare_process(assignment.settings)
+    structlog.contextvars.bind_contextvars(process=assignment.index)
+    run_service(_serve(assignment))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,155 @@
+"""Serve the API's port with several processes (PHOTO_API_PROCESSES).
+
+The process with the role ``api`` opens the listening sockets, and starts children that inherit them
+and run that role alone. With ``SO_REUSEPORT`` instead, a second instance could join the port
+unnoticed, and connections would be lost with the process for which they wait.
+
+A child reads its ``Assignment`` from standard input, and writes a line when it is ready. It stops
+when its input ends, which also happens if the parent is killed.
+"""
+
+import asyncio
+import pickle
+import socket
+import sys
+from asyncio.subprocess import PIPE, Process
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import ExitStack, asynccontextmanager, suppress
+from dataclasses import dataclass
+from itertools import chain
+from typing import Final
+
+import structlog
+
+from photo_pipeline.http.listening import open_listeners
+from photo_pipeline.running.backoff import backoff_s
+from photo_pipeline.running.lifecycle import cancel_all, wait_for_stop
+from photo_pipeline.running.shared_metrics import Mailbox, new_mailbox
+from photo_pipeline.settings import Settings
+
+log = structlog.get_logger()
+
+CLOSING_S: Final = 5.0  # after the grace period, to close connections; then a child is killed
+MAX_PAUSE_S: Final = 30.0  # between starts of a child that fails, for example on a broken file
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SharedPort:
+    """What the processes of a port share; this one has the number *index*, and the parent 0."""
+
+    listeners: Sequence[socket.socket]
+    mailboxes: Sequence[Mailbox]
+    index: int = 0
+    stop_children: Callable[[], None] = lambda: None
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Assignment:
+    """The parent's settings, and a SharedPort as file descriptors."""
+
+    settings: Settings
+    listeners: Sequence[int]
+    mailboxes: Sequence[Sequence[int]]
+    index: int
+
+    def open(self) -> SharedPort:
+        """Return the inherited sockets."""
+        return SharedPort(
+            listeners=[socket.socket(fileno=each) for each in self.listeners],
+            mailboxes=[
+                Mailbox(*(socket.socket(fileno=end) for end in ends)) for ends in self.mailboxes
+            ],
+            index=self.index,
+        )
+
+
+@asynccontextmanager
+async def running_children(settings: Settings) -> AsyncIterator[SharedPort]:
+    """Open the port, and yield it once all children serve it; restart those that end.
+
+    Raises OSError if the port is in use, or if a child does not start.
+    """
+    http, stop = settings.http, asyncio.Event()
+    with ExitStack() as sockets:
+        listeners = await open_listeners(http.http_host, http.http_port)
+        mailboxes = [new_mailbox() for _ in range(http.api_processes)]
+        for each in chain(listeners, *mailboxes):
+            sockets.enter_context(each)
+        started, keepers = [], []
+        for index in range(1, http.api_processes):
+            assignment = Assignment(
+                settings=settings,
+                listeners=[each.fileno() for each in listeners],
+                mailboxes=[[end.fileno() for end in mailbox] for mailbox in mailboxes],
+                index=index,
+            )
+            started.append(asyncio.get_running_loop().create_future())
+            keepers.append(asyncio.create_task(_keep_running(assignment, started[-1], stop)))
+        try:
+            if error := next(filter(None, await asyncio.gather(*started)), None):
+                raise error
+            yield SharedPort(listeners=listeners, mailboxes=mailboxes, stop_children=stop.set)
+        finally:
+            stop.set()
+            await asyncio.gather(*keepers)
+
+
+async def _keep_running(
+    assignment: Assignment, started: asyncio.Future[OSError | None], stop: asyncio.Event
+) -> None:
+    """Run a child until *stop*; *started* gets the result of its first start."""
+    failures = 0
+
+    def on_ready() -> None:
+        nonlocal failures
+        failures = 0
+        if not started.done():
+            started.set_result(None)
+
+    while not stop.is_set():
+        try:
+            status = await _run(assignment, on_ready, stop)
+            if status == 0 and stop.is_set():
+                return
+            reason = f"ended with exit status {status}"
+        except OSError as error:
+            reason = f"could not be started: {error}"
+        log.error("api.process_ended", process=assignment.index, reason=reason)
+        if not started.done():
+            started.set_result(OSError(f"API process {assignment.index} {reason}"))
+            return
+        failures += 1
+        await wait_for_stop(stop, backoff_s(failures, longest_s=MAX_PAUSE_S))
+
+
+async def _run(assignment: Assignment, on_ready: Callable[[], None], stop: asyncio.Event) -> int:
+    """Run a child until it ends, or until *stop*; return its exit status."""
+    child = await asyncio.create_subprocess_exec(
+        *(sys.executable, "-P", "-m", "photo_pipeline.cli.api_process"),
+        stdin=PIPE,
+        stdout=PIPE,
+        pass_fds=tuple(chain(assignment.listeners, *assignment.mailboxes)),
+        start_new_session=True,  # Ctrl-C is for the parent
+    )
+    assert child.stdin  # noqa: S101  # a pipe
+    stopping = asyncio.create_task(
+        _end(child, stop, assignment.settings.process.shutdown_grace_s + CLOSING_S)
+    )
+    try:
+        child.stdin.write(pickle.dumps(assignment))
+        if child.stdout and await child.stdout.readline():
+            log.info("api.process_ready", process=assignment.index, pid=child.pid)
+            on_ready()
+        return await child.wait()
+    finally:
+        await cancel_all(stopping)
+        child.stdin.close()
+
+
+async def _end(child: Process, stop: asyncio.Event, within_s: float) -> None:
+    await stop.wait()
+    if child.stdin:
+        child.stdin.close()
+    await asyncio.sleep(within_s)
+    with suppress(ProcessLookupError):
+        child.kill()

@@ -1,0 +1,114 @@
+"""Several API processes on one port: PHOTO_API_PROCESSES."""
+
+import asyncio
+import json
+import os
+import signal
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+from prometheus_client.parser import text_string_to_metric_families
+
+from photo_pipeline.tools.embedded.ports import is_free
+from support.paths import SAMPLES
+from support.servers.processes import Fleet, RoleProcess, Space
+from support.waiting import until
+
+TWO = {"PHOTO_API_PROCESSES": "2"}
+
+
+def _logged(role: RoleProcess, event: str) -> list[dict[str, Any]]:
+    lines = role.log.read_text().split("\n")[:-1]
+    return [entry for entry in map(json.loads, lines) if entry["event"] == event]
+
+
+def _child(role: RoleProcess) -> int:
+    return int(_logged(role, "api.process_ready")[-1]["pid"])
+
+
+def _is_running(pid: int) -> bool:
+    try:
+        return ") Z " not in Path(f"/proc/{pid}/stat").read_text()
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
+async def _requests_by_process(url: str, route: str) -> dict[str, float]:
+    query = {"name[]": "photo_http_requests_total"}
+    async with aiohttp.request("GET", f"{url}/metrics", params=query) as response:
+        (family,) = text_string_to_metric_families(await response.text())
+    return {s.labels["process"]: s.value for s in family.samples if s.labels["route"] == route}
+
+
+async def _connection(url: str, stopped: int) -> aiohttp.ClientSession:
+    """Return a session whose connection the other process than *stopped* has accepted."""
+    session = aiohttp.ClientSession(url)
+    os.kill(stopped, signal.SIGSTOP)
+    try:
+        async with session.get("/presets") as response:
+            assert await response.json()
+    finally:
+        os.kill(stopped, signal.SIGCONT)
+    return session
+
+
+async def test_processes_share_the_port_and_stop_together(
+    fleet: Fleet, space: Space, tmp_path: Path
+) -> None:
+    url_file = tmp_path / "mongo-url"
+    url_file.write_text(space.environment["PHOTO_MONGO_URL"])
+    from_file = {"PHOTO_MONGO_URL": "", "PHOTO_MONGO_URL_FILE": str(url_file)}
+    parent = await fleet.start("api,monitor", environment=TWO | from_file)
+    (port,) = {entry["port"] for entry in _logged(parent, "api.listening")}  # chosen by the system
+    url, killed = f"http://127.0.0.1:{port}", _child(parent)
+
+    os.kill(killed, signal.SIGKILL)
+
+    async def is_replaced() -> bool:
+        async with aiohttp.request("GET", f"{url}/healthz") as response:
+            assert response.status == 200
+        return _child(parent) != killed
+
+    await until(is_replaced)
+    child = _child(parent)
+    second = await fleet.start("api", environment=TWO | {"PHOTO_HTTP_PORT": str(port)}, ready=False)
+    assert await second.process.wait() == 1
+    assert f"port {port} is in use" in second.log.read_text()
+
+    async with await _connection(url, child), await _connection(url, parent.pid) as to_child:
+        for each in (url, parent.url):
+            assert await _requests_by_process(each, "/presets") == {"0": 1, "1": 1}
+        async with to_child.get("/metrics") as response:
+            assert 'process_resident_memory_bytes{process="0"}' in await response.text()
+
+        async def is_closed() -> bool:
+            return is_free(port)
+
+        async def slow_photo() -> AsyncIterator[bytes]:
+            data = (SAMPLES / "cat-small.jpg").read_bytes()
+            yield data[:1000]
+            parent.process.send_signal(signal.SIGTERM)
+            await until(is_closed)
+            yield data[1000:]
+
+        form = aiohttp.FormData()
+        form.add_field("file", slow_photo(), filename="cat.jpg")
+        async with to_child.post("/upload/", data=form, expect100=True) as response:
+            assert response.status == 202
+    assert await asyncio.wait_for(parent.process.wait(), 60) == 0
+    assert not _is_running(child)
+    assert len(_logged(parent, "api.process_ended")) == 1
+    assert [e.get("process") for e in _logged(parent, "http.request") if e["status"] == 202] == [1]
+
+
+async def test_children_end_when_the_parent_is_killed(fleet: Fleet) -> None:
+    parent = await fleet.start_api(environment=TWO)
+    child = _child(parent)
+    parent.kill()
+
+    async def has_ended() -> bool:
+        return not _is_running(child)
+
+    await until(has_ended)
