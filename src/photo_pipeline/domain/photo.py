@@ -267,7 +267,7 @@ class Photo(_Facts):
 
     def facts(self, stage: str) -> Mapping[str, Any]:
         """Return what *stage* has found, which is nothing before it has run."""
-        return self.stages.get(stage, StageSlot()).facts
+        return self.stages[stage].facts if stage in self.stages else {}
 
     def withholds(self, name: str, stage: str | None = None) -> bool:
         """Return whether the picture *name* must not be served to anybody.

@@ -44,6 +44,9 @@ class Selection:
     ``taken_from`` and ``taken_to`` are days, months or years, both included; ``undated``: only
     photos without a date taken. With ``by_taken``, a page has that order and follows
     ``after_taken``.
+
+    ``brief`` lets a page leave out what a ``PhotoSummary`` does not show, such as timelines,
+    receipts and most facts. Such photos must never be stored.
     """
 
     statuses: tuple[PhotoStatus, ...]
@@ -74,6 +77,7 @@ class Selection:
     undated: bool = False
     by_taken: bool = False
     after_taken: TakenKey | None = None
+    brief: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -25,6 +25,7 @@ from photo_pipeline.domain.status import (
 )
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.moved_names import renamed
+from photo_pipeline.storage.mongo.brief_photos import BRIEF
 from photo_pipeline.storage.mongo.client import (
     Database,
     Document,
@@ -163,8 +164,10 @@ class MongoPhotos:
         photos: list[Photo] = []
         while (missing := limit - len(photos)) > 0:
             bounds = page_bounds(selection, cursor)
-            documents = await self._order.page(matching, bounds, missing, direction=direction)
-            photos += await self._readable(documents)
+            documents = await self._order.page(
+                matching, bounds, missing, BRIEF if selection.brief else None, direction=direction
+            )
+            photos += await self._readable(documents, brief=selection.brief)
             if len(documents) < missing:
                 break
             # Replace unreadable documents: a short page would look like the last one.
@@ -376,8 +379,10 @@ class MongoPhotos:
         photos: list[Photo] = []
         after = selection.after_taken
         while (missing := limit - len(photos)) > 0:
-            documents = await page_by_taken(self._collection, matching, after, missing)
-            photos += await self._readable(documents)
+            documents = await page_by_taken(
+                self._collection, matching, after, missing, BRIEF if selection.brief else None
+            )
+            photos += await self._readable(documents, brief=selection.brief)
             if len(documents) < missing:
                 break
             after = TakenKey(documents[-1].get("taken_at") or "", documents[-1]["_id"])
@@ -396,8 +401,11 @@ class MongoPhotos:
         await self._long_values.attach([document])
         return Photo.model_validate(document)
 
-    async def _readable(self, documents: Sequence[Document]) -> list[Photo]:
-        await self._long_values.attach(documents)
+    async def _readable(self, documents: Sequence[Document], *, brief: bool = False) -> list[Photo]:
+        if brief:
+            documents = [document | {"timeline": ()} for document in documents]
+        else:
+            await self._long_values.attach(documents)
         photos = []
         for document in documents:
             try:

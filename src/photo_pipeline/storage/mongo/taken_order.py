@@ -14,14 +14,19 @@ _BY_TIME: Final = [(TAKEN_AT, DESCENDING), *_BY_ID]
 
 
 async def page_by_taken(
-    photos: Collection, matching: Document, after: TakenKey | None, limit: int
+    photos: Collection,
+    matching: Document,
+    after: TakenKey | None,
+    limit: int,
+    fields: Document | None = None,
 ) -> list[Document]:
     """Return at most *limit* matching documents that follow the position *after*."""
     documents: list[Document] = []
     for query, order in _ranges(matching, after):
         if (missing := limit - len(documents)) > 0:
             with mongo_errors():
-                documents += await photos.find(query, sort=order, limit=missing).to_list(missing)
+                found = photos.find(query, fields, sort=order, limit=missing)
+                documents += await found.to_list(missing)
     return documents
 
 

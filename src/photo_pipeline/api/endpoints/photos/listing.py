@@ -92,7 +92,7 @@ async def list_photos(request: web.Request) -> web.Response:
         by_taken=by_taken,
         after_taken=after_taken,
     )
-    read = partial(photos.page, selection)
+    read = partial(photos.page, replace(selection, brief=True))
     shown, cursor = await read_page(
         read, query.limit, _taken_cursor if by_taken else attrgetter("sort_key")
     )
