@@ -3,11 +3,11 @@
 A process that dies during an upload leaves a temporary file. If it dies before it inserts the
 status document, it leaves an original; between record and deletion of replaced renditions, it
 leaves those. Such files are never served, but take up space. On-demand sizes are deleted in the
-same way, and made again on request.
+same way unless they are in use, and made again on request.
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Container, Mapping, Sequence
 from contextlib import aclosing
 from datetime import timedelta
 from typing import Final
@@ -22,6 +22,7 @@ from photo_pipeline.storage.blobs import SHARDS, Blobs, is_size
 from photo_pipeline.storage.bookmarks import Bookmark
 from photo_pipeline.storage.inventory import aged_pages, is_photo_id, is_shared, recorded_files
 from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.size_uses import SizeUses
 
 log = structlog.get_logger()
 
@@ -43,7 +44,7 @@ PHOTOS_PER_ROUND: Final = 2500
 
 
 def sweep_task(
-    photos: Photos, blobs: Blobs, metrics: Metrics, bookmark: Bookmark
+    photos: Photos, blobs: Blobs, metrics: Metrics, bookmark: Bookmark, size_uses: SizeUses
 ) -> Callable[[asyncio.Event], Awaitable[int]]:
     """Return a periodic task that resumes at *bookmark*; it may raise a RetryableError."""
 
@@ -58,7 +59,9 @@ def sweep_task(
             async for page in pages:
                 # First, so that a file that cannot be deleted does not hold up all later ones.
                 await bookmark.move(f"{shard}/{max(page)}")
-                deleted += await sweep(page, photos, blobs, metrics, stop)
+                sizes = [key for keys in page.values() for key in keys if is_size(key)]
+                used = await size_uses.used(sizes) if sizes else set()
+                deleted += await sweep(page, photos, blobs, metrics, stop, used=used)
                 if (budget := budget - len(page)) <= 0 or stop.is_set():
                     return deleted
         await bookmark.move(SHARDS[(SHARDS.index(shard) + 1) % len(SHARDS)])
@@ -73,11 +76,13 @@ async def sweep(
     blobs: Blobs,
     metrics: Metrics,
     stop: asyncio.Event,
+    *,
+    used: Container[str] = (),
 ) -> int:
     """Delete the orphans among the *aged* keys of some photos; return how many.
 
-    Only the few photos with other files than their pictures are read whole. May raise a
-    RetryableError.
+    The *used* on-demand sizes stay, unless their photo is deleted. Only the few photos with other
+    files than these and their pictures are read whole. May raise a RetryableError.
     """
     deleted = 0
     pictures = await photos.picture_keys(list(aged))
@@ -86,7 +91,8 @@ async def sweep(
         if stop.is_set():
             break
         if photo_id in pictures:
-            others = [key for key in keys if key not in pictures[photo_id]]
+            own = pictures[photo_id]  # none if the photo is deleted
+            others = [key for key in keys if key not in own and not (own and key in used)]
             orphans = await _orphans(photo_id, others, photos) if others else []
         elif not shared and await _was_never_accepted(photo_id, photos):
             orphans = list(keys)

@@ -134,7 +134,9 @@ def _periodic_tasks(
         partial(count_stranded, settings.broker.amqp_url, resources.topology),
     )
     bookmark = partial(MongoBookmark, resources.database)
-    sweep = orphaned_files.sweep_task(photos, blobs, metrics, bookmark("orphaned files"))
+    sweep = orphaned_files.sweep_task(
+        photos, blobs, metrics, bookmark("orphaned files"), stores.size_uses
+    )
     renew_keys = search_keys.reindex_task(MongoSearchKeys(resources.database))
     clean_tombstones = partial(
         tombstones.clean_tombstones,

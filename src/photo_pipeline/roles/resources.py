@@ -36,6 +36,7 @@ from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners import MongoOwners
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.sessions import MongoSessions
+from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.mongo.tokens import MongoTokens
 from photo_pipeline.storage.mongo.upload_counts import MongoUploadCounts
 from photo_pipeline.storage.mongo.upload_urls import MongoUploadUrls
@@ -144,6 +145,7 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
                 sessions=MongoSessions(database),
                 upload_urls=MongoUploadUrls(database),
                 upload_counts=MongoUploadCounts(database),
+                size_uses=MongoSizeUses(database),
                 downloads=MongoDownloads(database),
                 batches=MongoBatches(database),
                 dead_letters=MongoDeadLetters(database),

@@ -10,6 +10,7 @@ from photo_pipeline.storage.delivery_log import DeliveryLog
 from photo_pipeline.storage.erasures import Erasures
 from photo_pipeline.storage.owners import Owners, Tokens
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.size_uses import SizeUses
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -30,6 +31,7 @@ class Stores:
     jobs: interfaces.Jobs
     blocklist: Blocklist
     erasures: Erasures
+    size_uses: SizeUses
 
     async def ensure_indexes(self) -> None:
         """Create the missing indexes of all stores; a failure of one does not stop the others."""

@@ -209,3 +209,19 @@ class FakeBlocklist:
         found = sorted(self.pictures.values(), key=lambda each: each.sort_key, reverse=True)
         wanted = [each for each in found if label in (None, each.label)]
         return [each for each in wanted if before is None or each.sort_key < before][:limit]
+
+
+class FakeSizeUses:
+    """The uses of on-demand sizes in memory; none expires."""
+
+    def __init__(self) -> None:
+        self.writes: list[set[str]] = []
+
+    async def ensure_indexes(self) -> None:
+        pass
+
+    async def record(self, keys: Collection[str]) -> None:
+        self.writes.append(set(keys))
+
+    async def used(self, keys: Collection[str]) -> set[str]:
+        return set().union(*self.writes).intersection(keys)

@@ -19,6 +19,7 @@ from photo_pipeline.storage.blobs import _SIZES, IDENTITIES, SHARDS, original_ke
 from support.fakes.blobs import FakeBlobs
 from support.fakes.bookmarks import FakeBookmark
 from support.fakes.photos import FakePhotos
+from support.fakes.stores import FakeSizeUses
 from support.pipeline import World, make_photo
 
 OLD = utc_now() - AGE - timedelta(hours=1)
@@ -30,8 +31,8 @@ def _id_of(age: timedelta) -> str:
     return str(UUID(int=int((utc_now() - age).timestamp() * 1000) << 80 | random))
 
 
-async def _sweep_all(photos: FakePhotos, blobs: FakeBlobs) -> int:
-    task = sweep_task(photos, blobs, Metrics(), FakeBookmark())
+async def _sweep_all(photos: FakePhotos, blobs: FakeBlobs, uses: FakeSizeUses | None = None) -> int:
+    task = sweep_task(photos, blobs, Metrics(), FakeBookmark(), uses or FakeSizeUses())
     return sum([await task(asyncio.Event()) for _ in SHARDS])
 
 
@@ -127,7 +128,7 @@ async def test_sweep_task_handles_one_shard_per_call() -> None:
     await photos.insert(make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)}))
     for shard in SHARDS:
         await _old(blobs, original_key(_id_of(AGE_UNKNOWN * 2)[:-2] + shard, "a.jpg"))
-    task = sweep_task(photos, blobs, Metrics(), FakeBookmark())
+    task = sweep_task(photos, blobs, Metrics(), FakeBookmark(), FakeSizeUses())
     for left in reversed(range(len(SHARDS))):
         assert await task(asyncio.Event()) == 1
         assert len(blobs.data) == left
@@ -141,6 +142,19 @@ async def test_on_demand_size_is_deleted_without_a_warning(done: tuple[World, Ph
     with structlog.testing.capture_logs() as logs:
         assert await _sweep_all(world.photos, world.blobs) == 2
     assert [(entry["event"], entry["key"]) for entry in logs] == [("reconcile.orphan", replaced)]
+
+
+async def test_size_in_use_stays_until_its_photo_is_deleted(done: tuple[World, Photo]) -> None:
+    world, photo = done
+    used, unused = (rendition_key(photo.id, f"{_SIZES}0", w, "avif") for w in ("w320", "w640"))
+    await _old(world.blobs, used, unused)
+    uses = FakeSizeUses()
+    await uses.record([used])
+    assert await _sweep_all(world.photos, world.blobs, uses) == 1
+    assert used in world.blobs.data
+    world.entomb(photo.id)
+    await _sweep_all(world.photos, world.blobs, uses)
+    assert used not in world.blobs.data
 
 
 async def test_nothing_is_deleted_after_a_stop(done: tuple[World, Photo]) -> None:
@@ -163,7 +177,9 @@ async def test_round_ends_at_its_budget_and_another_process_resumes(
     await _old(blobs, *(original_key(photo_id, "a.jpg") for photo_id in ids))
 
     async def in_a_new_process() -> tuple[int, str]:
-        deleted = await sweep_task(photos, blobs, Metrics(), bookmark)(asyncio.Event())
+        deleted = await sweep_task(photos, blobs, Metrics(), bookmark, FakeSizeUses())(
+            asyncio.Event()
+        )
         return deleted, bookmark.position
 
     assert await in_a_new_process() == (4, f"00/{ids[3]}")

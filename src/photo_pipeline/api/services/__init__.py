@@ -10,6 +10,7 @@ from aiohttp import web
 from photo_pipeline.api.services.background import BackgroundTasks
 from photo_pipeline.api.services.recent import RecentResponses
 from photo_pipeline.api.services.served_photos import ServedPhotos
+from photo_pipeline.api.services.sizes_in_use import SizesInUse
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.summaries import RecentSummaries
@@ -59,6 +60,7 @@ class Services:
     metrics: Metrics
     picture_links: PictureLinks | None = None
     recent: RecentResponses = field(default_factory=RecentResponses)
+    sizes_in_use: SizesInUse = field(default_factory=SizesInUse)
     background: BackgroundTasks = field(default_factory=BackgroundTasks)
     stopping: asyncio.Event = field(default_factory=asyncio.Event)
 

@@ -1,6 +1,7 @@
 """Erase photos and owners from every collection of MongoDB.
 
-``deliveries``, ``job_photos``, ``sessions`` and ``revocations`` hold only ids and hashes.
+``deliveries``, ``job_photos``, ``sessions``, ``revocations`` and ``size_uses`` hold only ids and
+hashes.
 """
 
 import json

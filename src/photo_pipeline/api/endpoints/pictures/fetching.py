@@ -47,6 +47,7 @@ from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE
 from photo_pipeline.domain.pictures.on_demand import WIDTHS
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.http.origins import allow_any_origin
+from photo_pipeline.storage.blobs import is_size
 from photo_pipeline.urls.signed_urls import EXPIRY, SIGNATURE
 
 log = structlog.get_logger()
@@ -163,7 +164,7 @@ async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
     services, photo_id = request.app[SERVICES], request.match_info["id"]
     file = await _file(request, find, await services.served.get(photo_id), Lookup.ASSUME)
     try:
-        return await send_file(request, file)
+        response = await send_file(request, file)
     except errors.MissingBlobError:
         # Look again: an on-demand size may not exist yet, a new run may have replaced the file, or
         # a request deleted the photo.
@@ -179,7 +180,10 @@ async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
             await services.blobs.size(file.key)  # raises if this is not the database's storage
             log.error("blob.missing", key=file.key)
             raise
-    return await send_file(request, current)
+        return await send_file(request, current)
+    if is_size(file.key):  # it existed before, so this is at least its second request
+        services.sizes_in_use.note(file.key, services.stores.size_uses, services.background)
+    return response
 
 
 async def _file(request: web.Request, find: Find, served: Served, lookup: Lookup) -> StoredFile:

@@ -1,0 +1,37 @@
+"""Record in MongoDB which on-demand sizes are in use."""
+
+from collections.abc import Collection
+from datetime import timedelta
+from hashlib import blake2b
+
+from pymongo import UpdateOne
+
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors
+from photo_pipeline.storage.size_uses import KEPT_FOR
+
+
+class MongoSizeUses:
+    """The collection ``size_uses``. It holds only short hashes of keys, so it needs no erasure."""
+
+    def __init__(self, database: Database) -> None:
+        self._collection = database["size_uses"]
+
+    async def ensure_indexes(self) -> None:
+        await expire(self._collection, "expires_at", timedelta())
+
+    async def record(self, keys: Collection[str]) -> None:
+        update = {"$set": {"expires_at": utc_now() + KEPT_FOR}}
+        writes = [UpdateOne({"_id": _hash(key)}, update, upsert=True) for key in keys]
+        with mongo_errors():
+            await self._collection.bulk_write(writes, ordered=False)
+
+    async def used(self, keys: Collection[str]) -> set[str]:
+        by_hash = {_hash(key): key for key in keys}
+        unexpired = {"_id": {"$in": list(by_hash)}, "expires_at": {"$gt": utc_now()}}
+        with mongo_errors():
+            return {by_hash[each] for each in await self._collection.distinct("_id", unexpired)}
+
+
+def _hash(key: str) -> bytes:
+    return blake2b(key.encode(), digest_size=12).digest()

@@ -1,0 +1,21 @@
+"""The interface for recording which on-demand sizes are in use."""
+
+from collections.abc import Collection
+from datetime import timedelta
+from typing import Final, Protocol
+
+KEPT_FOR: Final = timedelta(days=30)
+"""How long a size stays after its last use. Behind a CDN, even popular ones are rarely read."""
+
+
+class SizeUses(Protocol):
+    """The last use of each on-demand size, by the key of its file.
+
+    The photo storage cannot record it: in S3, a new time needs a new copy of the object.
+    """
+
+    async def record(self, keys: Collection[str]) -> None:
+        """Record that the sizes with these *keys* were requested just now."""
+
+    async def used(self, keys: Collection[str]) -> set[str]:
+        """Return those of *keys* that were recorded within KEPT_FOR."""

@@ -1,0 +1,20 @@
+"""The uses of on-demand sizes in MongoDB."""
+
+from datetime import timedelta
+
+import pytest
+
+from photo_pipeline.storage.mongo import size_uses
+from photo_pipeline.storage.mongo.client import Database
+
+
+async def test_use_is_known_until_it_expires_and_can_be_renewed(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    store = size_uses.MongoSizeUses(database)
+    await store.ensure_indexes()
+    with monkeypatch.context() as patch:
+        patch.setattr(size_uses, "KEPT_FOR", timedelta())
+        await store.record(["expired", "renewed"])
+    await store.record(["renewed", "new", "other"])
+    assert await store.used(["expired", "renewed", "new", "never"]) == {"renewed", "new"}
