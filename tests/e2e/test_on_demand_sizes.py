@@ -4,7 +4,7 @@ import asyncio
 from io import BytesIO
 from pathlib import Path
 
-from PIL import Image, ImageChops, ImageStat
+from PIL import ExifTags, Image, ImageChops, ImageStat
 
 from photo_pipeline.urls.signed_urls import Signer
 from support.paths import SAMPLES
@@ -12,7 +12,15 @@ from support.servers.processes import Fleet
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
 SECRET = "the-secret-of-this-test"  # noqa: S105
-PRESETS = '[proof]\nwatermark = { renditions = ["1280"], unmarked = "withheld" }\n'
+PRESETS = """
+[proof]
+watermark = { renditions = ["1280"], unmarked = "withheld" }
+[small]
+resize.sizes = [200, 100]
+watermark = false
+detect = false
+"""
+CHROME = "image/avif,image/webp,image/apng,image/svg+xml,image/*,*/*;q=0.8"
 
 
 async def test_on_demand_sizes_are_served_by_url(fleet: Fleet, tmp_path: Path) -> None:
@@ -52,6 +60,26 @@ async def test_on_demand_sizes_are_served_by_url(fleet: Fleet, tmp_path: Path) -
     _, watermarked_image = await fetch(watermarked["url"])
     with Image.open(PHOTO) as without:
         assert _difference(found, watermarked_image) * 3 < _difference(found, without)
+
+    # The largest AVIF is made of the original, with its edit and without its location.
+    photo_id = await fleet.upload(api, PHOTO, preset="small")
+    await fleet.outcome(api, photo_id)
+    edit = {"edit": {"rotate": 90, "crop": [0, 0, 1, 0.5]}}
+    async with fleet.http.patch(f"{api.url}/photos/{photo_id}", json=edit) as response:
+        assert response.ok, await response.text()
+    document = await fleet.outcome(api, photo_id)
+    for url, width in (each.split() for each in document["srcset_auto"].split(", ")):
+        (_, avif), (_, jpeg) = await fetch(url, CHROME), await fetch(url)
+        assert (avif.format, jpeg.format, f"{avif.width}w") == ("AVIF", "JPEG", width)
+        assert max(ImageStat.Stat(ImageChops.difference(avif, jpeg)).mean) < 8
+        assert not avif.getexif().get_ifd(ExifTags.IFD.GPSInfo)
+
+    photo_id = await fleet.upload(api, SAMPLES / "fig-cutout-alpha.png", preset="small")
+    await fleet.outcome(api, photo_id)
+    for accept, format_ in ((CHROME, "AVIF"), ("image/webp", "WEBP"), ("*/*", "PNG")):
+        for width in (16, 3840):
+            _, cutout = await fetch(f"/photos/{photo_id}/w{width}", accept)
+            assert (cutout.format, cutout.mode) == (format_, "RGBA")
 
 
 def _difference(found: Image.Image, source: Image.Image) -> float:

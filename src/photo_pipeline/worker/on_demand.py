@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from dataclasses import dataclass
 from typing import Final
 
@@ -11,7 +11,8 @@ import structlog
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import RESIZE
-from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
+from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, sized_picture
+from photo_pipeline.domain.pictures.size_sources import Source, sources
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import PhotoPipelineError
@@ -56,10 +57,17 @@ class Sizes:
         picture = size and sized_picture(photo, size, request.format)
         if not picture or await self.blobs.size(key := size_key(picture)) is not None:
             return
-        inputs = {ORIGINAL: await self.blobs.read(picture.source.key)}
-        step = Step(RESIZE, picture.parameters)
+        source, data = await self._read(picture)
+        inputs, step = {ORIGINAL: data}, Step(RESIZE, source.parameters)
         async with aclosing(self.executor.run_all(inputs, [step], upload=False)) as outputs:
             (made,) = (await anext(outputs)).pictures
         await self.blobs.write(key, made.data)
         if (await self.photos.get(photo.id)).status is PhotoStatus.DELETED:
             await self.blobs.delete(key)  # the deletion may have erased the others before
+
+    async def _read(self, picture: SizedPicture) -> tuple[Source, bytes]:
+        *better, last = sources(picture)
+        for source in better:
+            with suppress(PhotoPipelineError):  # an original may have moved to cold storage
+                return source, await self.blobs.read(source.key)
+        return last, await self.blobs.read(last.key)

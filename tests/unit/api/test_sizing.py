@@ -7,7 +7,8 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.endpoints.pictures import sizing
-from photo_pipeline.domain.document import version
+from photo_pipeline.api.services import SERVICES, sizes_in_use
+from photo_pipeline.domain.document import status_document, version
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
@@ -208,3 +209,39 @@ async def test_size_is_not_cached_while_later_stages_may_change_it(
     async with client.get(f"/photos/{photo.id}/w320") as response:
         assert (response.status, await response.text()) == (200, "w320 1")
         assert response.headers["Cache-Control"] == "no-store"
+
+
+@pytest.mark.usefixtures("worker")
+async def test_sizes_that_are_requested_again_are_reported_once(
+    photo: Photo, client: Client, world: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sizes_in_use, "GATHER_S", 0)
+    services = client.app[SERVICES]
+    for name in ("w160", "w320", "one", "w320", "w320", "one", "w320"):
+        async with client.get(f"/photos/{photo.id}/{name}") as response:
+            assert response.status == 200
+        await services.background.drain(10)
+    (key,) = (key for key in world.blobs.data if "w320" in key)
+    assert services.stores.size_uses.writes == [{key}]
+
+
+@pytest.mark.usefixtures("worker")
+async def test_srcset_auto_has_immutable_urls_up_to_the_real_width(
+    photo: Photo, client: Client
+) -> None:
+    async with client.get("/photos") as response:
+        (item,) = (await response.json())["items"]
+    assert item["srcset_auto"] == status_document(photo).srcset_auto
+    urls, widths = zip(*(each.split() for each in item["srcset_auto"].split(", ")), strict=True)
+    assert widths == ("160w", "320w", "480w", "640w", "960w", "1000w")
+    for url in urls:
+        accept = {"Accept": "image/avif"}
+        async with client.get(url, headers=accept, allow_redirects=False) as response:
+            assert response.content_type == "image/avif"
+            assert response.headers["Cache-Control"] == "public, max-age=31536000, immutable"
+
+
+async def test_srcset_auto_is_null_without_sizes(world: World) -> None:
+    assert status_document(make_photo()).srcset_auto is None
+    assert status_document(await finished(world, on_demand=False)).srcset_auto is None
+    assert status_document(await finished(world, withheld=("one",))).srcset_auto is None

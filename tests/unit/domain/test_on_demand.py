@@ -2,12 +2,17 @@
 
 import pytest
 
+from photo_pipeline.domain.document import status_document, unsigned
 from photo_pipeline.domain.photo import Photo, Rendition, StageSlot
 from photo_pipeline.domain.pictures.content_credentials import Credentials
 from photo_pipeline.domain.pictures.on_demand import Size, negotiated_picture, sized_picture
+from photo_pipeline.domain.pictures.size_sources import sources
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.resize import ResizeParameters
+from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.transforms.resize import resize
+from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.urls.signed_urls import Signer
 from photo_pipeline.worker.stage_runner import with_slot
 from support.hdr_photos import scene
 from support.pictures import save
@@ -214,6 +219,39 @@ def test_avif_of_a_transparent_photo_is_not_made_from_its_jpeg() -> None:
     picture = negotiated_picture(photo, Size(800), CHROME)
     assert picture
     assert (picture.format, picture.source) == ("avif", webp)
+
+
+@pytest.mark.parametrize(
+    ("renditions", "preset", "width", "keys"),
+    [
+        ((LARGE, SMALL), {}, 480, ["640"]),
+        ((LARGE, SMALL), {}, 640, ["1280", "640"]),
+        ((LARGE, SMALL), {}, 1280, ["original", "1280"]),
+        ((LARGE, SMALL), {"withheld": ("original", "1280")}, 640, ["640"]),
+        ((LARGE, SMALL), {"reserved": ("original", "1280")}, 640, ["640"]),
+        ((LARGE, WATERMARKED), {}, 1280, ["1280-watermarked"]),
+        ((LARGE, SMALL, BLURRED), {}, 640, ["640-blurred"]),
+    ],
+)
+def test_worker_prefers_a_larger_file_only_if_it_shows_the_same(
+    renditions: tuple[Rendition, ...], preset: dict[str, object], width: int, keys: list[str]
+) -> None:
+    done = {"original": "original", "format": "jpeg", "status": PhotoStatus.DONE}
+    photo = photo_of(*renditions, **preset).model_copy(update=done)
+    picture = sized_picture(photo, Size(width), "avif")
+    assert picture
+    assert [source.key for source in sources(picture)] == keys
+
+
+def test_srcset_auto_is_signed_and_skips_names_of_renditions() -> None:
+    photo = photo_of(SMALL, rendition("w320", "resize", 320, 320), serve="signed")
+    signer = Signer(secrets=(b"a secret of this test",))
+    document = status_document(photo, PublicUrl(signer=signer))
+    paths, query = {w: f"/photos/{photo.id}/w{w}" for w in (160, 480, 640)}, "v=" + "0" * 16
+    assert document.srcset_auto == ", ".join(
+        f"{signer.sign(path, query)} {width}w" for width, path in paths.items()
+    )
+    assert "sig=" not in unsigned(document).model_dump_json()
 
 
 def test_hash_changes_with_every_input() -> None:

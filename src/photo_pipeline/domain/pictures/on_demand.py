@@ -1,13 +1,13 @@
 """On-demand sizes, named in the URL: ``w800``, ``w800.webp``, ``h600``, ``800x600``.
 
-Each is made from a public rendition, so it shows nothing that the preset hides.
+Each shows what a public rendition shows, and so nothing that the preset hides.
 """
 
 import hashlib
 import json
 import re
 from base64 import b64decode
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, Final, Self
@@ -171,6 +171,25 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
     return plain
 
 
+def srcset_sizes(
+    photo: Photo, sources: Sequence[Rendition]
+) -> Iterator[tuple[str, int, Rendition]]:
+    """Yield name, real width and source of SRCSET_WIDTHS, up to the widest of *sources*."""
+    if not (sources and photo.preset.on_demand):
+        return
+    widest = max(r.width for r in sources)
+    taken = {r.name for r in photo.renditions}  # a rendition named w640 overrides that size
+    source = None
+    for step in SRCSET_WIDTHS:
+        width = min(step, widest)
+        if source is None or source.width < width:
+            source = _source(photo, _closest(sources, Size(width)), "avif")  # as browsers ask
+        if (name := f"w{step}") not in taken:
+            yield name, width, source
+        if width == widest:
+            return
+
+
 def _closest(sources: Sequence[Rendition], size: Size) -> list[Rendition]:
     """Return the smallest of *sources* that is large enough, in each format that it exists in."""
     # Among equal sizes take the last one, which is watermarked if any is.
@@ -180,12 +199,18 @@ def _closest(sources: Sequence[Rendition], size: Size) -> list[Rendition]:
     return [r for r in sources if (r.stage, _pixels(r)) == (source.stage, _pixels(source))]
 
 
+def _source(photo: Photo, closest: Sequence[Rendition], format_: str) -> Rendition:
+    """Return the best of *closest* for *format_*: one in that format, or with transparency."""
+    source = next((r for r in closest if r.format == format_), closest[0])
+    if source.format == "jpeg" != format_ and closest[1:] and _is_transparent(photo):
+        return next((r for r in closest if r.format != "jpeg"), source)
+    return source
+
+
 def _in_format(
     photo: Photo, size: Size, closest: Sequence[Rendition], format_: str
 ) -> SizedPicture:
-    source = next((r for r in closest if r.format == format_), closest[0])
-    if source.format == "jpeg" != format_ and closest[1:] and _is_transparent(photo):
-        source = next((r for r in closest if r.format != "jpeg"), source)
+    source = _source(photo, closest, format_)
     return SizedPicture(photo=photo, size=size, source=source, format=format_)
 
 

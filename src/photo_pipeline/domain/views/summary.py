@@ -12,6 +12,7 @@ from photo_pipeline.domain.document import (
     DATA_MINING_MEANS,
     FOLDER_MEANS,
     ORIGIN_MEANS,
+    SRCSET_AUTO_MEANS,
     SRCSET_MEANS,
     TAKEN_AT_MEANS,
     VERSION_MEANS,
@@ -20,7 +21,7 @@ from photo_pipeline.domain.document import (
     links,
     placeholder,
     rendition_documents,
-    srcset,
+    srcsets,
 )
 from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.owners import OWNER_MEANS
@@ -67,6 +68,7 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     finished_at: datetime | None
     renditions: list[RenditionDocument]
     srcset: Mapping[str, str] = Field(default_factory=dict, description=SRCSET_MEANS)
+    srcset_auto: str | None = Field(None, description=SRCSET_AUTO_MEANS)
     placeholder: str | None
     moderation: Moderation | None
     error: PhotoError | None
@@ -83,13 +85,13 @@ def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
     """Return the summary of *photo*."""
     renditions = rendition_documents(photo, public_url)
     fields = {
-        **dict(photo),
+        **vars(photo),
         "stage": photo.position.stage if photo.position else None,
         "preset": photo.preset.name,
         "preset_version": photo.preset.version,
         "labels": [each["name"] for each in photo.facts(DETECT).get("labels", ())[:SHOWN_LABELS]],
         "renditions": renditions,
-        "srcset": srcset(photo, renditions),
+        **srcsets(photo, renditions, public_url),
         "placeholder": placeholder(photo),
         "links": links(photo, public_url),
     }

@@ -6,11 +6,11 @@ from typing import Final
 from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import is_copy
 
-_SAME_PICTURE: Final = ("resize", "watermark", "detect")
+SAME_PICTURE: Final = ("resize", "watermark", "detect")
 """Stages whose renditions show the photo as it is, except for watermarks and blurred faces."""
 
 
-def whole_pictures(photo: Photo, stages: Collection[str] = _SAME_PICTURE) -> list[Rendition]:
+def whole_pictures(photo: Photo, stages: Collection[str] = SAME_PICTURE) -> list[Rendition]:
     """Return the public, uncropped renditions, in the order of the pipeline.
 
     Renditions of stages outside *stages* count only if they have ``in_srcset``. Animations are
@@ -22,7 +22,7 @@ def whole_pictures(photo: Photo, stages: Collection[str] = _SAME_PICTURE) -> lis
         for r in photo.renditions
         if not photo.withholds(r.name, r.stage)
         and not photo.preset.reserves(r.name, r.stage)
-        and not any(r.name == o or is_copy(r.name, o) for o in others)
+        and not (others and any(r.name == o or is_copy(r.name, o) for o in others))
     ]
     return [r for r in [r for r in same if not r.moving] or same if is_uncropped(r, photo)]
 

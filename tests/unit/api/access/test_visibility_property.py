@@ -153,6 +153,9 @@ async def fetch_all(client, photo_id):
     listed = {each["url"] for each in (*document["renditions"], *item["renditions"])}
     srcset = {each.split()[0] for urls in document["srcset"].values() for each in urls.split(", ")}
     requests = [(url, {}, "sig=" in url) for url in sorted(listed | srcset)]
+    assert item["srcset_auto"] == document["srcset_auto"]
+    sized = (document["srcset_auto"] or "").split()[2::4]  # w320 and w640, like the renditions
+    requests += [(url, {"Accept": "image/webp"}, "sig=" in url) for url in sized]
     for name in PICTURES:
         path = f"/photos/{photo_id}/{name}"
         requests += [

@@ -1,0 +1,86 @@
+"""Choose the file that a worker makes an on-demand size of, and how it encodes the size.
+
+These choices are not part of the picture's hash, so that APIs and workers of different releases
+find each other's files.
+"""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from math import prod
+from typing import Any, Final
+
+from photo_pipeline.domain.photo import RESIZE, Photo
+from photo_pipeline.domain.pictures.on_demand import SizedPicture
+from photo_pipeline.domain.presets.resize import ResizeParameters
+from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.texts import with_texts
+from photo_pipeline.domain.views.uncropped import whole_pictures
+
+AVIF_QUALITY: Final = 68
+"""An AVIF replaces a JPEG of quality 82 in browsers, so it gets about that one's SSIMULACRA2."""
+AVIF_EFFORT: Final = 2
+"""Compared with the default effort: 6 % fewer bytes in four times the time, 0.25 s a megapixel."""
+MAX_EFFORT_PIXELS: Final = 3_200_000
+"""Larger pictures get the default effort, so that they are ready while the client waits."""
+MAX_ORIGINAL_PIXELS: Final = 25_000_000  # such a JPEG is decoded in a quarter of a second
+
+
+@dataclass(frozen=True, slots=True)
+class Source:
+    """The key of a file, and the parameters with which ``resize`` makes the size of it."""
+
+    key: str
+    parameters: Mapping[str, Any]
+
+
+def sources(picture: SizedPicture) -> Iterator[Source]:
+    """Yield the files that *picture* can be made of, best first; its own source is the last.
+
+    Converting a JPEG without scaling it keeps its artefacts, and saves no bytes at equal quality.
+    So a larger file with the same content is better, if there is one. Blurred copies and the
+    pictures of other stages may differ in more than their size.
+    """
+    photo, own = picture.photo, picture.source
+    is_converted = own.format == "jpeg" and picture.dimensions == (own.width, own.height)
+    if is_converted and own.stage in (RESIZE, "watermark"):
+        alike = (r for r in whole_pictures(photo) if (r.stage, r.format) == (own.stage, "jpeg"))
+        if larger := [r for r in alike if r.width > own.width]:
+            closest = min(larger, key=lambda r: r.width)
+            yield Source(closest.key, _parameters(picture, closest.width))
+        elif own.stage == RESIZE and photo.width > own.width and _may_read_original(photo):
+            yield Source(photo.original, _of_original(photo, _parameters(picture, photo.width)))
+    yield Source(own.key, _parameters(picture, own.width))
+
+
+def _may_read_original(photo: Photo) -> bool:
+    """Return whether the original is cheap to decode, and no more restricted than its renditions.
+
+    A JPEG also has no transparency, which a rendition would hide.
+    """
+    is_cheap = photo.format == "jpeg" and prod(photo.original_size) <= MAX_ORIGINAL_PIXELS
+    is_restricted = photo.withholds(ORIGINAL) or photo.preset.reserves(ORIGINAL)
+    return is_cheap and not is_restricted and photo.status is PhotoStatus.DONE
+
+
+def _of_original(photo: Photo, parameters: Mapping[str, Any]) -> dict[str, Any]:
+    """Add the edit and the texts that the renditions already have."""
+    resize, subject = ResizeParameters.model_validate(parameters), photo.subject
+    update = {"edit": subject.edit, "metadata": with_texts(resize.metadata, subject)}
+    return resize.model_copy(update=update).model_dump(mode="json")
+
+
+def _parameters(picture: SizedPicture, source_width: int) -> Mapping[str, Any]:
+    parameters = picture.parameters
+    if picture.format != "avif":
+        return parameters
+    width, height = picture.dimensions
+    encoding: dict[str, Any] = {}
+    if width * height <= MAX_EFFORT_PIXELS:
+        encoding["effort"] = AVIF_EFFORT
+    if width < source_width:  # else ``resize`` chooses a quality that does not outgrow the source
+        encoding["quality"] = AVIF_QUALITY
+    if picture.source.format != "jpeg":  # it may be a graphic, with coloured text
+        encoding["chroma"] = "4:4:4"
+    (rendition,) = parameters["renditions"]
+    return {**parameters, "renditions": [rendition | encoding]}
