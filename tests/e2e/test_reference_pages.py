@@ -65,7 +65,8 @@ async def test_examples_of_jobs_work(fleet: Fleet, tmp_path: Path) -> None:
     jobs = re.findall(r'"action":"(\w+)".*?"state":"(\w+)","total":1,', out)
     assert [action for action, _ in jobs] == ["reprocess", "delete"], out
     assert jobs[-1] == ("delete", "stopped")
-    documents = [await fleet.outcome(api, photo_id) for photo_id in ids]
+    documents = [await fleet.outcome(api, photo_id) for photo_id in ids[:2]]
+    documents.append(await fleet.status(api, ids[2]))
     assert [(each["status"], each["preset"]) for each in documents] == [
         *[("done", "web")] * 2,
         ("deleted", "default"),

@@ -88,8 +88,9 @@ class WatermarkParameters(WatermarkStyle):
     """The renditions that get a watermarked copy, such as `1280-watermarked`. If the preset has
     other sizes, the default is its first two renditions."""
     unmarked: Literal["served", "signed", "withheld"] = "served"
-    """Who gets the original and the renditions without a watermark: everybody (`served`), clients
-    with a signed URL (`signed`) or nobody (`withheld`)."""
+    """Restricts the original and the renditions without a watermark. With `signed`, they need a
+    signed URL or an API key. With `withheld`, nobody gets them. With `served`, the renditions are
+    public, and the original needs the scope `read` if the API has keys."""
     placeholder_values: Mapping[str, str] = Field({}, exclude_if=lambda values: not values)
     """Internal: set for each photo. They come from users, so only the sandbox draws them."""
     owner_logo_data: str | None = Field(None, exclude_if=lambda logo: logo is None)
