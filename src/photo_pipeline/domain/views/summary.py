@@ -34,12 +34,12 @@ SHOWN_LABELS: Final = 2  # enough for a short description
 
 
 class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
-    """The status document without stages and timeline; ``stage`` is the current one."""
+    """A photo in a list: the status document without stages and timeline."""
 
     id: str
     status: PhotoStatus
     revision: int
-    stage: str | None
+    stage: str | None = Field(description="The stage that the photo waits for, is in or failed in.")
     filename: str
     folder: str | None = Field(None, description=FOLDER_MEANS)
     owner: str | None = Field(None, description=OWNER_MEANS)
