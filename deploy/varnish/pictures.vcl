@@ -62,6 +62,13 @@ sub normalize_accept {
   }
 }
 
+sub vcl_pipe {
+  if (req.http.Upgrade ~ "(?i)^websocket$") {
+    set bereq.http.Upgrade = req.http.Upgrade;
+    set bereq.http.Connection = req.http.Connection;
+  }
+}
+
 sub vcl_backend_fetch {
   set bereq.http.Fetch-Started = now;
 }

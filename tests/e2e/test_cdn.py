@@ -107,6 +107,8 @@ async def test_pictures_are_cached_until_they_are_withdrawn(
             assert [await cache.view(url) for _ in range(2)] == [(200, "MISS"), (200, "HIT")]
         assert [await cache.view(signed[1]) for _ in range(2)] == [(200, "MISS")] * 2
         assert await cache.view(kept[1], Cookie="a=b", Range="bytes=0-9") == (206, "HIT")
+        async with cache.http.ws_connect(f"{cache.url}/ws/{kept[0]}") as stream:
+            assert kept[0] in await stream.receive_str()
         await _browsers_share_their_formats(cache, f"/photos/{deleted[0]}/w160")
         spellings = (f"/photos/%30{deleted[0][1:]}/320", f"/photos/{deleted[0]}/320/?a=b")
         for path in spellings:

@@ -4,8 +4,6 @@ from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
 
-from aiohttp import web
-
 from photo_pipeline.api.access.keyless import keyless_access
 from photo_pipeline.api.access.opening import open_access
 from photo_pipeline.api.services import Services
@@ -20,12 +18,11 @@ from photo_pipeline.broker.dead_letter_queues import DeadLetterQueues
 from photo_pipeline.broker.dry_run import ask_worker
 from photo_pipeline.broker.listener import listening
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
-from photo_pipeline.roles.api_processes import SharedPort, running_children
+from photo_pipeline.roles.api_processes import SharedPort, sharing_port
 from photo_pipeline.roles.legacy_defaults import notice
 from photo_pipeline.roles.presets_reload import following_presets_file
 from photo_pipeline.roles.receiver_queues import count_with_receivers
 from photo_pipeline.roles.resources import Resources, refused_formats
-from photo_pipeline.running.shared_metrics import sharing_metrics
 from photo_pipeline.storage.backends import open_picture_links
 from photo_pipeline.storage.mongo.installation import MongoStagePauses, MongoSubscriberUses
 from photo_pipeline.storage.mongo.picture_records import MongoPictureRecords
@@ -78,7 +75,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
             metrics=resources.metrics,
             picture_links=links,
         )
-        http = settings.http
+        http, grace_s = settings.http, settings.process.shutdown_grace_s
         access = await stack.enter_async_context(
             open_access(
                 settings.access,
@@ -91,7 +88,10 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         app = make_app(
             services, access, public_url=resources.public_url, allowed_origins=http.allowed_origins
         )
-        api_url = await stack.enter_async_context(_serving(app, resources, shared))
+        serve = partial(serving, app, http.http_host, http.http_port, grace_s)
+        api_url = await stack.enter_async_context(
+            serve() if http.api_processes == 1 else sharing_port(serve, resources, shared)
+        )
         health = resources.health
         health.serves_api()
         read_secondary = partial(records.read, [""], secondary=True)
@@ -100,22 +100,3 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         space = app[UPLOAD_LIMITER].check_space
         stack.enter_context(health.watching("uploads", space, optional=True))
         yield api_url
-
-
-@asynccontextmanager
-async def _serving(
-    app: web.Application, resources: Resources, shared: SharedPort | None
-) -> AsyncIterator[str]:
-    """Serve *app*, alone or with other processes, and yield its URL."""
-    settings, http = resources.settings, resources.settings.http
-    serve = partial(serving, app, http.http_host, http.http_port, settings.process.shutdown_grace_s)
-    async with AsyncExitStack() as stack:
-        if http.api_processes == 1:
-            yield await stack.enter_async_context(serve())
-            return
-        shared = shared or await stack.enter_async_context(running_children(settings))
-        sharing = sharing_metrics(resources.metrics, shared.mailboxes, shared.index)
-        await stack.enter_async_context(sharing)
-        url = await stack.enter_async_context(serve(shared.listeners))
-        stack.callback(shared.stop_children)  # first, so that all drain at the same time
-        yield url

@@ -14,7 +14,13 @@ import socket
 import sys
 from asyncio.subprocess import PIPE, Process
 from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import ExitStack, asynccontextmanager, suppress
+from contextlib import (
+    AbstractAsyncContextManager,
+    ExitStack,
+    asynccontextmanager,
+    nullcontext,
+    suppress,
+)
 from dataclasses import dataclass
 from itertools import chain
 from typing import Final
@@ -22,9 +28,10 @@ from typing import Final
 import structlog
 
 from photo_pipeline.http.listening import open_listeners
+from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.backoff import backoff_s
 from photo_pipeline.running.lifecycle import cancel_all, wait_for_stop
-from photo_pipeline.running.shared_metrics import Mailbox, new_mailbox
+from photo_pipeline.running.shared_metrics import Mailbox, new_mailbox, sharing_metrics
 from photo_pipeline.settings import Settings
 
 log = structlog.get_logger()
@@ -64,7 +71,25 @@ class Assignment:
 
 
 @asynccontextmanager
-async def running_children(settings: Settings) -> AsyncIterator[SharedPort]:
+async def sharing_port(
+    serve: Callable[[Sequence[socket.socket]], AbstractAsyncContextManager[str]],
+    resources: Resources,
+    inherited: SharedPort | None,
+) -> AsyncIterator[str]:
+    """Serve the *inherited* port, or else a new one together with children; yield its URL."""
+    async with (
+        nullcontext(inherited) if inherited else _running_children(resources.settings) as port,
+        sharing_metrics(resources.metrics, port.mailboxes, port.index),
+        serve(port.listeners) as url,
+    ):
+        try:
+            yield url
+        finally:
+            port.stop_children()  # now, so that all processes drain at the same time
+
+
+@asynccontextmanager
+async def _running_children(settings: Settings) -> AsyncIterator[SharedPort]:
     """Open the port, and yield it once all children serve it; restart those that end.
 
     Raises OSError if the port is in use, or if a child does not start.
