@@ -6,12 +6,16 @@ from typing import Final, Protocol
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pipeline import PIPELINE
 
+_OF_STAGES: Final = ("renditions.receipt", "queued_at", "started_at", "finished_at", "worker")
+_OF_DETECT: Final = ("detectors", "timings_ms", "tags", "colours", "exposure", "groups")
 LEFT_OUT: Final = (
-    *("timeline", "found", "metadata", "caption", "keywords", "details"),
+    *("timeline", "found", "metadata", "caption", "keywords", "details", "camera"),
     *("embedded", "text_layers", "texts"),
-    *(f"stages.{stage}.renditions.receipt" for stage in PIPELINE),
+    *(f"stages.{stage}.{field}" for stage in PIPELINE for field in _OF_STAGES),
+    *(f"stages.detect.facts.{fact}" for fact in _OF_DETECT),
+    "stages.watermark.facts.marks",
 )
-"""The large fields that decide nothing about a picture. A new field is read until it is listed."""
+"""Fields that decide nothing about a picture. A new field is read until it is listed."""
 
 
 class PictureRecords(Protocol):

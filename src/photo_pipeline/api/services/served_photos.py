@@ -27,8 +27,8 @@ from photo_pipeline.storage.picture_records import PictureRecords
 
 NEEDS_PRIMARY: Final = "MongoDB: this picture needs the primary, which is unavailable"
 
-MAX_KEPT_BYTES: Final = 32 * MIB  # about 600 photos
-_DECODED_FACTOR: Final = 7  # a record and its decoded photo take this many times its length
+MAX_KEPT_BYTES: Final = 32 * MIB  # about 6,000 records, or 800 with their decoded photos
+_DECODED_FACTOR: Final = 8  # a record and its decoded photo take this many times its length
 
 MAX_KEPT_AGE_S: Final = 300.0
 """How long after its last read a kept record may stand in. That covers a restart of MongoDB, and is
@@ -45,11 +45,17 @@ class Served(NamedTuple):
     stale: bool = False
 
 
-@dataclass(slots=True)
-class _Kept:
+class _Kept(NamedTuple):
+    """A record, with its *photo* from the second read on: most are never read again."""
+
     record: bytes
-    photo: Photo
-    read_at: float = 0.0
+    revision: int
+    read_at: float
+    photo: Photo | None
+
+    @property
+    def cost(self) -> int:
+        return len(self.record) * (1 if self.photo is None else _DECODED_FACTOR)
 
 
 class ServedPhotos:
@@ -92,7 +98,7 @@ class ServedPhotos:
         self._revisions[photo_id] = max(revision, self._revisions.pop(photo_id, 0))
         if len(self._revisions) > MAX_KNOWN_CHANGES:
             self._revisions.popitem(last=False)
-        if (kept := self._kept.get(photo_id)) and kept.photo.revision < revision:
+        if (kept := self._kept.get(photo_id)) and kept.revision < revision:
             self._forget(photo_id)
 
     async def close(self) -> None:
@@ -110,35 +116,38 @@ class ServedPhotos:
         if record is None:
             self._forget(photo_id)
             return None
-        return Served(self._keep(photo_id, record, self._photo(photo_id, record)))
+        photo = self._photo(photo_id, record)
+        self._keep(photo, record)
+        return Served(photo)
 
     async def _stand_in(self, photo_id: str) -> Photo | None:
         """Return the latest revision that is available, unless a later one is known to exist."""
         with suppress(StoreUnavailableError):
             if record := await self._secondary.get(photo_id):
                 photo, kept = self._photo(photo_id, record), self._kept.get(photo_id)
-                if kept is None or kept.photo.revision <= photo.revision:
-                    self._keep(photo_id, record, photo)
+                if kept is None or kept.revision <= photo.revision:
+                    self._keep(photo, record)
         kept = self._kept.get(photo_id)
-        if kept is None or self._clock() - kept.read_at > MAX_KEPT_AGE_S:
+        if kept is None or kept.revision < self._revisions.get(photo_id, 0):
             return None
-        return kept.photo if kept.photo.revision >= self._revisions.get(photo_id, 0) else None
+        is_recent = self._clock() - kept.read_at <= MAX_KEPT_AGE_S
+        return self._photo(photo_id, kept.record) if is_recent else None
 
     def _photo(self, photo_id: str, record: bytes) -> Photo:
         kept = self._kept.get(photo_id)
-        return kept.photo if kept and kept.record == record else self._decode(record)
+        return kept.photo if kept and kept.photo and kept.record == record else self._decode(record)
 
-    def _keep(self, photo_id: str, record: bytes, photo: Photo) -> Photo:
-        self._forget(photo_id)
-        self._kept[photo_id] = _Kept(record, photo, self._clock())
-        self._kept_bytes += len(record) * _DECODED_FACTOR
+    def _keep(self, photo: Photo, record: bytes) -> None:
+        decoded = photo if photo.id in self._kept else None
+        self._forget(photo.id)
+        self._kept[photo.id] = kept = _Kept(record, photo.revision, self._clock(), decoded)
+        self._kept_bytes += kept.cost
         while self._kept_bytes > MAX_KEPT_BYTES:
-            self._forget(next(iter(self._kept)))
-        return photo
+            self._kept_bytes -= self._kept.popitem(last=False)[1].cost
 
     def _forget(self, photo_id: str) -> None:
         if kept := self._kept.pop(photo_id, None):
-            self._kept_bytes -= len(kept.record) * _DECODED_FACTOR
+            self._kept_bytes -= kept.cost
 
 
 @dataclass(frozen=True, slots=True)
