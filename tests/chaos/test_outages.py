@@ -2,13 +2,17 @@
 
 import asyncio
 import os
-from contextlib import suppress
+import signal
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
 
 import psutil
 import pytest
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.outcome_watcher import watching_outcomes
+from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.servers.compose_stack import show
 from support.servers.held_stage import held_at_work
@@ -190,6 +194,65 @@ async def test_roles_recover_after_the_database_is_killed(
     await servers.mongod.start()
     documents = await fleet.outcomes(api, ids, within_s=120)
     assert [d["status"] for d in documents] == ["done"] * 20
+
+
+@contextmanager
+def _frozen(pid: int) -> Iterator[None]:
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+async def test_pictures_follow_changes_at_another_api_and_outlast_frozen_servers(
+    fleet: Fleet, servers: EmbeddedServers, tmp_path: Path
+) -> None:
+    presets = tmp_path / "presets.toml"
+    presets.write_text('[default]\n[watermarked]\nwatermark.unmarked = "withheld"\n')
+    keys = {"PHOTO_API_KEYS": KEYS, "PHOTO_PRESETS_FILE": str(presets)}
+    writing, serving = await asyncio.gather(
+        fleet.start_api("api,workers", environment=keys), fleet.start_api(environment=keys)
+    )
+    async with http_session() as http:
+        operator, viewer = Caller(http, writing.url, OPERATOR), Caller(http, serving.url)
+        owner = Caller(http, serving.url, (await operator.token("ada")).secret)
+        changes = (
+            ("POST", "/review/{}", {"verdict": "reject"}, 403),
+            ("DELETE", "/photos/{}", None, 410),
+            ("DELETE", "/photos/{}?erase=true", None, 410),
+            ("PATCH", "/photos/{}", {"edit": {"rotate": 90}}, 409),
+            ("PATCH", "/photos/{}", {"owner": "bob"}, 404),
+            ("POST", "/photos/{}/reprocess", {"preset": "watermarked"}, 403),
+        )
+        ids = []
+        for _ in range(len(changes) + 1):
+            ids.append((await operator.upload(SMALL.read_bytes(), owner="ada"))[1]["id"])
+            assert (await operator.json(f"/status/{ids[-1]}?wait=60"))["status"] == "done"
+            async with owner.request("GET", f"/photos/{ids[-1]}/320") as response:
+                cached = {"If-None-Match": response.headers["ETag"]}  # a 304 needs no file
+        unchanged = f"/photos/{ids.pop()}"
+
+        with _frozen(servers.rabbitmq.pid):
+            for photo_id, (method, path, body, status) in zip(ids, changes, strict=True):
+                picture = f"/photos/{photo_id}/320"
+                assert await owner.status(picture, headers=cached) == 304
+                assert await operator.status(path.format(photo_id), method, json=body) in (200, 202)
+                assert await owner.status(picture, headers=cached) == status, (path, body)
+
+        with _frozen(servers.mongod.pid):
+            for caller in (owner, viewer):
+                async with caller.request("GET", f"{unchanged}/320") as response:
+                    assert response.status == 200
+                    assert response.headers["Cache-Control"] == "public, max-age=10"
+            assert await viewer.status(f"/photos/{ids[0]}/320") == 503
+            assert await viewer.status(f"/photos/{ids[1]}/320") == 410
+            assert await owner.status(f"{unchanged}/original") == 503
+
+        async def recovered() -> bool:
+            return await owner.status(f"{unchanged}/original") == 200
+
+        await until(recovered)
 
 
 @pytest.mark.long

@@ -62,14 +62,18 @@ async def test_versions_work_side_by_side(
     await until(lambda: asyncio.to_thread(_archived, archive, ids, outcomes=1))
 
     # Each API changes a photo that the other one has accepted.
-    for api, again, deleted in ((old, ids[3], ids[2]), (new, ids[0], ids[1])):
+    for api, other, again, deleted in ((old, new, ids[3], ids[2]), (new, old, ids[0], ids[1])):
         url = f"{api.url}/photos/{again}/reprocess"
         async with fleet.http.post(url, json={"preset": "web"}) as response:
             assert response.status == 202
         photo = await fleet.outcome(api, again)
         assert (photo["status"], photo["preset"]) == ("done", "web")
+        async with fleet.http.get(picture := f"{other.url}/photos/{deleted}/320") as response:
+            cached = {"If-None-Match": response.headers["ETag"]}  # a 304 needs no file
         async with fleet.http.delete(f"{api.url}/photos/{deleted}") as response:
             assert response.status == 202
+        async with fleet.http.get(picture, headers=cached) as response:
+            assert response.status == 410
     await until(lambda: asyncio.to_thread(_archived, archive, (ids[0], ids[3]), outcomes=2))
     for api in (old, new):
         async with fleet.http.get(f"{api.url}/dead") as response:

@@ -138,11 +138,15 @@ async def test_a_stream_yields_the_range_in_chunks(
     chunks = [chunk async for chunk in blobs.stream(KEY, start, stop)]
     assert b"".join(chunks) == data[start:stop]
     assert all(0 < len(chunk) <= CHUNK_BYTES for chunk in chunks)
+    fetched = [each async for each in blobs.fetch(KEY, start, stop)]
+    assert b"".join(chunk for chunk, _ in fetched) == data[start:stop]
+    assert {size for _, size in fetched} == {len(data)}
 
 
 async def test_an_empty_blob_streams_nothing(blobs: Blobs) -> None:
     await blobs.write(KEY, b"")
     assert [chunk async for chunk in blobs.stream(KEY)] == []
+    assert [each async for each in blobs.fetch(KEY)] == [(b"", 0)]
 
 
 async def test_streaming_a_missing_blob_fails(blobs: Blobs) -> None:

@@ -242,3 +242,21 @@ class World:
             if not redelivered:
                 queue.popleft()
         raise AssertionError("the queues never became empty")
+
+
+async def resizable_photo(world: World, **preset: object) -> Photo:
+    """Return a finished photo of 1000 x 800 pixels, whose on-demand sizes are made of ``one``."""
+    photo = make_photo(
+        width=1000,
+        height=800,
+        preset=Preset(name="p", stages={name: {} for name in STAGES}, **preset),
+    )
+    await world.accept(photo)
+    await world.run()
+    photo = await world.photos.get(photo.id)
+    slot = photo.stages["first"]
+    shown = slot.renditions[0].model_copy(update={"in_srcset": True, "width": 1000, "height": 800})
+    stages = {**photo.stages, "first": slot.model_copy(update={"renditions": (shown,)})}
+    photo = photo.model_copy(update={"stages": stages})
+    await world.photos.become(photo)
+    return photo

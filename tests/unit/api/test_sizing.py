@@ -12,33 +12,15 @@ from photo_pipeline.domain.document import status_document, version
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
-from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.storage.blobs import size_key
 from support.api import SETTINGS, Client, api_over
-from support.pipeline import STAGES, World, make_photo
+from support.pipeline import World, make_photo, resizable_photo
 
 
 @pytest.fixture
 async def photo(world: World) -> Photo:
     """A photo whose first stage has made a picture of 1000 x 800 pixels."""
-    return await finished(world)
-
-
-async def finished(world: World, **preset: object) -> Photo:
-    photo = make_photo(
-        width=1000,
-        height=800,
-        preset=Preset(name="p", stages={name: {} for name in STAGES}, **preset),
-    )
-    await world.accept(photo)
-    await world.run()
-    photo = await world.photos.get(photo.id)
-    slot = photo.stages["first"]
-    shown = slot.renditions[0].model_copy(update={"in_srcset": True, "width": 1000, "height": 800})
-    stages = {**photo.stages, "first": slot.model_copy(update={"renditions": (shown,)})}
-    photo = photo.model_copy(update={"stages": stages})
-    await world.photos.become(photo)
-    return photo
+    return await resizable_photo(world)
 
 
 async def work(world: World) -> int:
@@ -191,7 +173,7 @@ async def test_arbitrary_sizes_need_a_signed_url(photo: Photo, client: Client) -
 
 
 async def test_a_preset_can_forbid_other_sizes(world: World) -> None:
-    photo = await finished(world, on_demand=False)
+    photo = await resizable_photo(world, on_demand=False)
     async with TestClient(TestServer(api_over(world))) as client:
         for name in ("w320", "h600"):
             async with client.get(f"/photos/{photo.id}/{name}") as response:
@@ -243,5 +225,5 @@ async def test_srcset_auto_has_immutable_urls_up_to_the_real_width(
 
 async def test_srcset_auto_is_null_without_sizes(world: World) -> None:
     assert status_document(make_photo()).srcset_auto is None
-    assert status_document(await finished(world, on_demand=False)).srcset_auto is None
-    assert status_document(await finished(world, withheld=("one",))).srcset_auto is None
+    assert status_document(await resizable_photo(world, on_demand=False)).srcset_auto is None
+    assert status_document(await resizable_photo(world, withheld=("one",))).srcset_auto is None

@@ -92,3 +92,18 @@ async def test_the_api_is_ready_without_rabbitmq_and_other_processes_are_not() -
         assert health.is_ready(await health.report())
         with health.watching("storage", _unhealthy):
             assert not health.is_ready(await health.report())
+
+
+async def test_a_fallback_keeps_the_process_ready_and_shows_only_while_it_is_needed() -> None:
+    for main, fallback, ready, checks in (
+        (_healthy, _healthy, True, {"mongodb"}),
+        (_healthy, _unhealthy, True, {"mongodb"}),
+        (_unhealthy, _healthy, True, {"mongodb", "secondary"}),
+        (_unhealthy, _unhealthy, False, {"mongodb"}),
+    ):
+        health = Health()
+        health.started()
+        health.falls_back("mongodb", "secondary", fallback)
+        with health.watching("mongodb", main):
+            report = await health.report()
+            assert (health.is_ready(report), set(report)) == (ready, checks)

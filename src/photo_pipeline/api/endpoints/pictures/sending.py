@@ -8,11 +8,10 @@ from aiohttp import hdrs, web
 
 from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures.caching import redirect_cache
-from photo_pipeline.api.endpoints.pictures.stored_file import UNKNOWN_SIZE, StoredFile
+from photo_pipeline.api.endpoints.pictures.stored_file import UNKNOWN_SIZE, StoredFile, stored_size
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.provenance import tdm_headers
 from photo_pipeline.http.ranges import Part, not_modified, requested_part
-from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.interfaces import PictureLinks
 
 _MODE: Final = "Sec-Fetch-Mode"
@@ -43,7 +42,8 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
         return web.Response(status=304, headers=headers)
     links, is_head = services.picture_links, request.method == hdrs.METH_HEAD
     if is_head or (file.size == UNKNOWN_SIZE and (links or hdrs.RANGE in request.headers)):
-        file = replace(file, size=await _stored_size(services.blobs, file))
+        size = await stored_size(services.blobs, file.key)
+        file = replace(file, size=_checked_size(file, size))
     part = requested_part(request, file.sha256, file.size)
     notices = {
         **tdm_headers(file.data_mining, services.settings.http.tdm_policy_url),
@@ -97,7 +97,7 @@ async def _send(
     async with aclosing(request.app[SERVICES].blobs.fetch(file.key, part.start, stop)) as chunks:
         # Read before sending the status line, so that a missing file still gives a 404.
         first, size = await anext(chunks)
-        _check_size(file, size)
+        _checked_size(file, size)
         if part.partial:
             headers[hdrs.CONTENT_RANGE] = f"bytes {part.start}-{part.stop - 1}/{size}"
         length = (stop or size) - part.start
@@ -113,14 +113,7 @@ async def _send(
     return response
 
 
-async def _stored_size(blobs: Blobs, file: StoredFile) -> int:
-    # Not blobs.size, which asks MongoDB about a missing file.
-    async with aclosing(blobs.fetch(file.key, 0, 0)) as chunks:
-        _, size = await anext(chunks)
-    _check_size(file, size)
-    return size
-
-
-def _check_size(file: StoredFile, size: int) -> None:
-    if file.size not in (size, UNKNOWN_SIZE):
+def _checked_size(file: StoredFile, size: int | None) -> int:
+    if size is None or file.size not in (size, UNKNOWN_SIZE):
         raise errors.MissingBlobError(f"{file.key} is missing")
+    return size

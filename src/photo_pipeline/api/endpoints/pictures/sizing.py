@@ -15,6 +15,7 @@ from photo_pipeline.api.endpoints.pictures.stored_file import (
     StoredFile,
     rendition_file,
     sized_file,
+    stored_size,
 )
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
@@ -100,7 +101,7 @@ async def _file_size(picture: SizedPicture, app: web.Application, lookup: Lookup
 async def _wait_for(picture: SizedPicture, app: web.Application) -> int | None:
     """Return the size of the picture's file in bytes, or None if it is not there in time."""
     services, key = app[SERVICES], size_key(picture)
-    if (found := await services.blobs.size(key)) is not None:
+    if (found := await stored_size(services.blobs, key)) is not None:
         return found
     try:
         await app[UPLOAD_LIMITER].check_space()
@@ -114,7 +115,7 @@ async def _wait_for(picture: SizedPicture, app: web.Application) -> int | None:
             while found is None:
                 await asyncio.sleep(pause_s)
                 pause_s *= _POLL_BACKOFF
-                found = await services.blobs.size(key)
+                found = await stored_size(services.blobs, key)
     except (TimeoutError, errors.BrokerUnavailableError, errors.UnroutableError) as error:
         log.info("size.late", photo_id=picture.photo.id, size=picture.size.name, error=str(error))
     return found

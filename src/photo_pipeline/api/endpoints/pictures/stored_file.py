@@ -1,5 +1,6 @@
 """The stored files of a photo, with the headers that they are served with."""
 
+from contextlib import aclosing, suppress
 from dataclasses import dataclass
 from pathlib import PurePath
 from typing import Final
@@ -12,7 +13,8 @@ from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE, EXT
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.uploads.file_names import with_extension, without_extension
-from photo_pipeline.storage.blobs import safe_name, size_key
+from photo_pipeline.errors import MissingBlobError
+from photo_pipeline.storage.blobs import Blobs, safe_name, size_key
 
 UNKNOWN_SIZE: Final = -1
 """The size of an on-demand picture that is only assumed to exist."""
@@ -124,6 +126,14 @@ def manifest_file(
         content_type=CONTENT_TYPE,
         cache_control=cache_control,
     )
+
+
+async def stored_size(blobs: Blobs, key: str) -> int | None:
+    """Return what ``Blobs.size`` does, but without asking MongoDB about a missing file."""
+    with suppress(MissingBlobError):
+        async with aclosing(blobs.fetch(key, 0, 0)) as chunks:
+            return (await anext(chunks))[1]
+    return None
 
 
 def _download_name(filename: str, rendition: Rendition) -> str:

@@ -1,0 +1,168 @@
+"""Pictures are requested while a MongoDB replica set of three loses its primary."""
+
+import asyncio
+import os
+import signal
+import time
+from collections import Counter
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from pathlib import Path
+from typing import Any, Final
+
+import pytest
+from motor.motor_asyncio import AsyncIOMotorClient
+
+from photo_pipeline.storage.mongo.client import TIMEOUT_MS
+from photo_pipeline.tools.embedded.process import Server
+from support.paths import SAMPLES
+from support.servers.cluster import EmbeddedCluster, embedded_cluster
+from support.servers.processes import Fleet, RoleProcess, Space
+from support.waiting import until
+
+PHOTO: Final = SAMPLES / "cat-small.jpg"
+VIEWERS: Final = 4
+BLOCKING: Final = 50  # requests that wait for the primary, more than Motor has threads
+
+
+@asynccontextmanager
+async def _killed(primary: Server) -> AsyncIterator[None]:
+    await primary.kill()
+    yield
+    await primary.start()
+
+
+@asynccontextmanager
+async def _frozen(primary: Server) -> AsyncIterator[None]:
+    os.kill(primary.pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(primary.pid, signal.SIGCONT)
+
+
+@asynccontextmanager
+async def _stepped_down(primary: Server) -> AsyncIterator[None]:
+    await _command(primary, replSetStepDown=30, secondaryCatchUpPeriodSecs=2, force=True)
+    yield
+
+
+async def _command(member: Server, **command: object) -> Any:
+    url = f"mongodb://127.0.0.1:{member.launch.ports[0]}/?directConnection=true"
+    client: AsyncIOMotorClient[Any] = AsyncIOMotorClient(url)
+    try:
+        return await client.admin.command(command)
+    finally:
+        client.close()
+
+
+async def _members(cluster: EmbeddedCluster) -> tuple[Server, list[Server]]:
+    """Wait until all members have joined; return the primary and the secondaries."""
+
+    async def joined() -> tuple[Server, list[Server]] | None:
+        hellos = [(member, await _command(member, hello=1)) for member in cluster.mongod]
+        primaries = [member for member, hello in hellos if hello["isWritablePrimary"]]
+        others = [member for member, hello in hellos if hello["secondary"]]
+        return (primaries[0], others) if primaries and len(others) == len(hellos) - 1 else None
+
+    found = await until(joined, interval_s=0.5)
+    assert found
+    return found
+
+
+async def _get(fleet: Fleet, url: str) -> tuple[int, str]:
+    """Return status and Cache-Control of a request that has not waited for MongoDB's time limit."""
+    began = time.monotonic()
+    async with fleet.http.get(url) as response:
+        await response.read()
+        assert time.monotonic() - began < TIMEOUT_MS / 1000, url
+        assert response.status != 503 or "Retry-After" in response.headers
+        return response.status, response.headers["Cache-Control"]
+
+
+def _is(fleet: Fleet, url: str, expected: tuple[int, str]) -> Callable[[], Awaitable[bool]]:
+    async def responds() -> bool:
+        return await _get(fleet, url) == expected
+
+    return responds
+
+
+async def _published(fleet: Fleet, api: RoleProcess, preset: str = "default") -> str:
+    """Return the path of a new photo that has the on-demand size ``w160``."""
+    photo_id = await fleet.upload(api, PHOTO, preset=preset)
+    assert (await fleet.outcome(api, photo_id))["status"] == "done"
+
+    async def has_size() -> bool:
+        return (await _get(fleet, f"{api.url}/photos/{photo_id}/w160"))[1] != "no-store"
+
+    await until(has_size)
+    return f"/photos/{photo_id}"
+
+
+@pytest.mark.long
+@pytest.mark.timeout(600)
+async def test_no_public_picture_fails_during_a_failover(tmp_path: Path) -> None:
+    presets = tmp_path / "presets.toml"
+    presets.write_text('[default]\n[gated]\ngate = "hold"\n')
+    async with embedded_cluster(tmp_path / "cluster") as cluster:
+        space = Space.on(cluster, name="failover", storage=tmp_path / "photos")
+        async with Fleet(space) as fleet:
+            environment = {"PHOTO_PRESETS_FILE": str(presets)}
+            other, api = await asyncio.gather(
+                fleet.start_api("api,workers", environment=environment),
+                fleet.start_api(environment=environment),
+            )
+            viewed, gated = await _published(fleet, other), await _published(fleet, other, "gated")
+            faults = (_killed, _frozen, _stepped_down)
+            unseen = {fault: await _published(fleet, other) for fault in faults}
+            for fault, never_served in unseen.items():
+                views = await _fail_over(fleet, api, cluster, fault, (viewed, never_served, gated))
+                print(fault.__name__, dict(views))  # noqa: T201  # shown with -s
+                assert {status for status, _ in views} == {200}
+        await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))
+
+
+async def _fail_over(
+    fleet: Fleet,
+    api: RoleProcess,
+    cluster: EmbeddedCluster,
+    fault: Callable[[Server], AbstractAsyncContextManager[None]],
+    paths: tuple[str, str, str],
+) -> Counter[tuple[int, str]]:
+    """Return the responses to public pictures from before *fault* until there is a new primary."""
+    viewed, never_served, gated = (api.url + path for path in paths)
+    views: Counter[tuple[int, str]] = Counter()
+    over = asyncio.Event()
+
+    async def view() -> None:
+        while not over.is_set():
+            for name in ("320", "w160"):
+                views[await _get(fleet, f"{viewed}/{name}")] += 1
+
+    async def block() -> None:
+        async with fleet.http.get(viewed.replace("/photos/", "/status/")):
+            pass
+
+    primary, others = await _members(cluster)
+    await until(_is(fleet, f"{gated}/320", (200, "private, no-cache")))
+    for member in others:  # no election until the test has seen the API without a primary
+        await _command(member, replSetFreeze=120)
+    async with asyncio.TaskGroup() as tasks:
+        for _ in range(VIEWERS):
+            tasks.create_task(view())
+        async with fault(primary):
+            for _ in range(BLOCKING):
+                tasks.create_task(block())
+            await until(_is(fleet, f"{gated}/320", (503, "no-store")))
+            assert (await _get(fleet, f"{viewed}/original"))[0] == 503
+            for name in ("320", "w160"):
+                assert await _get(fleet, f"{never_served}/{name}") == (200, "public, max-age=10")
+            assert await _get(fleet, f"{never_served}/w240") == (200, "no-store")
+            async with fleet.http.get(f"{api.url}/readyz") as response:
+                checks = (await response.json())["checks"]
+                assert (response.status, checks["mongodb secondary"]) == (200, "ok")
+            for member in others:
+                await _command(member, replSetFreeze=0)
+            await until(_is(fleet, f"{gated}/320", (200, "private, no-cache")))
+            over.set()
+    return views
