@@ -9,6 +9,7 @@ import pytest
 from photo_pipeline.domain.dead_letters.case_file import ERASED, CaseEntry, CaseFile, CaseState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError, UnknownDeadLetterError
+from photo_pipeline.storage import estimates
 from photo_pipeline.storage.dead_letters import KEPT, CaseSelection, DeadLetters
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.dead_letters import MongoDeadLetters
@@ -118,6 +119,18 @@ async def test_cases_are_selected_by_state_stage_and_fingerprint(store: DeadLett
     ):
         assert [case.id for case in await store.page(selection, 9)] == [c.id for c in expected]
         assert {case.id async for case in store.oldest(selection)} == {c.id for c in expected}
+
+
+async def test_only_the_newest_of_very_many_cases_are_counted(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    store = MongoDeadLetters(database)
+    await _filed(store, _case(0, code="older"), *map(_case, (2, 4, 6)))
+    for bound, counts, kind in ((4, [3, 1], int), (2, [2], estimates.Estimate)):
+        monkeypatch.setattr(estimates, "EXACT_UP_TO", bound)
+        groups = await store.groups(OPEN)
+        assert [(group.count, type(group.count)) for group in groups] == [(n, kind) for n in counts]
+        assert type(await store.count_open()) is kind
 
 
 async def test_cases_of_a_photo_are_found_by_an_index(database: Database) -> None:

@@ -4,11 +4,13 @@ import random
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from itertools import islice
-from typing import Any
+from typing import Any, cast
 
 import pymongo
+from aiohttp import web
 from pymongo import WriteConcern
 
+from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.moderation import BY_A_PERSON, WAITING, Gate, Moderation
 from photo_pipeline.domain.photo import Photo, PhotoError, Position, StageSlot, TimelineEntry
 from photo_pipeline.domain.pipeline import PIPELINE
@@ -17,8 +19,11 @@ from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.photo_changes import search_fields, short_sort_key
 from photo_pipeline.storage.mongo.photo_indexes import SHORT_SORT_KEY
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from support.api import api_over
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos
+from support.pipeline import World
 from support.stored_photos import finished_photo, small_photo
 
 BATCH_SIZE = 5000
@@ -78,6 +83,19 @@ async def fill(database: Database, many: int, *, rare: int, history: bool = True
         while some := list(islice(documents, BATCH_SIZE)):
             await collection.insert_many(some, ordered=False)
     return Photo.model_validate(await collection.find_one({"sha256": SAME}))
+
+
+def api_of(photos: MongoPhotos) -> web.Application:
+    """Return an API for *photos* that repeats no response."""
+    world = World()
+    world.photos = cast("FakePhotos", photos)
+    app = api_over(world)
+
+    async def forget(_: web.Request, __: web.StreamResponse) -> None:
+        app[SERVICES].recent._entries.clear()
+
+    app.on_response_prepare.append(forget)
+    return app
 
 
 def _with_history(photo: Photo) -> Photo:

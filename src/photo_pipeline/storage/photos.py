@@ -14,6 +14,9 @@ from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage.vectors import Vectors
 
+Horizon = str | TakenKey
+"""The position at which a search stops: a sort key, or a TakenKey in the order by date taken."""
+
 
 @dataclass(frozen=True, slots=True)
 class Applied:
@@ -43,7 +46,7 @@ class Selection:
 
     ``taken_from`` and ``taken_to`` are days, months or years, both included; ``undated``: only
     photos without a date taken. With ``by_taken``, a page has that order and follows
-    ``after_taken``.
+    ``after_taken``. A page ends at ``until``, which must come from ``Photos.horizon``.
 
     ``brief`` lets a page leave out what a ``PhotoSummary`` does not show, such as timelines,
     receipts and most facts. Such photos must never be stored.
@@ -77,6 +80,7 @@ class Selection:
     undated: bool = False
     by_taken: bool = False
     after_taken: TakenKey | None = None
+    until: Horizon | None = None
     brief: bool = False
 
 
@@ -116,13 +120,21 @@ class Ended:
 
 
 class PhotoCounts(Protocol):
-    """Counts photos, without deleted ones. Every method may raise StoreUnavailableError."""
+    """Counts photos, without deleted ones. Every method may raise StoreUnavailableError.
 
-    async def by_status(self) -> Mapping[PhotoStatus, int]:
+    In a library of more than EXACT_UP_TO photos, a large count may be an ``Estimate``.
+    """
+
+    async def by_status(
+        self, *, owners: tuple[str, ...] | None = None
+    ) -> Mapping[PhotoStatus, int]:
         """Count the photos by status."""
 
-    async def between(self, begin: str, end: str) -> int:
-        """Count the photos with sort keys from *begin* up to, but not including *end*."""
+    async def between(self, begin: str, end: str) -> int | None:
+        """Count the photos with sort keys from *begin* up to, but not including *end*.
+
+        Return None if that would take too long.
+        """
 
     async def selected(self, selection: Selection) -> int | None:
         """Count the photos of *selection* on all pages; None if that would take too long."""
@@ -203,6 +215,9 @@ class Photos(Protocol):
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         """Return at most *limit* photos, newest first."""
 
+    async def horizon(self, selection: Selection) -> Horizon | None:
+        """Return how far a page of *selection* can be searched quickly; None if to the end."""
+
     def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
         """Yield the ids of all photos of *selection*, some at a time, newest first.
 
@@ -226,7 +241,8 @@ class Photos(Protocol):
     ) -> list[Photo]:
         """Return at most *limit* photos of other bytes with a similar perceptual hash.
 
-        The most similar first, then the newest. Deleted photos are left out.
+        The most similar first, then the newest. Deleted photos are left out. The list is
+        ``Incomplete`` if there were too many to compare.
         """
 
     def changed_since(

@@ -148,6 +148,9 @@ class FakePhotos:
             found = [keys[key] for key in sorted(keys, reverse=True) if not after or key < after]
         return (found[::-1] if selection.oldest_first else found)[:limit]
 
+    async def horizon(self, selection: Selection) -> None:
+        return None  # the library is small
+
     async def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
         found = await self.page(selection, len(self._documents))
         if found:
@@ -331,9 +334,11 @@ class FakePhotoCounts:
         every = replace(selection, before=None)
         return len(await self._photos.page(every, len(self._photos._documents)))
 
-    async def by_status(self) -> Mapping[PhotoStatus, int]:
+    async def by_status(
+        self, *, owners: tuple[str, ...] | None = None
+    ) -> Mapping[PhotoStatus, int]:
         counted = {status: 0 for status in PhotoStatus if status is not PhotoStatus.DELETED}
-        for photo in await self._photos._all():
+        for photo in await self._of(owners):
             if photo.status in counted:
                 counted[photo.status] += 1
         return counted

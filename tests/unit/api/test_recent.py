@@ -3,6 +3,7 @@ import asyncio
 import pytest
 
 from photo_pipeline.api.services.recent import MIN_TTL_S, TTL_FACTOR, RecentResponses
+from photo_pipeline.errors import StoreUnavailableError
 
 
 class Counter:
@@ -43,7 +44,25 @@ async def test_slow_query_is_cached_longer() -> None:
     assert await recent.get("a", counter.find) == 2
 
 
-async def test_failure_is_not_cached() -> None:
+async def test_waiting_requests_share_an_outage_and_later_ones_pause() -> None:
+    counter = Counter(seconds=5)
+    recent = RecentResponses(counter.clock)
+
+    async def time_out() -> int:
+        await counter.find()
+        raise StoreUnavailableError("too slow")
+
+    requests = (recent.get("a", time_out) for _ in range(10))
+    results = await asyncio.gather(*requests, return_exceptions=True)
+    assert [type(each) for each in results] == [StoreUnavailableError] * 10
+    counter.now += 4.9
+    with pytest.raises(StoreUnavailableError):
+        await recent.get("a", counter.find)
+    counter.now += 0.2
+    assert await recent.get("a", counter.find) == 2
+
+
+async def test_other_failure_is_not_cached() -> None:
     async def fail() -> int:
         raise ConnectionError
 

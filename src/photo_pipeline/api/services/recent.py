@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final, TypeVar
 
 from photo_pipeline.api.access.owner_scope import current_owner
+from photo_pipeline.errors import RetryableError
 
 MIN_TTL_S: Final = 1.0
 TTL_FACTOR: Final = 20
@@ -21,6 +22,7 @@ T = TypeVar("T")
 @dataclass(slots=True)
 class _Entry:
     value: Any = None
+    error: RetryableError | None = None
     began: float = float("-inf")  # when its query began
     valid_until: float = 0.0
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
@@ -36,15 +38,22 @@ class RecentResponses:
     async def get(self, key: Hashable, find: Callable[[], Awaitable[T]]) -> T:
         """Return what *find* has returned for *key* recently, or call it.
 
-        Requests that arrive meanwhile wait for the same result.
+        Requests that arrive meanwhile wait for the same result. A RetryableError is repeated for as
+        long as the call took, so that an overloaded server gets a pause.
         """
         entry = self._latest(key)
         async with entry.lock:
             started = self._clock()
             if started >= entry.valid_until:
-                entry.value = await find()
-                found = self._clock()
-                entry.valid_until = found + max(MIN_TTL_S, TTL_FACTOR * (found - started))
+                try:
+                    entry.value, entry.error = await find(), None
+                except RetryableError as error:
+                    entry.error = error
+                ended = self._clock()
+                factor = 1 if entry.error else TTL_FACTOR
+                entry.valid_until = ended + max(MIN_TTL_S, factor * (ended - started))
+            if entry.error:
+                raise entry.error.with_traceback(None)
             value: T = entry.value
             return value
 

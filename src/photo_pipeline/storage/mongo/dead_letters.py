@@ -10,7 +10,9 @@ from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from photo_pipeline.domain.dead_letters.case_file import ERASED, CaseEntry, CaseFile, CaseState
 from photo_pipeline.errors import UnknownDeadLetterError
+from photo_pipeline.storage import estimates
 from photo_pipeline.storage.dead_letters import GROUPS, KEPT, CaseGroup, CaseSelection
+from photo_pipeline.storage.estimates import Estimate
 from photo_pipeline.storage.mongo.client import (
     Database,
     Document,
@@ -59,12 +61,17 @@ class MongoDeadLetters:
             return [_case(document) for document in await cursor.to_list(limit)]
 
     async def count_open(self) -> int:
+        open_ = {"state": CaseState.OPEN}
         with mongo_errors():
-            return await self._collection.count_documents({"state": CaseState.OPEN})
+            count = await self._collection.count_documents(open_, limit=estimates.EXACT_UP_TO + 1)
+        return Estimate(count) if count > estimates.EXACT_UP_TO else count
 
     async def groups(self, selection: CaseSelection) -> list[CaseGroup]:
+        matching, limit = _filter(selection), estimates.EXACT_UP_TO
         pipeline: list[Document] = [
-            {"$match": _filter(selection)},
+            {"$match": matching},
+            {"$sort": dict(_NEWEST)},
+            {"$limit": limit},
             {
                 "$group": {
                     "_id": {"fingerprint": "$fingerprint", "by": "$photo.uploaded_by"},
@@ -89,12 +96,16 @@ class MongoDeadLetters:
         ]
         with mongo_errors():
             found = await self._collection.aggregate(pipeline).to_list(GROUPS)
+            is_all = len(found) < GROUPS and sum(group["count"] for group in found) < limit
+            more = not is_all and await self._collection.count_documents(
+                matching, skip=limit, limit=1
+            )
             ids = {"_id": {"$in": [group["latest"]["id"] for group in found]}}
             latest = {each["_id"]: _case(each) async for each in self._collection.find(ids)}
         return [
             CaseGroup(
                 fingerprint=group["_id"],
-                count=group["count"],
+                count=Estimate(group["count"]) if more else group["count"],
                 first_died_at=group["first"],
                 last_died_at=group["last"],
                 latest=latest[group["latest"]["id"]],

@@ -18,6 +18,7 @@ from photo_pipeline.domain.owners import Owner, Usage
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.errors import QuotaExceededError, StoreUnavailableError
+from photo_pipeline.storage import estimates
 from photo_pipeline.storage.mongo.client import Database, Document, insert, mongo_errors
 from photo_pipeline.storage.owners import Reservation
 
@@ -25,7 +26,9 @@ PENDING_LIFETIME: Final = timedelta(seconds=30)
 """Longer than storing a file and a document takes. A crash blocks its share for this long."""
 
 RECOUNT_INTERVAL: Final = timedelta(minutes=10)
-"""An older count is verified before a refusal: earlier releases delete photos without counting."""
+"""An older count is verified before a refusal: earlier releases delete photos without counting.
+
+That is skipped for owners with more than EXACT_UP_TO photos, where it would take seconds."""
 
 RECOUNT_TIMEOUT_S: Final = 60.0  # for an owner with millions of photos
 
@@ -63,6 +66,7 @@ class OwnerUsage:
     async def verify(self, document: Document, *, also_old: bool = False) -> Document:
         """Return *document*, recounted if its counters are in doubt and no write is in progress."""
         now, pending, counted_at = utc_now(), document["pending"], document["counted_at"]
+        also_old = also_old and document["usage"]["photos"] <= estimates.EXACT_UP_TO
         in_doubt = pending or not counted_at or (also_old and counted_at < now - RECOUNT_INTERVAL)
         if not in_doubt or is_busy(document):
             return document

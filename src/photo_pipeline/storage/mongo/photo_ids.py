@@ -16,6 +16,8 @@ from photo_pipeline.domain.search.index_keys import (
 from photo_pipeline.domain.search.words import has_word
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.mongo.client import Database, Document
+from photo_pipeline.storage.mongo.horizon import up_to, upload_horizon
+from photo_pipeline.storage.mongo.library import Library
 from photo_pipeline.storage.mongo.paging import PAGE_SIZE, read_pages
 from photo_pipeline.storage.mongo.photo_selection import page_bounds, query_for
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
@@ -34,6 +36,7 @@ class MongoPhotoIds:
     def __init__(self, database: Database) -> None:
         self._collection = database["photos"]
         self._keys = MongoSearchKeys(database)
+        self._library = Library(database)
 
     async def select(self, selection: Selection) -> AsyncIterator[list[str]]:
         """Yield the ids, some at a time.
@@ -67,12 +70,22 @@ class MongoPhotoIds:
         self, selection: Selection, fields: Sequence[str], size: int
     ) -> AsyncIterator[list[Document]]:
         matching = await query_for(selection, self._collection)
-        for query, field in UploadOrder.queries(matching, page_bounds(selection)):
-            order = [(field, DESCENDING)]
-            async for page in read_pages(
-                self._collection, query, order, fields, size=size, timeout_s=PAGE_TIMEOUT_S
-            ):
-                yield page
+        async for bounds in self._ranges(matching, page_bounds(selection)):
+            for query, field in UploadOrder.queries(matching, bounds):
+                order = [(field, DESCENDING)]
+                async for page in read_pages(
+                    self._collection, query, order, fields, size=size, timeout_s=PAGE_TIMEOUT_S
+                ):
+                    yield page
+
+    async def _ranges(self, matching: Document, bounds: Document) -> AsyncIterator[Document]:
+        """Divide *bounds* at the horizons, so that no query takes longer in a larger library."""
+        while await self._library.is_large() and (
+            until := await upload_horizon(self._collection, matching, bounds, oldest_first=False)
+        ):
+            yield up_to(bounds, until, oldest_first=False)
+            bounds = {**bounds, "$lt": until}
+        yield bounds
 
 
 def _sources(selection: Selection) -> set[str]:

@@ -34,6 +34,9 @@ BY_END: Final = "by_end"
 LATE_PHOTOS: Final = "late_photos"
 """The name of an index that exists as soon as all others of this release do."""
 
+BAD_HINT: Final = 2
+"""MongoDB's code for a query whose index does not exist, or is not complete."""
+
 
 def _with(field: str) -> Document:
     return {field: {"$exists": True}}

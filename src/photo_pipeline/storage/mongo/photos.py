@@ -5,7 +5,6 @@ The field ``owed_since`` says since when the outbox of a photo has been pending.
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import datetime
-from operator import itemgetter
 from typing import Final
 
 import structlog
@@ -15,7 +14,6 @@ from pymongo import ASCENDING, DESCENDING, ReturnDocument
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, Position, utc_now
 from photo_pipeline.domain.search.taken_order import TakenKey
-from photo_pipeline.domain.search.terms import NEAR, hamming
 from photo_pipeline.domain.status import (
     NOT_DELETED,
     UNFINISHED,
@@ -25,6 +23,7 @@ from photo_pipeline.domain.status import (
 )
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.moved_names import renamed
+from photo_pipeline.storage.estimates import Incomplete
 from photo_pipeline.storage.mongo.brief_photos import BRIEF
 from photo_pipeline.storage.mongo.client import (
     Database,
@@ -33,7 +32,10 @@ from photo_pipeline.storage.mongo.client import (
     insert,
     mongo_errors,
 )
+from photo_pipeline.storage.mongo.horizon import taken_horizon, up_to, upload_horizon
+from photo_pipeline.storage.mongo.library import Library
 from photo_pipeline.storage.mongo.long_values import LongValues
+from photo_pipeline.storage.mongo.near_hashes import near_ids
 from photo_pipeline.storage.mongo.owner_usage import OwnerUsage
 from photo_pipeline.storage.mongo.paging import read_pages
 from photo_pipeline.storage.mongo.photo_changes import filter_for, search_fields, update_for
@@ -44,7 +46,14 @@ from photo_pipeline.storage.mongo.photo_selection import owned_by, page_bounds, 
 from photo_pipeline.storage.mongo.taken_order import page_by_taken
 from photo_pipeline.storage.mongo.upload_order import UploadOrder, sort_key_of
 from photo_pipeline.storage.mongo.vectors import MongoVectors
-from photo_pipeline.storage.photos import RECENT, Applied, DecisionSelection, Selection, Standings
+from photo_pipeline.storage.photos import (
+    RECENT,
+    Applied,
+    DecisionSelection,
+    Horizon,
+    Selection,
+    Standings,
+)
 
 log = structlog.get_logger()
 
@@ -94,6 +103,7 @@ class MongoPhotos:
         self._long_values = LongValues(database)
         self._order = UploadOrder(database)
         self._usage = OwnerUsage(database)
+        self._library = Library(database)
         self._ids = MongoPhotoIds(database)
         self.counts = MongoPhotoCounts(database, self._order)
         self.vectors = MongoVectors(database)
@@ -160,10 +170,12 @@ class MongoPhotos:
         if selection.by_taken:
             return await self._page_by_taken(selection, matching, limit)
         direction = ASCENDING if selection.oldest_first else DESCENDING
-        cursor = selection.before and await self._order.sort_key(selection.before)
+        cursor = await self._cursor(selection)
         photos: list[Photo] = []
         while (missing := limit - len(photos)) > 0:
             bounds = page_bounds(selection, cursor)
+            if isinstance(selection.until, str):
+                bounds = up_to(bounds, selection.until, oldest_first=selection.oldest_first)
             documents = await self._order.page(
                 matching, bounds, missing, BRIEF if selection.brief else None, direction=direction
             )
@@ -173,6 +185,20 @@ class MongoPhotos:
             # Replace unreadable documents: a short page would look like the last one.
             cursor = sort_key_of(documents[-1])
         return photos
+
+    async def horizon(self, selection: Selection) -> Horizon | None:
+        if not await self._library.is_large():
+            return None
+        matching = await query_for(selection, self._collection)
+        bounds = page_bounds(selection, await self._cursor(selection))
+        if selection.by_taken:
+            return await taken_horizon(self._collection, matching, bounds, selection.after_taken)
+        return await upload_horizon(
+            self._collection, matching, bounds, oldest_first=selection.oldest_first
+        )
+
+    async def _cursor(self, selection: Selection) -> str | None:
+        return selection.before and await self._order.sort_key(selection.before)
 
     def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
         return self._ids.select(selection)
@@ -207,20 +233,13 @@ class MongoPhotos:
     ) -> list[Photo]:
         if photo.found is None or photo.found.hash is None or not photo.found.bands:
             return []
-        # Read only the hashes first: many photos share a part of the hash, but few are similar.
-        candidates: Document = {"found.bands": {"$in": list(photo.found.bands)}}
-        similar: list[tuple[int, str]] = []  # distance in bits, photo id
-        with mongo_errors():
-            hashes = self._collection.find(candidates, {"found.hash": True}).batch_size(_BATCH)
-            async for other in hashes:
-                distance = hamming(other["found"]["hash"], photo.found.hash)
-                if distance <= NEAR:
-                    similar.append((distance, other["_id"]))
-        similar.sort(key=itemgetter(1), reverse=True)
-        similar.sort(key=itemgetter(0))
+        large = await self._library.is_large()
+        similar = await near_ids(
+            self._collection, photo.found.hash, photo.found.bands, bounded=large
+        )
         photos: list[Photo] = []
         for start in range(0, len(similar), limit):
-            ids = [photo_id for _, photo_id in similar[start : start + limit]]
+            ids = similar[start : start + limit]
             other_bytes: Document = {"_id": {"$in": ids}, "sha256": {"$ne": photo.sha256}}
             other_bytes |= owned_by(owners)
             with mongo_errors():
@@ -229,7 +248,7 @@ class MongoPhotos:
             photos += [by_id[photo_id] for photo_id in ids if photo_id in by_id]
             if len(photos) >= limit:
                 break
-        return photos[:limit]
+        return Incomplete(photos[:limit]) if isinstance(similar, Incomplete) else photos[:limit]
 
     def changed_since(
         self, since: datetime, *, owners: tuple[str, ...] | None = None
@@ -378,9 +397,15 @@ class MongoPhotos:
             matching["$or"] = [query for query, _ in UploadOrder.queries({}, bounds)]
         photos: list[Photo] = []
         after = selection.after_taken
+        until = selection.until if isinstance(selection.until, TakenKey) else None
         while (missing := limit - len(photos)) > 0:
             documents = await page_by_taken(
-                self._collection, matching, after, missing, BRIEF if selection.brief else None
+                self._collection,
+                matching,
+                after,
+                missing,
+                BRIEF if selection.brief else None,
+                until,
             )
             photos += await self._readable(documents, brief=selection.brief)
             if len(documents) < missing:

@@ -19,10 +19,11 @@ async def page_by_taken(
     after: TakenKey | None,
     limit: int,
     fields: Document | None = None,
+    until: TakenKey | None = None,
 ) -> list[Document]:
-    """Return at most *limit* matching documents that follow the position *after*."""
+    """Return at most *limit* matching documents that follow the position *after*, up to *until*."""
     documents: list[Document] = []
-    for query, order in _ranges(matching, after):
+    for query, order in taken_ranges(matching, after, until):
         if (missing := limit - len(documents)) > 0:
             with mongo_errors():
                 found = photos.find(query, fields, sort=order, limit=missing)
@@ -30,21 +31,32 @@ async def page_by_taken(
     return documents
 
 
-def _ranges(
-    matching: Document, after: TakenKey | None
+def taken_ranges(
+    matching: Document, after: TakenKey | None, until: TakenKey | None = None
 ) -> Iterator[tuple[Document, list[tuple[str, int]]]]:
     """Yield queries for consecutive ranges of the index.
 
     A single query would read all photos with the same time again for each page, and thousands of
     scans may have the same date.
     """
+    if after and until and after <= until:
+        return
     bounds = matching.get(TAKEN_AT, {"$gte": "", "$lt": AFTER_PERIOD})  # None: only undated photos
     if bounds and (after is None or after.taken_at):
         if after is not None:
             if bounds["$gte"] <= after.taken_at < bounds["$lt"]:
-                yield {**matching, TAKEN_AT: after.taken_at, "_id": {"$lt": after.id}}, _BY_ID
+                yield {**matching, TAKEN_AT: after.taken_at, **_ids(after, until)}, _BY_ID
             bounds = {**bounds, "$lt": min(after.taken_at, bounds["$lt"])}
+        if until and until.taken_at:
+            yield {**matching, TAKEN_AT: {**bounds, "$gt": until.taken_at}}, _BY_TIME
+            return
         yield {**matching, TAKEN_AT: bounds}, _BY_TIME
     if matching.get(TAKEN_AT) is None:
-        following = {"_id": {"$lt": after.id}} if after and not after.taken_at else {}
-        yield {**matching, TAKEN_AT: None, **following}, _BY_ID
+        start = after if after and not after.taken_at else TakenKey("")
+        yield {**matching, TAKEN_AT: None, **_ids(start, until)}, _BY_ID
+
+
+def _ids(after: TakenKey, until: TakenKey | None) -> Document:
+    """Return the condition for the ids that follow *after* within its time."""
+    last = {"$gte": until.id} if until and until.taken_at == after.taken_at else {}
+    return {"_id": {"$lt": after.id, **last}}

@@ -25,7 +25,7 @@ def sort_key_of(document: Mapping[str, Any]) -> str:
     return sort_key
 
 
-def _has_keys(matching: Document) -> bool:
+def has_keys(matching: Document) -> bool:
     """Return whether a query is for whole search keys, whose index has all photos in order.
 
     For key prefixes that index has no order. But photos with them are so many that the
@@ -35,7 +35,8 @@ def _has_keys(matching: Document) -> bool:
     return any(not isinstance(each, dict) or "$in" in each for each in wanted)
 
 
-def _shortened(bounds: Document) -> Document:
+def shortened(bounds: Document) -> Document:
+    """Return *bounds* as a range of short sort keys."""
     return {condition: short_sort_key(sort_key) for condition, sort_key in bounds.items()}
 
 
@@ -56,8 +57,8 @@ class UploadOrder:
         direction: int = DESCENDING,
     ) -> list[Document]:
         """Return at most *limit* documents whose sort keys are within *bounds*, in order."""
-        if _has_keys(matching):
-            bounds = _shortened(bounds)
+        if has_keys(matching):
+            bounds = shortened(bounds)
             return await self._sorted(SHORT_SORT_KEY, matching, bounds, limit, fields, direction)
         if not await self._is_indexed():
             return await self._sorted(_ID, matching, bounds, limit, fields, direction)
@@ -76,8 +77,8 @@ class UploadOrder:
 
         Each has the field by which its index sorts.
         """
-        if _has_keys(matching):
-            limits = {SHORT_SORT_KEY: _shortened(bounds)} if bounds else {}
+        if has_keys(matching):
+            limits = {SHORT_SORT_KEY: shortened(bounds)} if bounds else {}
             return [({**matching, **limits}, SHORT_SORT_KEY)]
         if not bounds:
             return [(matching, _ID)]

@@ -4,7 +4,6 @@ A view has only the methods that are written here. So a new method of a store is
 tokens until somebody has decided how to restrict it.
 """
 
-import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -14,8 +13,8 @@ from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.uploads.batch import Batch
-from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
-from photo_pipeline.storage.photos import Applied, PhotoCounts, Photos, Selection
+from photo_pipeline.errors import UnknownPhotoError
+from photo_pipeline.storage.photos import Applied, Horizon, PhotoCounts, Photos, Selection
 from photo_pipeline.storage.vectors import Vectors
 
 Ids = tuple[str, ...]
@@ -41,11 +40,10 @@ class OwnerCounts:
         return await self._counts.selected(narrowed(selection, self._owners))
 
     async def by_status(self) -> Mapping[PhotoStatus, int]:
-        counts = (self._count(Selection(statuses=(status,))) for status in NOT_DELETED)
-        return dict(zip(NOT_DELETED, await asyncio.gather(*counts), strict=True))
+        return await self._counts.by_status(owners=self._owners)
 
-    async def between(self, begin: str, end: str) -> int:
-        return await self._count(Selection(statuses=NOT_DELETED, begin=begin, end=end))
+    async def between(self, begin: str, end: str) -> int | None:
+        return await self.selected(Selection(statuses=NOT_DELETED, begin=begin, end=end))
 
     async def of_batches(
         self, batches: Sequence[str], *, owners: Ids | None = None
@@ -59,11 +57,6 @@ class OwnerCounts:
         self, prefix: str, others: Sequence[str] = (), *, owners: Ids | None = None
     ) -> Mapping[str, int]:
         return await self._counts.by_tag(prefix, others, owners=_both(owners, self._owners))
-
-    async def _count(self, selection: Selection) -> int:
-        if (count := await self.selected(selection)) is None:
-            raise StoreUnavailableError("counting an owner's photos takes too long")
-        return count
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,6 +97,9 @@ class OwnerPhotos:
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         return await self._photos.page(narrowed(selection, self._owners), limit)
+
+    async def horizon(self, selection: Selection) -> Horizon | None:
+        return await self._photos.horizon(narrowed(selection, self._owners))
 
     def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
         return self._photos.ids(narrowed(selection, self._owners))

@@ -11,6 +11,7 @@ from pydantic import BaseModel, Field
 from pydantic_core import to_json
 
 from photo_pipeline.api.contract.parts import EXAMPLES, in_path
+from photo_pipeline.api.services.estimated import flag
 from photo_pipeline.domain.dead_letters.case_file import (
     CaseEntry,
     CaseError,
@@ -22,6 +23,7 @@ from photo_pipeline.domain.dead_letters.case_file import (
 from photo_pipeline.domain.document import BATCH_MEANS, FOLDER_MEANS, UPLOADED_BY_MEANS
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.storage.dead_letters import CaseGroup
+from photo_pipeline.storage.estimates import EXACT_UP_TO, any_estimated
 
 MAX_UPLOADERS: Final = 20  # per group; operators contact them one by one for the files
 
@@ -83,6 +85,7 @@ class DeadLetterGroup(BaseModel):
         default_factory=list,
         description=f"The uploaders with the most photos, at most {MAX_UPLOADERS}.",
     )
+    estimated: bool = flag(f"only the newest {EXACT_UP_TO:,} dead letters were counted.")
 
 
 class DeadMessage(BaseModel):
@@ -141,6 +144,7 @@ def group_document(group: CaseGroup) -> DeadLetterGroup:
     return DeadLetterGroup(
         fingerprint=group.fingerprint,
         count=group.count,
+        estimated=any_estimated([group.count]),
         stage=group.latest.stage,
         error=_error(group.latest),
         first_died_at=group.first_died_at,

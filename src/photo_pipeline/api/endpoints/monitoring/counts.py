@@ -1,6 +1,7 @@
 """Count the photos by status, those under review, and the open dead letters."""
 
 import asyncio
+from collections.abc import Mapping
 
 from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
@@ -12,8 +13,11 @@ from photo_pipeline.api.access.rules import Rule, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OPERATION
 from photo_pipeline.api.services import SERVICES, Services
+from photo_pipeline.api.services.estimated import flag
 from photo_pipeline.api.services.recent import MIN_TTL_S
+from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.problems import json_response
+from photo_pipeline.storage.estimates import EXACT_UP_TO, any_estimated
 
 
 class PhotoCounts(BaseModel):
@@ -31,6 +35,9 @@ class Counts(BaseModel):
     photos: PhotoCounts | None
     review: int | None = Field(description="Photos that wait for a moderator.")
     dead_letters: int | None = Field(description="Open dead letters.")
+    estimated: bool = flag(
+        f"the numbers above {EXACT_UP_TO:,} are estimates, that of dead letters a lower bound."
+    )
 
 
 @Endpoint(
@@ -45,24 +52,23 @@ class Counts(BaseModel):
 async def get_counts(request: web.Request) -> web.Response:
     """Count photos and dead letters."""
     services, scopes = request.app[SERVICES], caller_of(request).scopes
-    counts = await services.recent.get("counts", lambda: _count(services))
+    photos, review, dead_letters = await services.recent.get("counts", lambda: _count(services))
+    photos = photos if Scope.READ in scopes else {}
+    review = review if Scope.REVIEW in scopes else None
+    dead_letters = dead_letters if Scope.OPERATE in scopes else None
     visible = Counts(
-        photos=counts.photos if Scope.READ in scopes else None,
-        review=counts.review if Scope.REVIEW in scopes else None,
-        dead_letters=counts.dead_letters if Scope.OPERATE in scopes else None,
+        photos=PhotoCounts.model_validate(photos) if photos else None,
+        review=review,
+        dead_letters=dead_letters,
+        estimated=any_estimated([*photos.values(), review, dead_letters]),
     )
     return json_response(visible, headers={hdrs.CACHE_CONTROL: "no-store"})
 
 
-async def _count(services: Services) -> Counts:
+async def _count(services: Services) -> tuple[Mapping[PhotoStatus, int], int | None, int | None]:
+    counts = services.stores.photos.counts
     if current_owner():
-        own = PhotoCounts.model_validate(await services.stores.photos.counts.by_status())
-        return Counts(photos=own, review=None, dead_letters=None)
-    photos, review, dead_letters = await asyncio.gather(
-        services.stores.photos.counts.by_status(),
-        services.stores.photos.counts.under_review(),
-        services.stores.dead_letters.count_open(),
-    )
-    return Counts(
-        photos=PhotoCounts.model_validate(photos), review=review, dead_letters=dead_letters
+        return await counts.by_status(), None, None
+    return await asyncio.gather(
+        counts.by_status(), counts.under_review(), services.stores.dead_letters.count_open()
     )

@@ -12,12 +12,14 @@ from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES, Services
+from photo_pipeline.api.services.estimated import flag
 from photo_pipeline.api.services.photo_query import parse_batch_term
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import created_at
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.paging import PhotoPageQuery, page_response, read_page
 from photo_pipeline.http.validation import read_query
+from photo_pipeline.storage.estimates import any_estimated
 from photo_pipeline.storage.owner_views.photos import OwnerPhotos
 
 
@@ -44,6 +46,7 @@ class BatchDocument(BaseModel):
         Mapping[PhotoStatus, int],
         WithJsonSchema({"type": "object", "additionalProperties": {"type": "integer"}}),
     ] = Field(description="The number of its photos by status, without deleted ones.")
+    estimated: bool = flag("the large numbers are estimates. Ask for fewer batches to count more.")
 
 
 class BatchPage(BaseModel):
@@ -85,6 +88,7 @@ async def _page(services: Services, query: BatchQuery) -> BatchPage:
             created_at=created_at(batch.sort_key),
             by=senders.get(batch.id, ()),
             photos=counts[batch.id],
+            estimated=any_estimated(counts[batch.id].values()),
         )
         for batch in shown
     ]

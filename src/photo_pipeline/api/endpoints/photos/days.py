@@ -1,6 +1,7 @@
 """Count the photos of each day, for a calendar or a long gallery."""
 
 import asyncio
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, datetime, time, timedelta
 from functools import cache, partial
@@ -26,6 +27,9 @@ from photo_pipeline.text.typed_text import clean, find_word
 
 UPLOADED: Final = "uploaded"
 _DAY: Final = timedelta(days=1)
+
+MAX_COUNTED: Final = 1_000_000
+"""A page ends early once its days have this many photos, which take about a second to count."""
 
 
 @cache
@@ -61,7 +65,7 @@ class Day(BaseModel):
     """A day on which photos were uploaded or taken."""
 
     day: date
-    photos: int | None = Field(description="Null if a search matches too many to count quickly.")
+    photos: int | None = Field(description="Null if there are too many to count quickly.")
     cursor: str = Field(description="Pass it to `GET /photos` to begin with this day.")
 
 
@@ -89,8 +93,8 @@ class DayPage(BaseModel):
     for_owners(READ),
     PHOTOS,
     "Return the days on which photos were uploaded or taken, newest first, with the number of "
-    "photos that are not deleted. While `next_cursor` is not null there are more. With search "
-    "terms, only matching photos count.",
+    "photos that are not deleted. While `next_cursor` is not null there may be more: in a large "
+    "library, a page can be short or empty. With search terms, only matching photos count.",
     query=DayQuery,
     responses={200: documented_page(DayPage, "/days")},
 )
@@ -112,14 +116,22 @@ async def list_days(request: web.Request) -> web.Response:
 async def _count_days(photos: Photos, query: DayQuery, selection: Selection | None) -> DayPage:
     zone, before = ZoneInfo(query.zone), query.cursor
     days: list[Day] = []
+    until = await photos.horizon(replace(selection, before=before)) if selection else None
+    within = selection and replace(selection, until=until)
     # Skip from one day with photos to the next: an index serves both queries.
-    while newest := await _newest(photos, selection, before):
-        if len(days) == query.limit:
+    while newest := await _newest(photos, within, before):
+        if _is_full(days, query.limit):
             return DayPage(items=days, next_cursor=before)
         day = created_at(newest).astimezone(zone).date()
         days.append(await _count(photos, selection, day, zone))
         before = _begin(day, zone)
-    return DayPage(items=days, next_cursor=None)
+    cursor = min(until, before or until) if isinstance(until, str) else None
+    return DayPage(items=days, next_cursor=cursor)
+
+
+def _is_full(days: Sequence[Day], limit: int) -> bool:
+    counted = sum(MAX_COUNTED if day.photos is None else day.photos for day in days)
+    return len(days) == limit or counted >= MAX_COUNTED
 
 
 async def _count_some(photos: Photos, query: DayQuery, selection: Selection | None) -> DayPage:
@@ -135,18 +147,19 @@ async def _count_taken_days(photos: Photos, query: DayQuery, selection: Selectio
         counted = await asyncio.gather(*(_count_taken(photos, selection, day) for day in wanted))
         return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
     days: list[Day] = []
-    after = selection.after_taken
-    while latest := await photos.page(replace(selection, after_taken=after), 1):
+    after, until = selection.after_taken, await photos.horizon(selection)
+    while latest := await photos.page(replace(selection, after_taken=after, until=until), 1):
         if latest[0].taken_at is None:
             count = await photos.counts.selected(replace(selection, undated=True, after_taken=None))
             undated = Undated(photos=count, cursor=TakenKey("").cursor)
             return DayPage(items=days, next_cursor=None, undated=undated)
         day = local_time(latest[0].taken_at).date()
-        if len(days) == query.limit:
+        if _is_full(days, query.limit):
             return DayPage(items=days, next_cursor=TakenKey.before_day(day).cursor)
         days.append(await _count_taken(photos, selection, day))
         after = TakenKey.before_day(day - _DAY)
-    return DayPage(items=days, next_cursor=None)
+    cursor = min(until, after or until).cursor if isinstance(until, TakenKey) else None
+    return DayPage(items=days, next_cursor=cursor)
 
 
 async def _count_taken(photos: Photos, selection: Selection, day: date) -> Day:
@@ -174,7 +187,7 @@ async def _newest(photos: Photos, selection: Selection | None, before: str | Non
 async def _count(photos: Photos, selection: Selection | None, day: date, zone: ZoneInfo) -> Day:
     begin, end = _begin(day, zone), _begin(day + _DAY, zone)
     if selection is None:
-        found: int | None = await photos.counts.between(begin, end)
+        found = await photos.counts.between(begin, end)
     else:
         begin, last = max(begin, selection.begin or begin), min(end, selection.end or end)
         found = await photos.counts.selected(replace(selection, begin=begin, end=last))

@@ -11,12 +11,14 @@ from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.estimated import flag
 from photo_pipeline.domain.document import LinksDocument, links
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.search.terms import HASH_BITS, NEAR, hamming
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
+from photo_pipeline.storage.estimates import Incomplete
 from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_DUPLICATES: Final = 100  # per kind: with more, their number matters, not the list
@@ -46,6 +48,9 @@ class Duplicates(BaseModel):
         description="Photos with other bytes that look alike, most similar first. "
         "Null until detection has finished."
     )
+    incomplete: bool = flag(
+        "`near` may lack some photos, because the library has too many to compare (over a million)."
+    )
 
 
 @Endpoint(
@@ -69,14 +74,18 @@ async def list_duplicates(request: web.Request) -> web.Response:
     if photo.status is PhotoStatus.DELETED:
         raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
     exact = await photos.exact_duplicates(photo, MAX_DUPLICATES)
-    near = None
+    near, others = None, []
     if photo.found is not None and (own_hash := photo.found.hash) is not None:
+        others = await photos.near_duplicates(photo, MAX_DUPLICATES)
         near = [
             NearDuplicate(**_summary(other, public_url), distance=hamming(_hash(other), own_hash))
-            for other in await photos.near_duplicates(photo, MAX_DUPLICATES)
+            for other in others
         ]
     duplicates = Duplicates(
-        id=photo.id, exact=[Duplicate(**_summary(other, public_url)) for other in exact], near=near
+        id=photo.id,
+        exact=[Duplicate(**_summary(other, public_url)) for other in exact],
+        near=near,
+        incomplete=isinstance(others, Incomplete),
     )
     return json_response(duplicates, headers={hdrs.CACHE_CONTROL: "no-cache"})
 

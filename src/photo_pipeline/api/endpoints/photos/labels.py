@@ -12,6 +12,7 @@ from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_CACHE, PHOTOS
 from photo_pipeline.api.services import SERVICES, Services
+from photo_pipeline.api.services.estimated import flag
 from photo_pipeline.api.services.languages import label_names
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.search.terms import Tag
@@ -19,6 +20,7 @@ from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.http.paging import PageQuery
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import matching, read_query
+from photo_pipeline.storage.estimates import any_estimated
 from photo_pipeline.storage.photos import Selection
 
 MAX_TRANSLATED: Final = 400
@@ -54,6 +56,7 @@ class Label(BaseModel):
         exclude_if=lambda text: text is None,
     )
     photos: int
+    estimated: bool = flag("`photos` is estimated from a sample, as the library is large.")
 
 
 class Labels(BaseModel):
@@ -81,7 +84,12 @@ async def list_labels(request: web.Request) -> web.Response:
         ("labels", request.query_string), lambda: _find(services, query.prefix, language, selection)
     )
     labels = [
-        Label(name=name, text=label_names().name(language, name), photos=photos)
+        Label(
+            name=name,
+            text=label_names().name(language, name),
+            photos=photos,
+            estimated=any_estimated([photos]),
+        )
         for name, photos in sorted(found.items(), key=lambda each: (-each[1], each[0]))
     ]
     result = Labels(labels=labels[: query.limit])

@@ -13,6 +13,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.best_matches import BestMatches, Description
+from photo_pipeline.api.services.estimated import flag
 from photo_pipeline.api.services.ordered_pages import TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.photo import Photo
@@ -23,6 +24,7 @@ from photo_pipeline.errors import InvalidRequestError, SearchUnavailableError
 from photo_pipeline.http.paging import page_response, read_page
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf, read_query
+from photo_pipeline.storage.estimates import EXACT_UP_TO
 
 NEWEST: Final = "newest"
 OLDEST: Final = "oldest"
@@ -51,6 +53,10 @@ class PhotoPage(BaseModel):
 
     items: list[PhotoSummary]
     next_cursor: str | None
+    incomplete: bool = flag(
+        "the search has paused before the page was full, and continues at `next_cursor`. That "
+        f"happens only with several common terms in a library of more than {EXACT_UP_TO:,} photos."
+    )
     total: int | None = Field(
         None,
         description="How many photos all pages have together. Only with `count=true`; null if "
@@ -69,8 +75,9 @@ class PhotoPage(BaseModel):
     "GET /photos",
     for_owners(READ),
     PHOTOS,
-    "Return a page of photos, newest first. While `next_cursor` is not null there are more: pass "
-    "it as `cursor`. New uploads do not shift the pages, so no photo is repeated or skipped.\n\n"
+    "Return a page of photos, newest first. While `next_cursor` is not null there may be more, "
+    "even after a short or empty page: pass it as `cursor`. New uploads do not shift the pages, so "
+    "no photo is repeated or skipped.\n\n"
     "Deleted photos are only listed with `status=deleted`.",
     query=ListQuery,
     responses={200: documented_page(PhotoPage, "/photos")},
@@ -92,13 +99,17 @@ async def list_photos(request: web.Request) -> web.Response:
         by_taken=by_taken,
         after_taken=after_taken,
     )
-    read = partial(photos.page, replace(selection, brief=True))
+    until = await photos.horizon(selection)
+    read = partial(photos.page, replace(selection, brief=True, until=until))
     shown, cursor = await read_page(
         read, query.limit, _taken_cursor if by_taken else attrgetter("sort_key")
     )
+    incomplete = cursor is None and until is not None
+    if incomplete:
+        cursor = until.cursor if isinstance(until, TakenKey) else until
     items = [summary(photo, request.app[PUBLIC_URL]) for photo in shown]
     total = {"total": await photos.counts.selected(selection)} if query.count else {}
-    page = PhotoPage(items=items, next_cursor=cursor, **total)
+    page = PhotoPage(items=items, next_cursor=cursor, incomplete=incomplete, **total)
     return page_response(request, "/photos", page, cursor)
 
 

@@ -5,6 +5,7 @@ import { parameters } from "../../service/chosen.js";
 import { currentList } from "../../service/lists.js";
 import { merge, photos } from "../../service/photos.js";
 
+const MAX_PAGES = 50; // in a large library, a search can return empty pages before its next hit
 const SOME = 5; // one may be about to be deleted
 
 const isThere = (photo) => photo && photo.status !== "deleted";
@@ -48,8 +49,13 @@ export async function readNeighbours(id) {
       ["order", order],
       ["cursor", photos.get(id)?.order ?? id],
     ]);
-    const page = await fetchJson(`/photos?${query}`).catch(() => ({ items: [] }));
-    return page.items.map(merge).find(isThere) ?? null;
+    for (let n = 0; n < MAX_PAGES; n += 1) {
+      const page = await fetchJson(`/photos?${query}`).catch(() => ({ items: [] }));
+      const photo = page.items.map(merge).find(isThere);
+      if (photo || !page.incomplete) return photo ?? null;
+      query.set("cursor", page.next_cursor);
+    }
+    return null;
   };
   return Promise.all([read(known?.[0], "oldest"), read(known?.[1], "newest")]);
 }

@@ -1,0 +1,59 @@
+"""Find the photos whose perceptual hashes are near a given one."""
+
+import asyncio
+from collections.abc import Sequence
+from operator import itemgetter
+from typing import Final
+
+from pymongo import ASCENDING, DESCENDING
+
+from photo_pipeline.domain.search.terms import BANDS, NEAR, hamming
+from photo_pipeline.storage.estimates import Incomplete
+from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
+
+MAX_COMPARED: Final = 21_000
+"""A photo shares a band with 1.3 % of all others, so this is enough for 1.6 million photos."""
+
+_BATCH: Final = 1000  # Decoding a batch blocks the event loop, so it must be small.
+_HASH: Final = "found.hash"
+
+
+async def near_ids(
+    photos: Collection, hash_: str, bands: Sequence[str], *, bounded: bool
+) -> list[str]:
+    """Return the ids of photos whose hash is near *hash_*: the nearest first, then the newest.
+
+    If *bounded* and too many share one of its *bands*, only the neighbours of the hash in the index
+    are compared. They share its first bits too, so equal hashes are found and most near ones.
+    """
+    sharing = {"found.bands": {"$in": list(bands)}}
+    with mongo_errors():
+        if not bounded or await photos.count_documents(sharing, limit=MAX_COMPARED) < MAX_COMPARED:
+            return _ranked(await _distances(photos, hash_, sharing))
+        limit = MAX_COMPARED // (2 * BANDS)
+        sides = await asyncio.gather(
+            *(
+                _distances(photos, hash_, {"found.bands": band, _HASH: {side: hash_}}, order, limit)
+                for band in bands
+                for side, order in (("$gte", ASCENDING), ("$lt", DESCENDING))
+            )
+        )
+    return Incomplete(_ranked({id_: bits for side in sides for id_, bits in side.items()}))
+
+
+async def _distances(
+    photos: Collection, hash_: str, query: Document, order: int | None = None, limit: int = 0
+) -> dict[str, int]:
+    """Return the distances of the near ones among the photos of *query*, from the index alone."""
+    sort = [(_HASH, order)] if order else None
+    found = photos.find(query, [_HASH], sort=sort, limit=limit, batch_size=_BATCH)
+    return {
+        other["_id"]: bits
+        async for other in found
+        if (bits := hamming(other["found"]["hash"], hash_)) <= NEAR
+    }
+
+
+def _ranked(distances: dict[str, int]) -> list[str]:
+    newest_first = sorted(distances.items(), reverse=True)
+    return [photo_id for photo_id, _ in sorted(newest_first, key=itemgetter(1))]
