@@ -86,6 +86,15 @@ async def test_build_an_app(reader: Reader, page: Page) -> None:
         assert response.status == 401
 
 
+async def test_responsive_images(reader: Reader, page: Page, tmp_path: Path) -> None:
+    await reader.follow(PAGES["docs/guides/responsive-images.md"])
+    async with page.expect_response(f"**/{reader.variables['ID']}/w480?*") as picture:
+        await page.goto((tmp_path / "gallery.html").as_uri())
+    assert (await picture.value).headers["content-type"] == "image/avif"
+    await expect(page.locator("img").first).to_have_js_property("naturalWidth", 480)
+    await page.screenshot(path=tmp_path / "gallery.png")
+
+
 async def test_watermarks(reader: Reader, tmp_path: Path) -> None:
     await reader.follow(page("guides/watermarks"))
     clean, branded = (

@@ -98,7 +98,11 @@ async def test_users_publish_their_own_photos_and_leave(site: Site, tmp_path: Pa
             year = re.match(r"\d{4}", photo.taken_at or f"{datetime.now(UTC)}")[0]
             assert photo.facts["watermark"]["text"] == f"© {year} {name}"
         srcset = await ada.locator("#gallery img").last.get_attribute("srcset")
-        assert len(re.findall(r"-watermarked\S* \d+w", srcset)) == srcset.count(",") + 1 > 1
+        photos = (await clients["Ada Lovelace"].search()).items
+        marked = {r.sha256[:16] for p in photos for r in p.renditions if r.stage == "watermark"}
+        versions = re.findall(r"/w\d+\?v=(\w+)\S* \d+w", srcset)
+        assert len(versions) == srcset.count(",") + 1 > 1
+        assert marked.issuperset(versions)
 
         async def has_notice() -> bool:
             return "coffee-gps.jpg: done" in await (await ada.request.get("/")).text()

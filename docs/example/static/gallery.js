@@ -19,7 +19,7 @@ async function upload(file) {
 
 async function show(query = "") {
   const { items, next_cursor } = await call(`/photos?status=done${query}`);
-  const images = items.map((photo) => image(Object.values(photo.srcset)[0], photo.alt_text ?? photo.filename));
+  const images = items.map((photo) => image(photo.srcset_auto, photo.alt_text ?? photo.filename));
   gallery.replaceChildren(...(query ? gallery.children : []), ...images);
   more.hidden = !next_cursor;
   more.onclick = () => show(`&cursor=${next_cursor}`).catch(report);
