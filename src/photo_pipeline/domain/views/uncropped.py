@@ -1,6 +1,6 @@
 """Which renditions show the whole photo, so that a browser can choose from them by width."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from typing import Final
 
 from photo_pipeline.domain.photo import Photo, Rendition
@@ -10,21 +10,30 @@ SAME_PICTURE: Final = ("resize", "watermark", "detect")
 """Stages whose renditions show the photo as it is, except for watermarks and blurred faces."""
 
 
-def whole_pictures(photo: Photo, stages: Collection[str] = SAME_PICTURE) -> list[Rendition]:
-    """Return the public, uncropped renditions, in the order of the pipeline.
+def whole_pictures(photo: Photo) -> list[Rendition]:
+    """Return the public renditions that show the whole photo, in the order of the pipeline."""
+    public = [
+        r
+        for r in photo.renditions
+        if not (photo.withholds(r.name, r.stage) or photo.preset.reserves(r.name, r.stage))
+    ]
+    return whole_among(public, photo)
+
+
+def whole_among(
+    renditions: Sequence[Rendition], photo: Photo, stages: Collection[str] = SAME_PICTURE
+) -> list[Rendition]:
+    """Return those *renditions* of *photo* that are uncropped.
 
     Renditions of stages outside *stages* count only if they have ``in_srcset``. Animations are
     among them only if there are no stills.
     """
-    others = [r.name for r in photo.renditions if r.stage not in stages and not r.in_srcset]
-    same = [
-        r
-        for r in photo.renditions
-        if not photo.withholds(r.name, r.stage)
-        and not photo.preset.reserves(r.name, r.stage)
-        and not (others and any(r.name == o or is_copy(r.name, o) for o in others))
-    ]
-    return [r for r in [r for r in same if not r.moving] or same if is_uncropped(r, photo)]
+    if others := [r.name for r in photo.renditions if r.stage not in stages and not r.in_srcset]:
+        renditions = [
+            r for r in renditions if not any(r.name == o or is_copy(r.name, o) for o in others)
+        ]
+    stills = [r for r in renditions if not r.moving]
+    return [r for r in stills or renditions if is_uncropped(r, photo)]
 
 
 def is_uncropped(rendition: Rendition, photo: Photo) -> bool:
