@@ -5,18 +5,24 @@ import json
 import os
 import signal
 from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import Any
 
 import aiohttp
+import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from photo_pipeline.roles import run_roles
+from photo_pipeline.settings import read_settings
 from photo_pipeline.tools.embedded.ports import is_free
 from support.paths import SAMPLES
+from support.servers.ports import own_ports
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
 
 TWO = {"PHOTO_API_PROCESSES": "2"}
+CONNECTIONS = 40  # so many that each process gets some
 
 
 def _logged(role: RoleProcess, event: str) -> list[dict[str, Any]]:
@@ -42,15 +48,11 @@ async def _requests_by_process(url: str, route: str) -> dict[str, float]:
     return {s.labels["process"]: s.value for s in family.samples if s.labels["route"] == route}
 
 
-async def _connection(url: str, stopped: int) -> aiohttp.ClientSession:
-    """Return a session whose connection the other process than *stopped* has accepted."""
-    session = aiohttp.ClientSession(url)
-    os.kill(stopped, signal.SIGSTOP)
-    try:
-        async with session.get("/presets") as response:
-            assert await response.json()
-    finally:
-        os.kill(stopped, signal.SIGCONT)
+async def _connect(url: str, stack: AsyncExitStack, number: int) -> aiohttp.ClientSession:
+    """Return a session with a connection of its own, whose first request has *number* as id."""
+    session = await stack.enter_async_context(aiohttp.ClientSession(url))
+    async with session.get("/presets", headers={"X-Request-ID": str(number)}) as response:
+        assert await response.json()
     return session
 
 
@@ -67,8 +69,9 @@ async def test_processes_share_the_port_and_stop_together(
     os.kill(killed, signal.SIGKILL)
 
     async def is_replaced() -> bool:
-        async with aiohttp.request("GET", f"{url}/healthz") as response:
-            assert response.status == 200
+        if _logged(parent, "api.process_ended"):
+            async with aiohttp.request("GET", f"{url}/healthz") as response:
+                assert response.status == 200
         return _child(parent) != killed
 
     await until(is_replaced)
@@ -77,9 +80,13 @@ async def test_processes_share_the_port_and_stop_together(
     assert await second.process.wait() == 1
     assert f"port {port} is in use" in second.log.read_text()
 
-    async with await _connection(url, child), await _connection(url, parent.pid) as to_child:
+    async with AsyncExitStack() as stack:
+        sessions = await asyncio.gather(*(_connect(url, stack, n) for n in range(CONNECTIONS)))
         for each in (url, parent.url):
-            assert await _requests_by_process(each, "/presets") == {"0": 1, "1": 1}
+            counts = await _requests_by_process(each, "/presets")
+            assert (counts.keys(), sum(counts.values())) == ({"0", "1"}, CONNECTIONS)
+        requests = (e for e in _logged(parent, "http.request") if e["path"] == "/presets")
+        to_child = next(sessions[int(e["request_id"])] for e in requests if "process" in e)
         async with to_child.get("/metrics") as response:
             assert 'process_resident_memory_bytes{process="0"}' in await response.text()
 
@@ -112,3 +119,14 @@ async def test_children_end_when_the_parent_is_killed(fleet: Fleet) -> None:
         return not _is_running(child)
 
     await until(has_ended)
+
+
+async def test_a_child_that_cannot_start_fails_the_parent(
+    space: Space, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("sys.executable", "/bin/false")
+    port = next(own_ports())
+    settings = read_settings({**space.environment, **TWO, "PHOTO_HTTP_PORT": str(port)})
+    with pytest.raises(OSError, match="API process 1 ended with exit status 1"):
+        await run_roles(["api"], settings, asyncio.Event())
+    assert is_free(port)

@@ -6,7 +6,6 @@ import pickle
 import signal
 import sys
 from contextlib import suppress
-from dataclasses import replace
 
 import structlog
 
@@ -26,9 +25,8 @@ async def _serve(assignment: Assignment) -> None:
 
     loop.add_reader(sys.stdin.fileno(), on_end_of_input)
     loop.add_signal_handler(signal.SIGTERM, stop.set)
-    http = assignment.settings.http.model_copy(update={"health_port": 0})  # the parent has it
     async with (
-        open_resources(replace(assignment.settings, http=http)) as resources,
+        open_resources(assignment.settings) as resources,
         api_role(resources, assignment.open()),
     ):
         resources.health.started()

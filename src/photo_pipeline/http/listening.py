@@ -10,14 +10,17 @@ from aiohttp import web
 from photo_pipeline.http.addresses import each_address
 
 
-async def open_listeners(host: str, port: int) -> list[socket.socket]:
-    """Return sockets that listen at all addresses of *host*; port 0 picks a free one."""
+async def open_listeners(host: str, port: int, *, shared: bool = False) -> list[socket.socket]:
+    """Return sockets that listen at all addresses of *host*; port 0 picks a free one.
+
+    The kernel distributes connections among all *shared* sockets of a port.
+    """
     loop, listeners = asyncio.get_running_loop(), []
     with ExitStack() as unless_all_open:
         for address in each_address(host):
             # Only to bind: it resolves names, and skips address families that are unavailable.
             async with await loop.create_server(
-                asyncio.Protocol, address, port, start_serving=False
+                asyncio.Protocol, address, port, reuse_port=shared, start_serving=False
             ) as server:
                 for bound in server.sockets:
                     listeners.append(unless_all_open.enter_context(bound.dup()))

@@ -1,8 +1,8 @@
 """Serve the API's port with several processes (PHOTO_API_PROCESSES).
 
-The process with the role ``api`` opens the listening sockets, and starts children that inherit them
-and run that role alone. With ``SO_REUSEPORT`` instead, a second instance could join the port
-unnoticed, and connections would be lost with the process for which they wait.
+The process with the role ``api`` starts children that run this role alone. Each has its own socket
+(``SO_REUSEPORT``). With one inherited socket, the first process to wake up would take a whole burst
+of connections, such as those of a proxy, and keep them.
 
 A child reads its ``Assignment`` from standard input, and writes a line when it is ready. It stops
 when its input ends, which also happens if the parent is killed.
@@ -21,7 +21,7 @@ from contextlib import (
     nullcontext,
     suppress,
 )
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import chain
 from typing import Final
 
@@ -44,25 +44,23 @@ MAX_PAUSE_S: Final = 30.0  # between starts of a child that fails, for example o
 class SharedPort:
     """What the processes of a port share; this one has the number *index*, and the parent 0."""
 
-    listeners: Sequence[socket.socket]
     mailboxes: Sequence[Mailbox]
+    listeners: Sequence[socket.socket] = ()  # a child opens its own when it is ready to serve
     index: int = 0
     stop_children: Callable[[], None] = lambda: None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Assignment:
-    """The parent's settings, and a SharedPort as file descriptors."""
+    """The settings of a child, and the file descriptors of all mailboxes."""
 
     settings: Settings
-    listeners: Sequence[int]
     mailboxes: Sequence[Sequence[int]]
     index: int
 
     def open(self) -> SharedPort:
         """Return the inherited sockets."""
         return SharedPort(
-            listeners=[socket.socket(fileno=each) for each in self.listeners],
             mailboxes=[
                 Mailbox(*(socket.socket(fileno=end) for end in ends)) for ends in self.mailboxes
             ],
@@ -77,10 +75,11 @@ async def sharing_port(
     inherited: SharedPort | None,
 ) -> AsyncIterator[str]:
     """Serve the *inherited* port, or else a new one together with children; yield its URL."""
+    host, number = resources.settings.http.http_host, resources.settings.http.http_port
     async with (
         nullcontext(inherited) if inherited else _running_children(resources.settings) as port,
         sharing_metrics(resources.metrics, port.mailboxes, port.index),
-        serve(port.listeners) as url,
+        serve(port.listeners or await open_listeners(host, number, shared=True)) as url,
     ):
         try:
             yield url
@@ -96,15 +95,20 @@ async def _running_children(settings: Settings) -> AsyncIterator[SharedPort]:
     """
     http, stop = settings.http, asyncio.Event()
     with ExitStack() as sockets:
-        listeners = await open_listeners(http.http_host, http.http_port)
+        # Exclusively first, because shared sockets would join another instance on the port.
+        exclusive = await open_listeners(http.http_host, http.http_port)
+        port = exclusive[0].getsockname()[1]
+        for each in exclusive:
+            each.close()
+        listeners = await open_listeners(http.http_host, port, shared=True)
+        of_children = http.model_copy(update={"http_port": port, "health_port": 0})
         mailboxes = [new_mailbox() for _ in range(http.api_processes)]
         for each in chain(listeners, *mailboxes):
             sockets.enter_context(each)
         started, keepers = [], []
         for index in range(1, http.api_processes):
             assignment = Assignment(
-                settings=settings,
-                listeners=[each.fileno() for each in listeners],
+                settings=replace(settings, http=of_children),
                 mailboxes=[[end.fileno() for end in mailbox] for mailbox in mailboxes],
                 index=index,
             )
@@ -153,7 +157,7 @@ async def _run(assignment: Assignment, on_ready: Callable[[], None], stop: async
         *(sys.executable, "-P", "-m", "photo_pipeline.cli.api_process"),
         stdin=PIPE,
         stdout=PIPE,
-        pass_fds=tuple(chain(assignment.listeners, *assignment.mailboxes)),
+        pass_fds=tuple(chain(*assignment.mailboxes)),
         start_new_session=True,  # Ctrl-C is for the parent
     )
     assert child.stdin  # noqa: S101  # a pipe
