@@ -40,7 +40,7 @@ class BatchDocument(BaseModel):
     id: str
     created_at: datetime = Field(description="When its first photo was uploaded.")
     by: tuple[str, ...] = Field(
-        description="The keys and people that sent its photos; empty without access control."
+        description="The keys and users that sent its photos; empty without access control."
     )
     photos: Annotated[
         Mapping[PhotoStatus, int],
