@@ -7,6 +7,7 @@ from random import Random
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
+from pymongo.server_type import SERVER_TYPE
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import Photo
@@ -14,6 +15,7 @@ from photo_pipeline.domain.pictures.on_demand import Size, negotiated_picture, s
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.backends import open_blobs, open_picture_links
 from photo_pipeline.storage.blobs import CHUNK_BYTES, size_key
+from photo_pipeline.storage.mongo import picture_records
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.picture_records import MongoPictureRecords
@@ -44,6 +46,20 @@ async def test_a_record_gives_the_same_pictures_as_the_whole_document(database: 
         assert size_key(ours) == size_key(theirs)
     with pytest.raises(StoreUnavailableError, match="no secondary"):
         await records.read([photo_id], secondary=True)
+
+
+@pytest.mark.parametrize("replicated", [False, True])
+async def test_a_slow_server_is_waited_for(
+    database: Database, monkeypatch: pytest.MonkeyPatch, *, replicated: bool
+) -> None:
+    if replicated:
+        monkeypatch.setattr(picture_records, "_REACH_SECONDARIES", (SERVER_TYPE.Standalone,))
+    delay_ms = 1000 * (picture_records.FIRST_TRY_S + picture_records.PING_S)
+    slow = {"body": f"function() {{ sleep({delay_ms}); return true }}", "args": [], "lang": "js"}
+    await database.stored.insert_one({"_id": "a"})
+    pipeline = [{"$match": {"$expr": {"$function": slow}}}]
+    await database.create_collection("photos", viewOn="stored", pipeline=pipeline)
+    assert list(await MongoPictureRecords(database).read(["a"])) == ["a"]
 
 
 @dataclass

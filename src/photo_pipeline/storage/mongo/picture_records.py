@@ -2,7 +2,8 @@
 
 import asyncio
 from collections.abc import Collection, Mapping
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from typing import Any, Final
 
 import bson
@@ -10,6 +11,7 @@ import pymongo
 from bson.raw_bson import RawBSONDocument
 from pymongo.read_concern import ReadConcern
 from pymongo.read_preferences import Secondary
+from pymongo.server_description import ServerDescription
 from pymongo.server_type import SERVER_TYPE
 
 from photo_pipeline.domain.photo import Photo
@@ -17,13 +19,16 @@ from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.mongo.client import Database, mongo_errors
 from photo_pipeline.storage.picture_records import LEFT_OUT
 
-TIMEOUT_S: Final = 1.0
-"""A frozen server can only be recognized by its silence. A read by id takes a millisecond."""
+FIRST_TRY_S: Final = 0.3
+PING_S: Final = 1.0
+"""A frozen member can only be recognized by its silence. If a read fails within FIRST_TRY_S, a ping
+decides, which needs neither disk nor locks. A member that is merely slow gets the usual time limit,
+and so does a single server, which no other can replace."""
 
 MAX_LAG_S: Final = 90
 """A secondary that is further behind is not read. MongoDB accepts no lower limit."""
 
-_THREADS: Final = 4  # a read and a check each, for the primary and the secondaries
+_THREADS: Final = 8  # two reads and a ping, and the readiness probes
 _PROJECTION: Final = dict.fromkeys((*LEFT_OUT, "found_by"), False)
 _REACH_SECONDARIES: Final = (SERVER_TYPE.RSSecondary, SERVER_TYPE.Mongos, SERVER_TYPE.LoadBalancer)
 
@@ -38,6 +43,7 @@ class MongoPictureRecords:
     def __init__(self, database: Database) -> None:
         self._database = database.delegate
         self._threads = ThreadPoolExecutor(_THREADS, "pictures")
+        self._looking: Future[None] | None = None
         raw = self._database.codec_options.with_options(document_class=RawBSONDocument)
         self._primary = self._database.get_collection("photos", raw)
         # "local", because a secondary learns only later that a majority has a write, and the
@@ -49,30 +55,49 @@ class MongoPictureRecords:
     async def read(
         self, photo_ids: Collection[str], *, secondary: bool = False
     ) -> Mapping[str, bytes]:
-        self._require_member(secondary=secondary)
-        collection = self._secondary if secondary else self._primary
-        loop = asyncio.get_running_loop()
-        return await loop.run_in_executor(self._threads, _read, collection, list(photo_ids))
+        servers = self._database.client.topology_description.server_descriptions().values()
+        has_secondary = any(server.server_type in _REACH_SECONDARIES for server in servers)
+        if secondary and not has_secondary:
+            raise StoreUnavailableError("MongoDB: no secondary", in_doubt=False)
+        if not secondary and _lacks_primary(servers):
+            # The driver checks its servers only every ten seconds, unless an operation waits.
+            if self._looking is None or self._looking.done():
+                self._looking = self._threads.submit(_ping, self._primary)
+            raise StoreUnavailableError("MongoDB: no primary", in_doubt=False)
+        return await asyncio.get_running_loop().run_in_executor(
+            self._threads,
+            _read_unless_silent if has_secondary else _read,
+            self._secondary if secondary else self._primary,
+            list(photo_ids),
+        )
 
     def decode(self, record: bytes) -> Photo:
         document = bson.decode(record, self._database.codec_options)
         return Photo.model_validate(document | {"timeline": ()})
 
-    def _require_member(self, *, secondary: bool) -> None:
-        """Raise StoreUnavailableError if the driver knows that there is no such member."""
-        servers = self._database.client.topology_description.server_descriptions().values()
-        if secondary:
-            if not any(server.server_type in _REACH_SECONDARIES for server in servers):
-                raise StoreUnavailableError("MongoDB: no secondary", in_doubt=False)
-        elif not any(server.is_writable for server in servers) and all(
-            server.is_server_type_known or server.error for server in servers
-        ):
-            raise StoreUnavailableError("MongoDB: no primary", in_doubt=False)
+
+def _lacks_primary(servers: Collection[ServerDescription]) -> bool:
+    """Return whether the driver has checked all *servers*, and none accepts writes."""
+    return all(
+        not server.is_writable and (server.is_server_type_known or server.error)
+        for server in servers
+    )
+
+
+def _read_unless_silent(collection: Any, photo_ids: list[str]) -> dict[str, bytes]:
+    with suppress(StoreUnavailableError), pymongo.timeout(FIRST_TRY_S):
+        return _read(collection, photo_ids)
+    _ping(collection)
+    return _read(collection, photo_ids)
 
 
 def _read(collection: Any, photo_ids: list[str]) -> dict[str, bytes]:
-    with mongo_errors(), pymongo.timeout(TIMEOUT_S):
-        found = collection.find(
-            {"_id": {"$in": photo_ids}}, _PROJECTION, batch_size=len(photo_ids) + 1
-        )
+    with mongo_errors():
+        matching = {"_id": {"$in": photo_ids}}
+        found = collection.find(matching, _PROJECTION, batch_size=len(photo_ids) + 1)
         return {document["_id"]: bytes(document.raw) for document in found}
+
+
+def _ping(collection: Any) -> None:
+    with mongo_errors(), pymongo.timeout(PING_S):
+        collection.database.command("ping", read_preference=collection.read_preference)
