@@ -331,16 +331,20 @@ class Photo(_Facts):
         return layers.model_copy(update={"upload": upload, "edits": edits, "mixed": True})
 
     @property
+    def faces(self) -> tuple[Box, ...]:
+        """The boxes of the faces that this or an earlier run has detected."""
+        return tuple(tuple(face["box"]) for face in self.facts(DETECT).get(FACES, ()))
+
+    @property
     def subject(self) -> Subject:
         """The client's focal point and texts, and the faces that an earlier run detected."""
-        boxes: list[Box] = [tuple(face["box"]) for face in self.facts(DETECT).get(FACES, ())]
         layers, of_file = self.layers, self.facts(RESIZE).get(ALT_TEXT)
         texts = {k: v for k, v in layers.given.items() if k not in (ALT_TEXT, TAKEN_AT)}
         if ALT_TEXT in self.texts:  # only if it was edited, so that recipe hashes stay valid
             texts[ALT_TEXT] = self.texts[ALT_TEXT]
         return Subject(
             focal_point=self.focal_point,
-            faces=tuple(boxes),
+            faces=self.faces,
             edit=self.edit,
             alt_text=None if self.alt_text == of_file else self.alt_text,
             texts=texts,

@@ -9,7 +9,7 @@ import re
 from base64 import b64decode
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import Any, Final, Self
 
 from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
@@ -101,36 +101,43 @@ class SizedPicture:
     @property
     def parameters(self) -> Mapping[str, Any]:
         """The parameters with which ``resize`` makes it of its source."""
-        size, subject = self.size, self.photo.subject
-        rendition = RenditionParameters(
-            name=size.name,
-            width=size.width,
-            height=size.height,
-            fit="fill" if size.width and size.height else "fit",
-            format=self.format,
-        )
-        resize = self.photo.preset.stages.get(RESIZE, {})
-        return ResizeParameters.model_validate(
-            {
-                "sizes": (),
-                "renditions": (rendition,),
-                "tolerance": 0,
-                "focal_point": subject.focal_point,
-                "faces": subject.faces,
-                **{name: resize[name] for name in ("metadata", "hdr") if name in resize},
-            }
-        ).model_dump(mode="json")
+        parameters: Mapping[str, Any] = json.loads(self._parameters_json)
+        return parameters
+
+    @property
+    def _parameters_json(self) -> str:
+        photo = self.photo
+        resize = photo.preset.stages.get(RESIZE, {})
+        options = {name: resize[name] for name in ("metadata", "hdr") if name in resize}
+        options |= {"focal_point": photo.focal_point, "faces": photo.faces}
+        return _resize_parameters(self.size, self.format, json.dumps(options))
 
     @cached_property
     def sha256(self) -> str:
         """A hash of all that the picture depends on; it also identifies the bytes."""
-        depends = json.dumps([self.source.sha256, self.parameters], sort_keys=True)
+        depends = f'["{self.source.sha256}", {self._parameters_json}]'
         return hashlib.sha256(depends.encode()).hexdigest()
 
     @property
     def extension(self) -> str:
         """The file extension."""
         return FORMATS[self.format].extension
+
+
+@lru_cache(maxsize=512)  # every view needs them, and photos without faces share them
+def _resize_parameters(size: Size, format_: str, options: str) -> str:
+    """Return the complete parameters of ``resize`` as JSON; *options* are some of them as JSON."""
+    rendition = RenditionParameters(
+        name=size.name,
+        width=size.width,
+        height=size.height,
+        fit="fill" if size.width and size.height else "fit",
+        format=format_,
+    )
+    parameters = ResizeParameters.model_validate(
+        {"sizes": (), "renditions": (rendition,), "tolerance": 0, **json.loads(options)}
+    )
+    return json.dumps(parameters.model_dump(mode="json"), sort_keys=True)
 
 
 def sized_picture(photo: Photo, size: Size, format_: str) -> SizedPicture | None:
