@@ -11,8 +11,10 @@ from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
+from photo_pipeline.domain.views.summary import Listed
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage.vectors import Vectors
+from photo_pipeline.urls.public_url import PublicUrl
 
 Horizon = str | TakenKey
 """The position at which a search stops: a sort key, or a TakenKey in the order by date taken."""
@@ -47,9 +49,6 @@ class Selection:
     ``taken_from`` and ``taken_to`` are days, months or years, both included; ``undated``: only
     photos without a date taken. With ``by_taken``, a page has that order and follows
     ``after_taken``. A page ends at ``until``, which must come from ``Photos.horizon``.
-
-    ``brief`` lets a page leave out what a ``PhotoSummary`` does not show, such as timelines,
-    receipts and most facts. Such photos must never be stored.
     """
 
     statuses: tuple[PhotoStatus, ...]
@@ -81,7 +80,6 @@ class Selection:
     by_taken: bool = False
     after_taken: TakenKey | None = None
     until: Horizon | None = None
-    brief: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -214,6 +212,11 @@ class Photos(Protocol):
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         """Return at most *limit* photos, newest first."""
+
+    async def summaries(
+        self, selection: Selection, limit: int, public_url: PublicUrl
+    ) -> list[Listed]:
+        """Return the summaries of the same photos as ``page``, at a fraction of the cost."""
 
     async def horizon(self, selection: Selection) -> Horizon | None:
         """Return how far a page of *selection* can be searched quickly; None if to the end."""

@@ -23,6 +23,7 @@ from photo_pipeline.domain.status import (
     PhotoStatus,
     StageStatus,
 )
+from photo_pipeline.domain.views.summary import Listed, summary
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage.photos import (
     RECENT,
@@ -32,6 +33,7 @@ from photo_pipeline.storage.photos import (
     Selection,
     Standings,
 )
+from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.faults import FaultInjector
 from support.fakes.vectors import FakeVectors
 
@@ -116,6 +118,12 @@ class FakePhotos:
     async def _all(self) -> list[Photo]:
         photos = [await self.get(photo_id) for photo_id in self._documents]
         return sorted(photos, key=lambda photo: photo.sort_key, reverse=True)
+
+    async def summaries(
+        self, selection: Selection, limit: int, public_url: PublicUrl
+    ) -> list[Listed]:
+        photos = await self.page(selection, limit)
+        return [Listed(photo.sort_key, summary(photo, public_url)) for photo in photos]
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
         before = selection.before

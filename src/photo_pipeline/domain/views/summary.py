@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from datetime import datetime
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from pydantic import BaseModel, Field
 
@@ -79,6 +79,13 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
         description="Only with `about` and in similar photos: the cosine similarity, from 0 to 1. "
         "Compare it only within one search.",
     )
+
+
+class Listed(NamedTuple):
+    """An item of a list, and the sort key of its photo."""
+
+    sort_key: str
+    item: PhotoSummary
 
 
 def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:

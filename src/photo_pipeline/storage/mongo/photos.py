@@ -3,9 +3,11 @@
 The field ``owed_since`` says since when the outbox of a photo has been pending.
 """
 
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime
-from typing import Final
+from functools import partial
+from typing import Final, Generic, TypeVar
 
 import structlog
 from pydantic import ValidationError
@@ -21,11 +23,12 @@ from photo_pipeline.domain.status import (
     PhotoStatus,
     StageStatus,
 )
+from photo_pipeline.domain.views.summary import Listed
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.moved_names import renamed
 from photo_pipeline.storage.estimates import Incomplete
-from photo_pipeline.storage.mongo.brief_photos import BRIEF
 from photo_pipeline.storage.mongo.client import (
+    Collection,
     Database,
     Document,
     create_indexes,
@@ -43,6 +46,7 @@ from photo_pipeline.storage.mongo.photo_counts import UNDER_REVIEW, MongoPhotoCo
 from photo_pipeline.storage.mongo.photo_ids import MongoPhotoIds
 from photo_pipeline.storage.mongo.photo_indexes import DECIDED, INDEXES
 from photo_pipeline.storage.mongo.photo_selection import owned_by, page_bounds, query_for
+from photo_pipeline.storage.mongo.summaries import SUMMARY_FIELDS, Summaries
 from photo_pipeline.storage.mongo.taken_order import page_by_taken
 from photo_pipeline.storage.mongo.upload_order import UploadOrder, sort_key_of
 from photo_pipeline.storage.mongo.vectors import MongoVectors
@@ -54,6 +58,7 @@ from photo_pipeline.storage.photos import (
     Selection,
     Standings,
 )
+from photo_pipeline.urls.public_url import PublicUrl
 
 log = structlog.get_logger()
 
@@ -95,6 +100,19 @@ def _picture_keys(document: Document) -> set[str]:
     return {document.get("original", ""), *(key for keys in lists for key in keys if key)}
 
 
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class _Reading(Generic[T]):
+    """How to read a page: from where, which ``fields``, and how to ``convert`` its documents."""
+
+    collection: Collection
+    order: UploadOrder
+    fields: Document | None
+    convert: Callable[[Sequence[Document]], Awaitable[list[T]]]
+
+
 class MongoPhotos:
     """The store in the collection ``photos``."""
 
@@ -102,6 +120,8 @@ class MongoPhotos:
         self._collection = database["photos"]
         self._long_values = LongValues(database)
         self._order = UploadOrder(database)
+        self._summaries = Summaries(database, _validate)
+        self._encoded_order = UploadOrder(self._summaries.database)
         self._usage = OwnerUsage(database)
         self._library = Library(database)
         self._ids = MongoPhotoIds(database)
@@ -166,20 +186,34 @@ class MongoPhotos:
             seen, expected = photo, {"revision": photo.revision}
 
     async def page(self, selection: Selection, limit: int) -> list[Photo]:
+        reading = _Reading(self._collection, self._order, None, self._readable)
+        return await self._page(selection, limit, reading)
+
+    async def summaries(
+        self, selection: Selection, limit: int, public_url: PublicUrl
+    ) -> list[Listed]:
+        encoded, convert = (
+            self._summaries.database["photos"],
+            partial(self._summaries.of, public_url),
+        )
+        reading = _Reading(encoded, self._encoded_order, SUMMARY_FIELDS, convert)
+        return await self._page(selection, limit, reading)
+
+    async def _page(self, selection: Selection, limit: int, reading: _Reading[T]) -> list[T]:
         matching = await query_for(selection, self._collection)
         if selection.by_taken:
-            return await self._page_by_taken(selection, matching, limit)
+            return await self._page_by_taken(selection, matching, limit, reading)
         direction = ASCENDING if selection.oldest_first else DESCENDING
         cursor = await self._cursor(selection)
-        photos: list[Photo] = []
+        photos: list[T] = []
         while (missing := limit - len(photos)) > 0:
             bounds = page_bounds(selection, cursor)
             if isinstance(selection.until, str):
                 bounds = up_to(bounds, selection.until, oldest_first=selection.oldest_first)
-            documents = await self._order.page(
-                matching, bounds, missing, BRIEF if selection.brief else None, direction=direction
+            documents = await reading.order.page(
+                matching, bounds, missing, reading.fields, direction=direction
             )
-            photos += await self._readable(documents, brief=selection.brief)
+            photos += await reading.convert(documents)
             if len(documents) < missing:
                 break
             # Replace unreadable documents: a short page would look like the last one.
@@ -391,23 +425,18 @@ class MongoPhotos:
     waits_since = renamed(oldest_waiting)
 
     async def _page_by_taken(
-        self, selection: Selection, matching: Document, limit: int
-    ) -> list[Photo]:
+        self, selection: Selection, matching: Document, limit: int, reading: _Reading[T]
+    ) -> list[T]:
         if bounds := page_bounds(selection):
             matching["$or"] = [query for query, _ in UploadOrder.queries({}, bounds)]
-        photos: list[Photo] = []
+        photos: list[T] = []
         after = selection.after_taken
         until = selection.until if isinstance(selection.until, TakenKey) else None
         while (missing := limit - len(photos)) > 0:
             documents = await page_by_taken(
-                self._collection,
-                matching,
-                after,
-                missing,
-                BRIEF if selection.brief else None,
-                until,
+                reading.collection, matching, after, missing, reading.fields, until
             )
-            photos += await self._readable(documents, brief=selection.brief)
+            photos += await reading.convert(documents)
             if len(documents) < missing:
                 break
             after = TakenKey(documents[-1].get("taken_at") or "", documents[-1]["_id"])
@@ -426,17 +455,15 @@ class MongoPhotos:
         await self._long_values.attach([document])
         return Photo.model_validate(document)
 
-    async def _readable(self, documents: Sequence[Document], *, brief: bool = False) -> list[Photo]:
-        if brief:
-            documents = [document | {"timeline": ()} for document in documents]
-        else:
-            await self._long_values.attach(documents)
-        photos = []
-        for document in documents:
-            try:
-                photos.append(Photo.model_validate(document))
-            except ValidationError as error:
-                # Written by another version or edited by hand. Skip it, so that it blocks no
-                # others.
-                log.error("photo.unreadable", photo_id=document["_id"], error=str(error))
-        return photos
+    async def _readable(self, documents: Sequence[Document]) -> list[Photo]:
+        await self._long_values.attach(documents)
+        return [photo for photo in map(_validate, documents) if photo is not None]
+
+
+def _validate(document: Document) -> Photo | None:
+    try:
+        return Photo.model_validate(document)
+    except ValidationError as error:
+        # Written by another version or edited by hand. Skip it, so that it blocks no others.
+        log.error("photo.unreadable", photo_id=document["_id"], error=str(error))
+        return None

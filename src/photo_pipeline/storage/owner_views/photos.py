@@ -13,9 +13,11 @@ from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.uploads.batch import Batch
+from photo_pipeline.domain.views.summary import Listed
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage.photos import Applied, Horizon, PhotoCounts, Photos, Selection
 from photo_pipeline.storage.vectors import Vectors
+from photo_pipeline.urls.public_url import PublicUrl
 
 Ids = tuple[str, ...]
 
@@ -100,6 +102,11 @@ class OwnerPhotos:
 
     async def horizon(self, selection: Selection) -> Horizon | None:
         return await self._photos.horizon(narrowed(selection, self._owners))
+
+    async def summaries(
+        self, selection: Selection, limit: int, public_url: PublicUrl
+    ) -> list[Listed]:
+        return await self._photos.summaries(narrowed(selection, self._owners), limit, public_url)
 
     def ids(self, selection: Selection) -> AsyncIterator[list[str]]:
         return self._photos.ids(narrowed(selection, self._owners))

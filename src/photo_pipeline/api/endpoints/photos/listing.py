@@ -16,10 +16,9 @@ from photo_pipeline.api.services.best_matches import BestMatches, Description
 from photo_pipeline.api.services.estimated import flag
 from photo_pipeline.api.services.ordered_pages import TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
-from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.taken_order import TakenKey
-from photo_pipeline.domain.views.summary import PhotoSummary, summary
+from photo_pipeline.domain.views.summary import Listed, PhotoSummary
 from photo_pipeline.errors import InvalidRequestError, SearchUnavailableError
 from photo_pipeline.http.paging import page_response, read_page
 from photo_pipeline.http.path_prefix import PUBLIC_URL
@@ -100,14 +99,16 @@ async def list_photos(request: web.Request) -> web.Response:
         after_taken=after_taken,
     )
     until = await photos.horizon(selection)
-    read = partial(photos.page, replace(selection, brief=True, until=until))
+    read = partial(
+        photos.summaries, replace(selection, until=until), public_url=request.app[PUBLIC_URL]
+    )
     shown, cursor = await read_page(
         read, query.limit, _taken_cursor if by_taken else attrgetter("sort_key")
     )
     incomplete = cursor is None and until is not None
     if incomplete:
         cursor = until.cursor if isinstance(until, TakenKey) else until
-    items = [summary(photo, request.app[PUBLIC_URL]) for photo in shown]
+    items = [listed.item for listed in shown]
     total = {"total": await photos.counts.selected(selection)} if query.count else {}
     page = PhotoPage(items=items, next_cursor=cursor, incomplete=incomplete, **total)
     return page_response(request, "/photos", page, cursor)
@@ -124,5 +125,5 @@ async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Resp
     return page_response(request, "/photos", page, cursor)
 
 
-def _taken_cursor(photo: Photo) -> str:
-    return TakenKey(photo.taken_at or "", photo.id).cursor
+def _taken_cursor(listed: Listed) -> str:
+    return TakenKey(listed.item.taken_at or "", listed.item.id).cursor

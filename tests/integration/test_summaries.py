@@ -1,13 +1,12 @@
-"""A list shows the same of brief photos as of whole ones."""
+"""The summaries that MongoDB reads in part equal those of whole photos."""
 
-from dataclasses import replace
 from itertools import product
 
 import pytest
 from bson import json_util
 
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.views.summary import summary
+from photo_pipeline.domain.views.summary import Listed, summary
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Selection
@@ -24,11 +23,11 @@ VARIANTS = (
     {"edit": {"crop": [0, 0, 0.5, 0.5]}, "stages.resize.facts.edited": True},
     {"preset.serve": "signed", "stages.resize.facts.transparent": True},
 )
-"""Fields that the stored photos of the releases lack."""
+"""Fields that the stored photos of the releases lack; they are set without a new revision."""
 
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
-async def test_summaries_of_brief_and_whole_photos_are_equal(release, database: Database) -> None:
+async def test_summaries_follow_every_change(release, database: Database) -> None:
     stored = json_util.loads((release / "stored" / "documents.json").read_text())
     await database["photos"].insert_many(stored["photos"])
     photos = MongoPhotos(database)
@@ -36,7 +35,22 @@ async def test_summaries_of_brief_and_whole_photos_are_equal(release, database: 
         await database["photos"].update_many({"stages.resize": {"$exists": True}}, {"$set": fields})
         selection = Selection(statuses=tuple(PhotoStatus), by_taken=by_taken)
         whole = await photos.page(selection, 100)
-        brief = await photos.page(replace(selection, brief=True), 100)
         assert len(whole) == len(stored["photos"])
-        assert [summary(each, URL) for each in brief] == [summary(each, URL) for each in whole]
-        assert not any(each.timeline for each in brief)
+        expected = [Listed(each.sort_key, summary(each, URL)) for each in whole]
+        assert await photos.summaries(selection, 100, URL) == expected
+
+
+async def test_kept_summaries_are_signed_again_and_skip_unreadable_documents(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    stored = json_util.loads((RELEASES[-1] / "stored" / "documents.json").read_text())["photos"]
+    await database["photos"].insert_many(stored)
+    await database["photos"].update_many({}, {"$set": {"preset.serve": "signed"}})
+    unreadable = max(each["_id"] for each in stored)
+    await database["photos"].update_one({"_id": unreadable}, {"$set": {"width": "wide"}})
+    photos, limit = MongoPhotos(database), len(stored) - 1
+    for expiry in (2_000_000_000, 2_000_043_200):
+        monkeypatch.setattr(Signer, "expiry", lambda _, expiry=expiry: expiry)
+        listed = await photos.summaries(Selection(statuses=tuple(PhotoStatus)), limit, URL)
+        assert len(listed) == limit
+        assert {f"exp={expiry}" in r.url for each in listed for r in each.item.renditions} == {True}

@@ -1,0 +1,76 @@
+"""Make the summaries of lists from the few fields that they show."""
+
+from collections import OrderedDict
+from collections.abc import Callable, Sequence
+from typing import Any, Final
+
+import bson
+from bson.raw_bson import RawBSONDocument
+
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.views.summary import Listed, summary
+from photo_pipeline.storage.mongo.client import Database, Document
+from photo_pipeline.urls.public_url import PublicUrl
+
+MAX_KEPT: Final = 500  # summaries with their documents, of about 20 kB each
+
+_OF_PHOTO: Final = (
+    *("timeline", "found", "found_by", "embedded", "text_layers", "texts"),
+    *("keywords", "creator", "copyright", "camera", "details"),
+)
+_OF_STAGES: Final = (
+    *("status", "attempts", "unended", "queued_at", "started_at", "finished_at", "worker", "error"),
+    *("recipe", "renditions.receipt", "renditions.edits"),
+)
+_OF_DETECTION: Final = (
+    *("groups", "faces", "objects", "tags", "rules", "codes", "unsafe", "colours", "sharpness"),
+    *("exposure", "perceptual_hash", "dct_hash", "detectors", "timings_ms"),
+)
+
+SUMMARY_FIELDS: Final[Document] = dict.fromkeys(
+    (
+        *_OF_PHOTO,
+        *(f"stages.{stage}.{field}" for stage in PIPELINE for field in _OF_STAGES),
+        *(f"stages.detect.facts.{fact}" for fact in _OF_DETECTION),
+        *("stages.resize.facts.credentials", "stages.watermark.facts.marks"),
+    ),
+    False,
+)
+"""A projection by exclusion, so that new fields and the stages of packages are read. Decoding and
+validating the excluded ones would cost more than all the rest of a list."""
+
+
+class Summaries:
+    """Makes summaries of documents from ``database``, which returns them encoded.
+
+    Every list reads its documents anew. A summary is reused only for exactly the same bytes, so it
+    is never stale.
+    """
+
+    def __init__(self, database: Database, validate: Callable[[Document], Photo | None]) -> None:
+        self._options = database.codec_options
+        raw: Any = self._options.with_options(document_class=RawBSONDocument)
+        self.database: Database = database.with_options(codec_options=raw)
+        self._validate = validate
+        self._kept: OrderedDict[bytes, Listed] = OrderedDict()  # least recently listed first
+        self._made_for: tuple[PublicUrl, int] | None = None
+
+    async def of(self, public_url: PublicUrl, documents: Sequence[Any]) -> list[Listed]:
+        """Return the summaries of those *documents* that are readable."""
+        if self._made_for != (now := (public_url, public_url.signer.expiry())):
+            self._kept.clear()
+            self._made_for = now
+        found = (self._listed(bytes(each.raw), public_url) for each in documents)
+        return [each for each in found if each]
+
+    def _listed(self, encoded: bytes, public_url: PublicUrl) -> Listed | None:
+        if (listed := self._kept.pop(encoded, None)) is None:
+            photo = self._validate(bson.decode(encoded, self._options) | {"timeline": ()})
+            if photo is None:
+                return None
+            listed = Listed(photo.sort_key, summary(photo, public_url))
+        self._kept[encoded] = listed
+        if len(self._kept) > MAX_KEPT:
+            self._kept.popitem(last=False)
+        return listed
