@@ -76,10 +76,11 @@ def _parameters(picture: SizedPicture, source_width: int) -> Mapping[str, Any]:
         return parameters
     width, height = picture.dimensions
     encoding: dict[str, Any] = {}
-    if width * height <= MAX_EFFORT_PIXELS:
-        encoding["effort"] = AVIF_EFFORT
-    if width < source_width:  # else ``resize`` chooses a quality that does not outgrow the source
+    # Without scaling, effort hardly pays, and ``resize`` limits the quality to that of the source.
+    if width < source_width:
         encoding["quality"] = AVIF_QUALITY
+        if width * height <= MAX_EFFORT_PIXELS:
+            encoding["effort"] = AVIF_EFFORT
     if picture.source.format != "jpeg":  # it may be a graphic, with coloured text
         encoding["chroma"] = "4:4:4"
     (rendition,) = parameters["renditions"]

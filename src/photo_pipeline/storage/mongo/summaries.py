@@ -33,12 +33,13 @@ SUMMARY_FIELDS: Final[Document] = dict.fromkeys(
         *_OF_PHOTO,
         *(f"stages.{stage}.{field}" for stage in PIPELINE for field in _OF_STAGES),
         *(f"stages.detect.facts.{fact}" for fact in _OF_DETECTION),
-        *("stages.resize.facts.credentials", "stages.watermark.facts.marks"),
+        *("stages.resize.facts.credentials", "stages.watermark.facts"),
     ),
     False,
 )
 """A projection by exclusion, so that new fields and the stages of packages are read. Decoding and
-validating the excluded ones would cost more than all the rest of a list."""
+validating the excluded ones would cost more than all the rest of a list. The preset is read whole,
+because earlier releases stored it without its version."""
 
 
 class Summaries:
