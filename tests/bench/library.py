@@ -16,8 +16,10 @@ import tempfile
 import time
 import tracemalloc
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
+import pymongo
+import structlog
 from aiohttp.test_utils import TestClient, TestServer
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
@@ -29,9 +31,10 @@ from photo_pipeline.storage.blobs import SHARDS, original_key, rendition_key
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.tools.embedded.mongod import DATABASE, find_mongod, start_mongod
 from support.fakes.bookmarks import FakeBookmark
-from support.many_photos import api_of, fill
+from support.many_photos import FILLED_WITHIN_S, api_of, fill
 
 ROUNDS: Final = 5
 NO_HIT: Final = "match=all&color=red&color=green&color=blue"  # each photo has two colours
@@ -65,7 +68,8 @@ async def request_ms(database: Database, mongod: int) -> dict[str, float]:
 async def sweep_kb(database: Database) -> float:
     """Give the photos of the first shard their files, and return the peak of a round."""
     photos, old = database["photos"], time.time() - 2 * AGE.total_seconds()
-    ids = await photos.distinct("_id", {"_id": {"$regex": f"{SHARDS[0]}$"}}, maxTimeMS=60_000)
+    with pymongo.timeout(FILLED_WITHIN_S):
+        ids = await photos.distinct("_id", {"_id": {"$regex": f"{SHARDS[0]}$"}})
     with tempfile.TemporaryDirectory() as folder:
         for photo_id in ids:
             keys = {"original": original_key(photo_id, "a.jpg")}
@@ -78,7 +82,11 @@ async def sweep_kb(database: Database) -> float:
                 path.touch()
                 os.utime(path, (old, old))
         sweep = sweep_task(
-            MongoPhotos(database), FileBlobs(Path(folder)), Metrics(), FakeBookmark()
+            MongoPhotos(database),
+            FileBlobs(Path(folder)),
+            Metrics(),
+            FakeBookmark(),
+            MongoSizeUses(database),
         )
         tracemalloc.start()
         await sweep(asyncio.Event())
@@ -99,6 +107,7 @@ async def measure(folder: Path, sizes: list[int]) -> dict[int, dict[str, float]]
                 if not await database["photos"].estimated_document_count():
                     await fill(database, size, rare=20, history=False)
                 await MongoPhotos(database).ensure_indexes()
+                print(f"measuring {size:,} photos", file=sys.stderr)
                 found[size] = await request_ms(database, server.pid)
                 found[size]["memory of the sweep, kB"] = await sweep_kb(database)
     finally:
@@ -112,7 +121,8 @@ def main() -> None:
     parser.add_argument("--data", type=Path, help="keep the libraries in this folder")
     parser.add_argument("--photos", type=int, nargs=2, default=[100_000, 1_000_000])
     parser.add_argument("--json", type=Path, help="also write the figures to this file")
-    arguments: Any = parser.parse_args()
+    arguments = parser.parse_args()
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger("warning"))
     with tempfile.TemporaryDirectory() as temporary:
         found = asyncio.run(measure(arguments.data or Path(temporary), arguments.photos))
     small, large = found.values()

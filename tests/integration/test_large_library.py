@@ -13,7 +13,7 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 from pymongo import UpdateOne
 
-from photo_pipeline.api.endpoints.photos import days
+from photo_pipeline.api.endpoints.photos import days, listing
 from photo_pipeline.domain.photo import Photo, created_at, first_id
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.storage import estimates
@@ -152,6 +152,15 @@ async def test_search_without_a_hit_stops_with_a_cursor(
     assert (page["items"], page["incomplete"]) == ([], True)
     assert examined <= 2 * CANDIDATES
     assert page["next_cursor"]
+
+
+async def test_page_is_empty_only_after_several_horizons(
+    stored: Library, large: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    _lower_bounds(monkeypatch)
+    reds = await stored.database["photos"].count_documents({"found.colours": "red"})
+    pages = await _pages(large, f"/photos?{NO_HIT}")
+    assert 1 < len(pages) <= reds / (listing.MAX_HORIZONS * CANDIDATES) + 1
 
 
 @pytest.mark.parametrize("rare", ["label=rare", "q=harbour", "taken_from=2012-03&taken_to=2012-04"])

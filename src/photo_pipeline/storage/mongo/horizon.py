@@ -21,8 +21,8 @@ from photo_pipeline.storage.mongo.photo_selection import TAGS
 from photo_pipeline.storage.mongo.taken_order import taken_ranges
 from photo_pipeline.storage.mongo.upload_order import has_keys, shortened
 
-MAX_CANDIDATES: Final = 10_000
-"""Comparing this many status documents takes about 0.2 s if they are read from the disk."""
+MAX_CANDIDATES: Final = 5000
+"""Comparing this many takes 30 ms, or ten times as long from the disk while MongoDB tries plans."""
 
 _WITH_STATUS: Final = ("owner", "position.stage")
 _IN_ORDER: Final = frozenset(

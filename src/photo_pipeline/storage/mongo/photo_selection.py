@@ -135,7 +135,8 @@ async def distinct_keys(
 
     An aggregation would read every photo, because a multikey index cannot cover a query. This
     jumps from one value to the next in the index. With a higher *at_once* it takes fewer queries,
-    but leaves values out if all their photos have an earlier one.
+    but leaves values out if all their photos have an earlier one. It relies on the order of the
+    index, which a sharded collection does not have.
     """
     found: dict[str, None] = {}
     after: Document = {"$gte": prefix}

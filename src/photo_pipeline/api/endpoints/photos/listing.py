@@ -24,9 +24,13 @@ from photo_pipeline.http.paging import page_response, read_page
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf, read_query
 from photo_pipeline.storage.estimates import EXACT_UP_TO
+from photo_pipeline.storage.photos import Horizon, Selection
 
 NEWEST: Final = "newest"
 OLDEST: Final = "oldest"
+
+MAX_HORIZONS: Final = 5
+"""A search continues this often before it returns an empty page, at which some clients stop."""
 
 
 class ListQuery(PhotoTerms, OrderedPageQuery):
@@ -98,13 +102,16 @@ async def list_photos(request: web.Request) -> web.Response:
         by_taken=by_taken,
         after_taken=after_taken,
     )
-    until = await photos.horizon(selection)
-    read = partial(
-        photos.summaries, replace(selection, until=until), public_url=request.app[PUBLIC_URL]
-    )
-    shown, cursor = await read_page(
-        read, query.limit, _taken_cursor if by_taken else attrgetter("sort_key")
-    )
+    cursor_of = _taken_cursor if by_taken else attrgetter("sort_key")
+    rest = selection
+    for _ in range(MAX_HORIZONS):
+        until = await photos.horizon(rest)
+        within = replace(rest, until=until)
+        read = partial(photos.summaries, within, public_url=request.app[PUBLIC_URL])
+        shown, cursor = await read_page(read, query.limit, cursor_of)
+        if shown or until is None:
+            break
+        rest = _following(rest, until)
     incomplete = cursor is None and until is not None
     if incomplete:
         cursor = until.cursor if isinstance(until, TakenKey) else until
@@ -123,6 +130,12 @@ async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Resp
     total = {"total": await matches.count()} if query.count else {}
     page = PhotoPage(items=items, next_cursor=cursor, **total)
     return page_response(request, "/photos", page, cursor)
+
+
+def _following(selection: Selection, horizon: Horizon) -> Selection:
+    if isinstance(horizon, TakenKey):
+        return replace(selection, after_taken=horizon)
+    return replace(selection, before=horizon)
 
 
 def _taken_cursor(listed: Listed) -> str:
