@@ -34,6 +34,7 @@ from photo_pipeline.storage.mongo.photo_selection import KEYS_PER_READ
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import DecisionSelection, Selection
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.urls.public_url import UNKNOWN
 from support.many_photos import SCANNED, fill
 from support.pipeline import make_photo
 from support.servers.processes import new_space
@@ -63,6 +64,7 @@ def listed(**wanted: Any) -> Arguments:
 
 QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "all": ("page", listed()),
+    "all, as summaries": ("summaries", lambda photo: (*listed()(photo), UNKNOWN)),
     "of a large owner": ("page", listed(owners=("owner-3",))),
     "of a small owner": ("page", listed(owners=("user-77",))),
     "of an owner without photos": ("page", listed(owners=("nobody",))),
