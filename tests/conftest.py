@@ -1,5 +1,6 @@
 """Fixtures of every test."""
 
+import gc
 import socket
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,6 +15,17 @@ pytest_plugins = ["support.cost"]
 
 
 UNIT = Path(__file__).with_name("unit")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """Keep the garbage collector away from modules and tests, which live until the end."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 @pytest.hookimpl(tryfirst=True)  # before ``-m`` selects

@@ -19,6 +19,7 @@ from support.webhook_receiver import Receiver, receiving
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
 STAGES = ("resize", "watermark", "detect")
+DEBUG = {"PHOTO_LOG_LEVEL": "debug"}
 WEBHOOK_SECRET = "whsec_c2VjcmV0IG9mIDI0IHJhbmRvbSBieXRl"  # noqa: S105
 
 
@@ -141,7 +142,7 @@ async def _begun(
     fleet: Fleet, api: RoleProcess, stage: str, role: RoleProcess
 ) -> tuple[str, list[psutil.Process]]:
     """Return a photo that the stage is processing, and the stage's suspended processes."""
-    held = psutil.Process(role.pid).children(recursive=True)
+    held = role.sandbox()
     assert held
     for process in held:
         process.suspend()
@@ -167,7 +168,7 @@ async def _nothing_follows(
 async def test_photo_deleted_during_a_stage_stays_deleted(fleet: Fleet, space: Space) -> None:
     async with watching_outcomes(space) as watcher:
         api = await fleet.start_api()
-        roles = {stage: await fleet.start(stage, forked=False) for stage in STAGES}
+        roles = {stage: await fleet.start(stage, environment=DEBUG) for stage in STAGES}
         for stage, role in roles.items():
             await _delete_and_resume(fleet, api, space, stage, role)
             roles[stage] = await _delete_and_kill(fleet, api, space, stage, role)
@@ -206,7 +207,7 @@ async def _delete_and_kill(
     stone = await fleet.status(api, photo_id)
     role.kill()  # what it holds dies with it
     await role.process.wait()
-    again = await fleet.start(stage, forked=False)
+    again = await fleet.start(stage, environment=DEBUG)
     await _until_attempts(fleet, again, stage, "obsolete")
     await _nothing_follows(fleet, api, space, stone)
     return again
@@ -217,7 +218,7 @@ async def test_process_suspended_during_the_deletion_changes_nothing(
 ) -> None:
     """The process keeps its message, so the pause need not exceed the heartbeat timeout."""
     api = await fleet.start_api("api,watermark,detect")
-    role = await fleet.start("resize", forked=False)
+    role = await fleet.start("resize", environment=DEBUG)
     photo_id, held = await _begun(fleet, api, "resize", role)
     role.process.send_signal(signal.SIGSTOP)
     await _delete(fleet, api, photo_id)

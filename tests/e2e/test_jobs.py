@@ -1,6 +1,7 @@
 """A job over many photos: an upload overtakes it, and its photos stay as they are meanwhile."""
 
 from pathlib import Path
+from typing import Any
 
 import pymongo
 
@@ -8,8 +9,16 @@ from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.storage.mongo.client import open_database
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, Space
+from support.waiting import until
 
 MANY = 500
+
+
+async def _having(fleet: Fleet, url: str, field: str) -> dict[str, Any]:
+    """Return the job at *url* if its *field* is set, or else nothing."""
+    async with fleet.http.get(url) as response:
+        job = await response.json()
+    return job if job[field] else {}
 
 
 async def test_an_upload_overtakes_a_job_and_its_photos_stay_found(
@@ -34,9 +43,7 @@ async def test_an_upload_overtakes_a_job_and_its_photos_stay_found(
         job = await response.json()
     assert (job["total"], job["left"]) == (MANY + 2, MANY + 2)
     path = f"{api.url}/jobs/{job['id']}"
-    while not job["done"]:
-        async with fleet.http.get(path) as response:
-            job = await response.json()
+    await until(lambda: _having(fleet, path, "done"))
 
     new = await fleet.upload(api, SAMPLES / "coffee-gps.jpg")
     assert (await fleet.outcome(api, new))["preset"] == "default"
@@ -58,9 +65,8 @@ async def test_an_upload_overtakes_a_job_and_its_photos_stay_found(
     ]
     async with fleet.http.post(f"{api.url}/jobs/{kept['id']}", json={"state": "stopped"}):
         pass
-    while not deleted["finished_at"]:
-        async with fleet.http.get(f"{api.url}/jobs/{deleted['id']}") as response:
-            deleted = await response.json()
+    path = f"{api.url}/jobs/{deleted['id']}"
+    deleted = await until(lambda: _having(fleet, path, "finished_at"))
     assert deleted["done"] == 1
     assert deleted["finished_at"] > deleted["begins_at"]
     assert [photo["status"] for photo in await fleet.outcomes(api, [new])] == ["done"]

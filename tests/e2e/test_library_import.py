@@ -17,6 +17,7 @@ from PIL import Image
 from photo_pipeline.client import Client
 from photo_pipeline.tools.client.files import PhotoFiles
 from support.exports import RIGHTS, TAKEN, takeout_json, write_files
+from support.servers.commands import run_command
 from support.servers.processes import Fleet
 from support.servers.s3 import S3Server
 
@@ -65,7 +66,9 @@ async def test_dry_run_predicts_the_import(fleet: Fleet, tmp_path: Path) -> None
     command = library, "--url", api.url, "--exclude", "*.png", "--exclude", "*.gif"
 
     async def submit(*more: object) -> str:
-        return (await asyncio.to_thread(run_submit, *command, *more)).out
+        ended = await run_command("submit", *map(str, (*command, *more)))
+        assert ended.status == 0, ended
+        return ended.output
 
     async with Client(api.url) as client:
         assert (await submit("--dry-run", "--journal", journal)).splitlines()[2:] == [

@@ -244,9 +244,7 @@ async def test_adding_a_stage_is_one_file_and_one_line(
 
 
 def _copy_package(target: Path) -> None:
-    shutil.copytree(
-        ROOT / "src" / "photo_pipeline", target, ignore=shutil.ignore_patterns("__pycache__")
-    )
+    shutil.copytree(ROOT / "src" / "photo_pipeline", target)
 
 
 async def test_event_loop_stays_responsive_during_processing(fleet: Fleet) -> None:

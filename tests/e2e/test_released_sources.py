@@ -28,7 +28,7 @@ EXAMPLES = {'"resize",': '"resize", "monochrome",', '"monitor",': '"monitor", "p
 
 def _package(release: Path, folder: Path) -> Path:
     """Return today's package with the stages and subscribers of the release."""
-    shutil.copytree(ROOT / "src", folder, ignore=shutil.ignore_patterns("__pycache__"))
+    shutil.copytree(ROOT / "src", folder)  # with its byte code, which is renewed where needed
     shutil.copytree(release / "sources", folder / "photo_pipeline", dirs_exist_ok=True)
     if (folder / "photo_pipeline/stages/monochrome.py").exists():
         text = (folder / REGISTRY).read_text()

@@ -25,6 +25,7 @@ from openapi_core.validation.schemas import oas31_schema_validators_factory
 
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
+from photo_pipeline.http.middleware import REQUEST_ID
 
 PROBLEM_JSON = "application/problem+json"
 OPEN_METRICS = "application/openmetrics-text"
@@ -72,6 +73,8 @@ class HttpContract:
     document: dict[str, Any]
     openapi: OpenAPI
     seen: set[tuple[str, int]] = field(default_factory=set)
+    _valid: set[int] = field(default_factory=set)
+    """Hashes of the responses that were valid, because tests that poll get the same many times."""
 
     def check(self, method: str, path: str, response: RecordedResponse) -> None:
         """Fail if the document does not describe the response; ignore undocumented paths."""
@@ -116,7 +119,13 @@ class HttpContract:
             schema = _schema_for(described["content"], response.mime)
             assert schema is not None, f"{name} does not describe {response.mime}"
             if not bodiless and response.mime not in ENDLESS and schema.get("format") != "binary":
-                self.openapi.validate_response(cast("Request", asked), response)
+                values = [response.headers.get(h) for h in headers if h != REQUEST_ID]
+                key = hash(
+                    (name, response.status_code, response.content_type, response.data, *values)
+                )
+                if key not in self._valid:
+                    self.openapi.validate_response(cast("Request", asked), response)
+                    self._valid.add(key)
         self.seen.add((name, response.status_code))
 
 

@@ -1,13 +1,18 @@
 """Fixtures for tests on real servers."""
 
 import os
-from collections.abc import AsyncIterator
+import shutil
+import tempfile
+from collections.abc import AsyncIterator, Iterator
+from contextlib import AsyncExitStack
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
 from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.storage.mongo.client import Database, open_database
+from photo_pipeline.tools.embedded import rabbitmq_node
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 from support.servers.external_broker import BROKER_VARIABLE, servers_with_broker
 from support.servers.processes import Fleet, Space, new_space
@@ -15,20 +20,43 @@ from support.servers.s3 import S3Server, s3_server
 
 LONG_TICK_INTERVAL = "[{rabbit, [{quorum_tick_interval, 120000}]}].\n"
 """Each test leaves 17 queues, and by default each of them costs RabbitMQ CPU time every 5 s."""
+NO_SPINNING = {"ERL_ZFLAGS": "+sbwtdio none"}
+"""Spinning speeds up RabbitMQ on an idle machine, but here it takes CPU time from other tests."""
+MEMORY = Path("/dev/shm")  # noqa: S108  # only for a private folder
+FREE_BYTES = 8 * 2**30  # several times what the servers of all test processes write
 
 
 @pytest.fixture(scope="session")
-async def servers(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[EmbeddedServers]:
+def servers_folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    """Keep the servers' files in memory if there is room, and only their logs on disk.
+
+    Each test creates dozens of queues and indexes, and the servers flush each of them.
+    """
+    on_disk = tmp_path_factory.mktemp("servers")
+    if not os.access(MEMORY, os.W_OK) or shutil.disk_usage(MEMORY).free < FREE_BYTES:
+        yield on_disk
+        return
+    with tempfile.TemporaryDirectory(prefix="photo-pipeline-tests-", dir=MEMORY) as folder:
+        yield Path(folder)
+        databases = shutil.ignore_patterns("db", "mnesia")
+        shutil.copytree(folder, on_disk, ignore=databases, dirs_exist_ok=True)
+
+
+@pytest.fixture(scope="session")
+async def servers(servers_folder: Path) -> AsyncIterator[EmbeddedServers]:
     """Run an embedded RabbitMQ and MongoDB for all tests of this process.
 
     If a server is missing, the tests fail instead of being skipped.
     """
-    folder = tmp_path_factory.mktemp("servers")
+    folder = servers_folder
     (folder / "rabbitmq/conf").mkdir(parents=True)
     (folder / "rabbitmq/conf/advanced.config").write_text(LONG_TICK_INTERVAL)
     broker = os.environ.get(BROKER_VARIABLE)
     running = servers_with_broker(broker, folder) if broker else embedded_servers(folder)
-    async with running as servers:
+    async with AsyncExitStack() as stack:
+        environment = rabbitmq_node._environment
+        with patch.object(rabbitmq_node, "_environment", lambda *a: environment(*a) | NO_SPINNING):
+            servers = await stack.enter_async_context(running)
         yield servers
 
 

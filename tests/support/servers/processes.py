@@ -2,6 +2,7 @@
 
 import asyncio
 import io
+import json
 import os
 import signal
 import sys
@@ -15,6 +16,7 @@ from typing import Any, Protocol, Self
 from uuid import uuid4
 
 import aiohttp
+import psutil
 from obstore.store import S3Store
 
 from photo_pipeline.storage.blobs import IDENTITIES
@@ -89,6 +91,11 @@ class RoleProcess:
     def pid(self) -> int:
         return self.process.pid
 
+    def sandbox(self) -> list[psutil.Process]:
+        """Return the child processes of its sandbox, which it logs with PHOTO_LOG_LEVEL=debug."""
+        lines = [line for line in self.log.read_text().splitlines() if '"child.started"' in line]
+        return [psutil.Process(json.loads(line)["child_pid"]) for line in lines]
+
     def kill(self) -> None:
         """Kill it as the kernel's out-of-memory killer would."""
         self.process.kill()
@@ -157,6 +164,7 @@ class Fleet:
         variables = {
             **{k: v for k, v in os.environ.items() if not k.startswith("PHOTO_")},
             "PYTHONPATH": str(source),
+            "PYTHONDONTWRITEBYTECODE": "",  # so that a copy of the source is compiled only once
             "PHOTO_HEALTH_PORT": str(port),
             # It doubles the CPU time of a photo. Releases refuse settings that they do not know.
             **({"PHOTO_UNDERSTANDING": "off"} if source == ROOT / "src" else {}),

@@ -1,7 +1,8 @@
 """Fork processes of the service from one process that has imported it.
 
-Imports take most of the CPU time of a start. Run as a script, this module is the template: it reads
-requests from the socket on its standard input and reports how each fork has ended.
+Imports and models take most of the CPU time of a start. Run as a script, this module is the
+template: it reads requests from the socket on its standard input and reports how each fork has
+ended.
 
 A fork has a socket to the template as well, for the child processes of its sandbox.
 """
@@ -227,14 +228,18 @@ def fork_children(channel: socket.socket) -> None:
 
 
 def main() -> int:
+    from support.servers import warming  # noqa: PLC0415  # only the template needs its imports
+
     for name in MODULES:
         import_module(name)
     for folder in ("stages", "subscribers", "transforms"):
         for module in (ROOT / "src/photo_pipeline" / folder).glob("[a-z]*.py"):
             import_module(f"photo_pipeline.{folder}.{module.stem}")
+    _models = warming.warm_up()
     gc.collect()
     gc.freeze()  # so that a collection in a fork copies no pages
     module = Template(socket.socket(fileno=os.dup(0))).wait()
+    warming.forget_models_unless_usual(sys.argv)
     return sys.modules[module].main()
 
 
