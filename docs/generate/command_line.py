@@ -80,7 +80,7 @@ def _is_positional(argument: Argument) -> bool:
 def _usage(argument: Argument) -> str:
     name = argument.names[0]
     if _is_positional(argument):
-        return name + ("..." if argument.is_var_positional() else "")
+        return name.removeprefix("--").upper() + ("..." if argument.is_var_positional() else "")
     return name if argument.is_flag() else f"{name} VALUE"
 
 

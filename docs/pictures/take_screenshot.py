@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Take page.webp: the page with the samples, some still on their way.
+"""Take page.webp: the web UI with the samples, some of which are still being processed.
 
 It starts a pipeline of its own, and needs the packages for development and Chromium:
 ``.venv/bin/python docs/pictures/take_screenshot.py``.

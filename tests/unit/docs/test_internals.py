@@ -5,6 +5,7 @@ import re
 from photo_pipeline.tools.soak.fleet import replicas
 from photo_pipeline.tools.soak.plan import KINDS, make_plan
 from support.manual import PACKAGE, page, section
+from support.paths import ROOT
 
 
 def test_the_files_of_the_architecture_exist() -> None:
@@ -13,7 +14,9 @@ def test_the_files_of_the_architecture_exist() -> None:
     names = set(re.findall(r"`((?:[\w-]+/)*(?:[\w-]+/|[\w-]+\.py))`", tables))
     assert len(names) > 30
     for name in names - {"src/photo_pipeline/"}:
-        assert any(PACKAGE.rglob(name.rstrip("/"))), name  # some are relative to their row's folder
+        root = ROOT / "tests" if name.startswith("tests/") else PACKAGE
+        # Some are relative to their row's folder.
+        assert any(root.rglob(name.removeprefix("tests/").rstrip("/"))), name
 
 
 def test_soak_example_matches_its_seed() -> None:
