@@ -1,0 +1,141 @@
+"""Compute the table of docs/operations/capacity.md from the inputs on that page.
+
+Without arguments, this copies the CPU times from results.json into the page, computes the table
+again, and adjusts the queue lengths of the autoscaler. With ``--uploads``, it only prints a plan.
+"""
+
+import argparse
+import json
+import re
+from collections.abc import Mapping
+from math import ceil
+from pathlib import Path
+from typing import Any, Final
+
+ROOT: Final = Path(__file__).parents[2]
+PAGE: Final = ROOT / "docs" / "operations" / "capacity.md"
+RESULTS: Final = ROOT / "tests" / "bench" / "results.json"
+AUTOSCALING: Final = ROOT / "deploy" / "components" / "autoscaling" / "stages.yaml"
+
+DAY_S: Final = 86_400
+COLUMNS: Final = (10_000, 100_000, 1_000_000)  # uploads a day
+STAGES: Final = ("resize", "watermark", "detect")
+MINIMUM: Final = {"resize": 3, "watermark": 2, "detect": 2, "api": 2}
+"""The replicas of ``deploy/base``, with which the loss of a node goes unnoticed."""
+OTHERS: Final = 7  # 2 notify, 2 archive, 1 monitor and 2 reconcile
+MEMORY_MIB: Final = {"resize": 151, "watermark": 159, "detect": 456, "api": 87, "others": 65}
+"""The PSS of a process and its child after the sample photos; 154 MiB of detect are its model."""
+TARGET_WAIT_S: Final = 10.0
+"""The autoscaler adds a replica for as many waiting photos as one processes in this time."""
+
+Figures = dict[str, float]
+
+
+def inputs(page: str) -> Figures:
+    """Return the rows of the tables with a single value."""
+    rows = re.findall(r"^\| ([^|]+) \| ([\d.,]+)[^|]* \|$", page, flags=re.MULTILINE)
+    return {name: float(value.replace(",", "")) for name, value in rows}
+
+
+def measured(results: Mapping[str, Any]) -> Figures:
+    """Return the inputs that ``make bench`` measures."""
+    stages, way = results["stages"]["M"]["cpu_ms"], "ours, separate, tags"
+    messages = results["messages"]["ways"]["ours, separate"]["cpu_ms"] / len(STAGES)
+    photo, view = results["models"]["ways"][way], results["delivery"]["cases"]["library"]["ours"]
+    return {
+        "`resize` per photo": round(stages["resize"] + messages),
+        "`watermark` per photo": round(stages["watermark"] + messages),
+        "`detect` per photo": round(stages["detect: and its models"] + messages),
+        "`api` per photo": round(results["models"]["latency"][way]["upload_p50_ms"]),
+        "RabbitMQ per photo": round(photo["broker_ms"]),
+        "MongoDB per photo": round(photo["database_ms"]),
+        "`api` per view": round(view["server_ms"], 2),
+        "MongoDB per view": round(view["database_ms"], 2),
+    }
+
+
+def needs(given: Figures, uploads_per_day: float) -> Figures:
+    """Return a column of the table."""
+    uploads = uploads_per_day / DAY_S * given["Peak factor"]
+    views = uploads * given["Views per upload"] * (1 - given["Cache hit rate"] / 100)
+
+    def cores(name: str) -> float:
+        busy_ms = uploads * given[f"{name} per photo"] + views * given.get(f"{name} per view", 0)
+        return busy_ms / 1000 / (given["Utilization"] / 100)
+
+    processes = {role: max(least, ceil(cores(f"`{role}`"))) for role, least in MINIMUM.items()}
+    memory = sum(n * MEMORY_MIB[role] for role, n in {**processes, "others": OTHERS}.items())
+    stored_kb = given["Status document"] + given["Indexes"] + given["Vector"]
+    return {
+        "Uploads per second": uploads,
+        "Uncached views per second": views,
+        **{f"`{role}` processes": number for role, number in processes.items()},
+        "Cores for the roles": sum(cores(f"`{role}`") for role in MINIMUM),
+        "Memory for the roles, GiB": memory / 1024,
+        "RabbitMQ cores": cores("RabbitMQ"),
+        "MongoDB cores": cores("MongoDB"),
+        "New files, GB a day": uploads_per_day * (given["Original"] + given["Renditions"]) / 1000,
+        "New MongoDB data, GB a day": uploads_per_day * stored_kb / 1e6,
+    }
+
+
+def shown(value: float) -> str:
+    """Format a number with about three significant digits."""
+    digits = 0 if value == int(value) or value >= 100 else 2 if value < 1 else 1
+    return f"{value:,.{digits}f}"
+
+
+def updated(page: str, times: Figures) -> str:
+    """Return *page* with these *times*, and with the table that follows from them."""
+    for name, value in times.items():
+        page = _with_row(page, name, f"{value:g} ms")
+    columns = [needs(inputs(page), uploads) for uploads in COLUMNS]
+    for name in columns[0]:
+        page = _with_row(page, name, " | ".join(shown(column[name]) for column in columns))
+    return page
+
+
+def _with_row(page: str, name: str, cells: str) -> str:
+    row = rf"^\| {re.escape(name)} \|.*$"
+    page, rows = re.subn(row, f"| {name} | {cells} |", page, flags=re.MULTILINE)
+    assert rows == 1, name
+    return page
+
+
+def with_queue_lengths(manifest: str, given: Figures) -> str:
+    """Return *manifest* with queue lengths of a little less than TARGET_WAIT_S of work."""
+
+    def adjust(found: re.Match[str]) -> str:
+        most = TARGET_WAIT_S * 1000 / given[f"`{found[2]}` per photo"]
+        length = int(found[3])
+        return f'{found[1]}"{length if 0.75 * most <= length <= most else round(0.9 * most)}"'
+
+    return re.sub(r'(queueName: (\w+)\s+mode: QueueLength\s+value: )"(\d+)"', adjust, manifest)
+
+
+def main() -> None:
+    """Update the page, or print a plan."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--uploads", type=float, help="photos a day")
+    parser.add_argument("--views", type=float, help="views a day, of all photos together")
+    parser.add_argument("--hit-rate", type=float, help="the percentage that caches serve")
+    arguments, page = parser.parse_args(), PAGE.read_text(encoding="utf-8")
+    if not arguments.uploads:
+        if arguments.views is not None or arguments.hit_rate is not None:
+            parser.error("a plan needs --uploads")
+        page = updated(page, measured(json.loads(RESULTS.read_bytes())))
+        PAGE.write_text(page, encoding="utf-8")
+        manifest = with_queue_lengths(AUTOSCALING.read_text(encoding="utf-8"), inputs(page))
+        AUTOSCALING.write_text(manifest, encoding="utf-8")
+        return
+    given = inputs(page)
+    if arguments.views is not None:
+        given["Views per upload"] = arguments.views / arguments.uploads
+    if arguments.hit_rate is not None:
+        given["Cache hit rate"] = arguments.hit_rate
+    for name, value in needs(given, arguments.uploads).items():
+        print(f"{shown(value):>10}  {name}")
+
+
+if __name__ == "__main__":
+    main()
