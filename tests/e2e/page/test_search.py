@@ -352,3 +352,23 @@ async def test_suggestions_are_accessible(browser: Browser, gallery: Gallery) ->
                 await expect(_suggestions(page).locator("img").first).to_be_visible()
             found = await page.evaluate("axe.run().then(found => found.violations.map(x => x.id))")
             assert found == [], typed
+
+
+async def test_gallery_searches_on_after_empty_pages(page: Page, gallery: Gallery) -> None:
+    cursors = [f"{digit}fffffff-0000-0000-0000-000000000000" for digit in "fe"]
+
+    async def pause_twice(route: Route) -> None:
+        if cursors:
+            await route.fulfill(
+                json={"items": [], "next_cursor": cursors.pop(0), "incomplete": True}
+            )
+        else:
+            await route.continue_()
+
+    await page.route("**/photos?q=harbour&limit=200*", pause_twice)
+    await _open(page, gallery)
+    await _field(page).fill("harbour")
+    await page.keyboard.press("Enter")
+    await expect(_chips(page)).to_have_text(["harbour"])
+    await expect(page.locator(".tile")).to_have_count(3)
+    assert not cursors

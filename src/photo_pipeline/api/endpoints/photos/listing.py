@@ -24,7 +24,8 @@ from photo_pipeline.http.paging import page_response, read_page
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf, read_query
 from photo_pipeline.storage.estimates import EXACT_UP_TO
-from photo_pipeline.storage.photos import Horizon, Selection
+from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.urls.public_url import PublicUrl
 
 NEWEST: Final = "newest"
 OLDEST: Final = "oldest"
@@ -102,23 +103,30 @@ async def list_photos(request: web.Request) -> web.Response:
         by_taken=by_taken,
         after_taken=after_taken,
     )
-    cursor_of = _taken_cursor if by_taken else attrgetter("sort_key")
-    rest = selection
-    for _ in range(MAX_HORIZONS):
-        until = await photos.horizon(rest)
-        within = replace(rest, until=until)
-        read = partial(photos.summaries, within, public_url=request.app[PUBLIC_URL])
-        shown, cursor = await read_page(read, query.limit, cursor_of)
-        if shown or until is None:
-            break
-        rest = _following(rest, until)
-    incomplete = cursor is None and until is not None
-    if incomplete:
-        cursor = until.cursor if isinstance(until, TakenKey) else until
+    page = await _search(photos, selection, query.limit, request.app[PUBLIC_URL])
+    if query.count:
+        page.total = await photos.counts.selected(selection)
+    return page_response(request, "/photos", page, page.next_cursor)
+
+
+async def _search(
+    photos: Photos, selection: Selection, limit: int, url: PublicUrl, horizons: int = MAX_HORIZONS
+) -> PhotoPage:
+    """Return the page up to the next horizon, or up to a later one while it is empty."""
+    until = await photos.horizon(selection)
+    read = partial(photos.summaries, replace(selection, until=until), public_url=url)
+    cursor_of = _taken_cursor if selection.by_taken else attrgetter("sort_key")
+    shown, cursor = await read_page(read, limit, cursor_of)
     items = [listed.item for listed in shown]
-    total = {"total": await photos.counts.selected(selection)} if query.count else {}
-    page = PhotoPage(items=items, next_cursor=cursor, incomplete=incomplete, **total)
-    return page_response(request, "/photos", page, cursor)
+    if cursor or until is None:
+        return PhotoPage(items=items, next_cursor=cursor)
+    if isinstance(until, TakenKey):
+        cursor, rest = until.cursor, replace(selection, after_taken=until)
+    else:
+        cursor, rest = until, replace(selection, before=until)
+    if items or horizons == 1:
+        return PhotoPage(items=items, next_cursor=cursor, incomplete=True)
+    return await _search(photos, rest, limit, url, horizons - 1)
 
 
 async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Response:
@@ -130,12 +138,6 @@ async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Resp
     total = {"total": await matches.count()} if query.count else {}
     page = PhotoPage(items=items, next_cursor=cursor, **total)
     return page_response(request, "/photos", page, cursor)
-
-
-def _following(selection: Selection, horizon: Horizon) -> Selection:
-    if isinstance(horizon, TakenKey):
-        return replace(selection, after_taken=horizon)
-    return replace(selection, before=horizon)
 
 
 def _taken_cursor(listed: Listed) -> str:
