@@ -43,6 +43,20 @@ async def test_requests_during_a_read_share_the_next_one(shared: SharedReads, re
     assert reads.empty()
 
 
+async def test_a_steady_stream_of_requests_joins_a_read_but_cannot_delay_it(
+    shared: SharedReads, reads: Reads
+) -> None:
+    requests: list[asyncio.Task[bytes | None]] = []
+    while reads.empty():
+        assert len(requests) < MAX_BATCH
+        requests.append(asyncio.create_task(shared.get(str(len(requests)))))
+        await asyncio.sleep(0)
+    keys, _ = await reads.get()
+    assert len(keys) > len(requests) / 2 > 2
+    for request in requests:
+        request.cancel()
+
+
 async def test_a_read_has_a_limited_size(shared: SharedReads, reads: Reads) -> None:
     requests = asyncio.gather(*(shared.get(str(n)) for n in range(MAX_BATCH + 1)))
     for expected in (MAX_BATCH, 1):
