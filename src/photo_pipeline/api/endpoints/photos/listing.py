@@ -53,10 +53,12 @@ class ListQuery(PhotoTerms, OrderedPageQuery):
 
 
 class PhotoPage(BaseModel):
-    """A page of photos; ``next_cursor`` leads to the next one."""
+    """A page of photos."""
 
-    items: list[PhotoSummary]
-    next_cursor: str | None
+    items: list[PhotoSummary] = Field(description="The photos on this page.")
+    next_cursor: str | None = Field(
+        description="Pass it as `cursor` to get the next page. Null on the last page."
+    )
     incomplete: bool = flag(
         "the search has paused before the page was full, and continues at `next_cursor`. That "
         f"happens only with several common terms in a library of more than {EXACT_UP_TO:,} photos."
