@@ -28,11 +28,10 @@ from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body, read_query
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.imaging.metadata.items import one_line
+from photo_pipeline.imaging.watermark.logo import MAX_LOGO_BYTES, MAX_LOGO_PIXELS
 from photo_pipeline.settings import MIB
 from photo_pipeline.settings.field_types import Bytes
 
-MAX_LOGO_BYTES: Final = MIB
-MAX_LOGO_PIXELS: Final = 4096 * 4096
 MAX_QUOTA: Final = 2**53  # the largest integer that every JSON parser keeps
 OWNER_BODY_BYTES: Final = 2 * MAX_LOGO_BYTES  # base64 with line breaks, and the other fields
 

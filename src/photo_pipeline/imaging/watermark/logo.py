@@ -13,8 +13,8 @@ from photo_pipeline.imaging.watermark.mark import Logo
 
 MAX_LOGO_BYTES: Final = 1 << 20
 """1 MiB is ample for a PNG logo, and every photo stores its preset with the logo in it."""
-MAX_LOGO_PIXELS: Final = 4_000_000
-"""More than a watermark on a rendition of 2048 px can show; 16 MB decoded."""
+MAX_LOGO_PIXELS: Final = 2048 * 2048
+"""As much as a watermark on a rendition of 2048 px can show; 16 MB decoded."""
 CACHED_LOGOS: Final = 4  # at most 16 MB each, for a few renditions and presets
 
 
