@@ -56,8 +56,8 @@ def function_lines(page: str, sources: Iterable[Path], earlier: Iterable[str]) -
     """
     table = page.partition("## Which names you may rely on")[2]
     rows = re.findall(r"^\| (`.*?`) \|", table, flags=re.MULTILINE)
-    sdk = ["sdk"] if f"`{PACKAGE}.sdk`" in table else []
-    for module in (*sdk, *re.findall(r"`([\w.]+)`", " ".join(rows))):
+    in_prose = re.findall(rf"`{PACKAGE}\.(\w+)`", table)
+    for module in (*in_prose, *re.findall(r"`([\w.]+)`", " ".join(rows))):
         for name in _public_names(import_module(f"{PACKAGE}.{module}")):
             yield from _describe_all(f"{module}.{name}")
     for source in sources:

@@ -81,7 +81,7 @@ def pin_names(code: Path, release: Path, up_to_it: list[Path]) -> None:
     own = set(map(path_of, read(release, "functions.txt").splitlines()))
     earlier = sorted(line for each in up_to_it for line in read(each, "functions.txt").splitlines())
     sources = sorted(release.glob("sources/**/*.py"))
-    lines = function_lines(read(code, "docs/reference/extending.md"), sources, earlier)
+    lines = function_lines(extending_page(code), sources, earlier)
     add_new(release / "functions.txt", [line for line in lines if path_of(line) not in own])
 
 
@@ -100,10 +100,15 @@ def unpack(commit: str, folder: Path) -> None:
     (folder / "src/pi_heif.py").write_text(PI_HEIF)
 
 
+def extending_page(code: Path) -> str:
+    """Return the page on stages and subscribers, which has moved; the first release has none."""
+    return "".join(path.read_text() for path in code.glob("docs/**/extending.md"))
+
+
 def copy_sources(code: Path, folder: Path) -> None:
     """Copy stages and subscribers, with those that the manual shows."""
     package = code / "src/photo_pipeline"
-    page = (code / "docs/reference/extending.md").read_text()
+    page = extending_page(code)
     section = page.partition("## Your own subscriber")[2]
     texts = {"my_subscriber.py": re.findall(PROGRAM, section, re.MULTILINE | re.DOTALL)[0]}
     created = r"Create\s`\S+/(\w+\.py)`.*?" + PROGRAM

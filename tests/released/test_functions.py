@@ -15,8 +15,10 @@ from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.imaging import encode
 from photo_pipeline.moved_names import PREFIX, REMOVED
 from photo_pipeline.tools.client.progress import Phase, Progress
-from released.functions import find
+from released.functions import find, function_lines, path_of
+from released.pin import extending_page
 from released.releases import lines_of
+from support.paths import ROOT
 
 OF_MTCNN = {
     *(f"detectors.faces.Cascade.{network}" for network in ("propose", "refine", "finish")),
@@ -42,6 +44,14 @@ def test_released_functions_can_be_called_as_before() -> None:
         except (AssertionError, AttributeError, ImportError, TypeError) as error:
             broken[line] = repr(error)
     assert not broken, "\n".join(f"{line}: {error}" for line, error in broken.items())
+
+
+def test_next_release_pins_the_modules_that_the_manual_promises() -> None:
+    lines = list(function_lines(extending_page(ROOT), sources=(), earlier=()))
+    assert {line.partition(".")[0] for line in lines} == {"sdk", "client", "testing"}
+    assert {"sdk.Stage", "client.Client.upload", "testing.Service"} <= set(map(path_of, lines))
+    for line in lines:
+        _call(line)
 
 
 def _import(module: str, name: str) -> None:
