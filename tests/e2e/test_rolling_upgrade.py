@@ -6,18 +6,16 @@ Every photo goes from one version to the other and back.
 import asyncio
 import json
 import os
-import re
 import subprocess
 import sys
 from collections.abc import Sequence
 from pathlib import Path
 
+import aiohttp
 import pytest
-import yaml
 
-from photo_pipeline.storage.mongo.client import Database
 from released.pin import unpack
-from released.releases import LATEST_FIRST, RELEASES
+from released.releases import LATEST_FIRST
 from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet, Space
 from support.waiting import until
@@ -68,11 +66,12 @@ async def test_versions_work_side_by_side(
             assert response.status == 202
         photo = await fleet.outcome(api, again)
         assert (photo["status"], photo["preset"]) == ("done", "web")
-        async with fleet.http.get(picture := f"{other.url}/photos/{deleted}/320") as response:
+        picture = f"{other.url}/photos/{deleted}/320"
+        async with aiohttp.request("GET", picture) as response:  # old ones lack today's headers
             cached = {"If-None-Match": response.headers["ETag"]}  # a 304 needs no file
         async with fleet.http.delete(f"{api.url}/photos/{deleted}") as response:
             assert response.status == 202
-        async with fleet.http.get(picture, headers=cached) as response:
+        async with aiohttp.request("GET", picture, headers=cached) as response:
             assert response.status == 410
     await until(lambda: asyncio.to_thread(_archived, archive, (ids[0], ids[3]), outcomes=2))
     for api in (old, new):
@@ -80,33 +79,6 @@ async def test_versions_work_side_by_side(
             assert (await response.json())["items"] == []
         assert await api.terminate() == 0
     assert await _verified(space) == len(ids) - 2
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("released", RELEASES[:1], indirect=True, ids=["68c151b"])
-async def test_downgrade_repairs_photos_whose_decision_was_withdrawn(
-    fleet: Fleet, space: Space, released: Path, database: Database, tmp_path: Path
-) -> None:
-    presets = tmp_path / "presets.toml"
-    presets.write_text('[gated]\ngate = "hold"\n')
-    new = await fleet.start_api("all", environment={"PHOTO_PRESETS_FILE": str(presets)})
-    photo_id = await fleet.upload(new, SAMPLES / PHOTOS[0], preset="gated")
-    await fleet.outcome(new, photo_id)
-    for verdict in ("reject", "undecided"):
-        decision = {"verdict": verdict, "by": "ada"}
-        async with fleet.http.post(f"{new.url}/review/{photo_id}", json=decision) as response:
-            assert response.status == 200
-    await new.terminate()
-
-    old = await fleet.start_api(source=released)
-    async with fleet.http.get(f"{old.url}/status/{photo_id}") as response:
-        assert response.status == 500
-    page = (ROOT / "docs/operations/upgrade.md").read_text()
-    (command,) = re.findall(r"db\.photos\.updateMany\((.*?),\n\);", page, flags=re.DOTALL)
-    wanted, change, options = yaml.safe_load(f"[{command}]")  # which reads keys without quotes
-    filters = options["arrayFilters"]
-    await database.photos.update_many(wanted, change, array_filters=filters)
-    assert (await fleet.status(old, photo_id))["status"] == "done"
 
 
 def _archived(archive: Path, ids: Sequence[str], *, outcomes: int) -> bool:

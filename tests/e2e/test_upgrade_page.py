@@ -1,0 +1,259 @@
+"""Follow docs/operations/upgrade.md with the real code of each release, up and down.
+
+Most requests bypass the fleet's client, which expects today's fields and headers in a response.
+"""
+
+import asyncio
+import io
+import re
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+import pytest
+import yaml
+from PIL import Image
+
+from photo_pipeline.storage.mongo.client import Database
+from released.pin import unpack
+from released.releases import RELEASES
+from support import manual
+from support.guides import UNDERSTANDING, Reader
+from support.paths import SAMPLES
+from support.servers.processes import Fleet, Served, Space
+from support.waiting import until
+
+pytestmark = [
+    pytest.mark.long,
+    pytest.mark.usefixtures("photos_in_files"),
+    pytest.mark.parametrize("release", [release.name for release in RELEASES]),
+]
+
+PAGE = manual.page("operations/upgrade")
+VERSION_0_2 = "69338d9"
+WORKERS = "resize,watermark,detect,reconcile,monitor"
+CAT, COFFEE, PERSON = (SAMPLES / f"{name}.jpg" for name in ("cat-small", "coffee-gps", "astronaut"))
+BROWSER = {"Accept": "image/avif,image/webp,*/*"}
+PRESETS = """
+[gated]
+gate = "hold"
+
+[blurred]
+detect.blur_faces = ["320"]
+
+[newer]
+gate = "hold"
+"""
+NEWER_PARAMETERS = """
+resize.metadata.keep = ["title"]
+watermark.owner_logo = true
+detect.rules.pets = ["a cat"]
+"""
+
+
+@pytest.fixture
+def presets(tmp_path: Path) -> Path:
+    (path := tmp_path / "presets.toml").write_text(PRESETS)
+    return path
+
+
+@pytest.fixture
+def old(release: str, presets: Path, tmp_path: Path) -> dict[str, Any]:
+    """Return the arguments with which the fleet starts a process of the release."""
+    unpack(release, tmp_path / release)
+    environment = {"PHOTO_PRESETS_FILE": str(presets)}
+    return {"source": tmp_path / release / "src", "environment": environment}
+
+
+@pytest.fixture
+async def operator(
+    fleet: Fleet, space: Space, presets: Path, tmp_path: Path
+) -> AsyncIterator[Reader]:
+    """Yield a terminal with the settings of the installation, which can start today's API."""
+    reader = Reader(fleet, tmp_path)
+    reader.variables = {**space.environment, "PHOTO_PRESETS_FILE": str(presets), **reader.variables}
+    yield reader
+    await reader.close()
+
+
+async def test_upgrade_keeps_photos_and_adds_features(
+    fleet: Fleet, operator: Reader, old: dict[str, Any], release: str, tmp_path: Path
+) -> None:
+    api, workers = await asyncio.gather(fleet.start_api(**old), fleet.start(WORKERS, **old))
+    ids = {
+        "cat": await fleet.upload(api, CAT),
+        "web": await fleet.upload(api, COFFEE, preset="web"),
+        "proof": await fleet.upload(api, COFFEE, preset="print-proof"),
+        "held": await fleet.upload(api, _animation(tmp_path), preset="gated"),
+        "rejected": await fleet.upload(api, CAT, preset="gated"),
+        "deleted": await fleet.upload(api, CAT),
+    }
+    if release == VERSION_0_2:  # we no longer install the face model of earlier ones
+        ids["blurred"] = await fleet.upload(api, PERSON, preset="blurred")
+    photos = await fleet.outcomes(api, list(ids.values()))
+    assert {photo["status"] for photo in photos} == {"done"}
+    await _call(api, "POST", f"/review/{ids['rejected']}", verdict="reject", by="ada")
+    await _call(api, "DELETE", f"/photos/{ids['deleted']}")
+    paths = [f"/photos/{i}/{name}" for i in ids.values() for name in ("320", "original")]
+    paths += [each["url"] for photo in photos for each in photo["renditions"] if each.get("url")]
+    if release == VERSION_0_2:
+        paths.append(size := f"/photos/{ids['cat']}/w160")
+        await _until_made(api, size)
+    pictures = await _pictures(api, paths)
+    assert {status for status, _ in pictures.values()} >= {200, 403, 410}
+
+    await workers.terminate()
+    await fleet.start(f"{WORKERS},search", environment=UNDERSTANDING)
+    assert (await fleet.outcome(api, await fleet.upload(api, COFFEE)))["status"] == "done"
+    if release == VERSION_0_2:
+        assert await _until_made(api, f"/photos/{ids['cat']}/w240.webp") == ("WEBP", 240)
+    assert await _pictures(api, paths) == pictures
+    listed = await _found(api, "/photos")
+    await api.terminate()
+
+    await operator.start_api(operator.variables)
+    assert await _pictures(operator, paths) == pictures
+    if release != VERSION_0_2:
+        await operator.follow(manual.section(PAGE, "From 0.1.0"))
+    await operator.follow(manual.section(PAGE, "From 0.2.0"))
+
+    for path, (status, etag) in (await _pictures(operator, paths)).items():
+        is_remade = "-blurred" in path or (ids["proof"] in path and release != VERSION_0_2)
+        assert status == pictures[path][0], path
+        assert is_remade or etag == pictures[path][1], path
+    assert await _found(operator, "/photos") == listed
+    assert await _found(operator, "/review") == [ids["held"]]
+    counts = await operator.get("/counts")
+    assert (counts["photos"]["done"], counts["dead_letters"]) == (len(listed), 0)
+    assert (await fleet.status(operator, ids["web"]))["camera"]
+    cat = await fleet.status(operator, ids["cat"])
+    assert "cat" in {tag["name"] for tag in cat["detection"]["tags"]}
+    assert ids["cat"] in await _found(operator, "/photos?label=cat")
+    assert await until(lambda: _found(operator, "/photos?about=a cat")) == [ids["cat"]]
+    assert await _until_made(operator, cat["srcset_auto"].split()[0], BROWSER) == ("AVIF", 160)
+    await operator.run("photo-pipeline verify")
+
+
+async def test_rollback_keeps_photos_that_used_new_features(
+    fleet: Fleet,
+    operator: Reader,
+    old: dict[str, Any],
+    release: str,
+    presets: Path,
+    database: Database,
+) -> None:
+    presets.write_text(PRESETS + NEWER_PARAMETERS)
+    workers, _ = await asyncio.gather(
+        fleet.start(f"{WORKERS},search", environment=UNDERSTANDING),
+        operator.start_api(operator.variables),
+    )
+    ids = {
+        "owned": await fleet.upload(operator, COFFEE, owner="ada", title="Coffee"),
+        "edited": await fleet.upload(operator, CAT),
+        "newer": await fleet.upload(operator, COFFEE, preset="newer"),
+        "held": await fleet.upload(operator, CAT, preset="newer"),
+        "undecided": await fleet.upload(operator, CAT, preset="gated"),
+        "erased": await fleet.upload(operator, CAT, owner="bob"),
+    }
+    await fleet.outcomes(operator, list(ids.values()))
+    await _call(operator, "PATCH", f"/photos/{ids['edited']}", edit={"crop": [0, 0, 0.8, 0.8]})
+    for verdict in ("reject", "undecided"):
+        await _call(operator, "POST", f"/review/{ids['undecided']}", verdict=verdict, by="ada")
+    job = await _call(operator, "DELETE", "/owners/bob")
+
+    async def is_erased() -> bool:
+        return bool((await operator.get(f"/jobs/{job['id']}"))["state"] == "done")
+
+    await until(is_erased)
+    await operator.run("photo-pipeline read-metadata")
+
+    presets.write_text(PRESETS)
+    await operator.start_api(operator.variables)
+    await operator.run("photo-pipeline reprocess --preset newer")
+    paths = [f"/photos/{i}/{name}" for i in ids.values() for name in ("320", "original")]
+    pictures = await _pictures(operator, paths)
+    assert [pictures[path][0] for path in paths[::2]] == [200, 200, 200, 403, 200, 410]
+    listed = await _found(operator, "/photos")
+
+    # In the wrong order, today's API gets a size from old workers, or falls back to a rendition.
+    await workers.terminate()
+    await fleet.start(WORKERS, **old)
+    size = f"/photos/{ids['owned']}/w256"
+    if release == VERSION_0_2:
+        assert await _until_made(operator, size, BROWSER) == ("AVIF", 256)
+    else:
+        assert await _picture(operator, size, BROWSER) == (("JPEG", 320), "no-store")
+    await operator.close()
+
+    api = await fleet.start_api(**old)
+    commands = manual.section(PAGE, "Roll back")
+    await _mongosh(database, commands.partition("### ")[0] if release == VERSION_0_2 else commands)
+    assert await _pictures(api, paths) == pictures
+    assert await _found(api, "/photos") == listed
+    assert await _found(api, "/review") == [ids["held"]]
+    if release == VERSION_0_2:
+        assert len(await _found(api, "/jobs")) == 1
+        assert await _until_made(api, f"/photos/{ids['newer']}/w160") == ("JPEG", 160)
+    await _call(api, "POST", f"/photos/{ids['newer']}/reprocess", preset="web")
+    photos = await fleet.outcomes(api, [*listed, await fleet.upload(api, CAT)])
+    assert {photo["status"] for photo in photos} == {"done"}
+    assert await _found(api, "/dead") == []
+
+
+def _animation(folder: Path) -> Path:
+    """Write an animation, which the gates of all earlier releases hold."""
+    first, second = (Image.new("RGB", (64, 64), colour) for colour in ("navy", "teal"))
+    first.save(path := folder / "animation.gif", save_all=True, append_images=[second])
+    return path
+
+
+async def _mongosh(database: Database, text: str) -> None:
+    """Run the commands in *text* with the driver; YAML reads their keys without quotes."""
+    for name, method, code in re.findall(r"(?ms)^db\.(\w+)\.(\w+)\((.*?)\);", text):
+        arguments = yaml.safe_load(f"[{code}]")
+        if method == "deleteMany":
+            assert (await database[name].delete_many(*arguments)).deleted_count
+        else:
+            wanted, change, options = arguments
+            filters = options["arrayFilters"]
+            result = await database[name].update_many(wanted, change, array_filters=filters)
+            assert (method, result.modified_count) == ("updateMany", 1)
+
+
+async def _call(api: Served, method: str, path: str, **body: Any) -> Any:
+    async with aiohttp.request(method, api.url + path, json=body or None) as response:
+        assert response.ok, await response.text()
+        return await response.json()
+
+
+async def _found(api: Served, path: str) -> list[str]:
+    return [item["id"] for item in (await _call(api, "GET", path))["items"]]
+
+
+async def _pictures(api: Served, paths: list[str]) -> dict[str, tuple[int, str | None]]:
+    """Return the status and the ETag of each path."""
+    found = {}
+    for path in paths:
+        async with aiohttp.request("GET", api.url + path) as response:
+            await response.read()
+            found[path] = response.status, response.headers.get("ETag")
+    return found
+
+
+async def _picture(api: Served, path: str, headers: dict[str, str] | None) -> tuple[Any, str]:
+    """Return the format and width of a picture, and its Cache-Control."""
+    async with aiohttp.request("GET", api.url + path, headers=headers) as response:
+        assert response.status == 200, await response.text()
+        image = Image.open(io.BytesIO(await response.read()))
+        return (image.format, image.width), response.headers["Cache-Control"]
+
+
+async def _until_made(api: Served, path: str, headers: dict[str, str] | None = None) -> Any:
+    """Request an on-demand size until it is no fallback, and return its format and width."""
+
+    async def made() -> Any:
+        picture, cache_control = await _picture(api, path, headers)
+        return cache_control != "no-store" and picture
+
+    return await until(made)
