@@ -18,11 +18,11 @@ from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.estimates import Estimate
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
+from photo_pipeline.storage.mongo.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.library import Library
 from photo_pipeline.storage.mongo.photo_indexes import BAD_HINT, BY_END
 from photo_pipeline.storage.mongo.photo_selection import (
     TAGS,
-    distinct_keys,
     owned_by,
     page_bounds,
     query_for,

@@ -10,7 +10,8 @@ from photo_pipeline.domain.search.plurals import other_numbers
 from photo_pipeline.domain.search.taken_order import AFTER_PERIOD
 from photo_pipeline.domain.search.words import split_words
 from photo_pipeline.domain.texts import TAKEN_AT
-from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors, one_or_any
+from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any
+from photo_pipeline.storage.mongo.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.photo_indexes import KEYS, MADE_WITH_AI, WITHOUT_ALT_TEXT
 from photo_pipeline.storage.photos import Selection
 
@@ -126,27 +127,3 @@ async def _outdated(versions: Mapping[str, str], photos: Collection) -> object:
         )
         others += [key for key in every if key != current]
     return _any_of(others)
-
-
-async def distinct_keys(
-    photos: Collection, field: str, prefix: str, limit: int | None, *, at_once: int = 1
-) -> list[str]:
-    """Return the values of *field* that begin with *prefix*, at most *limit*, in order.
-
-    An aggregation would read every photo, because a multikey index cannot cover a query. This
-    jumps from one value to the next in the index. With a higher *at_once* it takes fewer queries,
-    but leaves values out if all their photos have an earlier one. It relies on the order of the
-    index, which a sharded collection does not have.
-    """
-    found: dict[str, None] = {}
-    after: Document = {"$gte": prefix}
-    with mongo_errors():
-        while limit is None or len(found) < limit:
-            cursor = photos.find({field: after}, return_key=True).limit(at_once)
-            # Without a key, ``reconcile`` has not created the index yet.
-            values = [key.get(field, "") for key in await cursor.to_list(at_once)]
-            found |= dict.fromkeys(value for value in values if value.startswith(prefix))
-            if len(values) < at_once or not values[-1].startswith(prefix):
-                break
-            after = {"$gt": values[-1]}
-    return list(found)[:limit]

@@ -1,0 +1,59 @@
+"""List the distinct values of an array field from its index.
+
+An aggregation would read every photo, because a multikey index cannot cover a query. This jumps
+from one value to the next in the index.
+"""
+
+from typing import Final
+
+from pymongo.server_type import SERVER_TYPE
+
+from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
+
+_ROUTERS: Final = (SERVER_TYPE.Mongos, SERVER_TYPE.LoadBalancer)
+
+
+async def distinct_keys(
+    photos: Collection, field: str, prefix: str, limit: int | None, *, at_once: int = 1
+) -> list[str]:
+    """Return the values of *field* that begin with *prefix*, at most *limit*, in order.
+
+    With a higher *at_once* it takes fewer queries, but leaves values out if all their photos have
+    an earlier one.
+    """
+    found: dict[str, None] = {}
+    after: Document = {"$gte": prefix}
+    with mongo_errors():
+        while limit is None or len(found) < limit:
+            values = await _keys(photos, field, after, at_once)
+            is_last = len(values) < at_once
+            if values and _is_sharded(photos):
+                values, is_last = [await _first_of_all(photos, field, after, min(values))], False
+            found |= dict.fromkeys(value for value in values if value.startswith(prefix))
+            if is_last or not values[-1].startswith(prefix):
+                break
+            after = {"$gt": values[-1]}
+    return list(found)[:limit]
+
+
+async def _keys(photos: Collection, field: str, condition: Document, limit: int) -> list[str]:
+    cursor = photos.find({field: condition}, return_key=True).limit(limit)
+    # Without a key, ``reconcile`` has not created the index yet.
+    return [key.get(field, "") for key in await cursor.to_list(limit)]
+
+
+async def _first_of_all(photos: Collection, field: str, after: Document, first: str) -> str:
+    """Return the first value in any shard, given the *first* in one.
+
+    mongos returns the keys of whichever shard responds. Each query rules out one more shard.
+    """
+    while first and (
+        lower := await _keys(photos, field, {"$elemMatch": after | {"$lt": first}}, 1)
+    ):
+        first = lower[0]
+    return first
+
+
+def _is_sharded(photos: Collection) -> bool:
+    servers = photos.database.delegate.client.topology_description.server_descriptions()
+    return any(server.server_type in _ROUTERS for server in servers.values())
