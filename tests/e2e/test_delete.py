@@ -13,13 +13,12 @@ import pytest
 from photo_pipeline.domain.pipeline import SUBSCRIBERS
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
-from support.servers.processes import Fleet, RoleProcess, Space
+from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
 from support.waiting import until
 from support.webhook_receiver import Receiver, receiving
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
 STAGES = ("resize", "watermark", "detect")
-DEBUG = {"PHOTO_LOG_LEVEL": "debug"}
 WEBHOOK_SECRET = "whsec_c2VjcmV0IG9mIDI0IHJhbmRvbSBieXRl"  # noqa: S105
 
 

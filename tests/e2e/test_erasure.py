@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any
 
 import bson
-import psutil
 import pytest
 from PIL import ExifTags, Image
 from PIL.PngImagePlugin import PngInfo
@@ -20,7 +19,7 @@ from photo_pipeline.storage.blobs import IDENTITIES
 from photo_pipeline.storage.mongo.client import Database, open_database
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.pictures import gaussian_noise, save
-from support.servers.processes import Fleet, RoleProcess, Space
+from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
 from support.servers.s3 import S3Server
 from support.servers.stored_files import files_in, objects_in
 from support.waiting import until
@@ -222,14 +221,14 @@ async def test_erasure_survives_a_kill_and_wins_against_runs_and_events(
         async def upload(seed: int) -> str:
             return await service.upload(picture(seed), owner=OWNER, **planted(seed))
 
-        worker = await fleet.start("resize,watermark", forked=False)
+        worker = await fleet.start("resize,watermark", environment=DEBUG)
         archive = await fleet.start("archive")
         ids = [await upload(0)]
         await service.is_archived(*ids)
         await archive.terminate()
         ids.append(await upload(1))  # its event waits for the archive
         await service.reaches(f"/status/{ids[1]}", status="done")
-        sandbox = psutil.Process(worker.pid).children()
+        sandbox = worker.sandbox()
         for child in sandbox:
             child.suspend()
         try:

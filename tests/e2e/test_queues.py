@@ -4,11 +4,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-import psutil
-
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
-from support.servers.processes import Fleet, RoleProcess, Space
+from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
 from support.waiting import until
 
 PHOTO = SAMPLES / "cat-small.jpg"
@@ -81,10 +79,10 @@ async def test_queues_show_waiting_running_and_failed_photos(fleet: Fleet, tmp_p
         async with fleet.http.delete(f"{api.url}/photos/{photo_id}") as response:
             assert response.status == 202
     row = await _until(fleet, api, "resize", lambda row: row["oldest_s"] is None)
-    resize = await fleet.start("resize", environment=LATER, forked=False)
+    resize = await fleet.start("resize", environment=LATER | DEBUG)
     await _until(fleet, api, "resize", lambda row: row["ready"] == 0 and row["consumers"] == 1)
 
-    held = psutil.Process(resize.pid).children(recursive=True)
+    held = resize.sandbox()
     for process in held:
         process.suspend()
     for _ in range(3):

@@ -29,6 +29,8 @@ from support.servers.stored_files import StoredObject, files_in, objects_in
 from support.servers.template import ForkedProcess, fork_command
 from support.waiting import DEADLINE_S, until
 
+DEBUG = {"PHOTO_LOG_LEVEL": "debug"}
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Space:
@@ -92,8 +94,9 @@ class RoleProcess:
         return self.process.pid
 
     def sandbox(self) -> list[psutil.Process]:
-        """Return the child processes of its sandbox, which it logs with PHOTO_LOG_LEVEL=debug."""
+        """Return the child processes of its sandbox, which it logs with the settings DEBUG."""
         lines = [line for line in self.log.read_text().splitlines() if '"child.started"' in line]
+        assert lines, "the process has logged no child process"
         return [psutil.Process(json.loads(line)["child_pid"]) for line in lines]
 
     def kill(self) -> None:

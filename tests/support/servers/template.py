@@ -28,7 +28,9 @@ CHILD = "photo_pipeline.worker.sandbox.child"
 MODULES = (
     COMMAND,
     CHILD,
-    *(f"photo_pipeline.roles.{name}" for name in ("api", "consumers", "reconcile")),
+    f"{COMMAND}.commands",
+    "uvloop",
+    *(f"photo_pipeline.roles.{name}" for name in ("api", "consumers", "reconcile", "subscribers")),
     "photo_pipeline.worker.sandbox.executor",
     *(f"photo_pipeline.tools.{name}.run" for name in ("check", "recovery", "verify")),
     *(f"photo_pipeline.tools.client.{name}" for name in ("submit", "dead_letters.commands")),
