@@ -15,6 +15,9 @@ import aiohttp
 from bench.processes import Role, pss_mb, running
 from bench.turns import WORKERS, Workers, database_url, open_database
 from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.storage.mongo import client
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 
 WAYS: Final[Mapping[str, Sequence[str]]] = {
@@ -52,6 +55,13 @@ def in_space(servers: EmbeddedServers, folder: Path, name: str) -> dict[str, str
     }
 
 
+async def create_indexes(environment: Mapping[str, str]) -> None:
+    """Create the indexes that each photo updates or queries, as ``reconcile`` would."""
+    async with client.open_database(environment["PHOTO_MONGO_URL"]) as database:
+        await MongoPhotos(database).ensure_indexes()
+        await MongoBlocklist(database).ensure_indexes()
+
+
 @asynccontextmanager
 async def pipeline(
     roles: Sequence[str],
@@ -61,6 +71,7 @@ async def pipeline(
 ) -> AsyncIterator[Pipeline]:
     """Run an API, and one process for each of *roles*."""
     database = open_database(environment["PHOTO_MONGO_URL"])
+    await create_indexes(environment)
     async with AsyncExitStack() as stack:
         api = await stack.enter_async_context(running("api", environment, http))
         async with asyncio.TaskGroup() as group:
