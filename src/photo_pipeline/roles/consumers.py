@@ -17,6 +17,7 @@ from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.stage import Stage
 from photo_pipeline.roles.metadata_jobs import reading_metadata
 from photo_pipeline.roles.resources import Resources
+from photo_pipeline.running.garbage import keep_freed_memory
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.stages import load
 from photo_pipeline.storage.mongo.installation import MongoStagePauses
@@ -37,6 +38,7 @@ log = structlog.get_logger()
 @asynccontextmanager
 async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterator[None]:
     """Consume the queues of the stages *names*, which share their child processes."""
+    keep_freed_memory()
     publisher, worker, work = resources.publisher, resources.worker, resources.settings.work
     stages = {name: load(name) for name in names}
     recorder = Recorder(photos=resources.stores.photos, publisher=publisher)

@@ -1,5 +1,6 @@
-"""Exempt long-lived objects from garbage collection."""
+"""Tune garbage collection and the memory allocator."""
 
+import ctypes
 import gc
 from typing import Final
 
@@ -7,7 +8,10 @@ IMPORT_THRESHOLD: Final = 30_000
 """The collection threshold during imports, which create ten times as many objects and no garbage.
 With Python's default, collections take a tenth of the start-up time."""
 
+KEPT_BYTES: Final = 8 * 1024 * 1024  # several times the renditions of a photo
+
 _DEFAULT_THRESHOLD: Final = gc.get_threshold()
+_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3  # mallopt(3)
 
 
 def collect_seldom() -> None:
@@ -23,3 +27,13 @@ def freeze_existing_objects() -> None:
     """
     gc.freeze()
     gc.set_threshold(*_DEFAULT_THRESHOLD)
+
+
+def keep_freed_memory() -> None:
+    """Keep up to KEPT_BYTES of freed memory for the next photo.
+
+    By default glibc returns the memory of a photo's renditions, and fetches it again page by page.
+    """
+    if mallopt := getattr(ctypes.CDLL(None), "mallopt", None):  # only glibc has it
+        mallopt(_M_TRIM_THRESHOLD, KEPT_BYTES)
+        mallopt(_M_MMAP_THRESHOLD, KEPT_BYTES)

@@ -67,34 +67,32 @@ class StageRunner:
                     unstored |= results.pictures
                     yield results
 
-    def _groups(self, photo: Photo, names: Sequence[str]) -> list[list[str]]:
-        """Split *names* into requests to the sandbox.
+    def _groups(self, photo: Photo, names: Sequence[str]) -> list[dict[str, Any]]:
+        """Split *names* into requests to the sandbox, each with the presets of its stages by name.
 
         A stage that needs the attribution starts a new one, because earlier stages read the creator
         and the date from the file.
         """
-        groups: list[list[str]] = []
+        groups: list[dict[str, Any]] = []
         for name in names:
-            if not groups or self.stages[name].needs_attribution(self._preset(photo, name)):
-                groups.append([])
-            groups[-1].append(name)
+            stage = self.stages[name]
+            preset = stage.typed(photo.preset.stages.get(name, {}))  # as it was at the upload
+            if not groups or stage.needs_attribution(preset):
+                groups.append({})
+            groups[-1][name] = preset
         return groups
 
-    def _preset(self, photo: Photo, name: str) -> Any:
-        """Return the parameters of a stage as they were at the upload, not as they are today."""
-        return self.stages[name].typed(photo.preset.stages.get(name, {}))
-
     async def _run_together(
-        self, photo: Photo, names: Sequence[str], unstored: Mapping[str, bytes]
+        self, photo: Photo, presets: Mapping[str, Any], unstored: Mapping[str, bytes]
     ) -> AsyncGenerator[Results, None]:
-        """Run *names* in one request; *unstored* are the pictures of earlier requests, by key."""
+        """Run the stages of *presets* in one request; *unstored* are earlier pictures, by key."""
         steps: dict[str, Step] = {}
         to_run: list[Step] = []  # also with what the recipe does not cover
         writes: dict[str, tuple[str, ...]] = {}
         reads: list[str] = []
         made: set[str] = set()
-        for name in names:
-            stage, preset = self.stages[name], self._preset(photo, name)
+        for name, preset in presets.items():
+            stage = self.stages[name]
             subject = await subject_for(stage, preset, photo, self.owners)
             parameters = stage.for_photo(preset, subject)
             step = Step(
@@ -123,7 +121,7 @@ class StageRunner:
                 for picture, key in keys.items()
             }
             async with aclosing(self.executor.run_all(inputs, to_run)) as outputs:
-                for name in names:
+                for name in presets:
                     if name in steps:
                         output = checked(await anext(outputs), writes[name])
                         results = self._results(photo, steps[name], output)

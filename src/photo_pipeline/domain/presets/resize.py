@@ -1,5 +1,6 @@
 """Parameters of the stage ``resize``: which renditions to make of a photo."""
 
+from functools import lru_cache
 from typing import Annotated, Final, Self
 
 from pydantic import Field, field_validator, model_validator
@@ -60,11 +61,7 @@ class ResizeParameters(Parameters):
     @property
     def wanted(self) -> tuple[RenditionParameters, ...]:
         """All renditions to make, those of ``sizes`` first."""
-        sized = (
-            RenditionParameters(name=str(side), longest_side=side, quality=self.quality)
-            for side in self.sizes
-        )
-        return (*sized, *self.renditions)
+        return (*(_sized(side, self.quality) for side in self.sizes), *self.renditions)
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -80,3 +77,8 @@ class ResizeParameters(Parameters):
     def shows_faces(self) -> bool:
         """Whether crops show the faces in the photo, because no focal point or faces are given."""
         return self.crops and self.focal_point is None and not self.faces
+
+
+@lru_cache(maxsize=256)  # each photo asks many times for the same few
+def _sized(side: int, quality: int | None) -> RenditionParameters:
+    return RenditionParameters(name=str(side), longest_side=side, quality=quality)

@@ -1,12 +1,13 @@
 """Write files that are complete or absent, even after a power failure."""
 
+import ctypes
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from functools import cache
 from io import FileIO
 from itertools import takewhile
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Final
 from uuid import uuid4
 
@@ -14,10 +15,13 @@ from photo_pipeline.storage.blobs import checked_key
 
 TEMPORARY: Final = "tmp"  # on the same file system as the blobs, so that a rename is atomic
 
+_LIBC: Final = ctypes.CDLL(None)
+_SYNC_FILE_RANGE_WRITE: Final = 2
+
 
 def inside(root: Path, key: str) -> Path:
     """Return the path of *key*; raise ValueError if it leads out of *root*."""
-    return root.joinpath(*PurePosixPath(checked_key(key)).parts)
+    return root / checked_key(key)
 
 
 def write(descriptor: int, chunks: Sequence[bytes]) -> None:
@@ -33,8 +37,8 @@ def write(descriptor: int, chunks: Sequence[bytes]) -> None:
 def write_durably(root: Path, blobs: Mapping[str, bytes]) -> None:
     """Write all *blobs* or raise.
 
-    Write all files before syncing the first, and sync each folder once: then the first sync
-    commits most of the file system's journal for the others too.
+    Write all files before syncing the first, and sync each folder once: then the disk works on all
+    of them at once, and the first sync commits most of the file system's journal for the others.
     """
     folder = root / TEMPORARY
     folder.mkdir(parents=True, exist_ok=True)
@@ -45,6 +49,7 @@ def write_durably(root: Path, blobs: Mapping[str, bytes]) -> None:
             files = [stack.enter_context(_create(*names)) for names in spares.items()]
             for file, data in zip(files, blobs.values(), strict=True):
                 write(file.fileno(), [data])
+                _start_writeback(file)
             for file in files:
                 os.fsync(file.fileno())
             for file, names in zip(files, spares.items(), strict=True):
@@ -56,6 +61,12 @@ def write_durably(root: Path, blobs: Mapping[str, bytes]) -> None:
     finally:  # also after an error, because the next try takes the new folders for old ones
         for folder in unsynced:
             sync_folder(folder)
+
+
+def _start_writeback(file: FileIO) -> None:
+    """Send the data of *file* to the disk without waiting; the later fsync reports any error."""
+    whole = ctypes.c_int64(0)  # as offset and length
+    _LIBC.sync_file_range(file.fileno(), whole, whole, _SYNC_FILE_RANGE_WRITE)
 
 
 def _create(target: Path, spare: Path) -> FileIO:
