@@ -14,7 +14,7 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 
 .DEFAULT_GOAL := help
 .PHONY: bench byte-code check clean compose-check coverage demo docs example format help lock run servers
-.PHONY: models test test-long test-newest test-programs test-quick
+.PHONY: bench-publish models test test-long test-newest test-programs test-quick
 
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
@@ -79,18 +79,14 @@ test-long: $(VENV)/.dev test-programs models ## Run the longest tests, which are
 # Three processes keep two cores busy, because many tests wait for servers.
 SIDE_BY_SIDE := --numprocesses=$(TEST_PROCESSES) --dist=loadfile --no-loadscope-reorder
 
-bench: $(VENV)/.bench servers ## Compare the speed with Pillow, libvips, Celery and Dramatiq
-	@mkdir -p $(DATA)
-	$(BIN)/python tests/bench/stages.py --sets $(SETS) --json $(DATA)/bench-stages.json
-	$(BIN)/python tests/bench/system.py --sets $(SETS) --peers $(PEERS) --parts $(PARTS) \
-		--json $(DATA)/bench-system.json
-	$(BIN)/python tests/bench/uploads.py --json $(DATA)/bench-uploads.json
-	$(BIN)/python tests/bench/growth.py --json $(DATA)/bench-growth.json
+bench: $(VENV)/.bench $(VENV)/thumbor/.installed servers ## Compare the speed with thumbor, Celery and others; PARTS=names
+	@sh .ci/install-package nginx /usr/sbin/nginx nginx
+	@PHOTO_UNDERSTANDING=tags $(BIN)/photo-pipeline download-models
+	$(BIN)/python tests/bench/run.py $(PARTS) --folder $(DATA)/bench
 
-# Shorter: make bench SETS=M PEERS=celery PARTS=pictures
-SETS  ?= S,M,L
-PEERS ?= celery,dramatiq,aio_pika
-PARTS ?= roles,pictures,messages,models,s3
+bench-publish: $(VENV)/.bench ## Write the results of "make bench" into the manual and the README
+	$(BIN)/python tests/bench/publish.py $(DATA)/bench
+	$(BIN)/python tests/bench/capacity.py
 
 check: $(VENV)/.dev $(NODE_TOOLS) ## Run linters, type checks and import contracts
 	$(BIN)/ruff check
@@ -112,6 +108,7 @@ lock: $(VENV)/.dev ## Update the lock files after a change of pyproject.toml
 	printf '%s\n' fastapi jinja2 python-multipart uvicorn | \
 		$(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/example.lock
 	printf 'hatchling\neditables\n' | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/build.lock
+	echo 'thumbor>=7.8,<8' | $(COMPILE) - -o $(LOCKS)/thumbor.lock
 	echo uv | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/uv.lock
 
 INSTALLED := --extra detect --extra s3 --extra credentials --extra raw --extra jxl
@@ -152,6 +149,12 @@ $(VENV)/.example: $(VENV)/.embedded $(LOCKS)/example.lock
 
 $(VENV)/.bench: $(VENV)/.embedded $(LOCKS)/bench.lock
 	$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/bench.lock
+	@touch $@
+
+# thumbor needs other versions of Pillow and webcolors than this project.
+$(VENV)/thumbor/.installed: $(VENV)/.python $(LOCKS)/thumbor.lock
+	$(BIN)/python -m venv $(@D)
+	$(@D)/bin/python -m pip install --quiet --require-hashes -r $(LOCKS)/thumbor.lock
 	@touch $@
 
 servers: ## Install RabbitMQ if it is missing (Debian)

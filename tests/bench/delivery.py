@@ -32,14 +32,12 @@ from PIL import Image
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.load import CONNECTIONS, Cost, Load, View
-from bench.ours import in_space, outcome, upload
+from bench.ours import create_indexes, in_space, outcome, upload
 from bench.peers.picture_servers import BARE, download, picture_server
 from bench.photos import photo_files
 from bench.processes import SOURCE, Role, running
 from bench.turns import Database, open_database
 from photo_pipeline.domain.photo import new_photo_id
-from photo_pipeline.storage.mongo import client
-from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.tools.embedded.servers import embedded_servers
 
 CASES: Final = ("rendition", "304", "size", "signed", "gated", "list", "library")
@@ -182,8 +180,7 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
         space = in_space(servers, folder, "delivery")
         space |= {"PHOTO_SIGNING_SECRETS": "5" * 64, "PHOTO_LOG_LEVEL": "info"}
         Path(space["PHOTO_PRESETS_FILE"]).write_text(PRESETS)
-        async with client.open_database(space["PHOTO_MONGO_URL"]) as database:
-            await MongoPhotos(database).ensure_indexes()  # as reconcile does
+        await create_indexes(space)
         apis = {
             name: await enter(running("api", space | {"PYTHONPATH": str(source)}, http))
             for name, source in sources.items()

@@ -2,7 +2,7 @@
 
 The same role works alternately for two pipelines on the same servers, one with a short and one with
 a long queue. Then some photos of 12 megapixels pass all stages; from their cost, a table shows how
-many workers it takes to fill one core of the broker or the database. Run by ``make bench``.
+many workers it takes to fill one core of the broker or the database.
 """
 
 import argparse

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import aiohttp
 
-from bench.processes import Role, pss_mb, running
+from bench.processes import Role, running
 from bench.turns import WORKERS, Workers, database_url, open_database
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.storage.mongo import client
@@ -28,7 +28,6 @@ WAYS: Final[Mapping[str, Sequence[str]]] = {
 
 ALONE: Final = 15  # photos uploaded to the idle system one by one
 LANES: Final = 8  # concurrent uploads
-RESTING: Final = ("api", *PIPELINE, "workers", "reconcile")
 WITHOUT_MODELS: Final = "[default.detect]\ndetectors = []\n"
 OUTCOME_WITHIN_S: Final = 120
 
@@ -139,17 +138,3 @@ async def latency(
         "outcome_p95_ms": round(statistics.quantiles(reached, n=20)[-1], 1),
         "stages_p50_ms": statistics.median(working),
     }
-
-
-async def resting(
-    environment: Mapping[str, str], http: aiohttp.ClientSession
-) -> dict[str, dict[str, float]]:
-    """Return each role's start time in seconds, and its idle memory in MB with child processes."""
-    found = {}
-    for name in RESTING:
-        async with running(name, environment, http) as role:
-            found[name] = {
-                "cold_start_s": round(role.cold_start_s, 2),
-                "idle_mb": round(pss_mb(role.pids), 1),
-            }
-    return found

@@ -57,7 +57,7 @@ def _allowed(turn: Turn) -> Turn:
 def _medians(way: str, turns: Turns) -> dict[str, float]:
     found = {
         figure: round(statistics.median(getattr(turn, figure) for turn in turns[way]), 2)
-        for figure in (SPEED, COST, "status_writes")
+        for figure in (SPEED, COST, "status_writes", "broker_ms", "database_ms")
     }
     floor_turns = turns.get(floor_of(way))
     return {**found, "of_floor": _ratio(turns[way], floor_turns, SPEED)} if floor_turns else found

@@ -22,6 +22,7 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from bench import certifying, rivals
 from bench.likeness import psnr, ssim
 from bench.photos import SETS, make_photos
+from photo_pipeline.detectors.models import use_understanding
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.stages import load
 
@@ -54,7 +55,10 @@ def measure(photos: list[bytes], rounds: int) -> dict[str, float]:
         "detect: plain Pillow": lambda i: rivals.plain_detect(made[i]["640"]),
         "detect": lambda i: run_stage("detect", made[i], detectors=()),
         "detect: and its models": lambda i: run_stage("detect", made[i]),
+        "detect: and blurring": lambda i: run_stage("detect", made[i], blur_faces=("1280",)),
     }
+    for work in ways.values():
+        work(0)  # loads libraries and models
     times: dict[str, list[float]] = {way: [] for way in ways}
     for _ in range(rounds):
         for way, work in ways.items():
@@ -131,15 +135,17 @@ def show(found: Mapping[str, Any]) -> None:
 def main() -> None:
     """Measure, print, and write JSON if requested."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--sets", default="S,M,L", help="sets of photos, separated by commas")
+    parser.add_argument("--sets", default="M", help="sets of photos, separated by commas")
+    parser.add_argument("--photos", type=int, help="photos per round")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
     parser.add_argument("--json", type=Path, help="write the results to this file")
     arguments = parser.parse_args()
-    reports = []
+    use_understanding("tags")
+    reports = {}
     for name in arguments.sets.split(","):
-        found = report(name, make_photos(name, PHOTOS[name]), arguments.rounds)
-        reports.append(found)
-        show(found)
+        photos = make_photos(name, arguments.photos or PHOTOS[name])
+        reports[name] = report(name, photos, arguments.rounds)
+        show(reports[name])
     if arguments.json:
         arguments.json.write_text(json.dumps(reports, indent=2) + "\n", encoding="utf-8")
 

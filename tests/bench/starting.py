@@ -1,64 +1,64 @@
-"""Measure what a start costs: the CPU time of new processes until they are ready.
+"""Measure how long each role takes to become ready, and its idle memory with child processes.
 
-``python tests/bench/starting.py`` prints medians. Name the ``src`` of another checkout, and both
-take turns.
+The roles use the default settings, so ``detect`` loads all models. Run by ``make bench``.
 """
 
+import argparse
 import asyncio
-import resource
+import json
 import statistics
-import subprocess
 import sys
 import tempfile
 from collections import defaultdict
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import aiohttp
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.ours import in_space
-from bench.processes import SOURCE, cpu_ms, running
+from bench.processes import SOURCE, cpu_ms, pss_mb, running
 from photo_pipeline.tools.embedded.servers import embedded_servers
 
-ROUNDS: Final = 9
+ROUNDS: Final = 5
 ROLES: Final = ("api", "resize", "workers", "notify")
-COMMANDS: Final = (("--help",), ("submit", "/nowhere"))
+FIGURES: Final = ("ready_s", "cpu_s", "idle_mb")
 
 
-def command_ms(source: str, arguments: tuple[str, ...]) -> float:
-    """Return the CPU time of one command."""
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    command = (sys.executable, "-m", "photo_pipeline", *arguments)
-    subprocess.run(command, env={"PYTHONPATH": source}, capture_output=True, check=False)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return 1000 * (after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime)
+async def measure(sources: dict[str, Path], rounds: int, folder: Path) -> dict[str, Any]:
+    """Return medians by source and role; the first round compiles modules and does not count."""
+    starts = defaultdict(list)
+    async with embedded_servers(folder / "servers") as servers, aiohttp.ClientSession() as http:
+        space = in_space(servers, folder, "starting") | {"PHOTO_PRESETS_FILE": ""}
+        for tree, source in [*sources.items()] * (rounds + 1):
+            own = {**space, "PYTHONPATH": str(source), "PYTHONDONTWRITEBYTECODE": ""}
+            for name in ROLES:
+                async with running(name, own, http) as role:
+                    start = role.cold_start_s, cpu_ms(role.pids) / 1000, pss_mb(role.pids)
+                    starts[tree, name].append(start)
+    found: dict[str, Any] = defaultdict(dict)
+    for (tree, name), (_, *taken) in starts.items():
+        medians = (round(statistics.median(values), 2) for values in zip(*taken, strict=True))
+        found[tree][name] = dict(zip(FIGURES, medians, strict=True))
+        print(f"{tree:8}{name:8}{found[tree][name]}")
+    return found
 
 
-async def main(sources: list[str]) -> None:
-    """Measure and print; the first round, which compiles the modules, does not count."""
-    found = defaultdict(list)
-    with tempfile.TemporaryDirectory() as folder:
-        async with embedded_servers(Path(folder)) as servers, aiohttp.ClientSession() as http:
-            space = in_space(servers, Path(folder), "starting")
-            for source in sources * (ROUNDS + 1):
-                own = {**space, "PYTHONPATH": source, "PYTHONDONTWRITEBYTECODE": ""}
-                for name in ROLES:
-                    async with running(name, own, http) as role:
-                        ready = cpu_ms([role.process.pid])
-                        found[name, source].append(ready)
-                        found[f"{name}: sandbox", source].append(cpu_ms(role.pids) - ready)
-                        if name == "api":
-                            await (await http.get(f"{role.url}/photos")).read()
-                            first = cpu_ms([role.process.pid]) - ready
-                            found["first request", source].append(first)
-                for command in COMMANDS:
-                    found[" ".join(command), source].append(command_ms(source, command))
-    for (what, source), times in found.items():
-        if any(times):
-            print(f"{what:16} {statistics.median(times[1:]):5.0f} ms  {source}")
+def main() -> None:
+    """Measure, print, and write JSON if requested."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--before", type=Path, help="src of another checkout, measured too")
+    parser.add_argument("--rounds", type=int, default=ROUNDS)
+    parser.add_argument("--json", type=Path, help="write the results to this file")
+    arguments = parser.parse_args()
+    before: Path | None = arguments.before
+    sources = {"ours": SOURCE} | ({"before": before.resolve()} if before else {})
+    with tempfile.TemporaryDirectory(prefix="photo-bench-") as folder:
+        found = asyncio.run(measure(sources, arguments.rounds, Path(folder)))
+    if arguments.json:
+        arguments.json.write_text(json.dumps(found, indent=2) + "\n", encoding="utf-8")
 
 
 if __name__ == "__main__":
-    asyncio.run(main([str(SOURCE), *(str(Path(each).resolve()) for each in sys.argv[1:])]))
+    main()

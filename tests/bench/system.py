@@ -7,23 +7,21 @@ switched off, because they would dominate all results; the part ``models`` measu
 with them. Another source tree of this project takes turns with this one:
 
     git worktree add ../before COMMIT
-    python tests/bench/system.py --before ../before/src
+    python tests/bench/system.py pipeline --peers celery --before ../before/src
 
 Run by ``make bench``.
 """
 
 import argparse
 import asyncio
-import importlib.metadata
 import json
-import os
 import shutil
 import signal
 import sys
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AsyncExitStack
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -42,15 +40,17 @@ from photo_pipeline.storage.blobs import IDENTITIES
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 from support.servers.s3 import s3_server
 
-PHOTOS: Final = {"S": 60, "M": 30, "L": 12}
+PHOTOS: Final = {"S": 100, "M": 40, "L": 20}  # per turn
 MESSAGES: Final = 300  # photos per turn, when only messages are measured
-IN_FLIGHT: Final = 8  # concurrent photos per process, where several are allowed
 FEW: Final = 4 * WORKERS  # photos to warm up each system
 ROUNDS: Final = 3
-PARTS: Final = "roles,pictures,messages,models,s3"
-WITH_MODELS: Final = "M"  # one set is enough: models read the same rendition of every photo
-IN_S3: Final = "M"  # likewise
 PEERS: Final = "celery,dramatiq,aio_pika"
+MODELS: Final = {
+    "none": {},
+    "off": {"PHOTO_PRESETS_FILE": "", "PHOTO_UNDERSTANDING": "off"},
+    "tags": {"PHOTO_PRESETS_FILE": "", "PHOTO_UNDERSTANDING": "tags"},
+}
+"""The settings for no detectors, for the default preset without SigLIP, and with it."""
 NOOP: Final = Path(__file__).parent / "noop"
 
 
@@ -59,14 +59,21 @@ class Bench:
     """The resources of all measurements; ``folder`` is for temporary files.
 
     ``sources`` are the folders of our own code: this one, and the one to compare it with, if any.
+    ``count`` overrides the number of photos per turn.
     """
 
     servers: EmbeddedServers
     http: aiohttp.ClientSession
     folder: Path
     rounds: int
+    count: int | None
+    sets: Sequence[str]
     frameworks: Sequence[str]
     sources: Mapping[str, Path]
+
+    def photos(self, name: str) -> list[Path]:
+        """Return the photos of one turn, from the set *name*."""
+        return photo_files(name, self.count or PHOTOS[name], self.folder)
 
     async def start_ours(
         self,
@@ -118,7 +125,7 @@ class Bench:
             loads.append(0 if by_clock else await load_of_others())
             for name, run in contenders.items():
                 turns[name].append(await run(photos))
-        return {"photos": len(photos), **report.compared(turns, loads)}
+        return {"photos": len(photos), "rounds": self.rounds, **report.compared(turns, loads)}
 
     def clear(self) -> None:
         """Delete the pictures of all systems, but not what identifies our own storages."""
@@ -127,10 +134,10 @@ class Bench:
                 shutil.rmtree(made)
 
 
-async def with_pictures(bench: Bench, sets: Sequence[str]) -> dict[str, Any]:
+async def with_pictures(bench: Bench) -> dict[str, Any]:
     """Compare all systems with photos of each size."""
     found: dict[str, Any] = {}
-    photos = {name: photo_files(name, PHOTOS[name], bench.folder) for name in sets}
+    photos = {name: bench.photos(name) for name in bench.sets}
     async with AsyncExitStack() as stack:
         floors: dict[str, Contender] = {
             f"{report.FLOOR}, {way}": partial(_floor, way, bench.folder / "floor")
@@ -142,71 +149,55 @@ async def with_pictures(bench: Bench, sets: Sequence[str]) -> dict[str, Any]:
             **await bench.start_peers(WITH_PICTURES, stack),
         }
         for run in queues.values():
-            await run(photos[sets[0]][:FEW])
-        for name in sets:
-            latency = {
-                way: await ours.latency(photos[name], each.api, bench.http)
-                for way, each in pipelines.items()
-            }
-            result = await bench.in_turns({**floors, **queues}, photos[name])
-            found[name] = {**result, "latency": latency}
-            size = f"{SETS[name].width} x {SETS[name].height}"
-            title = f"{name}, {size}: {len(photos[name])} photos a turn, {bench.rounds} rounds"
+            await run(photos[bench.sets[0]][:FEW])
+        for name, files in photos.items():
+            found[name] = await bench.in_turns({**floors, **queues}, files)
+            title = f"{SETS[name].width} x {SETS[name].height} pixels"
             report.show(title, found[name], {n: peer.unlike for n, peer in WITH_PICTURES.items()})
-            for way, times in latency.items():
-                text = ", ".join(f"{what} {taken:.0f}" for what, taken in times.items())
-                print(f"  one photo alone, {way}: {text}")
             bench.clear()
-    return found
+    return {"sets": found}
 
 
 async def with_models(bench: Bench) -> dict[str, Any]:
-    """Measure our own roles with the default preset, and this tree also without SigLIP."""
-    photos = photo_files(WITH_MODELS, PHOTOS[WITH_MODELS], bench.folder)
+    """Measure our own roles with each choice of models, also one photo at a time."""
+    photos = bench.photos("M")
     async with AsyncExitStack() as stack:
-        running = await bench.start_ours("models", stack, PHOTO_PRESETS_FILE="")
-        own = replace(bench, sources={f"{report.OURS}-understanding-off": SOURCE})
-        running |= await own.start_ours(
-            "off", stack, PHOTO_PRESETS_FILE="", PHOTO_UNDERSTANDING="off"
-        )
-        contenders: dict[str, Contender] = {way: each.workers for way, each in running.items()}
-        for run in contenders.values():
-            await run(photos[:FEW])
-        found = await bench.in_turns(contenders, photos)
-    title = f"{WITH_MODELS} with all detection models: {len(photos)} photos a turn"
-    report.show(title, found, {}, report.TIMES_THE_CPU)
-    bench.clear()
-    return found
+        running = {}
+        for models, settings in MODELS.items():
+            pipelines = await bench.start_ours(models, stack, **settings)
+            running |= {f"{way}, {models}": each for way, each in pipelines.items()}
+        for each in running.values():
+            await each.workers(photos[:FEW])
+        found = await bench.in_turns({way: each.workers for way, each in running.items()}, photos)
+        report.show("12 megapixels, by models", found, {}, report.TIMES_THE_CPU)
+        latency = {}
+        for way, each in running.items():
+            latency[way] = await ours.latency(photos, each.api, bench.http)
+            print(f"  one photo alone, {way}: {latency[way]}")
+    return {**found, "latency": latency}
 
 
 async def messages_only(bench: Bench) -> dict[str, Any]:
     """Compare all systems when the stages do nothing."""
     tiny = bench.folder / "tiny.jpg"
     Image.effect_noise((64, 64), 30).convert("RGB").save(tiny)
-    photos = [tiny] * MESSAGES
+    photos = [tiny] * (bench.count or MESSAGES)
     async with AsyncExitStack() as stack:
-        contenders: dict[str, Contender] = {}
-        for in_flight in (1, IN_FLIGHT):
-            settings = {
-                "PHOTO_CONCURRENCY": str(in_flight),
-                "PHOTO_SUBSCRIBERS": "none",  # the others have none either
-            }
-            running = await bench.start_ours(f"{in_flight}", stack, str(NOOP), **settings)
-            more = f", {in_flight} in flight" if in_flight > 1 else ""
-            contenders |= {f"{way}{more}": each.workers for way, each in running.items()}
+        # The others have no subscribers either.
+        running = await bench.start_ours("messages", stack, str(NOOP), PHOTO_SUBSCRIBERS="none")
+        contenders: dict[str, Contender] = {way: each.workers for way, each in running.items()}
         contenders |= await bench.start_peers(MESSAGES_ONLY, stack)
         for run in contenders.values():
             await run(photos[:FEW])
         found = await bench.in_turns(contenders, photos)
-    title = f"Messages and status writes only: {MESSAGES} photos a turn, {bench.rounds} rounds"
     unlike = {name: peer.unlike for name, peer in MESSAGES_ONLY.items()}
-    report.show(title, found, unlike, report.TIMES_THE_CPU)
+    report.show("Messages and status writes only", found, unlike, report.TIMES_THE_CPU)
     return found
 
 
 async def with_s3(bench: Bench) -> dict[str, Any]:
     """Compare photos in S3 with photos in files, on our own roles."""
-    photos = photo_files(IN_S3, PHOTOS[IN_S3], bench.folder)
+    photos = bench.photos("M")
     async with s3_server(bench.folder.parent / "s3") as s3, AsyncExitStack() as stack:
         contenders: dict[str, Contender] = {}
         for backend, storage in {"files": None, "S3": s3.new_url}.items():
@@ -216,9 +207,16 @@ async def with_s3(bench: Bench) -> dict[str, Any]:
             await run(photos[:FEW])
         # By the clock even on a busy machine: CPU times leave out the waiting for S3.
         found = await bench.in_turns(contenders, photos, by_clock=True)
-    report.show(f"{IN_S3} in files and in S3: {len(photos)} photos a turn", found, {})
-    bench.clear()
+    report.show("12 megapixels, in files and in S3", found, {})
     return found
+
+
+PARTS: Final = {
+    "pipeline": with_pictures,
+    "models": with_models,
+    "messages": messages_only,
+    "s3": with_s3,
+}
 
 
 async def _floor(way: str, folder: Path, photos: Sequence[Path]) -> Turn:
@@ -226,14 +224,8 @@ async def _floor(way: str, folder: Path, photos: Sequence[Path]) -> Turn:
 
 
 async def measure(arguments: argparse.Namespace, folder: Path) -> dict[str, Any]:
-    """Run the selected measurements."""
-    parts, frameworks = arguments.parts.split(","), arguments.peers.split(",")
+    """Run the selected part."""
     before: Path | None = arguments.before
-    found: dict[str, Any] = {
-        "cores": os.cpu_count(),
-        "rounds": arguments.rounds,
-        "versions": {name: importlib.metadata.version(name) for name in frameworks if name},
-    }
     (folder / "spaces").mkdir()
     async with (
         embedded_servers(folder / "servers") as servers,
@@ -244,31 +236,20 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> dict[str, Any]
             http=http,
             folder=folder / "spaces",
             rounds=arguments.rounds,
-            frameworks=frameworks,
+            count=arguments.photos,
+            sets=arguments.sets.split(","),
+            frameworks=arguments.peers.split(","),
             sources={report.OURS: SOURCE} | ({"before": before.resolve()} if before else {}),
         )
-        if "roles" in parts:
-            space = ours.in_space(servers, bench.folder, "resting")
-            found["roles"] = await ours.resting(space, http)
-            for name, taken in found["roles"].items():
-                ready, memory = taken["cold_start_s"], taken["idle_mb"]
-                print(f"  {ready:8.2f} s to be ready  {memory:6.0f} MB  {name}")
-        if "pictures" in parts:
-            found["sets"] = await with_pictures(bench, arguments.sets.split(","))
-        if "messages" in parts:
-            found["messages"] = await messages_only(bench)
-        if "models" in parts:
-            found["models"] = await with_models(bench)
-        if "s3" in parts:
-            found["s3"] = await with_s3(bench)
-    return found
+        return await PARTS[arguments.part](bench)
 
 
 def main() -> None:
     """Measure, print, and write JSON if requested."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--parts", default=PARTS, help="parts to run, separated by commas")
-    parser.add_argument("--sets", default="S,M,L", help="sets of photos, separated by commas")
+    parser.add_argument("part", choices=PARTS)
+    parser.add_argument("--sets", default="S,M", help="sets of photos, separated by commas")
+    parser.add_argument("--photos", type=int, help="photos per turn")
     parser.add_argument(
         "--peers", default=PEERS, help="systems to compare with, separated by commas"
     )

@@ -1,87 +1,229 @@
-"""Write the tables of docs/internals/performance.md from the results of one run."""
+"""Turn benchmark results into the measured blocks of the manual and the README."""
 
 import re
-from collections.abc import Mapping, Sequence
+import textwrap
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
-from bench.report import BY_CPU, FUSED, is_ours
+from bench.report import BY_CPU, TIMES_AS_FAST
 
-PAGE: Final = Path(__file__).parents[2] / "docs" / "internals/performance.md"
-BEGIN: Final = "<!-- measured: -->\n"
-END: Final = "<!-- :measured -->"
+ROOT: Final = Path(__file__).parents[2]
+PAGES: Final = (ROOT / "docs" / "internals" / "performance.md", ROOT / "README.md")
+RESULTS: Final = Path(__file__).with_name("results.json")
+
+_BLOCK: Final = re.compile(r"(<!--measured:(\w+)-->).*?(<!--/measured-->)", re.DOTALL)
+_LINE_LENGTH: Final = 120
 
 SETS: Final = {"S": "1.5 megapixels", "M": "12 megapixels", "L": "24 megapixels"}
 WAYS: Final = ("separate", "fused")
 OTHERS: Final = {
-    "Celery, plain Pillow": "Celery with plain Pillow, as a tutorial has it",
-    "Celery durable, plain Pillow": "the same, durable",
-    "Celery": "Celery with our own stages",
-    "Celery durable": "the same, durable",
-    "Dramatiq": "Dramatiq with our own stages",
-    "floor": "the floor: our own stages on files, in bare processes",
+    "Celery, plain Pillow": "Celery, plain Pillow",
+    "Celery durable, plain Pillow": "Durable Celery, plain Pillow",
+    "Celery": "Celery, our stages",
+    "Celery durable": "Durable Celery, our stages",
+    "Dramatiq": "Dramatiq, our stages",
+    "floor": "Our stages without a queue",
 }
-BUSY: Final = """
-Other programs kept the machine busy during this run: photos/s are what the CPU times allow on two
-cores, as if nobody ever waited.
-"""
+
+Results = Mapping[str, Any]
 
 
-def table(found: Mapping[str, Any]) -> str:
-    """Return the tables for the manual, in Markdown."""
-    parts = [*found["sets"].values(), found["messages"]]
-    tables = [_ratios(found["sets"])]
-    if "models" in found:
-        parts.append(found["models"])
-        ways = {way: each for way, each in found["models"]["ways"].items() if is_ours(way)}
-        tables.append(_rates("12 megapixels, with all detection models", ways))
-    if "s3" in found:
-        tables.append(_in_s3(found["s3"]))
-    tables.append(_rates("messages and status writes only", found["messages"]["ways"]))
-    busy = any(part["photos_per_s_by"] == BY_CPU for part in parts)
-    return "\n".join(tables) + (BUSY if busy else "")
+def with_results(text: str, results: Results) -> str:
+    """Return the page *text* with each of its measured blocks written from *results*."""
+    return _BLOCK.sub(lambda m: f"{m[1]}\n\n{BLOCKS[m[2]](results)}\n\n{m[3]}", text)
 
 
-def _ratios(sets: Mapping[str, Any]) -> str:
-    rows = [
-        [title, *(" / ".join(_ratio(one, way, other) for way in WAYS) for one in sets.values())]
+def _conditions(results: Results) -> str:
+    runs: dict[str, list[str]] = {}
+    for part, found in results.items():
+        when = "on {date}, with {machine}".format_map(found["conditions"])
+        runs.setdefault(when, []).append(f"`{part}`")
+    sentences = [
+        f"{'All figures' if len(runs) == 1 else ', '.join(parts)} were measured {when}."
+        for when, parts in runs.items()
+    ]
+    timed = (*results["pipeline"]["sets"].values(), results["models"], results["messages"])
+    if any(part["photos_per_s_by"] == BY_CPU for part in timed):
+        sentences.append("The machine was busy, so speeds were calculated from CPU times.")
+    return _paragraph(*sentences)
+
+
+def delivery_rows(results: Results) -> dict[str, Mapping[str, float]]:
+    """Return the cost of each kind of request, by its title."""
+    cases, library = results["delivery"]["cases"], results["delivery"]["library"]
+    titles = {
+        "rendition": "Rendition",
+        "library": f"Among {library:,} photos",
+        "signed": "Signed URL",
+        "gated": "With a gate",
+        "size": "Stored `w800`",
+        "304": "`304` response",
+        "list": "List of 50",
+    }
+    peers = {name: cases["rendition"][name] for name in ("nginx", "bare aiohttp", "thumbor")}
+    return peers | {title: cases[case]["ours"] for case, title in titles.items()}
+
+
+def _delivery(results: Results) -> str:
+    rows = (
+        (title, f"{c['server_ms']:.2f}", _optional(c["database_ms"], 2), f"{c['times_bare']:.1f}")
+        for title, c in delivery_rows(results).items()
+    )
+    return _table(("CPU per request", "Server, ms", "MongoDB, ms", "Times bare aiohttp"), rows)
+
+
+def _formats(results: Results) -> str:
+    found = results["formats"]
+    avif, webp = (found["formats"][name]["bytes_at_equal_score"] for name in ("avif", "webp"))
+    return _paragraph(
+        f"At equal SSIMULACRA2 scores, AVIF takes {avif:.0%} and WebP {webp:.0%} of the bytes of "
+        f"our JPEG. These are geometric means of {found['pictures']} on-demand sizes, "
+        f"{' and '.join(map(str, found['widths']))} pixels wide."
+    )
+
+
+def _speedup(found: Results, way: str, other: str) -> float:
+    ratios = found[TIMES_AS_FAST][f"ours, {way}"]
+    return float(ratios.get(f"{other}, {way}") or ratios[other])  # of the same mode, if any
+
+
+def _pipeline(results: Results) -> str:
+    sets = results["pipeline"]["sets"]
+    rows = (
+        (title, *(" / ".join(f"{_speedup(s, w, other):.2f}" for w in WAYS) for s in sets.values()))
         for other, title in OTHERS.items()
-        if all({other, f"{other}, {FUSED}"} & one["ways"].keys() for one in sets.values())
-    ]
-    return _markdown([["times as fast as", *(SETS[name] for name in sets)], *rows])
+    )
+    return _table(("Times as fast as", *(SETS[name] for name in sets)), rows)
 
 
-def _ratio(one: Mapping[str, Any], way: str, other: str) -> str:
-    ratios = one["times_as_fast"][f"ours, {way}"]
-    return f"{ratios.get(f'{other}, {way}') or ratios[other]:.2f}"  # of the same mode, if any
+def _messages(results: Results) -> str:
+    separate, fused = (
+        {name: results["messages"]["ways"][f"{name}, {way}"]["cpu_ms"] for name in _SENDERS}
+        for way in WAYS
+    )
+    rows = (
+        (title, f"{separate[name]:.1f}", f"{fused[name]:.1f}") for name, title in _SENDERS.items()
+    )
+    return _table(("CPU per photo", "Separate, ms", "Fused, ms"), rows)
 
 
-def _in_s3(found: Mapping[str, Any]) -> str:
-    ratios = found["times_as_fast"]
-    row = [f"{ratios[f'ours, {way}, S3'][f'ours, {way}, files']:.2f}" for way in WAYS]
-    head = "12 megapixels: times as fast as with photos in files"
-    return _markdown([[head, *WAYS], ["photos in S3, with the server on the same machine", *row]])
+_SENDERS: Final = {
+    "ours": "Photo Pipeline",
+    "Celery": "Durable Celery",
+    "Dramatiq": "Dramatiq",
+    "aio-pika and Motor alone": "Bare drivers",
+}
 
 
-def _rates(title: str, ways: Mapping[str, Any]) -> str:
-    rows = [
-        [way, f"{each['photos_per_s']:.1f}", f"{each['cpu_ms']:.1f}"] for way, each in ways.items()
-    ]
-    return _markdown([[title, "photos/s", "ms CPU a photo"], *rows])
+def _models(results: Results) -> str:
+    found = results["models"]
+    titles = {"none": "None", "off": "Without tags", "tags": "All"}
+    columns = (
+        ("ways", "photos_per_s", ".1f"),
+        ("ways", "cpu_ms", ".0f"),
+        ("latency", "outcome_p50_ms", ".0f"),
+    )
+    rows = (
+        [title]
+        + [
+            " / ".join(f"{found[kind][f'ours, {way}, {models}'][figure]:{spec}}" for way in WAYS)
+            for kind, figure, spec in columns
+        ]
+        for models, title in titles.items()
+    )
+    return _table(("Models", "Photos/s", "CPU, ms", "Latency, ms"), rows)
 
 
-def _markdown(rows: Sequence[Sequence[str]]) -> str:
-    heads, *others = rows
-    rule = ["---", *("--:" for _ in heads[1:])]
-    return "".join(f"| {' | '.join(row)} |\n" for row in (heads, rule, *others))
+def _s3(results: Results) -> str:
+    ratios = results["s3"][TIMES_AS_FAST]
+    separate, fused = (ratios[f"ours, {way}, S3"][f"ours, {way}, files"] for way in WAYS)
+    return _paragraph(
+        f"With an S3 server on the same machine and no models, separate stages reach "
+        f"{separate:.0%} of their speed with local files, and fused stages {fused:.0%}."
+    )
 
 
-def tables_in(text: str) -> str:
-    """Return the tables in *text*, the manual's page."""
-    return text.partition(BEGIN)[2].partition(END)[0]
+def _stages(results: Results) -> str:
+    found = results["stages"]["M"]
+    cpu = found["cpu_ms"]
+    titles = {
+        "resize": "`resize`",
+        "watermark": "`watermark`",
+        "detect: and its models": "`detect`",
+        "detect: and blurring": "`detect` with `blur_faces`",
+    }
+    rows = ((title, f"{cpu[way]:.0f}") for way, title in titles.items())
+    similarity = min(ways["ours"][0] for ways in found["likeness_to_plain"].values())
+    others = _paragraph(
+        f"For the same four renditions, libvips takes {cpu['resize: libvips']:.0f} ms and plain "
+        f"Pillow {cpu['resize: plain Pillow']:.0f} ms. The structural similarity of ours to "
+        f"Pillow's is at least {int(similarity * 1000) / 1000}."
+    )
+    return f"{_table(('Stage', 'CPU, ms'), rows)}\n\n{others}"
 
 
-def replace_tables(text: str, found: Mapping[str, Any]) -> str:
-    """Return *text*, the manual's page, with its tables replaced by those of *found*."""
-    between = re.compile(f"{re.escape(BEGIN)}.*?{re.escape(END)}", re.DOTALL)
-    return between.sub(lambda _: f"{BEGIN}{table(found)}{END}", text)
+def _start(results: Results) -> str:
+    rows = (
+        (f"`{role}`", f"{each['ready_s']:.1f}", f"{each['idle_mb']:.0f}")
+        for role, each in results["start"]["ours"].items()
+    )
+    return _table(("Role", "Ready after, s", "Idle memory, MB"), rows)
+
+
+def _headlines(results: Results) -> str:
+    sets, models = results["pipeline"]["sets"], results["models"]["ways"]
+    served = results["delivery"]["cases"]["rendition"]
+    plain, small, durable = (
+        _span((_speedup(sets[name], way, other) for way in WAYS), digits)
+        for name, other, digits in (
+            ("M", "Celery, plain Pillow", 1),
+            ("S", "Celery, plain Pillow", 1),
+            ("M", "Celery durable", 2),
+        )
+    )
+    without, with_all = (
+        _span((models[f"ours, {way}, {name}"]["photos_per_s"] for way in WAYS), 0)
+        for name in ("none", "tags")
+    )
+    ours, thumbor = (served[name]["cpu_ms"] for name in ("ours", "thumbor"))
+    rows = (
+        ("Processing without models", f"{without} photos a second"),
+        ("compared with Celery and plain Pillow", f"{plain} times as fast"),
+        ("the same with 1.5 megapixels", f"{small} times as fast"),
+        ("compared with durable Celery running our own stages", f"{durable} times as fast"),
+        ("Processing with all models", f"{with_all} photos a second"),
+        ("Serving a stored picture", f"{ours:.2f} ms of CPU (thumbor: {thumbor:.2f} ms)"),
+    )
+    return _table(("Measurement", "Result"), rows, align="---")
+
+
+def _span(values: Iterable[float], digits: int) -> str:
+    return " to ".join(dict.fromkeys(f"{value:.{digits}f}" for value in sorted(values)))
+
+
+def _optional(value: float, digits: int) -> str:
+    return f"{value:.{digits}f}" if value else ""
+
+
+def _paragraph(*sentences: str) -> str:
+    return textwrap.fill(" ".join(sentences), _LINE_LENGTH, break_on_hyphens=False)
+
+
+def _table(heads: Sequence[str], rows: Iterable[Sequence[str]], align: str = "--:") -> str:
+    head, *lines = (f"| {' | '.join(row)} |" for row in (heads, *rows))
+    return "\n".join((head, "|---|" + f"{align}|" * (len(heads) - 1), *lines))
+
+
+BLOCKS: Final[Mapping[str, Callable[[Results], str]]] = {
+    "conditions": _conditions,
+    "delivery": _delivery,
+    "formats": _formats,
+    "pipeline": _pipeline,
+    "messages": _messages,
+    "models": _models,
+    "s3": _s3,
+    "stages": _stages,
+    "start": _start,
+    "headlines": _headlines,
+}

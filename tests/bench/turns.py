@@ -30,11 +30,16 @@ Database = AsyncDatabase[dict[str, Any]]
 
 @dataclass(frozen=True, slots=True)
 class Turn:
-    """The result of one turn; CPU time and status writes are per photo."""
+    """The result of one turn; CPU times and status writes are per photo.
+
+    ``cpu_ms`` includes ``broker_ms`` and ``database_ms``.
+    """
 
     photos_per_s: float
     cpu_ms: float
     status_writes: float = 0
+    broker_ms: float = 0
+    database_ms: float = 0
 
 
 Contender = Callable[[Sequence[Path]], Awaitable[Turn]]
@@ -56,18 +61,20 @@ class Workers:
     async def __call__(self, photos: Sequence[Path]) -> Turn:
         """Measure one turn with *photos*; the CPU time includes broker and database."""
         pids = [pid for root in self.pids for pid in family(root)]
-        counted = [*pids, *family(self.servers.rabbitmq.pid), *family(self.servers.mongod.pid)]
+        parts = (pids, family(self.servers.rabbitmq.pid), family(self.servers.mongod.pid))
         _send(signal.SIGSTOP, pids)
         try:
             ids = await self.fill(photos)
-            writes, used, start = await self._writes(), cpu_ms(counted), datetime.now(UTC)
+            writes, before = await self._writes(), [cpu_ms(part) for part in parts]
+            start = datetime.now(UTC)
         finally:
             _send(signal.SIGCONT, pids)
         await self._ended(ids)
-        used, writes = cpu_ms(counted) - used, await self._writes() - writes
+        used = [(cpu_ms(part) - ms) / len(ids) for part, ms in zip(parts, before, strict=True)]
+        writes = await self._writes() - writes
         end = await self._last_end(ids)
         seconds = (end - start).total_seconds()
-        return Turn(len(ids) / seconds, used / len(ids), writes / len(ids))
+        return Turn(len(ids) / seconds, sum(used), writes / len(ids), *used[1:])
 
     async def _ended(self, ids: Sequence[str]) -> None:
         async with asyncio.timeout(END_WITHIN_S):

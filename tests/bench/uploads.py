@@ -1,7 +1,7 @@
 """Compare uploads with a bare handler that only writes the file.
 
 The same client uploads to both in turn, to the same disk. The service does all its work: limits,
-checksum, reading the image header, status document, message. Run by ``make bench``.
+checksum, reading the image header, status document, message.
 """
 
 import argparse

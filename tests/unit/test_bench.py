@@ -6,18 +6,45 @@ import subprocess
 import sys
 
 import pytest
+from aiohttp import web
+from pytest_aiohttp import AiohttpServer
 
+from bench.load import Load, View
 from bench.report import compared
-from bench.table import PAGE, table, tables_in
+from bench.table import BLOCKS, PAGES, RESULTS, with_results
 from bench.turns import Turn
 from support.paths import ROOT
 
 BENCH = ROOT / "tests" / "bench"
 
 
-def test_docs_show_the_last_results() -> None:
-    found = json.loads((BENCH / "results.json").read_text())
-    assert tables_in(PAGE.read_text()) == table(found)
+def test_manual_and_readme_show_the_last_results() -> None:
+    results, texts = json.loads(RESULTS.read_text()), [page.read_text() for page in PAGES]
+    assert [with_results(text, results) for text in texts] == texts
+    assert [name for name in BLOCKS if f"<!--measured:{name}-->" not in "".join(texts)] == []
+
+
+def test_parts_of_different_runs_name_their_own_conditions() -> None:
+    results = json.loads(RESULTS.read_text())
+    results["s3"]["conditions"] = {"date": "2020-01-02", "machine": "another machine"}
+    text = " ".join(BLOCKS["conditions"](results).split())
+    assert "`s3` were measured on 2020-01-02, with another machine." in text
+    assert "All figures" not in text
+
+
+@pytest.mark.parametrize(("status", "body"), [(503, b"picture"), (200, b"another")])
+async def test_load_fails_on_a_wrong_response(
+    aiohttp_server: AiohttpServer, status: int, body: bytes
+) -> None:
+    async def respond(_: web.Request) -> web.Response:
+        return web.Response(status=status, body=body)
+
+    app = web.Application()
+    app.router.add_get("/", respond)
+    url = str((await aiohttp_server(app)).make_url("/"))
+    assert (await Load([os.getpid()], [View(url, body, status=status)]).turn(3)).server_ms > 0
+    with pytest.RaisesGroup(pytest.RaisesExc(RuntimeError, match="wrong response")):
+        await Load([os.getpid()], [View(url, b"picture")]).turn(1)
 
 
 def test_busy_machine_is_compared_by_cpu_time_and_idle_by_wall_time() -> None:

@@ -36,8 +36,6 @@ async def work(step: str, following: str | None) -> None:
 
     async def advance(message: AbstractIncomingMessage) -> None:
         photo_id, path = message.body.decode().split(" ", 1)
-        if tasks.STARTS:
-            await photos.find_one_and_update({"_id": photo_id}, tasks.started(step))
         # This may block the event loop, because there is one photo at a time.
         tasks.make(step, photo_id, path)
         await photos.find_one_and_update({"_id": photo_id}, tasks.done(step))

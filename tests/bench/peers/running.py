@@ -27,8 +27,7 @@ class Peer:
     """A configuration of another task queue.
 
     Each of ``steps`` has its own queue. ``durable`` systems keep our promises: quorum queues,
-    publisher confirms and synced files. With ``starts`` the status is also written when a step
-    starts. ``unlike`` names the promises that a system does not keep.
+    publisher confirms and synced files. ``unlike`` names the promises that a system does not keep.
     """
 
     framework: str
@@ -38,7 +37,6 @@ class Peer:
     threads: int = 1
     prefetch: int = 1
     durable: bool = False
-    starts: bool = False
 
     @property
     def processes(self) -> int:
@@ -73,7 +71,6 @@ _TUNED_DRAMATIQ: Final = replace(
 MESSAGES_ONLY: Final[Mapping[str, Peer]] = {
     f"{BASELINE}, separate": _MINIMAL,
     f"{BASELINE}, fused": replace(_MINIMAL, steps=FUSED),
-    f"{BASELINE}, separate, starts recorded": replace(_MINIMAL, starts=True),
     "Celery, separate": _TUNED_CELERY,
     "Celery, fused": replace(_TUNED_CELERY, steps=FUSED),
     "Dramatiq, separate": _TUNED_DRAMATIQ,
@@ -91,7 +88,6 @@ async def running_peer(
     environment = {
         **CHILD_ENVIRONMENT,
         **({"BENCH_DURABLE": "yes"} if peer.durable else {}),
-        **({"BENCH_STARTS": "yes"} if peer.starts else {}),
         "PYTHONPATH": f"{SOURCE}:{TESTS}",
         "BENCH_SPACE": name,
         "BENCH_AMQP_URL": servers.amqp_url,

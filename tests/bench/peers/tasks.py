@@ -26,13 +26,10 @@ AMQP_URL: Final = os.environ["BENCH_AMQP_URL"]
 WORK: Final = os.environ["BENCH_WORK"]
 STEPS: Final = os.environ["BENCH_STEPS"].split(",")  # each has its own queue
 DURABLE: Final = "BENCH_DURABLE" in os.environ  # quorum queues, publisher confirms, synced files
-STARTS: Final = "BENCH_STARTS" in os.environ  # also write the status when a step starts
 
 
 def advance(step: str, photo_id: str, original: str) -> None:
     """Process a photo in one of STEPS."""
-    if STARTS:
-        _photos().update_one({"_id": photo_id}, started(step))
     make(step, photo_id, original)
     _photos().update_one({"_id": photo_id}, done(step))
 
@@ -84,11 +81,6 @@ WORKS: Final[Mapping[str, Mapping[str, Callable[[Path, Path], None]]]] = {
 def queue(step: str) -> str:
     """Return the name of the queue of *step*."""
     return f"{SPACE}.{step}"
-
-
-def started(step: str) -> Mapping[str, Any]:
-    """Return the status write for the start of *step*."""
-    return _update(f"{step}.started", {"status": "processing"})
 
 
 def done(step: str) -> Mapping[str, Any]:
