@@ -1,11 +1,14 @@
 """The summaries that MongoDB reads in part equal those of whole photos."""
 
+import gc
+import tracemalloc
 from itertools import product
 
 import pytest
 from bson import json_util
 
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.views.summary import Listed, summary
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
@@ -13,6 +16,7 @@ from photo_pipeline.storage.photos import Selection
 from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.urls.signed_urls import Signer
 from released.releases import RELEASES
+from support.pipeline import make_photo
 
 URL = PublicUrl("https://example.org", Signer(secrets=(b"a secret of this test",)))
 
@@ -54,3 +58,27 @@ async def test_kept_summaries_are_signed_again_and_skip_unreadable_documents(
         listed = await photos.summaries(Selection(statuses=tuple(PhotoStatus)), limit, URL)
         assert len(listed) == limit
         assert {f"exp={expiry}" in r.url for each in listed for r in each.item.renditions} == {True}
+
+
+async def test_a_preset_that_was_stored_without_its_version_keeps_it(database: Database) -> None:
+    preset = Preset(name="logo", stages={"watermark": {"image": "A" * 2000}})
+    await MongoPhotos(database).insert(make_photo(preset=preset))
+    await database["photos"].update_many({}, {"$unset": {"preset.version": ""}})
+    (listed,) = await MongoPhotos(database).summaries(Selection(statuses=NOT_DELETED), 1, URL)
+    assert listed.item.preset_version == preset.version
+
+
+async def test_logos_inside_of_documents_do_not_stay_in_memory(database: Database) -> None:
+    """Release 0.1.0 stored the logo with each photo."""
+    photos, count, logo = MongoPhotos(database), 20, "A" * 500_000
+    for _ in range(count):
+        await photos.insert(make_photo())
+    await database["photos"].update_many({}, {"$set": {"preset.stages.watermark.image": logo}})
+    tracemalloc.start()
+    try:
+        assert len(await photos.summaries(Selection(statuses=NOT_DELETED), count, URL)) == count
+        await database.command("ping")  # the event loop still refers to the last result
+        gc.collect()
+        assert tracemalloc.get_traced_memory()[0] < count * len(logo) / 2
+    finally:
+        tracemalloc.stop()

@@ -120,7 +120,7 @@ class MongoPhotos:
         self._collection = database["photos"]
         self._long_values = LongValues(database)
         self._order = UploadOrder(database)
-        self._summaries = Summaries(database, _validate)
+        self._summaries = Summaries(database, self._long_values, _validate)
         self._encoded_order = UploadOrder(self._summaries.database)
         self._usage = OwnerUsage(database)
         self._library = Library(database)

@@ -2,6 +2,7 @@
 
 from collections import OrderedDict
 from collections.abc import Callable, Sequence
+from hashlib import sha256
 from typing import Any, Final
 
 import bson
@@ -9,11 +10,13 @@ from bson.raw_bson import RawBSONDocument
 
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.presets.preset import VERSION
 from photo_pipeline.domain.views.summary import Listed, summary
 from photo_pipeline.storage.mongo.client import Database, Document
+from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.urls.public_url import PublicUrl
 
-MAX_KEPT: Final = 500  # summaries with their documents, of about 20 kB each
+MAX_KEPT: Final = 500  # summaries, of about 15 kB each
 
 _OF_PHOTO: Final = (
     *("timeline", "found", "found_by", "embedded", "text_layers", "texts"),
@@ -46,10 +49,16 @@ class Summaries:
     """Makes summaries of documents from ``database``, which returns them encoded.
 
     Every list reads its documents anew. A summary is reused only for exactly the same bytes, so it
-    is never stale.
+    is never stale. Only their hash is kept, because a document can have megabytes.
     """
 
-    def __init__(self, database: Database, validate: Callable[[Document], Photo | None]) -> None:
+    def __init__(
+        self,
+        database: Database,
+        long_values: LongValues,
+        validate: Callable[[Document], Photo | None],
+    ) -> None:
+        self._long_values = long_values
         self._options = database.codec_options
         raw: Any = self._options.with_options(document_class=RawBSONDocument)
         self.database: Database = database.with_options(codec_options=raw)
@@ -62,16 +71,19 @@ class Summaries:
         if self._made_for != (now := (public_url, public_url.signer.expiry())):
             self._kept.clear()
             self._made_for = now
-        found = (self._listed(bytes(each.raw), public_url) for each in documents)
+        found = [await self._listed(each.raw, public_url) for each in documents]
         return [each for each in found if each]
 
-    def _listed(self, encoded: bytes, public_url: PublicUrl) -> Listed | None:
-        if (listed := self._kept.pop(encoded, None)) is None:
-            photo = self._validate(bson.decode(encoded, self._options) | {"timeline": ()})
-            if photo is None:
+    async def _listed(self, encoded: bytes, public_url: PublicUrl) -> Listed | None:
+        digest = sha256(encoded).digest()
+        if (listed := self._kept.pop(digest, None)) is None:
+            document = bson.decode(encoded, self._options)
+            if VERSION not in document.get("preset", ()):  # then it is computed, with the logos
+                await self._long_values.attach([document])
+            if (photo := self._validate(document | {"timeline": ()})) is None:
                 return None
             listed = Listed(photo.sort_key, summary(photo, public_url))
-        self._kept[encoded] = listed
+        self._kept[digest] = listed
         if len(self._kept) > MAX_KEPT:
             self._kept.popitem(last=False)
         return listed
