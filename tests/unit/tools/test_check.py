@@ -1,5 +1,6 @@
 """What ``photo-pipeline check`` shows of settings."""
 
+import socket
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -44,6 +45,7 @@ def test_every_setting_is_listed_with_its_source() -> None:
         "PHOTO_RETRY_DELAYS_S": "",
         "PHOTO_STORAGE_RESERVE_BYTES": "1.5GB",
         "PHOTO_GROUP_SCOPES": "staff=read",
+        "PHOTO_PURGE_URLS": "https://cdn.example/purge/hush?code=hush",
         "PHOTO_API_KEYS": f"website upload {'0' * 64}",
     }
     listed = {
@@ -54,6 +56,7 @@ def test_every_setting_is_listed_with_its_source() -> None:
     assert listed["PHOTO_ARCHIVE_ERASE"] == ("yes", "environment")
     assert listed["PHOTO_RETRY_DELAYS_S"] == ("5, 30, 120, 600", "default")
     assert listed["PHOTO_API_KEYS"] == ("****", "environment")
+    assert listed["PHOTO_PURGE_URLS"] == ("https://cdn.example/****", "environment")
     assert listed["PHOTO_MAX_UPLOAD_BYTES"] == ("100MiB", "default")
     assert listed["PHOTO_STORAGE_RESERVE_BYTES"] == ("1500000000", "environment")
     assert listed["PHOTO_TOPOLOGY_PREFIX"] == ("empty", "default")
@@ -68,6 +71,19 @@ async def test_certificate_expiry_is_checked_and_shown(tmp_path: Path) -> None:
         assert finding.verdict is verdict
         assert f"{datetime.now(UTC) + timedelta(days=days):%Y-%m-%d}" in finding.text
     assert "certificate" not in dict(checks(("resize",), read_settings({})))
+
+
+async def test_the_hosts_of_purge_urls_are_resolved(monkeypatch: pytest.MonkeyPatch) -> None:
+    def unknown(*_: object) -> None:
+        raise socket.gaierror(socket.EAI_NONAME, "unknown")
+
+    settings = read_settings({"PHOTO_PURGE_URLS": "http://127.0.0.1:6092/hush"})
+    check = dict(checks(("notify",), settings))["purges"]
+    assert (await check()).verdict is Verdict.OK
+    monkeypatch.setattr(socket, "getaddrinfo", unknown)
+    finding = await check()
+    assert (finding.verdict, finding.text) == (Verdict.WARNING, "127.0.0.1:6092: unknown")
+    assert "purges" not in dict(checks(("api",), settings))
 
 
 async def test_refused_formats_are_shown() -> None:

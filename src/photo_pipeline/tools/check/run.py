@@ -27,7 +27,7 @@ from photo_pipeline.tools.check.servers import check_mongodb, check_rabbitmq
 from photo_pipeline.tools.check.settings_list import list_settings
 from photo_pipeline.tools.check.storages import check_archive, check_redirects, check_storage
 from photo_pipeline.tools.check.unconfigured_subscriber import check_missing_setting
-from photo_pipeline.tools.check.webhooks import check_webhooks
+from photo_pipeline.tools.check.webhooks import check_purges, check_webhooks
 
 PAUSE_S: Final = 1.0  # between two tries, while servers start
 
@@ -54,6 +54,8 @@ def checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Chec
     if search_role_name() in roles:
         yield "search", partial(check_search, settings)
     yield from _subscriber_checks(roles, settings)
+    if "notify" in roles and settings.notify.purge_urls:
+        yield "purges", partial(check_purges, settings.notify)
 
 
 def _subscriber_checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Check]]:

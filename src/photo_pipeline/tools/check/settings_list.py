@@ -12,7 +12,7 @@ from photo_pipeline.tools.check.secrets import HIDDEN, hide_secrets, hosts_of
 DEFAULT: Final = "default"
 
 _HASHES: Final = "api_keys"  # key hashes: not secret, but of no use to a reader
-_WEBHOOK_URLS: Final = "webhook_urls"  # their paths may be secrets
+_CALLED_URLS: Final = ("webhook_urls", "purge_urls")  # their paths may be secrets
 
 _DISPLAY_VALUES: Final = {"None": "not set", "()": "not set", "True": "yes", "False": "no"}
 
@@ -40,7 +40,7 @@ def _describe(name: str, value: Any) -> str:
         return ", ".join(_describe(name, each) for each in value)
     if isinstance(value, SecretStr) or (value and name == _HASHES):
         return HIDDEN
-    if name == _WEBHOOK_URLS and value:
+    if name in _CALLED_URLS and value:
         return f"{value.partition(':')[0]}://{hosts_of(value)}/{HIDDEN}"
     if isinstance(value, float):
         return f"{value:g}"

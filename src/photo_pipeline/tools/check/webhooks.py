@@ -1,4 +1,4 @@
-"""Check the webhook URLs, without connecting to their receivers."""
+"""Check the URLs of webhooks and purges, without connecting to their receivers."""
 
 import asyncio
 import socket
@@ -37,6 +37,19 @@ async def check_webhooks(settings: NotifySettings) -> Finding:
         return warning("libraries of Standard Webhooks refuse a secret in plain text", _NEW_SECRET)
     hosts = ", ".join(dict.fromkeys(map(hosts_of, settings.webhook_urls)))
     return ok(f"{hosts}: allowed addresses; receivers are not called")
+
+
+async def check_purges(settings: NotifySettings) -> Finding:
+    """Resolve the host of every purge URL, which may have any IP address."""
+    for url in settings.purge_urls:
+        try:
+            await _resolve(url)
+        except OSError as error:
+            return warning(
+                f"{hosts_of(url)}: {error.strerror}", "correct PHOTO_PURGE_URLS, or the DNS"
+            )
+    hosts = ", ".join(dict.fromkeys(map(hosts_of, settings.purge_urls)))
+    return ok(f"{hosts}: found; nothing is purged")
 
 
 _NEW_SECRET = f'PHOTO_WEBHOOK_SECRET="{KEY_PREFIX}$({RECIPE})"'
