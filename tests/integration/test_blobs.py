@@ -8,7 +8,7 @@ import random
 import shutil
 import threading
 from collections import Counter
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from datetime import timedelta
 from io import BytesIO
 from pathlib import Path
@@ -152,6 +152,19 @@ async def test_an_empty_blob_streams_nothing(blobs: Blobs) -> None:
 async def test_streaming_a_missing_blob_fails(blobs: Blobs) -> None:
     with pytest.raises(MissingBlobError):
         await anext(blobs.stream(KEY))
+
+
+async def test_concurrent_fetches_get_their_own_results(blobs: Blobs) -> None:
+    stored = {f"{KEY}{n}": bytes([n]) for n in range(20) if n % 3}
+    await blobs.write_all(stored)
+
+    async def fetch(key: str) -> bytes | None:
+        with suppress(MissingBlobError):
+            return b"".join([chunk async for chunk, _ in blobs.fetch(key)])
+        return None
+
+    keys = [f"{KEY}{n}" for n in range(20)]
+    assert await asyncio.gather(*map(fetch, keys)) == [stored.get(key) for key in keys]
 
 
 async def test_a_stream_may_be_closed_early(blobs: Blobs) -> None:

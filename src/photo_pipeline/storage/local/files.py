@@ -36,6 +36,7 @@ from photo_pipeline.storage.local.durable import (
     write_durably,
 )
 from photo_pipeline.storage.local.os_errors import os_errors
+from photo_pipeline.storage.local.thread_batches import ThreadBatches
 
 _REMOVE_ATTEMPTS: Final = 3
 _NAMES_PER_LISTING: Final = 2000  # about 200 kB
@@ -47,6 +48,7 @@ class FileBlobs:
 
     def __init__(self, root: Path) -> None:
         self._root = root
+        self._reads = ThreadBatches[tuple[FileIO, bytes, int]]()
 
     def upload(self) -> BufferedUpload:
         create = partial(_create_temporary, self._root / TEMPORARY)
@@ -72,8 +74,7 @@ class FileBlobs:
     async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
         with _reading(key):
             path = f"{self._root}/{checked_key(key)}"
-            loop = asyncio.get_running_loop()
-            file, chunk, size = await loop.run_in_executor(None, _begin_read, path, start, stop)
+            file, chunk, size = await self._reads.call(partial(_begin_read, path, start, stop))
             with closing(file):
                 yield chunk, size
                 while not file.closed:

@@ -140,7 +140,7 @@ def _cache_control(
 ) -> str:
     """Return the Cache-Control of *source*, or of an on-demand size that is made from it."""
     requested, current = request.query.get(VERSION), version(source)
-    if requested != current and requested in {*map(version, photo.renditions)}:
+    if requested not in (None, current) and requested in {*map(version, photo.renditions)}:
         requested = None  # not outdated, but it would not change with these bytes
     settings, moderated = request.app[SERVICES].settings.http, photo.moderation is not None
     return rendition_cache(requested, current, left_s, settings, moderated=moderated)

@@ -1,0 +1,48 @@
+"""Make several short blocking calls in one thread call."""
+
+import asyncio
+from collections.abc import Callable, Sequence
+from typing import Final, Generic, TypeVar
+
+MAX_CALLS: Final = 8  # they run in turn, so on a slow disk the last one waits for the others
+
+T = TypeVar("T")
+
+
+class ThreadBatches(Generic[T]):
+    """Batches the calls of one iteration of the event loop.
+
+    Waking a thread costs more CPU time than reading a cached picture, and the requests that shared
+    a read of MongoDB all continue in the same iteration.
+    """
+
+    def __init__(self) -> None:
+        self._calls: list[Callable[[], T]] = []
+        self._results: asyncio.Task[list[T | Exception]] | None = None
+
+    async def call(self, function: Callable[[], T]) -> T:
+        """Call *function* in a thread, and return its result."""
+        if self._results is None or len(self._calls) == MAX_CALLS:
+            self._calls = []
+            self._results = asyncio.create_task(self._run(self._calls))
+        index = len(self._calls)
+        self._calls.append(function)
+        result = (await asyncio.shield(self._results))[index]
+        if isinstance(result, Exception):
+            raise result
+        return result
+
+    async def _run(self, calls: Sequence[Callable[[], T]]) -> list[T | Exception]:
+        if calls is self._calls:
+            self._results = None  # later calls begin the next batch
+        return await asyncio.get_running_loop().run_in_executor(None, _call_all, calls)
+
+
+def _call_all(calls: Sequence[Callable[[], T]]) -> list[T | Exception]:
+    results: list[T | Exception] = []
+    for function in calls:
+        try:
+            results.append(function())
+        except Exception as error:  # noqa: BLE001  # its caller raises it
+            results.append(error)
+    return results
