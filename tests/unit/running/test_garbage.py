@@ -6,6 +6,7 @@ from photo_pipeline.running import garbage
 
 
 def test_thresholds_are_restored_after_startup() -> None:
+    gc.unfreeze()  # conftest.py has frozen the tests
     try:
         garbage.collect_seldom()
         assert gc.get_threshold()[0] == garbage.IMPORT_THRESHOLD
