@@ -10,9 +10,9 @@ from photo_pipeline.settings import MIB, PREFIX, SECTIONS
 from photo_pipeline.settings.sections import Section
 
 _INTRODUCTION = """\
-Settings are environment variables, which each process reads once at startup. It reports all invalid
-settings together, and never prints their values. An empty variable counts as not set, and an
-unknown `PHOTO_…` variable is an error. `photo-pipeline check` prints the effective settings.
+Settings are environment variables, which each process reads once at startup. A process reports all
+invalid settings together, and never prints their values. An empty variable counts as not set, and
+an unknown `PHOTO_…` variable is an error. `photo-pipeline check` prints the effective settings.
 
 To read a value from a file, add `_FILE` to the name: `PHOTO_AMQP_URL_FILE=/run/secrets/amqp-url`.
 The file is UTF-8, or UTF-16 with a byte order mark. Running processes pick up changes to the files

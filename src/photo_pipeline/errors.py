@@ -75,7 +75,7 @@ class StoreUnavailableError(RetryableError):
 
     ``in_doubt`` means that MongoDB may have executed the operation, or may still execute it.
 
-    Remedy: Check MongoDB if it lasts. Clients retry after `Retry-After`.
+    Remedy: Check MongoDB if the error persists. Clients retry after `Retry-After`.
     """
 
     def __init__(self, *args: object, in_doubt: bool = True) -> None:
@@ -134,7 +134,7 @@ class DetectionUnavailableError(RetryableError):
 class BrokerUnavailableError(RetryableError):
     """RabbitMQ is unavailable.
 
-    Remedy: Check RabbitMQ if it lasts. Clients retry after `Retry-After`.
+    Remedy: Check RabbitMQ if the error persists. Clients retry after `Retry-After`.
     """
 
 
@@ -218,7 +218,8 @@ class PrivacyViolationError(UnexpectedError):
 class FidelityViolationError(UnexpectedError):
     """A rendition differs too much from its photo.
 
-    Remedy: Raise a very low `quality`, or report it as a bug. The rendition was not published.
+    Remedy: If `quality` is very low, raise it. Otherwise report a bug. The rendition was not
+    published.
     """
 
 
@@ -323,7 +324,7 @@ class QuotaExceededError(PermanentError, http_status=403):
 
 
 class ForeignOriginError(PermanentError, http_status=403):
-    """A web page of another origin sent the request, and PHOTO_ALLOWED_ORIGINS lacks it.
+    """The request came from an origin that ``PHOTO_ALLOWED_ORIGINS`` does not list.
 
     Remedy: Add the origin to that setting.
     """
@@ -387,14 +388,14 @@ class StageFailedError(PermanentError):
 class UnroutableError(PermanentError):
     """No queue accepts the message.
 
-    Remedy: Start the role that consumes the queue once, then replay.
+    Remedy: Start the consuming role, which creates the queue. Then replay.
     """
 
 
 class ForwardFailedError(PermanentError):
     """The stage is done, but its worker cannot forward the photo.
 
-    Remedy: Start the next stage's role once if it has no queue yet, then replay.
+    Remedy: If the next stage has no queue yet, start its role to create one. Then replay.
     """
 
 
@@ -555,7 +556,7 @@ class AwaitingDetectionError(PermanentError, http_status=409):
 class NotModeratedError(PermanentError, http_status=409):
     """The photo has no verdict: it has no gate, or detection has not checked it yet.
 
-    Remedy: Wait for detection. Such a photo can only be rejected.
+    Remedy: Wait for detection. Without a verdict, a photo can be rejected but not approved.
     """
 
 
@@ -574,7 +575,7 @@ class DeadLetterClosedError(PermanentError, http_status=409):
 
 
 class DeadLetterObsoleteError(PermanentError, http_status=409):
-    """The dead letter is obsolete: its photo was deleted or has moved on.
+    """The dead letter is obsolete: its photo was deleted or processed again.
 
     Remedy: Discard it.
     """

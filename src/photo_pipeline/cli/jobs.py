@@ -59,7 +59,7 @@ def delete(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = Fals
 
 
 def archive(*terms: _Terms, missing: Flag = False, url: Url = None, json: Json = False) -> int:
-    """Backfill an archive that was enabled later.
+    """Copy existing photos to the archive.
 
     Parameters
     ----------

@@ -11,7 +11,7 @@ from photo_pipeline.errors import QuotaExceededError
 MAX_OWNER_BYTES: Final = 16 * 1024  # like every form field
 MAX_NAME_LENGTH: Final = 1000  # characters, like a photo's creator
 
-OWNER_MEANS: Final = "The platform's id of the user to whom the photo belongs. Null if it has none."
+OWNER_MEANS: Final = "Your id for the user who owns the photo. Null if the photo has no owner."
 
 
 def parse_owner(text: str) -> str:

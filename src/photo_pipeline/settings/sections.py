@@ -64,8 +64,11 @@ class BrokerSettings(Section):
     topology_prefix: TopologyPrefix = ""
     """A prefix for every queue and exchange, to separate pipelines that share a broker."""
     retry_delays_s: Delays = Field((5, 30, 120, 600), min_length=1, max_length=10)
-    """The delays before retries. A photo gets one more attempt than there are delays. Each delay
-    names a queue, so none may repeat: write `120,121`, not `120,120`."""
+    """The delays before retries.
+
+    A photo gets one more attempt than there are delays. Each delay has its own queue, so all delays
+    must differ: write `120,121`, not `120,120`.
+    """
     subscribers: Names | None = None
     """A list of the subscribers that this installation runs, or `none`. Use the same value for all
     roles. Default: all."""
@@ -88,7 +91,8 @@ class HttpSettings(Section):
     """The URL of the service, for commands that call it, such as `submit`."""
     http_host: Hosts = "127.0.0.1"
     """A list of IP addresses to listen on. Containers use `0.0.0.0`, and `::` means all IPv6 and
-    IPv4 addresses. To listen beyond this machine, the API needs keys or `PHOTO_OPEN_TO_EVERYBODY`.
+    IPv4 addresses. To listen on a non-loopback address, the API needs keys or
+    `PHOTO_OPEN_TO_EVERYBODY`.
     """
     http_port: int = Field(8000, ge=0, le=65_535)
     """The port of the API. With 0, the system chooses a free port."""
@@ -97,8 +101,10 @@ class HttpSettings(Section):
     own memory, and has its own `PHOTO_MAX_UPLOADS`. Other roles run only once. See
     docs/operations/running.md."""
     health_host: Hosts | None = None
-    """A list of IP addresses on which the probe port listens. Containers use `0.0.0.0`. Default:
-    `127.0.0.1`, except with legacy defaults."""
+    """A list of IP addresses on which ``PHOTO_HEALTH_PORT`` listens.
+
+    Containers use `0.0.0.0`. Default: `127.0.0.1`, except with legacy defaults.
+    """
     health_port: int = Field(0, ge=0, le=65_535)
     """The port for probes and metrics, in any role. 0 turns it off."""
     public_url: PublicUrlSetting = UNKNOWN
@@ -125,17 +131,23 @@ class HttpSettings(Section):
     refused_formats: Names = ()
     """A list of input formats to refuse, such as `heic,avif`."""
     reject_reasons: Sentences = Field((), max_length=9)
-    """Up to nine rejection reasons, which the web UI offers to moderators on the keys 1 to 9.
-    Separate them with semicolons or line breaks."""
+    """Up to nine rejection reasons, which the web UI offers with the shortcuts 1 to 9.
+
+    Separate them with semicolons or line breaks.
+    """
     max_uploads: int = Field(100, ge=1, le=10_000)
     """The number of concurrent uploads per API process. Each can use 2 MiB of memory; the default
     suits a container with 512 MiB."""
     min_upload_bytes_per_s: Bytes = Field(1000, ge=0)
-    """The API aborts an upload whose average speed is lower after 30 seconds. The default is slower
-    than any phone. 0 turns the limit off."""
+    """The minimum average speed of an upload.
+
+    After 30 seconds, the API aborts slower uploads. The default is slower than any phone. 0 turns
+    the limit off.
+    """
     storage_reserve_bytes: Bytes = Field(1024 * MIB, ge=0)
-    """The API refuses uploads when the photo storage has less free space, so that accepted photos
-    can still be processed. The default has room for a hundred uploads of 4 MB and their renditions.
+    """The API refuses uploads when the photo storage has less free space than this, so that
+    accepted photos can still be processed. The default has room for a hundred uploads of 4 MB and
+    their renditions.
     """
 
 
@@ -147,7 +159,7 @@ class AccessSettings(Section):
     """
 
     open_to_everybody: bool = False
-    """Allows the API to listen beyond this machine without keys or trusted proxies."""
+    """Allows the API to listen on a non-loopback address without keys or trusted proxies."""
     strict_defaults: bool | None = None
     """Chooses between strict and legacy defaults. Use the same value for all roles. Default:
     `true`, except for installations that an earlier release created."""
@@ -215,7 +227,9 @@ class WorkSettings(Section):
     """The address space of a child process. The image model gets another 160 MiB."""
     consumer_timeout_s: Seconds = Field(1800, ge=600, le=7 * 86_400)
     """RabbitMQ's `consumer_timeout`. Set it if your broker uses another value. RabbitMQ redelivers
-    messages that are not acknowledged in this time, so workers settle them earlier."""
+    messages that are not acknowledged in this time, so workers acknowledge or requeue them before
+    it ends.
+    """
     understanding: Understanding = "tags"
     """Which parts of the image-text model run: `off`, `tags` (tags and similar photos) or `search`
     (also search by description and moderation rules). See docs/reference/detection.md."""
@@ -305,9 +319,11 @@ class NotifySettings(Section):
     Standard Webhooks suggests: it lasts three days, so a receiver can be repaired after a weekend.
     If only `PHOTO_RETRY_DELAYS_S` is set, that applies to webhooks too."""
     purge_urls: WebhookUrls = ()
-    """A list of the purge URLs of Varnish, Fastly or Cloudflare. Each gets a photo's id as cache
-    tag when its pictures are withdrawn or replaced. Failed purges are retried like webhooks. See
-    docs/guides/cdn.md."""
+    """A list of the purge URLs of Varnish, Fastly or Cloudflare.
+
+    When a photo's pictures are removed or replaced, each URL receives the photo's id as a cache
+    tag. Failed purges are retried like webhooks. See docs/guides/cdn.md.
+    """
     purge_token: SecretStr | None = None
     """The CDN's API token. It is sent to each of `PHOTO_PURGE_URLS`."""
 

@@ -48,8 +48,8 @@ _TEXTS: Final = ("text", "fallback_text")
 class OwnLook(Parameters):
     """A rendition whose watermark differs from the others; missing fields are inherited.
 
-    Its `text` replaces a logo, and its `image` replaces a text. Both replace the owner's logo,
-    unless the table also sets `owner_logo`.
+    Its `text` replaces a logo, and its `image` replaces a text. Either one also replaces the
+    owner's logo, unless the table also sets `owner_logo`.
     """
 
     name: PictureName
@@ -80,7 +80,7 @@ Marked = Annotated[
 class WatermarkParameters(WatermarkStyle):
     """Which renditions get a watermark, and how it looks.
 
-    The lower limits keep the watermark visible, because an invisible one is always a mistake. See
+    The minimum values below ensure that the watermark is visible. See
     docs/guides/watermarks.md.
     """
 

@@ -5,4 +5,4 @@ from support.manual import first_cells, page
 
 
 def test_every_role_is_in_the_table() -> None:
-    assert sorted(first_cells(page("operations/running"), "role")) == sorted((*ROLES, *GROUPS))
+    assert sorted(first_cells(page("operations/running"), "Role")) == sorted((*ROLES, *GROUPS))

@@ -94,7 +94,9 @@ class KnownDocument(BaseModel):
         description="`phash64`: pictures that look the same are held. `sha256`: only the same file."
     )
     hash: str = Field(description="The hash of this kind.")
-    sha256: str | None = Field(description="The file's SHA-256, if known; it is always held.")
+    sha256: str | None = Field(
+        description="The file's SHA-256, if known. An identical file is always held."
+    )
     photo_id: str | None = Field(description="The rejected photo; null for an imported hash.")
     by: str | None
     at: datetime
@@ -126,7 +128,7 @@ class KnownRemoved(BaseModel):
 
 
 class LabelRemoved(KnownRemoved):
-    """How many pictures were removed; `more` may have the label: repeat the request."""
+    """How many entries were removed. Repeat the request while `more` is true."""
 
     more: bool
 

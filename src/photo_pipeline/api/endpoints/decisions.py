@@ -35,7 +35,10 @@ class DecisionQuery(PageQuery):
         (), description="Only decisions with this verdict."
     )
     by: Annotated[str, StringConstraints(strip_whitespace=True, max_length=MAX_BY)] | None = Field(
-        None, description="Only decisions of this moderator, as the list names them."
+        None,
+        description=(
+            "Only decisions of this moderator, with the name that the list shows in `by`."
+        ),
     )
     cursor: TimeCursor = Field(None, description=CURSOR)
 
@@ -57,8 +60,8 @@ class DecisionPage(BaseModel):
     "GET /review/decisions",
     REVIEW,
     PHOTOS,
-    "Return a page of the current decisions of moderators, the latest first. Each photo "
-    "has one; `decisions` of the photo also has the earlier ones. A decision that was withdrawn, "
+    "Return a page of the current decisions of moderators, the latest first. Each photo appears "
+    "once, and its field `decisions` includes earlier decisions. A decision that was withdrawn, "
     "or whose photo was deleted, is not listed any more.",
     query=DecisionQuery,
     responses={200: documented_page(DecisionPage, "/review/decisions", "listDecisions")},

@@ -46,16 +46,18 @@ class JobBody(BaseModel, frozen=True, extra="forbid"):
     action: Annotated[str, OneOf(tuple(each for each in JobAction if each != JobAction.ERASE))]
     photos: dict[str, Any] = Field(
         description=f"`ids`: a list of at most {MAX_IDS} ids; or parameters of `GET /photos`; "
-        "`{}` is all photos. Preview the search before you delete: `q` also matches prefixes of "
-        "translated label names. `folder` selects only the folder with exactly this spelling. If "
-        "only a folder with different case or accents exists, `delete` is refused and other "
-        "actions use that folder."
+        "`{}` selects all photos. Preview the search before you delete: `q` also matches "
+        "prefixes of translated label names. `folder` selects only the folder with exactly this "
+        "spelling. If only a folder with different case or accents exists, `delete` is refused "
+        "and other actions use that folder."
     )
     to: str | None = Field(
         None,
         max_length=100,
-        description="With `reprocess`: the preset to use from now on. By default each photo keeps "
-        "its own, in the current version.",
+        description=(
+            "With `reprocess`: the preset to use from now on. By default, each photo gets the "
+            "current version of its own preset."
+        ),
     )
     from_stage: str | None = Field(
         None, max_length=100, description="With `reprocess`: the first stage of the runs."
@@ -102,8 +104,8 @@ _ID: Final = in_path("id", "The job's id.", EXAMPLES["createJob 202"]["id"])
     OPERATION,
     "Create a background job that reprocesses or deletes many photos, copies their missing "
     "files to the archive (`archive`), or reads the metadata of their originals again without "
-    "making renditions (`read_metadata`). New uploads take priority. The job covers the photos "
-    "that exist and match now, each once.\n\n"
+    "making renditions (`read_metadata`). New uploads take priority. The job handles each photo "
+    "that matches at the time of the request, once.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Photos stay unchanged until the job reprocesses them. Each gets an "

@@ -63,7 +63,7 @@ _Logo = Annotated[bytes, BeforeValidator(_parse_logo), WithJsonSchema({"type": "
 
 
 class OwnerBody(BaseModel, frozen=True, extra="forbid"):
-    """New values; null removes one, and a missing field stays as it is."""
+    """The new values. Null removes a value, and an omitted field stays unchanged."""
 
     name: _Name | None = Field(None, description="The name that watermarks show.")
     logo: _Logo | None = Field(
@@ -167,8 +167,8 @@ async def get_owner(request: web.Request) -> web.Response:
     OPERATE,
     OWNERS,
     "Set an owner's name and logo, which watermarks can show, and quotas. A missing field stays "
-    "as it is, and `null` removes a value. Uploads need no such request first. A quota below the "
-    "current usage deletes nothing, but refuses further photos.",
+    "as it is, and `null` removes a value. You can upload photos for an owner without this "
+    "request. A quota below the current usage deletes nothing, but refuses further photos.",
     parameters=(OWNER,),
     body=json_body(
         OwnerBody,
@@ -192,10 +192,11 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
     "DELETE /owners/{owner}",
     OPERATE,
     OWNERS,
-    "Erase an owner. Tokens, sessions, upload URLs, name and logo end at once. A job with the "
-    "action `erase` then leaves nothing but the ids of the owner's photos, also of those deleted "
-    "earlier, and in the archive. What it cannot erase counts as `failed`; repeat the request to "
-    "try those photos again. For an unknown owner, the job is empty.",
+    "Erase an owner. The API immediately revokes the owner's tokens, sessions and upload URLs, "
+    "and removes the name and logo. A job with the action `erase` then erases the owner's "
+    "photos, including deleted photos and archived copies. Only their ids remain. Photos that "
+    "the job cannot erase count as `failed`. Repeat the request to retry them. For an unknown "
+    "owner, the job is empty.",
     parameters=(OWNER,),
     responses={202: Response("The job.", JobDocument)},
     errors=(errors.InvalidRequestError,),

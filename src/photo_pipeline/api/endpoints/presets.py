@@ -29,8 +29,10 @@ class PresetDocument(BaseModel):
     description: str
     default: bool = Field(description="Whether uploads that name no preset get this one.")
     stages: Mapping[str, Mapping[str, Any]] = Field(
-        description="The parameters of each stage. Long data, such as a logo, is left out; for an "
-        "owner's token, all are."
+        description=(
+            "The parameters of each stage. Long data, such as a logo, is omitted. With an "
+            "owner's token, all parameters are omitted."
+        )
     )
     gate: Gate = Field(description="What happens to photos that detection flags as unsafe.")
     serve: Serve = Field(description="Whether renditions need a signed URL.")

@@ -81,7 +81,7 @@ class ReviewPage(BaseModel):
     PHOTOS,
     "Return a page of the photos that wait for a moderator, oldest first. Their preset has a "
     "`gate`, and detection flagged them (`review`), blocked them (`blocked`), or could not check "
-    "them. While `next_cursor` is not null there are more: pass it as `cursor`.",
+    "them. To get the next page, pass `next_cursor` as `cursor`.",
     query=PhotoPageQuery,
     responses={200: documented_page(ReviewPage, "/review", "listReview")},
 )
@@ -111,7 +111,7 @@ async def list_review(request: web.Request) -> web.Response:
     "With `If-Match`, the verdict is only given if the photo still has that revision.\n\n"
     "A picture that is rejected with a label in `known` is added to the blocklist: photos that "
     "look the same are held with the verdict `blocked` and the reason `known picture: …`, until "
-    "the photo is approved or `undecided`.\n\n"
+    "the rejection is withdrawn or the rejected photo is approved.\n\n"
     "The timeline records who decided and why. A changed verdict is published as an outcome "
     "event: `photo.approved`, `photo.rejected` or `photo.undecided`. Repeating a verdict changes "
     "nothing and publishes nothing.",

@@ -21,7 +21,7 @@ from photo_pipeline.storage.interfaces import SESSION_LIFETIME
 
 
 class SessionBody(BaseModel, frozen=True, extra="forbid", hide_input_in_errors=True):
-    """The key, unless a header has it."""
+    """The key or token, unless you send it in a header."""
 
     key: str | None = None
 
@@ -64,11 +64,10 @@ async def get_session(request: web.Request) -> web.Response:
     PUBLIC,
     SESSION,
     "Exchange an API key or an owner's token for a cookie, which a browser also sends with "
-    "WebSockets, an `EventSource` and pictures. Send it in the body, or in a header as with other "
-    "requests. "
-    f"The session lasts {SESSION_LIFETIME // timedelta(hours=1)} hours, and ends with the key, or "
-    "when the browser sends another key. With HTTPS the cookie is called "
-    f"`{browser_sessions.SECURE_COOKIE}`.",
+    "WebSockets, an `EventSource` and pictures. Send the key or token in the body, or in a "
+    f"header as with other requests. The session lasts {SESSION_LIFETIME // timedelta(hours=1)} "
+    "hours, but ends earlier if the key is removed or the browser sends another key. With HTTPS "
+    f"the cookie is called `{browser_sessions.SECURE_COOKIE}`.",
     body=json_body(SessionBody, BODY_BYTES, required=False, a_key={"key": "photo_…"}),
     responses={
         200: Response(

@@ -57,10 +57,10 @@ class TokenDocument(BaseModel):
     "POST /tokens",
     Rule(frozenset({*TOKEN_SCOPES, Scope.OPERATE})),
     OWNERS,
-    "Return a token that a browser or an app sends like a key. Its uploads get its owner and "
-    "preset, and it sees only that owner's photos: others are `404`, and endpoints that are not "
-    "made for owners are `403`. The caller needs the requested scopes itself; `operate` includes "
-    "`edit`. The limits of the caller's key also apply to the token.",
+    "Return a token that a browser or an app sends like a key. Uploads with the token get the "
+    "token's owner and preset. Other owners' photos return `404`, and administrative endpoints "
+    "return `403`. The caller needs the requested scopes itself; `operate` includes `edit`. The "
+    "limits of the caller's key also apply to the token.",
     body=json_body(
         TokenBody,
         TOKEN_BODY_BYTES,

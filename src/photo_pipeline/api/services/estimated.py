@@ -8,4 +8,4 @@ from pydantic import Field
 
 def flag(description: str) -> Any:
     """Return a boolean field that a response has only if it is true."""
-    return Field(default=False, exclude_if=not_, description=f"Only if true: {description}")
+    return Field(default=False, exclude_if=not_, description=f"Present only if true. {description}")

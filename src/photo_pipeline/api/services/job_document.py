@@ -24,7 +24,7 @@ class JobDocument(BaseModel):
     total: int
     done: int
     failed: int
-    skipped: int = Field(description="Photos with nothing to do, such as deleted ones.")
+    skipped: int = Field(description="Photos that needed no action, such as deleted ones.")
     left: int
     created_at: datetime
     begins_at: datetime | None = Field(

@@ -119,7 +119,8 @@ class PhotoTerms(BaseModel, extra="forbid"):
         tuple[str, ...], BeforeValidator(_parse_words), WithJsonSchema({"type": "string"})
     ] = Field(
         default_factory=tuple,
-        description="Words. Each must be the prefix of a word in the photo's file name, folder, "
+        description="The words to search for. Each must be the prefix of a word in the "
+        "photo's file name, folder, "
         "title, headline, caption, keywords, alt text, creator, `details`, a label, or a value of "
         "its `metadata`. Labels are also found in other languages: `gato` finds cats. Letter case, "
         "accents, separators and English plurals make no difference.",
@@ -129,7 +130,8 @@ class PhotoTerms(BaseModel, extra="forbid"):
         (), description="Only photos with this preset.", examples=["default"]
     )
     outdated: bool = Field(
-        default=False, description="`true`: only photos whose preset has been edited since."
+        default=False,
+        description="`true`: only photos whose preset has changed since they were processed.",
     )
     from_: Annotated[str | None, BeforeValidator(_first_sort_key)] = Field(
         None,
@@ -145,24 +147,24 @@ class PhotoTerms(BaseModel, extra="forbid"):
     )
     taken_from: _Period = Field(
         None,
-        description="Only photos taken on this local day or later; also a month or a year.",
+        description="Only photos taken on or after this day, month or year, in local time.",
         examples=["2019-07-14"],
     )
     taken_to: _Period = Field(
         None,
-        description="Only photos taken on this local day or earlier; also a month or a year.",
+        description="Only photos taken on or before this day, month or year, in local time.",
         examples=["2019-07-14"],
     )
     creator: _Exact[Annotated[str, BeforeValidator(_parse_creator)]] = Field(
         (),
-        description="Only photos with this whole name among their creators, in any letter case.",
+        description="Only photos by a creator with this full name. Case does not matter.",
         examples=["Ada Example"],
     )
     owner: _Exact[OwnerId] = Field(
         (), description="Only photos of this owner, compared exactly.", examples=["ada"]
     )
     folder: _Exact[Annotated[str, BeforeValidator(_parse_folder)]] = Field(
-        (), description="Only photos from this folder and those below.", examples=["1890"]
+        (), description="Only photos from this folder and its subfolders.", examples=["1890"]
     )
     batch: _Exact[Annotated[str, BeforeValidator(parse_batch_term)]] = Field(
         (),
@@ -196,12 +198,12 @@ class PhotoTerms(BaseModel, extra="forbid"):
     )
     fingerprint: Several[Annotated[str, _FINGERPRINT]] = Field(
         (),
-        description="Only photos that failed for this cause, as the groups of `GET /dead` name it.",
+        description="Only photos that failed with this fingerprint, which `GET /dead` lists.",
     )
     label: Several[Tag] = Field(
         (),
         description="Only photos in which detection found this tag, label, synonym of a label, "
-        "group or object, also by its Spanish name. Case does not matter.",
+        "group or object. Spanish names match too. Case does not matter.",
         examples=["cat"],
     )
     faces: Several[Annotated[int, Field(ge=0, le=9999), WHOLE_NUMBER]] = Field(
@@ -211,7 +213,11 @@ class PhotoTerms(BaseModel, extra="forbid"):
         (), description="Only photos that have this dominant colour; also written `colour`."
     )
     match: Annotated[str, OneOf((ANY, ALL))] = Field(
-        ANY, description="`all`: only photos that have every `label` and every `color`, not any."
+        ANY,
+        description=(
+            "`all`: only photos that have every `label` and every `color`. With `any`, one match "
+            "is enough."
+        ),
     )
     source: Several[Annotated[str, OneOf(SOURCES)]] = Field(
         (), description="`ai`: only photos labelled as made or changed with generative AI."

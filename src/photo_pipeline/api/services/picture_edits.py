@@ -27,13 +27,17 @@ class PictureEdits(BaseModel, frozen=True, extra="forbid"):
 
     edit: PhotoEdit | None = Field(
         None,
-        description="Replaces the whole earlier edit, because each starts from the original. Null "
+        description="Replaces the whole earlier edit, because each edit starts from the "
+        "original. Null "
         "restores the original.",
     )
     focal_point: tuple[Fraction, Fraction] | None = Field(
         None,
-        description="What cropped renditions keep: x and y, as fractions of the edited picture. If "
-        "it is missing, the earlier one stays on its subject, unless that is cropped away.",
+        description=(
+            "The point that cropped renditions keep: x and y, as fractions of the edited "
+            "picture. If you omit it, the previous focal point follows its subject, unless the "
+            "edit crops that subject away."
+        ),
     )
 
 

@@ -84,7 +84,10 @@ class PhotoFacts(_Part):
 
 
 class CaseEntry(_Part):
-    """A replay or discard of a dead letter; a replay may have started ``run``."""
+    """A replay or discard of a dead letter.
+
+    ``run`` is the number of the run that a replay started.
+    """
 
     at: datetime
     action: CaseState

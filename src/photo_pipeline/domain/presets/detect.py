@@ -43,14 +43,18 @@ def blurred_name(rendition: str) -> str:
 
 
 class DetectParameters(Parameters):
-    """What to look for, from which score it counts as found, and which faces to blur.
+    """Which detectors to run, their thresholds, and which faces to blur.
 
-    The lower limits of the scores keep noise out of the search. See docs/reference/detection.md.
+    The thresholds have minimum values, which keep noise out of search results. See
+    docs/reference/detection.md.
     """
 
     rendition: PictureName = RENDITION
-    """The picture to analyse. A larger one shows smaller faces. If the preset has no rendition
-    `1280`, the default is the next larger size, or else the largest size, or else the original."""
+    """The picture to analyse.
+
+    In a larger picture, detection finds smaller faces. If the preset has no rendition `1280`, the
+    default is the next larger size, or else the largest size, or else the original.
+    """
     detectors: Annotated[tuple[DetectorName, ...], Field(max_length=MAX_DETECTORS)] = _ALL
     """The detectors to run. A detector whose model is missing is reported as `not_run`. `GET
     /presets` shows the default as `labels`, `faces`, `unsafe`, `objects`, in this order. Default:
@@ -71,18 +75,23 @@ class DetectParameters(Parameters):
     """The largest number of dominant colours."""
     blur_faces: Annotated[tuple[PictureName, ...], Field(max_length=MAX_RENDITIONS)] = ()
     """The renditions that get a copy with blurred faces, such as `1280-blurred`. Only these copies
-    are then public. Each rendition is searched separately and with more effort. Faces found in
-    `rendition` or in a larger copy are blurred too, unless the copy is cropped differently."""
+    are then public. Each listed rendition gets its own, more thorough search for faces. Faces found
+    in `rendition` or in a larger copy are blurred too, unless the copy is cropped differently.
+    """
     blur_score: Annotated[float, Field(ge=0.3, le=1)] = 0.6
-    """The lowest score of a face to blur. It is lower than `min_face`, because a blurred stone does
-    less harm than a visible face."""
+    """The lowest score of a face to blur.
+
+    It is lower than `min_face`, because blurring something by mistake does less harm than missing a
+    face.
+    """
     blur_encoding: Encoding = Encoding()
     """How to encode the blurred copies. Default: like the rendition."""
     unblurred: Literal["signed", "withheld"] = Field(
         "withheld", exclude_if=lambda served: served == "withheld"
     )
-    """Who gets all other pictures if there are blurred copies: clients with a signed URL (`signed`)
-    or nobody (`withheld`)."""
+    """Who may see the unblurred pictures of a photo with blurred copies: clients with a signed URL
+    (`signed`) or nobody (`withheld`).
+    """
     min_tag: _MinScore = DEFAULT_MIN_SCORE
     """The lowest score of a tag."""
     min_rule: _MinScore = DEFAULT_MIN_SCORE

@@ -23,9 +23,12 @@ class Encoding(Parameters):
     """`auto` chooses JPEG for photographs, and WebP for graphics and for photographs with
     transparency. See docs/reference/presets.md."""
     quality: Annotated[int, Field(ge=1, le=MAX_QUALITY)] | None = None
-    """The quality of all formats but PNG. Without it, graphics in WebP are lossless, and a photo
-    that keeps its size gets no higher quality than its upload. WebP at 86 and AVIF at 68 keep
-    about as much detail as JPEG at 82. Default: 82, or 60 for AVIF."""
+    """The quality of all formats but PNG.
+
+    By default, graphics in WebP are lossless, and a photo that is not scaled is encoded at no more
+    than the upload's quality. WebP at 86 and AVIF at 68 keep about as much detail as JPEG at 82.
+    Default: 82, or 60 for AVIF.
+    """
     effort: Annotated[int, Field(ge=0, le=MAX_EFFORT)] | None = None
     """Trades encoding time for size at the same quality: 0 is fast and 9 is small. Default: the
     least effort that pays off in each format."""

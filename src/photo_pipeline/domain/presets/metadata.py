@@ -124,7 +124,8 @@ class MetadataParameters(Parameters):
     - `licence` is the usage terms, the licence URLs, and the constraints, such as data mining.
     - `origin` is the label of AI pictures (IPTC digital source type) and the name and version of
       the AI system, but never the prompt.
-    - `alt_text`, `title` and `keywords` are these texts, and `caption` includes the headline.
+    - `alt_text`, `title` and `keywords` are the fields with these names, and `caption` includes the
+      headline.
     - `camera` is the make, model, lens and exposure, but never a serial number.
     - `capture_time` is the date taken, with its time zone.
     - `panorama` is what viewers need to show a 360° photo (`GPano`). Crops do not keep it.

@@ -45,8 +45,11 @@ class RenditionParameters(Encoding):
     name: Name
     """The name in URLs: lower-case letters, digits, `-` and `_`."""
     longest_side: Side | None = None
-    """The longest side in pixels. A picture more than four times as long as it is wide exceeds it:
-    its shorter side gets a quarter of this size."""
+    """The longest side in pixels.
+
+    If the aspect ratio is beyond 4:1, the shorter side gets a quarter of this size, so the longer
+    side exceeds it.
+    """
     width: Side | None = None
     """The largest width in pixels."""
     height: Side | None = None
@@ -57,14 +60,17 @@ class RenditionParameters(Encoding):
     """What a crop keeps if the photo has neither a focal point nor faces: the most salient part
     (`smart`) or the middle (`centre`)."""
     enlarge: bool = False
-    """Allows a rendition that is larger than the photo. Otherwise it stays smaller than the box,
-    with the same proportions."""
+    """Allows a rendition that is larger than the photo.
+
+    Otherwise a small photo gives a rendition that is smaller than requested, with the same
+    proportions.
+    """
     animation: Literal["first", "all"] = "first"
     """Whether an animation keeps its first frame or all frames. `all` needs `format = "webp"`."""
     # Left out of stored presets and recipe hashes unless set, so that older ones stay valid.
     credentials: Choice = Field("auto", exclude_if=lambda choice: choice == "auto")
     """Where the C2PA manifest goes if the service has a certificate: into the file (`embedded`, not
-    for AVIF) or into a `sidecar` file. `auto` embeds it from 1000 px."""
+    for AVIF) or into a `sidecar` file. `auto` embeds it in renditions of 1000 px or more."""
 
     @model_validator(mode="after")
     def _consistent(self) -> Self:

@@ -59,7 +59,7 @@ class UnsafeScore(_Result):
 
     score: Score
     band: Literal["ok", "review", "block"] = Field(
-        description="The score's band, by the preset's thresholds."
+        description="The range that the score is in, according to the preset's thresholds."
     )
     view: str | None = Field(
         None, description="The view with that score. Missing for the ordinary picture."
@@ -86,7 +86,7 @@ class Sharpness(_Result):
     """How sharp the photo is."""
 
     variance_of_laplacian: float = Field(description="Higher values mean sharper edges.")
-    verdict: Literal["sharp", "soft", "blurred"] = Field(description="The same in a word.")
+    verdict: Literal["sharp", "soft", "blurred"] = Field(description="A one-word rating.")
 
 
 class Exposure(_Result):
@@ -95,7 +95,7 @@ class Exposure(_Result):
     mean: float = Field(description="The mean luma, from 0 to 1.")
     clipped_shadows: float = Field(description="The share of black pixels.")
     clipped_highlights: float = Field(description="The share of white pixels.")
-    verdict: Literal["under", "normal", "over"] = Field(description="The same in a word.")
+    verdict: Literal["under", "normal", "over"] = Field(description="A one-word rating.")
 
 
 class PerceptualHash(_Result):

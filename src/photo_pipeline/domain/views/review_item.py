@@ -29,7 +29,7 @@ SHOWN_BY_BROWSERS: Final = ("jpeg", "png", "gif", "webp", "avif")
 
 
 class ReviewThresholds(BaseModel):
-    """The scores from which detection flags a photo for review, and as unsafe."""
+    """The thresholds of the unsafe score for the bands ``review`` and ``block``."""
 
     review: float
     block: float
@@ -86,8 +86,10 @@ class ReviewItem(BaseModel, extra="ignore"):
     pictures: dict[str, str]
     whole: dict[str, int] = Field(
         default_factory=dict,
-        description="The pictures to judge, because they show all of the photo, with the longest "
-        "side of each in pixels.",
+        description=(
+            "The uncropped pictures, which moderators should judge. Each value is the longest "
+            "side in pixels."
+        ),
     )
     owner: str | None = Field(None, description=OWNER_MEANS)
     uploaded_by: str | None = Field(None, description=UPLOADED_BY_MEANS)
@@ -111,7 +113,8 @@ class ReviewItem(BaseModel, extra="ignore"):
     )
     tags: list[str] = Field(default_factory=list, description="Everyday words, the best first.")
     rules: list[MetRule] = Field(
-        default_factory=list, description="`moderation.flags` also has those that were not checked."
+        default_factory=list,
+        description="The rules that match. `moderation.flags` also lists unchecked rules.",
     )
     codes: list[Code] = Field(default_factory=list, description="Empty if faces are blurred.")
     decisions: list[DecisionDocument] = Field(

@@ -39,7 +39,7 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     id: str
     status: PhotoStatus
     revision: int
-    stage: str | None = Field(description="The stage that the photo waits for, is in or failed in.")
+    stage: str | None = Field(description="The photo's current stage, or the stage that failed.")
     filename: str
     folder: str | None = Field(None, description=FOLDER_MEANS)
     owner: str | None = Field(None, description=OWNER_MEANS)
@@ -76,7 +76,8 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     score: float | None = Field(
         None,
         exclude_if=lambda score: score is None,
-        description="Only with `about` and in similar photos: the cosine similarity, from 0 to 1. "
+        description="The cosine similarity, from 0 to 1. Present only in searches with "
+        "`about` and in lists of similar photos. "
         "Compare it only within one search.",
     )
 

@@ -153,18 +153,24 @@ class WatermarkStyle(Parameters):
     """The opacity, unless `contrast` raises it."""
     contrast: Contrast = LEGIBLE
     """The contrast ratio to reach (WCAG 2.2). Below it, the watermark gets an outline and then more
-    opacity. With 1, it stays unchanged."""
+    opacity. 1 turns this adjustment off."""
     position: Position = "bottom-right"
     """Where the watermark goes."""
     scale: Scale = 0.25
-    """The watermark's width, as a share of the picture's width, or of four times its height if that
-    is less. A watermark is at least 10 px high. A picture too small for that gets none, unless
-    `unmarked` restricts pictures without a watermark."""
+    """The watermark's width, as a share of the picture's width.
+
+    For panoramas, that width is capped at four times the height. A watermark is at least 10 px
+    high. A picture that is too small gets no watermark, unless `unmarked` restricts pictures
+    without a watermark.
+    """
     margin: Margin = 0.02
     """The distance from the edges, as a share of the picture's shorter side."""
     tile: Tiling = False
     """Repeats the watermark over the whole picture. `true` uses the default pattern."""
     encoding: Encoding = Encoding()
-    """How to encode the copies. Without it, they keep the rendition's format: in a JPEG only the
-    rows under the watermark change, and WebP and AVIF get their default quality. If the table has
-    no `format`, only the format is kept."""
+    """How to encode the copies.
+
+    By default, they keep the rendition's format. In a JPEG, only the rows under the watermark
+    change. WebP and AVIF get their default quality. If you set any option but no `format`, the
+    copies inherit only the format.
+    """

@@ -67,8 +67,8 @@ _KEY: Final = "key"
 _UPLOAD: Final = "uploadAddress"
 
 _FOR_UPLOADERS: Final = (
-    "The token of an upload URL hides the moderator and the reason, the unsafe score, worker "
-    "names and error details."
+    "With the token of an upload URL, the response omits the moderator and the reason, the "
+    "unsafe score, worker names and error details."
 )
 
 SECURITY_SCHEMES: Final[Json] = {
@@ -115,7 +115,7 @@ def operation(endpoint: Endpoint, *, with_keys: bool) -> Json:
         if endpoint.access.for_owners:
             described["description"] += " An owner's token is accepted, for that owner's photos."
         if endpoint.access.by_signature:
-            described["description"] += " A signed URL needs none."
+            described["description"] += " A signed URL needs no scope."
             described["security"].append({})
         if endpoint.access.by_token:
             described["description"] += f" {_FOR_UPLOADERS}"
@@ -201,4 +201,8 @@ def _pairs_parameter(name: str, description: str) -> Json:
     """Describe a parameter with open names as pairs, because not all generators know deepObject."""
     pair = {**TEXT, "pattern": "^[^=]+="}
     schema = {"anyOf": [pair, {"type": "array", "items": pair}], "examples": ["order=7"]}
-    return in_query(name, f"{description} Pass each as `NAME=VALUE` here: `order=7`.", schema)
+    return in_query(
+        name,
+        f"{description} In this parameter, write each filter as `NAME=VALUE`, such as `order=7`.",
+        schema,
+    )

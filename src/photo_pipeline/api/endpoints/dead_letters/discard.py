@@ -46,8 +46,8 @@ class Discarded(BaseModel):
     "DELETE /dead/{id}",
     OPERATE,
     OPERATION,
-    "Close the case and remove the message from RabbitMQ. The photo does not change. If the case "
-    "is closed already, only remove the message, in case it is still there.",
+    "Close the dead letter and remove its message from RabbitMQ. The photo does not change. If "
+    "the dead letter is already closed, the request only removes any remaining message.",
     parameters=(ID,),
     responses={200: Response("Discarded.", DeadLetterFile)},
     errors=(errors.UnknownDeadLetterError,),
@@ -66,9 +66,9 @@ async def discard_dead_letter(request: web.Request) -> web.Response:
     "POST /dead/discard",
     OPERATE,
     OPERATION,
-    "Close the open cases with this `fingerprint` and remove their messages from RabbitMQ: at "
-    f"most {MAX_DISCARDED}, newest first. Repeat the request while `more` is true. The photos do "
-    "not change.",
+    "Close the open dead letters with this `fingerprint` and remove their messages from "
+    f"RabbitMQ: at most {MAX_DISCARDED}, newest first. Repeat the request while `more` is true. "
+    "The photos do not change.",
     body=json_body(DiscardBody, BODY_BYTES, required=True, a_group=GROUP),
     responses={200: Response("Discarded.", Discarded)},
 )

@@ -85,7 +85,7 @@ class DeadLetterGroup(BaseModel):
         default_factory=list,
         description=f"The uploaders with the most photos, at most {MAX_UPLOADERS}.",
     )
-    estimated: bool = flag(f"only the newest {EXACT_UP_TO:,} dead letters were counted.")
+    estimated: bool = flag(f"Only the newest {EXACT_UP_TO:,} dead letters were then counted.")
 
 
 class DeadMessage(BaseModel):
@@ -96,12 +96,12 @@ class DeadMessage(BaseModel):
     encoding: Literal["json", "text", "base64"]
     body: Any
     headers: Mapping[str, Any] = Field(
-        description="Without the headers that the case file has as fields."
+        description="The message headers, except those that have their own fields in this record."
     )
 
 
 class DeadLetterFile(BaseModel):
-    """The case file of a dead letter; ``photo`` shows the photo's state at ``filed_at``."""
+    """The record of a dead letter; ``photo`` shows the photo's state at ``filed_at``."""
 
     id: str
     state: CaseState

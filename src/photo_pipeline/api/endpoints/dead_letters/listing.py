@@ -45,7 +45,9 @@ class DeadLetterQuery(PageQuery):
     )
     stage: Several[Annotated[str, _NAME]] = Field(
         (),
-        description="Only dead letters of this stage, or of `processed_images.NAME`, a subscriber.",
+        description=(
+            "Only dead letters of this stage, or of a subscriber's queue (`processed_images.NAME`)."
+        ),
     )
     photo_id: Several[Annotated[str, _NAME]] = Field(
         (), description="Only dead letters about this photo."
@@ -69,9 +71,9 @@ class DeadLetterPage(BaseModel):
     OPERATE,
     OPERATION,
     "Return the messages whose processing failed permanently, newest first. The first page also "
-    "has the groups: dead letters with the same `fingerprint` have the same fault, which is the "
-    "same error, raised at the same code location, in the same stage. The list comes from case "
-    "files, which the role `reconcile` writes; the messages stay in RabbitMQ.",
+    "groups them by `fingerprint`. Dead letters share a fingerprint if the same error was raised "
+    "at the same code location in the same stage. The list comes from the records that the role "
+    "`reconcile` writes; the messages stay in RabbitMQ.",
     query=DeadLetterQuery,
     responses={200: documented_page(DeadLetterPage, "/dead", "listDeadLetters")},
 )
@@ -106,10 +108,11 @@ async def list_dead_letters(request: web.Request) -> web.Response:
     "GET /dead/{id}",
     OPERATE,
     OPERATION,
-    "Return the case file: the message with its headers, the error with its traceback, the "
-    "worker, the number of attempts, the photo's state at that time, and what was done about it.",
+    "Return the record of a dead letter: the message with its headers, the error with its "
+    "traceback, the worker, the number of attempts, the photo's state at that time, and what was "
+    "done about it.",
     parameters=(ID,),
-    responses={200: Response("The case file.", DeadLetterFile, NO_CACHE)},
+    responses={200: Response("The record.", DeadLetterFile, NO_CACHE)},
     errors=(errors.UnknownDeadLetterError,),
 )
 async def get_dead_letter(request: web.Request) -> web.Response:

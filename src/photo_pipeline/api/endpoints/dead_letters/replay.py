@@ -49,7 +49,7 @@ _ERRORS: Final = (
 
 
 class ReplayBody(BaseModel, frozen=True, extra="forbid"):
-    """Selects the open dead letters with *fingerprint*, or all. ``dry_run`` only tries one."""
+    """Selects open dead letters by ``fingerprint``, or all of them. ``dry_run`` tests only one."""
 
     fingerprint: str | None = Field(None, max_length=100)
     dry_run: bool = False
@@ -79,8 +79,7 @@ class Replayed(BaseModel):
     "POST /dead/{id}/replay",
     OPERATE,
     OPERATION,
-    "Process the message again, close the case and remove the message from RabbitMQ's dead "
-    "letters.\n\n"
+    "Process the message again, close the dead letter and remove it from RabbitMQ.\n\n"
     "- A photo that has failed gets another run, starting at the failed stage, with the preset "
     "that it was uploaded with.\n"
     "- For a photo that still waits for the message, the message is published again as a first "
@@ -104,9 +103,9 @@ async def replay_dead_letter(request: web.Request) -> web.Response:
     "POST /dead/replay",
     OPERATE,
     OPERATION,
-    f"Replay the open dead letters with this `fingerprint`, or all: at most {MAX_REPLAYS}, oldest "
-    "first. Repeat the request while `more` is true. Dead letters that cannot be replayed stay "
-    "open and are listed in `refused`.\n\n"
+    "Replay the open dead letters with this `fingerprint`, or all open ones if you omit it. A "
+    f"request replays at most {MAX_REPLAYS}, oldest first. Repeat the request while `more` is "
+    "true. Dead letters that cannot be replayed stay open and are listed in `refused`.\n\n"
     "With `dry_run` nothing is replayed. Instead a worker runs the stage on the photo of one dead "
     "letter and discards the output; `trial` has the result. The dry run waits in the stage's "
     "queue like other work.",

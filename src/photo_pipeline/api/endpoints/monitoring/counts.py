@@ -30,13 +30,14 @@ class PhotoCounts(BaseModel):
 
 
 class Counts(BaseModel):
-    """The counts; one is null if the caller lacks the scope to list them."""
+    """The counts. A count is null if the caller lacks the scope to list its items."""
 
     photos: PhotoCounts | None
     review: int | None = Field(description="Photos that wait for a moderator.")
     dead_letters: int | None = Field(description="Open dead letters.")
     estimated: bool = flag(
-        f"the numbers above {EXACT_UP_TO:,} are estimates, that of dead letters a lower bound."
+        f"Counts above {EXACT_UP_TO:,} are then estimates, and the count of dead letters is a "
+        "lower bound."
     )
 
 

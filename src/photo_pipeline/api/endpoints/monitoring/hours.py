@@ -25,14 +25,16 @@ class Hour(BaseModel):
     done: int
     failed: int = Field(description="Photos that failed, and have not been processed again since.")
     typical_s: float | None = Field(
-        description="The median time from upload to the end, of the latest photos of the hour."
+        description="The median time from upload to outcome, for the hour's most recent photos."
     )
 
 
 class Hours(BaseModel):
     """The last 60 minutes, and each clock hour up to the current one, oldest first."""
 
-    latest: Hour | None = Field(description="Null while an upgrade creates the index for it.")
+    latest: Hour | None = Field(
+        description="The last 60 minutes. Null while an upgrade builds the required index."
+    )
     items: list[Hour]
 
 
@@ -41,8 +43,8 @@ class Hours(BaseModel):
     OPERATE,
     OPERATION,
     "Return how many photos finished and failed in the latest 60 minutes, and in each hour of the "
-    f"last {HOURS} hours. Photos count by their latest run, and deleted ones do not. All API "
-    "processes return the same numbers, as they come from the status documents.",
+    f"last {HOURS} hours. Only the latest run of each photo is counted, and deleted photos are "
+    "excluded. All API processes return the same numbers, as they come from the status documents.",
     responses={200: Response("The hours.", Hours, NO_STORE)},
 )
 async def get_hours(request: web.Request) -> web.Response:

@@ -61,8 +61,8 @@ class Queues(BaseModel):
     OPERATION,
     "Return the queue of each stage, in the order of the pipeline, and of each subscriber. "
     "`ready`, `dead` and `consumers` come from RabbitMQ; `running`, `retrying` and `oldest_s` "
-    "from the status documents; `rate` from the status hints that this replica received in the "
-    "last minute.",
+    "come from the status documents. `rate` is based on the changes that this API process saw in "
+    "the last minute.",
     responses={200: Response("The queues.", Queues, NO_STORE)},
     errors=(errors.BrokerUnavailableError,),
 )
@@ -125,9 +125,9 @@ class StagePause(BaseModel):
     "POST /queues/{stage}",
     OPERATE,
     OPERATION,
-    "Pause or resume a stage. All workers follow within seconds. They finish the photos "
-    "that they are processing; others wait in the queue, and uploads are accepted. A pause "
-    "lasts until the stage is resumed, even if workers restart.",
+    "Pause or resume a stage. The change reaches all workers within seconds. They finish the "
+    "photos that they are processing; others wait in the queue, and uploads are accepted. A "
+    "pause lasts until the stage is resumed, even if workers restart.",
     parameters=(in_path("stage", "The name of a stage.", "detect"),),
     body=json_body(
         Pause, BODY_BYTES, required=True, pause={"paused": True}, resume={"paused": False}

@@ -46,7 +46,7 @@ class BatchDocument(BaseModel):
         Mapping[PhotoStatus, int],
         WithJsonSchema({"type": "object", "additionalProperties": {"type": "integer"}}),
     ] = Field(description="The number of its photos by status, without deleted ones.")
-    estimated: bool = flag("the large numbers are estimates. Ask for fewer batches to count more.")
+    estimated: bool = flag("Large counts are then estimates. Request fewer batches for more exact counts.")
 
 
 class BatchPage(BaseModel):

@@ -48,7 +48,8 @@ class DayQuery(PhotoTerms, OrderedPageQuery):
 
     by: Annotated[str, OneOf((UPLOADED, TAKEN))] = Field(
         UPLOADED,
-        description="`taken`: the local days on which photos were taken, so `zone` has no effect. "
+        description="With `taken`, photos are grouped by the local date taken, and `zone` "
+        "has no effect. "
         "The cursors are for `GET /photos?order=taken`.",
     )
     zone: Annotated[str, BeforeValidator(_parse_zone)] = Field(
@@ -93,8 +94,8 @@ class DayPage(BaseModel):
     for_owners(READ),
     PHOTOS,
     "Return the days on which photos were uploaded or taken, newest first, with the number of "
-    "photos that are not deleted. While `next_cursor` is not null there may be more: in a large "
-    "library, a page can be short or empty. With search terms, only matching photos count.",
+    "photos that are not deleted. Continue until `next_cursor` is null, because in a large "
+    "library a page can be short or empty. With search terms, only matching photos count.",
     query=DayQuery,
     responses={200: documented_page(DayPage, "/days")},
 )

@@ -27,8 +27,10 @@ log = structlog.get_logger()
 ERASE: Final[Json] = {
     "name": "erase",
     "in": "query",
-    "description": "`true`: a job also erases the file name, the checksum and everything else but "
-    "the id, and the copies in the archive.",
+    "description": (
+        "`true`: a job also erases the archived copies and all data except the id, including the "
+        "file name and the checksum."
+    ),
     "schema": {"type": "boolean"},
 }
 
@@ -54,10 +56,10 @@ class Deleted(BaseModel):
     "DELETE /photos/{id}",
     for_owners(EDIT),
     PHOTOS,
-    "Delete a photo in any state. From then on, only its status document is served; its "
-    "files and the texts of its dead letters are erased right after, and then the event "
-    "`photo.deleted` is published. Stages that are "
-    "processing the photo no longer change it. Deletion is idempotent.",
+    "Delete a photo in any state. From then on, only its status document is served; its files "
+    "and the content of its dead letters are erased shortly afterwards. Then the event "
+    "`photo.deleted` is published. Stages that are processing the photo no longer change it. "
+    "Deletion is idempotent.",
     parameters=(ID, ERASE),
     responses={202: Response("Deleted.", Deleted)},
 )

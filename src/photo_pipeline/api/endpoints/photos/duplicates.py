@@ -49,7 +49,7 @@ class Duplicates(BaseModel):
         "Null until detection has finished."
     )
     incomplete: bool = flag(
-        "`near` may lack some photos, because the library has too many to compare (over a million)."
+        "`near` may then lack some photos, because the library has over a million to compare."
     )
 
 

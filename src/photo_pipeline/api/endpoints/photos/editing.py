@@ -54,7 +54,7 @@ _Text = Annotated[str, Field(max_length=MAX_FIELD)]
 
 
 class Edits(PictureEdits, frozen=True, extra="forbid"):
-    """New values; null removes one, and a missing field stays as it is."""
+    """The new values. Null removes a value, and an omitted field stays unchanged."""
 
     alt_text: Annotated[str, Field(max_length=MAX_ALT_TEXT_LENGTH)] | None = None
     title: _Text | None = None
@@ -75,7 +75,8 @@ class Edits(PictureEdits, frozen=True, extra="forbid"):
     )
     owner: OwnerId | None = Field(
         None,
-        description="Gives the photo to this owner, within the quota. Needs `operate`. If the "
+        description="Transfers the photo to this owner, if the owner's quota allows it. "
+        "Needs `operate`. If the "
         "watermark has placeholders or the owner's logo, this starts another run, so the photo "
         "must be `done` or `failed`.",
     )
@@ -145,10 +146,10 @@ _MERGING: Final = json_body(
     "PATCH /photos/{id}",
     for_owners(EDIT),
     PHOTOS,
-    "Change texts and metadata of a photo in any state but `deleted`, without another run. Edits "
+    "Change texts and metadata of a photo that is not deleted, without reprocessing it. Edits "
     "override the embedded metadata, in later runs too. Renditions that contain these texts keep "
     "the old ones until the next run.\n\n"
-    f"`metadata` replaces all of it. With `Content-Type: {MERGE_PATCH}` it is merged "
+    f"`metadata` replaces the whole stored object. With `Content-Type: {MERGE_PATCH}` it is merged "
     "instead (RFC 7396): other keys stay, and `null` removes a key.\n\n"
     f"{PICTURE_EDITS_MEAN}\n\n"
     "Status streams send `photo.edited`; without a run, no outcome is published. A request is "

@@ -40,8 +40,10 @@ class LabelQuery(PhotoTerms, PageQuery):
     )
     language: Annotated[str, matching(_LANGUAGE, "the code of a language, such as es")] = Field(
         "en",
-        description="Also find labels by the words of their names in this language, and add these "
-        "names as `text`. The web UI has names in `es`.",
+        description=(
+            "Also match the translations of labels into this language, and return them as "
+            "`text`. The web UI has names in `es`."
+        ),
         examples=["es"],
     )
 
@@ -56,7 +58,7 @@ class Label(BaseModel):
         exclude_if=lambda text: text is None,
     )
     photos: int
-    estimated: bool = flag("`photos` is estimated from a sample, as the library is large.")
+    estimated: bool = flag("The library is then so large that `photos` is estimated from a sample.")
 
 
 class Labels(BaseModel):
@@ -69,9 +71,9 @@ class Labels(BaseModel):
     "GET /labels",
     for_owners(READ),
     PHOTOS,
-    "Return the labels, synonyms, groups and objects that detection has found and that begin with "
-    "`prefix`, the most frequent first, for autocompletion. Pass one as `label` "
-    "to `GET /photos`. With search terms, only matching photos count.",
+    "Return the labels, synonyms, groups and objects that begin with `prefix`, for "
+    "autocompletion. Only detected names are listed, the most frequent first. Pass one as "
+    "`label` to `GET /photos`. With search terms, only matching photos count.",
     query=LabelQuery,
     responses={200: Response("The labels.", Labels, NO_CACHE)},
 )

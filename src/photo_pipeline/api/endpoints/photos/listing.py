@@ -41,13 +41,16 @@ class ListQuery(PhotoTerms, OrderedPageQuery):
         None,
         description="What the photos show, in your own words and in any common language. The best "
         "matches come first, each with a `score`. Photos that are held, rejected, deleted or have "
-        "blurred faces are never listed. Excludes `order`, and needs the role `search`.",
+        "blurred faces are never listed. It cannot be combined with `order`, and needs the role "
+        "`search`.",
         examples=["a dog on a beach"],
     )
     order: Annotated[str, OneOf((NEWEST, OLDEST, TAKEN))] = Field(
         NEWEST,
-        description="The sort order: by upload time, or `taken`: the latest shot first, by local "
-        "time, and photos without a date last.",
+        description=(
+            "The sort order: `newest` and `oldest` use the upload time. `taken` sorts by the "
+            "local time taken, latest first, and puts photos without a date last."
+        ),
     )
     count: bool = Field(default=False, description="`true`: add the `total` of all pages.")
 
@@ -60,7 +63,7 @@ class PhotoPage(BaseModel):
         description="Pass it as `cursor` to get the next page. Null on the last page."
     )
     incomplete: bool = flag(
-        "the search has paused before the page was full, and continues at `next_cursor`. That "
+        "The search stopped before the page was full, and continues at `next_cursor`. That "
         f"happens only with several common terms in a library of more than {EXACT_UP_TO:,} photos."
     )
     total: int | None = Field(
@@ -81,9 +84,9 @@ class PhotoPage(BaseModel):
     "GET /photos",
     for_owners(READ),
     PHOTOS,
-    "Return a page of photos, newest first. While `next_cursor` is not null there may be more, "
-    "even after a short or empty page: pass it as `cursor`. New uploads do not shift the pages, so "
-    "no photo is repeated or skipped.\n\n"
+    "Return a page of photos, newest first. To get the next page, pass `next_cursor` as "
+    "`cursor`. Continue until it is null, even after a short or empty page. New uploads do not "
+    "shift the pages, so no photo is repeated or skipped.\n\n"
     "Deleted photos are only listed with `status=deleted`.",
     query=ListQuery,
     responses={200: documented_page(PhotoPage, "/photos")},

@@ -30,7 +30,10 @@ REPROCESS_BODY_BYTES: Final = BODY_BYTES + 12 * MAX_ALT_TEXT_LENGTH
 
 
 class ReprocessBody(BaseModel, frozen=True, extra="forbid"):
-    """The first stage of the run, and its preset; by default the first one and the photo's own."""
+    """Where to start and which preset to use.
+
+    By default, all stages run with the photo's preset.
+    """
 
     from_stage: str | None = Field(None, max_length=100)
     preset: str | None = Field(None, max_length=100)
@@ -46,7 +49,7 @@ class ReprocessBody(BaseModel, frozen=True, extra="forbid"):
     "Start another run of a photo that is `done` or `failed`. `preset` names the preset (default: "
     "the photo's own), with its current parameters. `from_stage` names the first stage of the run "
     "(default: the first of the pipeline); the stages before it must be done, with the same "
-    "parameters. `alt_text` replaces that of the photo.\n\n"
+    "parameters. `alt_text` replaces the photo's alt text.\n\n"
     "A stage skips its work if its input, version and parameters have not changed. The renditions "
     "of the previous run are served until a stage replaces them. The run ends with an outcome "
     "event, as after an upload.",

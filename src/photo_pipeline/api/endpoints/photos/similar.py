@@ -44,9 +44,9 @@ class SimilarPhotos(BaseModel):
     "Return other photos that show something similar, best first, each with a `score`. It takes "
     "the search terms of `GET /photos`. Photos that are held, rejected, deleted or have blurred "
     "faces are never listed.\n\n"
-    "The list is empty if the photo has blurred faces, or if the detector `tags` has not seen it. "
-    "This needs the role `search`. If the photo has a rendition named `similar`, this URL returns "
-    "that picture instead.",
+    "The list is empty if the photo has blurred faces, or if the detector `tags` has not "
+    "analysed it. This needs the role `search`. If the photo has a rendition named `similar`, "
+    "this URL returns that picture instead.",
     parameters=(ID,),
     query=SimilarQuery,
     responses={200: documented_page(SimilarPhotos, "/photos/{id}/similar", "listSimilarPhotos")},

@@ -40,7 +40,8 @@ class StatusQuery(BaseModel):
         ge=0,
         le=MAX_WAIT_S,
         description="Wait for the outcome, at most this many seconds. The response comes after "
-        f"{MAX_POLL_S:g} s at the latest, before a proxy times out: then poll again.",
+        f"{MAX_POLL_S:g} s at the latest, so that proxies do not time out. If the photo is not "
+        "finished, poll again.",
     )
 
 

@@ -33,7 +33,7 @@ _DRAWN: Final = ("creator", "copyright", "taken_at")
 
 
 class UploadTexts(BaseModel, frozen=True, extra="forbid"):
-    """Fields as in the upload's form; null withdraws one, and a missing field stays as it is."""
+    """The fields of the upload form. Null removes a value, and an omitted field stays unchanged."""
 
     alt_text: str | None = None
     title: str | None = None
@@ -73,7 +73,9 @@ class UploadTextsResult(BaseModel):
     """What a correction has changed."""
 
     changed: list[str] = Field(description="The fields that have another value now.")
-    kept: list[str] = Field(description="The sent fields that keep an edited value instead.")
+    kept: list[str] = Field(
+        description="The fields that were not changed, because an edit overrides them."
+    )
     renditions_outdated: bool = Field(
         description="Whether renditions contain or may show a changed field. They keep the old "
         "value until the photo is reprocessed."
@@ -86,7 +88,7 @@ class UploadTextsResult(BaseModel):
     for_owners(EDIT),
     PHOTOS,
     "Correct the texts and the sidecar that came with the upload, for example when an import runs "
-    "again. Unlike `PATCH /photos/{id}`, this never overrides an edit, and a withdrawn field falls "
+    "again. Unlike `PATCH /photos/{id}`, this never overrides an edit, and a removed field falls "
     "back to the sidecar or the file. Repeating the request changes nothing. Unusable values are "
     "listed in `ignored`, as for uploads.",
     parameters=(ID,),

@@ -75,8 +75,8 @@ def file_responses(
         ),
         304: Response("Your copy is up to date.", headers=cached),
         308: Response(
-            "A redirect to the canonical URL: without percent-encoding or a trailing slash, and "
-            "for a size with the next available width.",
+            "A redirect to the canonical URL: it has no percent-encoding or trailing slash. An "
+            "unavailable width is rounded up.",
             headers={"Location": header("That URL.", f"/photos/{PHOTO_ID}/w960"), **_TAGS},
         ),
     }

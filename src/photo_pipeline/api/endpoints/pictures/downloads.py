@@ -43,11 +43,13 @@ _EXAMPLE: Final = "Vb3kQ9"
 
 
 class DownloadBody(BaseModel, frozen=True, extra="forbid"):
-    """Which picture of which photos."""
+    """The photos to download, and the picture to take from each."""
 
     photos: dict[str, Any] = Field(
-        description=f"`ids`: a list of at most {MAX_IDS} ids; or parameters of `GET /photos` that "
-        "match at most as many."
+        description=(
+            f"`ids`: a list of at most {MAX_IDS} ids; or parameters of `GET /photos` that match "
+            "no more photos than that."
+        )
     )
     picture: str = Field(
         ORIGINAL,

@@ -56,7 +56,7 @@ Find = Callable[[web.Request, Served, Lookup], Awaitable[StoredFile]]
 
 _HELD: Final = (errors.WithheldError, errors.HeldError, errors.AwaitingDetectionError)
 _UNSIGNED: Final = (errors.InvalidSignatureError, errors.SignatureExpiredError)
-_DATES: Final = "Conditions on dates are ignored; use `ETag`."
+_DATES: Final = "`If-Modified-Since` and other date conditions are ignored; use `ETag`."
 _SIGNED: Final = (
     in_query(EXPIRY, "When a signed URL expires, in Unix seconds.", TEXT),
     in_query(SIGNATURE, "The signature of a signed URL.", TEXT),
@@ -87,21 +87,23 @@ async def get_original(request: web.Request) -> web.StreamResponse:
     "GET /photos/{id}/{rendition}",
     for_owners(PUBLIC),  # websites show them
     PHOTOS,
-    "Return a rendition. The status document lists them, each with its `url`; the preset "
-    "decides which there are. If a rendition has Content Credentials in a sidecar file, "
-    "its name with `.c2pa` returns them, and the header `Link` has their URL.\n\n"
+    "Return a rendition. The preset defines a photo's renditions, and the status document lists "
+    "each with its `url`. If a rendition has Content Credentials in a sidecar file, append "
+    "`.c2pa` to its name to get that file. The header `Link` also has this URL.\n\n"
     f"The parameter `{VERSION}` in that `url` identifies the file's content, so caches may "
     "keep it forever. If another run replaces the rendition, the status document has a new "
-    "`url`; the old one then returns the new file, which caches must revalidate.\n\n"
+    "`url`; the old URL then returns the new file, which caches must revalidate.\n\n"
     f"A size such as `w800` gives the photo in that width: {', '.join(map(str, WIDTHS))}. Other "
-    "widths redirect to the next of them, or to the largest. `h600`, and `800x600`, which crops, "
-    "need a signed URL. A photo is never enlarged. The extension `.avif`, `.webp`, `.jpg`, `.jpeg` "
-    "or `.png` selects the format. Otherwise the header `Accept` decides, with its `q`: AVIF or "
-    "WebP if it names them, else JPEG (PNG for a transparent photo). A picture keeps its format if "
-    "it would lose an HDR gain map or embedded Content Credentials. A "
-    f"size is immutable only with the `{VERSION}` of the rendition that it is made from.\n\n"
-    "If the preset reserves the rendition, its `url` is valid for a limited time and has the "
-    f"parameters `{EXPIRY}` and `{SIGNATURE}`. A key with the scope `read` replaces them. {_DATES}",
+    "widths redirect to the next larger width, or to the largest. A height such as `h600` and a "
+    "crop such as `800x600` need a signed URL. A photo is never enlarged. The extension `.avif`, "
+    "`.webp`, `.jpg`, `.jpeg` or `.png` selects the format. Otherwise the header `Accept` "
+    "decides, with its `q`: AVIF or WebP if it names them, else JPEG (PNG for a transparent "
+    "photo). A picture keeps its format if a conversion would lose an HDR gain map or embedded "
+    f"Content Credentials. A size is immutable only with the `{VERSION}` of the rendition that it "
+    "is made from.\n\n"
+    "If the preset requires a signed URL for the rendition, its `url` is valid for a limited "
+    f"time and has the parameters `{EXPIRY}` and `{SIGNATURE}`. Requests with the scope `read` "
+    f"need no signature. {_DATES}",
     parameters=(
         ID,
         in_path("rendition", "The rendition's name, or a size.", "1280"),
@@ -145,7 +147,8 @@ async def get_rendition(request: web.Request) -> web.StreamResponse:
     REVIEW,
     PHOTOS,
     "Return the `original` or a rendition of a photo whose preset has a gate, even while the "
-    "photo is held. This is for moderators: block all other access to `/review`.",
+    "photo is held. This endpoint is for moderators. If you use no API keys, restrict `/review` "
+    "at your proxy.",
     parameters=(
         ID,
         in_path("rendition", "`original`, or the rendition's name.", "1280"),

@@ -69,14 +69,15 @@ Then comes one frame for each change of any photo (schema `StatusEvent`):
 
 {_frames(_SNAPSHOT_OF_ALL, *EXAMPLES["streamAll"])}
 
-With `since`, a time, there is no snapshot: the frames begin with the changes from that time on. \
-The revisions of one photo come in order and without gaps; changes of different photos come in any \
-order. After a lost connection, reconnect with the `at` of the last frame you received, and ignore \
-revisions that you already have. If `since` is more than an hour ago, you get a snapshot again.
+If you pass a time as `since`, there is no snapshot: the frames begin with the changes from that \
+time on. The revisions of one photo come in order and without gaps; changes of different photos \
+come in any order. After a lost connection, reconnect with the `at` of the last frame you \
+received, and ignore revisions that you already have. If `since` is more than an hour ago, you get \
+a snapshot again.
 
 With `photos=true`, a frame that changes the photo's list entry has one more field, \
-`photo`: the summary as in `GET /photos`. Of several changes that are sent at once, only the last \
-one has it. It may be newer than the frame; see `photo.revision`.
+`photo`: the summary as in `GET /photos`. If several changes are sent at once, only the last \
+frame has this field. The summary may be newer than the frame; see `photo.revision`.
 
 {_close_codes()}"""
 

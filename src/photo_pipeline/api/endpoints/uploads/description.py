@@ -63,13 +63,14 @@ _FIELDS: Final[Json] = {
     "sidecar": {
         "type": "object",
         "additionalProperties": True,
-        "description": "The metadata from sidecar files, as texts or lists of texts. It overrides "
-        "the embedded metadata, and the other fields override it. "
+        "description": "The metadata from sidecar files, as texts or lists of texts. It "
+        "overrides the embedded metadata. The other form fields override the "
+        "sidecar. "
         f"Names: `{'`, `'.join(sorted(sidecar.FIELDS))}`.",
         "default": {},
     },
     "owner": _text(
-        "Your id of the user to whom the photo belongs. It is compared exactly, and the owner's "
+        "Your id for the user who owns the photo. It is compared exactly, and the owner's "
         "quotas apply."
     ),
     "folder": _text(
@@ -139,8 +140,8 @@ REFUSALS: Final = (
 )
 IDEMPOTENCY_KEY: Final = in_header(
     KEY,
-    "A unique key for this upload among those of the same API key, such as a UUID, remembered for "
-    f"{KEY_LIFETIME // timedelta(hours=1)} hours: 1 to {MAX_KEY_LENGTH} printable ASCII "
+    "A key for this upload, such as a UUID. It must be unique per API key, and is remembered for "
+    f"{KEY_LIFETIME // timedelta(hours=1)} hours. It has 1 to {MAX_KEY_LENGTH} printable ASCII "
     "characters, optionally in quotes (draft-ietf-httpapi-idempotency-key-header).",
     "8e03978e-40d5-43e8-bc93-6894a57f9324",
 )

@@ -33,11 +33,11 @@ from photo_pipeline.domain.presets.metadata import SENT
     f"If you get no response, or `503`, repeat the request with the same `{KEY}`: the photo is "
     "stored and processed only once. The repeated request must have the same file, filename and "
     "fields; only `batch`, `background`, `title`, `taken_at` and `sidecar` may differ. "
-    f"Its response equals the first one, with `{REPLAYED}: true`, even if the photo has "
+    f"The response is the same as the first one, with `{REPLAYED}: true`, even if the photo has "
     "been processed or deleted since. A refused upload does not use up its key.\n\n"
     "The parts may come in any order; fields that browsers and upload widgets add are ignored. "
     "An invalid, repeated or misspelt `preset`, `focal_point`, `alt_text` or `metadata` is an "
-    "error. For other fields, the last usable value counts, and the response lists unusable values "
+    "error. For other fields, the last valid value is used. The response lists invalid values "
     "and unknown fields in `ignored`. The file must arrive in one request. "
     "The format is detected from the file's content; its name and declared type do not matter. "
     f"Supported formats: {SUPPORTED}. The operator sets the limits on bytes and pixels.",
@@ -50,7 +50,7 @@ from photo_pipeline.domain.presets.metadata import SENT
         ),
         in_header(
             "tracestate",
-            "What other tracing systems add to `traceparent`; passed on to webhooks.",
+            "Vendor-specific trace data, which is passed on to webhooks.",
             "congo=t61rcWkgMzE",
         ),
     ),

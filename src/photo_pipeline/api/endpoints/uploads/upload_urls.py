@@ -86,7 +86,9 @@ _Text = Annotated[str, Field(max_length=MAX_FIELD), AfterValidator(one_line)]
 class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     """What may be uploaded, and for how long."""
 
-    preset: str | None = Field(None, max_length=100, description="By default `default`.")
+    preset: str | None = Field(
+        None, max_length=100, description="Defaults to the preset `default`."
+    )
     metadata: Annotated[dict[str, Any], AfterValidator(_checked)] = Field(
         default_factory=dict, description="Your own data about the photo, as in `/upload/`."
     )
@@ -99,7 +101,7 @@ class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     copyright: _Text | None = _fixed_text()
     usage_terms: _Text | None = _fixed_text()
     max_bytes: Annotated[Bytes, Field(ge=1)] | None = Field(
-        None, description="The largest file; by default what the operator allows."
+        None, description="The maximum file size. Defaults to the service's upload limit."
     )
     lifetime_s: Seconds = Field(
         DEFAULT_LIFETIME_S, ge=1, le=MAX_LIFETIME_S, description="How long the URL is valid."
@@ -142,8 +144,8 @@ _QUERY: Final = f"?{TOKEN}=Vb3…"
     UPLOAD,
     PHOTOS,
     "Return a URL to which a web page can upload one photo without a key. The photo will "
-    "have the returned `id`. Pass `url` and `links` to the page: `links` lead to the photo's "
-    f"status document and streams, also without a key, until {FOLLOWED // timedelta(hours=1)} "
+    "have the returned `id`. Pass `url` and `links` to the page. With `links`, it can read the "
+    f"photo's status document and streams without a key, until {FOLLOWED // timedelta(hours=1)} "
     "hours after the URL has expired.",
     body=json_body(
         UploadAddressBody,
@@ -220,9 +222,9 @@ async def create_upload_address(request: web.Request) -> web.Response:
     PUBLIC,  # the URL contains a secret
     PHOTOS,
     "Accept the one photo of an upload URL. The URL determines its preset, metadata, batch and "
-    "owner, and the texts that were set with it. "
-    "A refused or interrupted upload does not use up the URL. It accepts one upload at a time. "
-    f"To be able to repeat an upload whose response was lost, send an `{KEY}`.",
+    "owner, and any texts that were set when the URL was created. "
+    "A refused or interrupted upload does not use up the URL. The URL accepts one upload at a "
+    f"time. To be able to repeat an upload whose response was lost, send an `{KEY}`.",
     parameters=(
         in_path("id", "The photo's id, from the upload URL.", PHOTO_ID),
         {**in_query(TOKEN, "The token of the upload URL.", TEXT), "required": True},
