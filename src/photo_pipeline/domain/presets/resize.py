@@ -26,9 +26,12 @@ class ResizeParameters(Parameters):
     renditions: Annotated[tuple[RenditionParameters, ...], Field(max_length=MAX_RENDITIONS)] = ()
     """More renditions, such as crops and other formats."""
     tolerance: Annotated[float, Field(ge=0, le=MAX_TOLERANCE)] = 0.05
-    """How much smaller than requested the largest rendition may be. A JPEG decodes to 1/2, 1/4 or
-    1/8 of its size at less than half the cost, so with 0.05 a photo of 4000 px gets a `2048` of
-    2000 px. 0 gives exact sizes, which `fit = "fill"` always has."""
+    """How much smaller than requested the largest rendition may be.
+
+    Decoding a JPEG at 1/2, 1/4 or 1/8 scale is more than twice as fast. With 0.05, the rendition
+    `2048` of a 4000 px photo is therefore 2000 px. 0 gives exact sizes. Renditions with
+    `fit = "fill"` are always exact.
+    """
     # Left out of stored presets and recipe hashes unless false, so that older ones stay valid.
     hdr: bool = Field(default=True, exclude_if=lambda hdr: hdr)
     """Whether JPEGs of 640 px or more keep the gain map of an HDR photo."""

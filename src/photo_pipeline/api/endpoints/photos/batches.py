@@ -46,7 +46,9 @@ class BatchDocument(BaseModel):
         Mapping[PhotoStatus, int],
         WithJsonSchema({"type": "object", "additionalProperties": {"type": "integer"}}),
     ] = Field(description="The number of its photos by status, without deleted ones.")
-    estimated: bool = flag("Large counts are then estimates. Request fewer batches for more exact counts.")
+    estimated: bool = flag(
+        "Large counts are then estimates. Request fewer batches for more exact counts."
+    )
 
 
 class BatchPage(BaseModel):
