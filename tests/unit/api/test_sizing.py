@@ -12,6 +12,7 @@ from photo_pipeline.domain.document import status_document, version
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
+from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.storage.blobs import size_key
 from support.api import SETTINGS, Client, api_over
 from support.pipeline import World, make_photo, resizable_photo
@@ -130,6 +131,17 @@ async def test_a_size_of_a_new_photo_is_not_ready(world: World, client: Client) 
     for name, *expected in (("w320", 409, "not_ready"), ("w320.gif", 404, "unknown_rendition")):
         async with client.get(f"/photos/{photo.id}/{name}") as response:
             assert [response.status, (await response.json())["code"]] == expected
+
+
+async def test_a_rendition_with_the_name_of_a_size_is_not_ready(
+    world: World, client: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Browsers would keep a permanent redirect, and never ask for the rendition again."""
+    monkeypatch.setattr(Plans, "renditions", lambda *_: ("w3000", "3000x2000"))
+    await world.accept(photo := make_photo())
+    for name, status in (("w3000", 409), ("3000x2000", 409), ("w3001", 308), ("3001x2000", 403)):
+        async with client.get(f"/photos/{photo.id}/{name}", allow_redirects=False) as response:
+            assert response.status == status, name
 
 
 async def test_a_photo_is_never_enlarged(photo: Photo, client: Client, world: World) -> None:

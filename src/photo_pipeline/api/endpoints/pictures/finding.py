@@ -13,6 +13,7 @@ from photo_pipeline.api.endpoints.pictures.sizing import (
     Lookup,
     check_extension,
     find_sized,
+    next_step,
     redirect_to_step,
 )
 from photo_pipeline.api.endpoints.pictures.stored_file import (
@@ -81,7 +82,7 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
     left_s = await wanted.signed_for_s() if photo.signs(name, stage) else None
     _check_served(photo, name, stage)
     size = Size.parse(wanted.name) if photo.preset.on_demand else None
-    if rendition is None and size:
+    if rendition is None and size and not await _names_coming_rendition(wanted, photo, size):
         if size.step is None and left_s is None:
             left_s = await wanted.signed_for_s()
         if left_s is None:  # whoever signs a URL may choose any width
@@ -106,6 +107,15 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
         return manifest_file(photo, rendition, manifest, cache_control)
     url = sidecar_url(photo, rendition, request.app[PUBLIC_URL])
     return replace(rendition_file(photo, rendition, cache_control), manifest_url=url)
+
+
+async def _names_coming_rendition(wanted: PictureRequest, photo: Photo, size: Size) -> bool:
+    """Return whether a *size* that would be redirected or refused is a rendition in the making."""
+    if photo.status in TERMINAL or SIGNATURE in wanted.request.query:
+        return False
+    if size.step and next_step(wanted.name) == wanted.name:
+        return False
+    return wanted.stale or await will_have(wanted.request, photo.id, wanted.name)
 
 
 async def will_have(request: web.Request, photo_id: str, name: str) -> bool:
