@@ -38,13 +38,16 @@ from bench.photos import photo_files
 from bench.processes import SOURCE, Role, running
 from bench.turns import Database, open_database
 from photo_pipeline.domain.photo import new_photo_id
+from photo_pipeline.storage.mongo.summaries import MAX_KEPT
 from photo_pipeline.tools.embedded.servers import embedded_servers
 
-CASES: Final = ("rendition", "304", "size", "signed", "gated", "list", "library")
-"""``library`` comes last, because it fills the database."""
+CASES: Final = ("rendition", "304", "size", "signed", "gated", "list", "pages", "library")
+"""``list`` repeats one page, and ``pages`` lists more photos than the API keeps summaries of.
+The last two cases add photos to the database."""
 
 PHOTOS: Final = 24
 LISTED: Final = 50
+PAGED: Final = 2 * MAX_KEPT
 LIBRARY: Final = 100_000
 RENDITION: Final = "1280"
 WIDTH: Final = 800
@@ -72,15 +75,23 @@ class Library:
         """Return the requests of *case* at *api*, with the expected responses."""
         photos = self.photos.get(case, self.photos["default"])[:PHOTOS]
         if case == "list":
-            url = f"{api.url}/photos?limit={LISTED}"
-            body = await download(url, self.http)
-            assert len(json.loads(body)["items"]) == LISTED
-            return [View(url, body)]
+            return await self.pages(api, 1)
         if case == "size":
             return [await self._size(f"{api.url}/photos/{each['id']}/w{WIDTH}") for each in photos]
         views = [await self._rendition(each["id"], api) for each in photos]
         if case == "304":
             return [View(v.url, b"", {"If-None-Match": f'"{_sha256(v.body)}"'}, 304) for v in views]
+        return views
+
+    async def pages(self, api: Role, count: int) -> list[View]:
+        """Return the first *count* pages of the list of photos."""
+        views, cursor = [], ""
+        for _ in range(count):
+            url = f"{api.url}/photos?limit={LISTED}{cursor}"
+            views.append(View(url, await download(url, self.http)))
+            page = json.loads(views[-1].body)
+            assert len(page["items"]) == LISTED
+            cursor = f"&cursor={page['next_cursor']}"
         return views
 
     async def _rendition(self, photo_id: str, api: Role) -> View:
@@ -149,7 +160,7 @@ async def compare(case: str, loads: Mapping[str, Load], requests: int, rounds: i
     costs: dict[str, list[Cost]] = {name: [] for name in loads}
     for count in (WARM_UP, *[requests] * rounds):
         for name, load in loads.items():
-            lists = case == "list" and name != BARE
+            lists = case in ("list", "pages") and name != BARE
             turn = load.turn(count // LIST_SHARE, 2) if lists else load.turn(count)
             costs[name].append(await turn)
     found = {}
@@ -204,6 +215,10 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
         }
         found = {}
         for case in cases:
+            if case == "pages":
+                await library.multiply(PAGED, 0)
+                for name, api in apis.items():
+                    views[case, name] = await library.pages(api, PAGED // LISTED)
             if case == "library":
                 viewed = WARM_UP + arguments.requests * arguments.rounds
                 paths = await library.multiply(arguments.library, viewed)

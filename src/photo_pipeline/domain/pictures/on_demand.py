@@ -203,7 +203,8 @@ def _closest(sources: Sequence[Rendition], size: Size) -> list[Rendition]:
     sources = sources[::-1]
     large = [r for r in sources if r.width >= (size.width or 0) and r.height >= (size.height or 0)]
     source = min(large, key=_pixels) if large else max(sources, key=_pixels)
-    return [r for r in sources if (r.stage, _pixels(r)) == (source.stage, _pixels(source))]
+    stage, pixels = source.stage, _pixels(source)
+    return [r for r in sources if r.stage == stage and _pixels(r) == pixels]
 
 
 def _source(photo: Photo, closest: Sequence[Rendition], format_: str) -> Rendition:
