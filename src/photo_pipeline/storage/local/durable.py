@@ -15,7 +15,7 @@ from photo_pipeline.storage.blobs import checked_key
 
 TEMPORARY: Final = "tmp"  # on the same file system as the blobs, so that a rename is atomic
 
-_LIBC: Final = ctypes.CDLL(None)
+_SYNC_FILE_RANGE: Final = getattr(ctypes.CDLL(None), "sync_file_range", None)  # only Linux has it
 _SYNC_FILE_RANGE_WRITE: Final = 2
 
 
@@ -65,8 +65,9 @@ def write_durably(root: Path, blobs: Mapping[str, bytes]) -> None:
 
 def _start_writeback(file: FileIO) -> None:
     """Send the data of *file* to the disk without waiting; the later fsync reports any error."""
-    whole = ctypes.c_int64(0)  # as offset and length
-    _LIBC.sync_file_range(file.fileno(), whole, whole, _SYNC_FILE_RANGE_WRITE)
+    if _SYNC_FILE_RANGE is not None:
+        whole = ctypes.c_int64(0)  # as offset and length
+        _SYNC_FILE_RANGE(file.fileno(), whole, whole, _SYNC_FILE_RANGE_WRITE)
 
 
 def _create(target: Path, spare: Path) -> FileIO:
