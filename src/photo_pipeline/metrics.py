@@ -103,8 +103,9 @@ class Metrics:
         )
         self.reconciled = counter(
             "photo_reconciled",
-            "Repairs by the reconcile role, by kind: dispatch, verdict, erase, lost (a message), "
-            "orphan or stale (a file).",
+            "Repairs by the reconcile role, by kind: dispatch (a pending message), verdict (a "
+            "pending event), erase (a pending deletion), lost (a message), orphan or stale (a "
+            "file).",
             ["kind"],
         )
         self.search_seconds = histogram(

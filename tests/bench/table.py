@@ -59,7 +59,8 @@ def delivery_rows(results: Results) -> dict[str, Mapping[str, float]]:
         "gated": "With a gate",
         "size": "Stored `w800`",
         "304": "`304` response",
-        "list": "List of 50",
+        "list": "List of 50, repeated",
+        "pages": "List of 50, new",
     }
     peers = {name: cases["rendition"][name] for name in ("nginx", "bare aiohttp", "thumbor")}
     return peers | {title: cases[case]["ours"] for case, title in titles.items()}
@@ -78,7 +79,7 @@ def _formats(results: Results) -> str:
     avif, webp = (found["formats"][name]["bytes_at_equal_score"] for name in ("avif", "webp"))
     return _paragraph(
         f"At equal SSIMULACRA2 scores, AVIF takes {avif:.0%} and WebP {webp:.0%} of the bytes of "
-        f"our JPEG. These are geometric means of {found['pictures']} on-demand sizes, "
+        f"our JPEG. These are geometric means over {found['pictures']} pictures that are "
         f"{' and '.join(map(str, found['widths']))} pixels wide."
     )
 
@@ -157,8 +158,8 @@ def _stages(results: Results) -> str:
     similarity = min(ways["ours"][0] for ways in found["likeness_to_plain"].values())
     others = _paragraph(
         f"For the same four renditions, libvips takes {cpu['resize: libvips']:.0f} ms and plain "
-        f"Pillow {cpu['resize: plain Pillow']:.0f} ms. The structural similarity of ours to "
-        f"Pillow's is at least {int(similarity * 1000) / 1000}."
+        f"Pillow {cpu['resize: plain Pillow']:.0f} ms. Our renditions and Pillow's have a "
+        f"structural similarity of at least {int(similarity * 1000) / 1000}."
     )
     return f"{_table(('Stage', 'CPU, ms'), rows)}\n\n{others}"
 
@@ -189,9 +190,9 @@ def _headlines(results: Results) -> str:
     ours, thumbor = (served[name]["cpu_ms"] for name in ("ours", "thumbor"))
     rows = (
         ("Processing without models", f"{without} photos a second"),
-        ("compared with Celery and plain Pillow", f"{plain} times as fast"),
-        ("the same with 1.5 megapixels", f"{small} times as fast"),
-        ("compared with durable Celery running our own stages", f"{durable} times as fast"),
+        ("Compared with Celery and plain Pillow", f"{plain} times as fast"),
+        ("The same comparison at 1.5 megapixels", f"{small} times as fast"),
+        ("Compared with crash-safe Celery running our own stages", f"{durable} times as fast"),
         ("Processing with all models", f"{with_all} photos a second"),
         ("Serving a stored picture", f"{ours:.2f} ms of CPU (thumbor: {thumbor:.2f} ms)"),
     )

@@ -1,5 +1,6 @@
 """docs/operations/capacity.md follows from the benchmarks, and the manifests have room for it."""
 
+import json
 import re
 import subprocess
 import sys
@@ -22,7 +23,8 @@ GIVEN: Final = capacity.inputs(TEXT)
 
 
 def test_table_follows_from_the_inputs() -> None:
-    assert capacity.updated(TEXT, {}) == TEXT, "run python tests/bench/capacity.py"
+    measured = capacity.measured(json.loads(capacity.RESULTS.read_bytes()))
+    assert capacity.updated(TEXT, measured) == TEXT, "run python tests/bench/capacity.py"
     assert f"| Uploads a day | {' | '.join(f'{n:,}' for n in capacity.COLUMNS)} |" in TEXT
 
 
