@@ -56,7 +56,7 @@ spec:
         protocol: amqp
         queueName: watermark
         mode: QueueLength
-        value: "600"
+        value: "500"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
