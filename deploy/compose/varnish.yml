@@ -17,6 +17,9 @@ services:
     depends_on:
       # Varnish looks up the API's IP address only when it starts.
       api: {condition: service_started, restart: true}
+    healthcheck:
+      test: [CMD, varnishadm, -n, /tmp/varnish, status]
+      interval: 10s
     restart: unless-stopped
     read_only: true
     cap_drop: [ALL]

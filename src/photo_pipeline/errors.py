@@ -324,7 +324,7 @@ class QuotaExceededError(PermanentError, http_status=403):
 
 
 class ForeignOriginError(PermanentError, http_status=403):
-    """The request came from an origin that ``PHOTO_ALLOWED_ORIGINS`` does not list.
+    """The request came from an origin that PHOTO_ALLOWED_ORIGINS does not list.
 
     Remedy: Add the origin to that setting.
     """

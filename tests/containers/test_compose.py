@@ -15,6 +15,7 @@ import aiohttp
 import pytest
 
 from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.tools.embedded.ports import free_ports
 from support.deployment.containers import read_compose
 from support.paths import ROOT, SAMPLES
 from support.servers.compose_stack import Stack, run, show
@@ -110,6 +111,30 @@ async def test_own_presets_are_used_and_reloaded(
         await until(reloaded, within_s=60)
     finally:
         await _up(stack)
+
+
+async def test_varnish_caches_and_purges(stack: Stack, client: Fleet) -> None:
+    (port,) = free_ports(1)
+    cached = replace(stack, environment={**stack.environment, "CACHE_PORT": str(port)})
+    await _up(cached, files=("compose.yml", "deploy/compose/varnish.yml"))
+    try:
+        photo = await client.outcome(stack, await client.upload(stack, PHOTO))
+        url = f"http://127.0.0.1:{port}{photo['renditions'][0]['url']}"
+
+        async def view() -> tuple[int, str]:
+            async with aiohttp.request("GET", url) as response:
+                await response.read()
+                return response.status, response.headers["X-Cache"]
+
+        async def purged() -> bool:
+            return await view() == (410, "MISS")
+
+        assert [await view(), await view()] == [(200, "MISS"), (200, "HIT")]
+        async with client.http.delete(f"{stack.url}/photos/{photo['id']}") as response:
+            assert response.status == 202
+        await until(purged, within_s=60)
+    finally:
+        await _up(stack, "--remove-orphans")
 
 
 async def test_every_outcome_is_archived(stack: Stack, client: Fleet) -> None:

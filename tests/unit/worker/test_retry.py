@@ -95,4 +95,4 @@ def test_every_code_is_stable_and_belongs_to_one_class() -> None:
             assert cls.__doc__
     assert len(codes) == len(set(codes)) >= 25
     assert error_class("no such code") is None
-    assert BrokerUnavailableError().message == BrokerUnavailableError.__doc__
+    assert BrokerUnavailableError().message == "RabbitMQ is unavailable."
