@@ -9,6 +9,7 @@ from typing import Any, Final
 import bson
 import pymongo
 from bson.raw_bson import RawBSONDocument
+from pymongo.errors import ServerSelectionTimeoutError
 from pymongo.read_concern import ReadConcern
 from pymongo.read_preferences import Secondary
 from pymongo.server_description import ServerDescription
@@ -63,7 +64,9 @@ class MongoPictureRecords:
             # The driver checks its servers only every ten seconds, unless an operation waits.
             if self._looking is None or self._looking.done():
                 self._looking = self._threads.submit(_ping, self._primary)
-            raise StoreUnavailableError("MongoDB: no primary", in_doubt=False)
+            reasons = ",".join(str(server.error) for server in servers if server.error)
+            with mongo_errors():  # as the driver would report it after its timeout
+                raise ServerSelectionTimeoutError(reasons or "no primary")
         return await asyncio.get_running_loop().run_in_executor(
             self._threads,
             _read_unless_silent if has_secondary else _read,
