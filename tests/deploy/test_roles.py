@@ -199,7 +199,9 @@ def test_any_ingress_controller_fits() -> None:
     guide = (ROOT / "docs" / "operations/kubernetes.md").read_text()
     (size,) = re.findall(r"^\| request bodies of (\d+) MiB \|", guide, flags=re.MULTILINE)
     assert int(size) * MIB > read_settings({}).http.max_upload_bytes
-    (silence_s,) = re.findall(r"^\| silence of (\d+) s \|", guide, flags=re.MULTILINE)
+    (silence_s,) = re.findall(
+        r"^\| connections that are idle for (\d+) s \|", guide, flags=re.MULTILINE
+    )
     assert int(silence_s) > max(HEARTBEAT_S, MAX_POLL_S)
 
 

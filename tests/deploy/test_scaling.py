@@ -144,8 +144,8 @@ def test_single_node_needs_no_crds() -> None:
 def test_guide_lists_the_replica_limits() -> None:
     guide = " ".join((ROOT / "docs" / "operations/kubernetes.md").read_text().split())
     (api,) = of_kind(PRODUCTION, "HorizontalPodAutoscaler")
-    assert f"CPU ({api['spec']['minReplicas']} to {api['spec']['maxReplicas']})" in guide
+    assert f"API scales from {api['spec']['minReplicas']} to {api['spec']['maxReplicas']} " in guide
     for thing in of_kind(PRODUCTION, "ScaledObject"):
         spec, name = thing["spec"], thing["metadata"]["name"]
         span = f"{spec['minReplicaCount']} to {spec['maxReplicaCount']}"
-        assert re.search(rf"{name}( and \w+)? {span}|and {name} {span}", guide), name
+        assert re.search(rf"`{name}` from {span}\b", guide), name

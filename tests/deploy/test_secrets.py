@@ -46,6 +46,7 @@ SECRETS: Final[Mapping[str, Mapping[str, set[str]]]] = {
 OPTIONAL_SECRETS: Final[Mapping[str, set[str]]] = {
     "photo-webhooks": {"urls", "secret"},
     "photo-signing": {"secrets"},
+    "photo-purge": {"urls", "token"},
 }
 
 
