@@ -71,7 +71,9 @@ async def test_photos_wait_while_credentials_are_refused(s3_fleet: Fleet, s3: S3
     await s3.restart_with(s3.environment["AWS_SECRET_ACCESS_KEY"])
     documents = await fleet.outcomes(api, accepted, within_s=150)
     assert [d["status"] for d in documents] == ["done"] * PHOTOS
-    assert {stage["attempts"] for d in documents for stage in d["stages"]} == {1}
+    # Not the count of starts: the photo that was in progress starts its first attempt again.
+    timelines = [entry for d in documents for entry in d["timeline"]]
+    assert {entry["attempt"] for entry in timelines if entry["type"] == "stage.done"} == {1}
 
 
 @pytest.mark.long
