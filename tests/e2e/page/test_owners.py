@@ -52,6 +52,7 @@ async def test_token_opens_its_owners_gallery(fleet: Fleet, page: Page, seen: Se
         await page.goto(f"{api.url}/#/operations")
         await expect(page.get_by_role("heading", name="There is no such page")).to_be_visible()
         await page.goto(f"{api.url}/#/photos")
+        await expect(tiles).to_have_text(["one.jpg", CAT.name])  # a day selects its loaded photos
         await page.get_by_role("checkbox", name="Select Today").check()
         await expect(page.get_by_role("button", name="Process again")).to_have_count(0)
         question = page.get_by_role("dialog", name="Delete 2 photos?")

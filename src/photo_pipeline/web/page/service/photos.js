@@ -115,7 +115,7 @@ export function merge(data) {
   photo.stages =
     "stages" in data ? Object.fromEntries(data.stages.map(({ name, status }) => [name, status])) : stagesOf(photo);
   photo.stale = false;
-  if (data.status === "deleted") return forget(photo);
+  if (data.status === "deleted" || forgotten.has(data.id)) return forget(photo);
   if (!inProgress(photo) && photo.status !== "failed") dropPreview(photo);
   if (leaving.has(photo.id)) return conceal(photo);
   photos.set(photo.id, photo);
@@ -123,11 +123,15 @@ export function merge(data) {
   return photo;
 }
 
+/** The ids of deleted photos: a response from before the deletion may arrive after its event. */
+const forgotten = new Set();
+
 /**
  * Remove a photo that was deleted or refused.
  * @param {Photo} photo
  */
 export function forget(photo) {
+  forgotten.add(photo.id);
   photos.delete(photo.id);
   leaving.delete(photo.id);
   photo.status = "deleted";

@@ -1,0 +1,13 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { applyChange, merge, photos } from "#page/service/photos.js";
+
+test("a late response does not bring a deleted photo back", () => {
+  globalThis.requestAnimationFrame ??= () => 1;
+  const id = "01a2b0bc-77c1-7671-907b-f8829532bccd";
+  const data = { id, status: "done", revision: 8, created_at: "2026-12-26T05:00:00Z", renditions: [], stages: [] };
+  applyChange(merge(data), { type: "photo.deleted", revision: 9 });
+  assert.equal(merge(data).status, "deleted");
+  assert.equal(photos.has(id), false);
+});
