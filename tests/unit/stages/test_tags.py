@@ -32,8 +32,12 @@ SAMPLE_TAGS: Final = {  # those that a sample must get, and further true ones (m
     "galaxies.webp": ("galaxy, outer space", "sky, stars, night"),
     "mountains-orientation-3.jpg": ("mountain", "trail, valley, hiking, sky, hill, grass"),
     "photographer-gray.jpg": ("person, photographer", "tripod, camera"),
-    "rocket-adobe-rgb.jpg": ("rocket, sky", "night"),
+    "rocket-adobe-rgb.jpg": ("rocket", "sky, night"),
 }
+MAX_FALSE_TAGS: Final = 3
+"""In all samples together, of about 30 tags. The model's 8-bit arithmetic amplifies differences in
+rounding, so the processor decides whether the fig gets "flower", or the photographer "binoculars".
+"""
 NEVER_SAID: Final = re.compile(
     r"\b(wo)?m[ae]n\b|boy\b|girl|elderly|asian|african|muslim|jewish|hijab|priest|gay|couple|"
     r"pregnant|wheelchair|hospital|obese|homeless|protest|gorilla|monkey|\bape\b|\bgun\b|smil|beard"
@@ -59,15 +63,32 @@ def _names(found: list[dict[str, Any]]) -> list[str]:
     return [each["name"] for each in found]
 
 
+@cache
+def _sample_facts(sample: str) -> Any:
+    return _facts(sample)
+
+
 @pytest.mark.parametrize("sample", SAMPLE_TAGS)
-def test_samples_get_true_tags_only(sample: str) -> None:
+def test_sample_gets_the_tags_of_its_subject(sample: str) -> None:
     needed, allowed = (set(names.split(", ")) for names in SAMPLE_TAGS[sample])
-    facts = _facts(sample)
-    assert needed <= set(_names(facts["tags"])) <= needed | allowed
+    facts = _sample_facts(sample)
+    names = _names(facts["tags"])
+    assert needed <= set(names)
+    assert names[0] in needed | allowed
     scores = [tag["score"] for tag in facts["tags"]]
     assert scores == sorted(scores, reverse=True)
     assert 0.5 <= scores[-1] <= scores[0] <= 1
     assert needed <= set(SearchTerms.of(facts).tags)
+
+
+def test_samples_get_few_false_tags() -> None:
+    false_tags = [
+        (sample, tag)
+        for sample, true_tags in SAMPLE_TAGS.items()
+        for tag in _sample_facts(sample)["tags"]
+        if tag["name"] not in ", ".join(true_tags).split(", ")
+    ]
+    assert len(false_tags) <= MAX_FALSE_TAGS, false_tags
 
 
 def test_min_tag_drops_doubtful_tags() -> None:
