@@ -8,10 +8,11 @@ from uuid import UUID
 from pydantic import BaseModel, ConfigDict, Field
 from uuid_utils import uuid7
 
-from photo_pipeline.domain.moderation import Moderation
+from photo_pipeline.domain.moderation import Moderation, Verdict
 from photo_pipeline.domain.pictures.content_credentials import Credentials, Edit
 from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
 from photo_pipeline.domain.presets.preset import Preset, Serve
+from photo_pipeline.domain.presets.visibility import Access, Restriction
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.search.terms import SearchTerms
@@ -269,21 +270,39 @@ class Photo(_Facts):
         """Return what *stage* has found, which is nothing before it has run."""
         return self.stages[stage].facts if stage in self.stages else {}
 
-    def withholds(self, name: str, stage: str | None = None) -> bool:
-        """Return whether the picture *name* must not be served to anybody.
+    def access(self, name: str, stage: str | None = None) -> Access:
+        """Return who gets the picture *name*.
 
         *stage* made it, possibly in an earlier run whose preset used other names.
         """
-        return self.holds(name) or self.preset.withholds(name, stage) or self._ignores_edit(name)
+        if self.moderation and self.moderation.verdict is Verdict.PENDING:
+            return Access.PENDING
+        if self.held or self._shows_unjudged_parts(name):
+            return Access.HELD
+        restriction = self.preset.restriction(name, stage)
+        if restriction is Restriction.WITHHELD or self._ignores_edit(name):
+            return Access.WITHHELD
+        if restriction is Restriction.RESERVED:
+            return Access.RESERVED
+        return Access.SIGNED if self.preset.serve is Serve.SIGNED else Access.PUBLIC
+
+    def withholds(self, name: str, stage: str | None = None) -> bool:
+        """Return whether nobody gets the picture *name*, which *stage* made."""
+        return self.access(name, stage) in (Access.WITHHELD, Access.HELD, Access.PENDING)
 
     def holds(self, name: str) -> bool:
-        """Return whether moderation holds the picture *name*.
+        """Return whether moderation holds the picture *name*."""
+        return self.access(name) in (Access.HELD, Access.PENDING)
 
-        The verdict on a crop does not release the original, which shows more.
-        """
+    def signs(self, name: str, stage: str | None = None) -> bool:
+        """Return whether the URL of the picture *name* is signed, even while nobody gets it."""
+        return self.preset.serve is Serve.SIGNED or self.preset.reserves(name, stage)
+
+    def _shows_unjudged_parts(self, name: str) -> bool:
+        """Return whether *name* is the original, and the verdict is on a crop of it."""
         if name == ORIGINAL and self.moderation and self.edit and self.edit.crop:
-            return self.held or not (self.last_edit and self.last_edit.original_released)
-        return self.held
+            return not (self.last_edit and self.last_edit.original_released)
+        return False
 
     def _ignores_edit(self, name: str) -> bool:
         """Return whether a worker of a release without edits made *name*, and so did not crop."""
@@ -295,10 +314,6 @@ class Photo(_Facts):
     def original_size(self) -> tuple[int, int]:
         """The displayed size of the original, which an edit does not change."""
         return self.last_edit.original_size if self.last_edit else (self.width, self.height)
-
-    def signs(self, name: str, stage: str | None = None) -> bool:
-        """Return whether the picture *name* needs a signed URL."""
-        return self.preset.serve is Serve.SIGNED or self.preset.reserves(name, stage)
 
     @property
     def held(self) -> bool:

@@ -1,10 +1,13 @@
-"""A derived picture is at least as restricted as its source."""
+"""Who gets a picture; a derived one is at least as restricted as its source."""
 
 import pytest
 
 from photo_pipeline.domain.document import placeholder
+from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.presets.visibility import Restriction
+from photo_pipeline.domain.presets.visibility import Access, Restriction
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.settings import read_settings
 from photo_pipeline.stages import load_all
@@ -15,6 +18,61 @@ from support.pipeline import make_photo
 
 def preset_of(**table):
     return make_presets({"p": table}, load_all()).named("p")
+
+
+def verdict(value):
+    return {"moderation": Moderation(gate=Gate.HOLD, verdict=value)}
+
+
+def cropped(*, original_released):
+    last = LastEdit(
+        at=utc_now(), revision=1, original_size=(2, 2), original_released=original_released
+    )
+    return {"edit": PhotoEdit(crop=(0, 0, 0.5, 0.5)), "last_edit": last}
+
+
+SIGNED = {"serve": "signed"}
+RESERVING = {"watermark": {"unmarked": "signed"}}
+WITHHOLDING = {"watermark": {"unmarked": "withheld"}}
+APPROVED = verdict(Verdict.APPROVED)
+
+
+@pytest.mark.parametrize(
+    ("table", "fields", "expected"),
+    [
+        # The last column has the original, a rendition, and a watermarked rendition.
+        ({}, {}, "PUBLIC PUBLIC PUBLIC"),
+        (SIGNED, {}, "SIGNED SIGNED SIGNED"),
+        (RESERVING, {}, "RESERVED RESERVED PUBLIC"),
+        (RESERVING | SIGNED, {}, "RESERVED RESERVED SIGNED"),
+        (WITHHOLDING, {}, "WITHHELD WITHHELD PUBLIC"),
+        (WITHHOLDING | SIGNED, APPROVED, "WITHHELD WITHHELD SIGNED"),
+        ({}, verdict(Verdict.PASSED), "PUBLIC PUBLIC PUBLIC"),
+        (WITHHOLDING, verdict(Verdict.PENDING), "PENDING PENDING PENDING"),
+        (RESERVING, verdict(Verdict.REVIEW), "HELD HELD HELD"),
+        (SIGNED, verdict(Verdict.BLOCKED), "HELD HELD HELD"),
+        (WITHHOLDING, verdict(Verdict.REJECTED), "HELD HELD HELD"),
+        ({}, cropped(original_released=False), "PUBLIC PUBLIC PUBLIC"),
+        ({}, cropped(original_released=False) | APPROVED, "HELD PUBLIC PUBLIC"),
+        ({}, cropped(original_released=True) | APPROVED, "PUBLIC PUBLIC PUBLIC"),
+    ],
+)
+def test_access_follows_from_preset_verdict_and_edit(table, fields, expected):
+    photo = make_photo(("resize", "watermark"), preset=preset_of(**table), **fields)
+    pictures = (("original", None), ("1280", "resize"), ("1280-watermarked", "watermark"))
+    for (name, stage), access in zip(pictures, expected.split(), strict=True):
+        assert photo.access(name, stage) is Access[access]
+        assert photo.holds(name) is (access in ("HELD", "PENDING"))
+        assert photo.withholds(name, stage) is (access in ("WITHHELD", "HELD", "PENDING"))
+        if not photo.withholds(name, stage):
+            assert photo.signs(name, stage) is (access != "PUBLIC")
+
+
+def test_renditions_that_ignore_the_edit_are_withheld():
+    photo = make_photo(("resize",), **cropped(original_released=True))
+    photo = with_slot(photo, "resize", facts={"width": 2})  # as a release without edits stores it
+    assert photo.access("1280", "resize") is Access.WITHHELD
+    assert photo.access("original") is Access.PUBLIC
 
 
 @pytest.mark.parametrize("unblurred", ["signed", "withheld"])

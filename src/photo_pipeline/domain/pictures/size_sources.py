@@ -12,6 +12,7 @@ from typing import Any, Final
 from photo_pipeline.domain.photo import RESIZE, Photo
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.presets.resize import ResizeParameters
+from photo_pipeline.domain.presets.visibility import Access
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.texts import with_texts
@@ -59,7 +60,7 @@ def _may_read_original(photo: Photo) -> bool:
     A JPEG also has no transparency, which a rendition would hide.
     """
     is_cheap = photo.format == "jpeg" and prod(photo.original_size) <= MAX_ORIGINAL_PIXELS
-    is_restricted = photo.withholds(ORIGINAL) or photo.preset.reserves(ORIGINAL)
+    is_restricted = photo.access(ORIGINAL) not in (Access.PUBLIC, Access.SIGNED)
     return is_cheap and not is_restricted and photo.status is PhotoStatus.DONE
 
 

@@ -5,20 +5,34 @@ watermark, ``detect`` those with visible faces. Whatever a later stage makes of 
 is at least as restricted. So only the stage that imposed a restriction can make pictures without
 it, and these still inherit the restrictions of earlier stages.
 
-A preset stores the result by picture name. Features ask ``Photo.withholds`` and ``Photo.signs``,
-which add moderation and ``serve``; none has a rule of its own.
+A preset stores the result by picture name. Features ask ``Photo.access``, which adds moderation,
+edits and ``serve``; none has a rule of its own.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from enum import IntEnum
+from enum import Enum, IntEnum, auto
 from typing import Any, Final
 
 from photo_pipeline.domain.pipeline import PIPELINE
 
 
+class Access(Enum):
+    """Who gets a picture of a photo. If several values apply, the last one counts.
+
+    The original also needs the right to read the photo, even if it is PUBLIC.
+    """
+
+    PUBLIC = auto()  #: everybody
+    SIGNED = auto()  #: clients with a signed URL or an API key, as for all pictures of the preset
+    RESERVED = auto()  #: the same clients, but it shows more, so no on-demand size is made of it
+    WITHHELD = auto()  #: nobody, whatever the verdict
+    HELD = auto()  #: nobody, because moderation has not released what it shows
+    PENDING = auto()  #: nobody, until detection has passed the photo
+
+
 class Restriction(IntEnum):
-    """Who gets a picture; a higher value is stricter."""
+    """How the stages of a preset restrict a picture; a higher value is stricter."""
 
     NONE = 0  #: everybody who gets the photo
     RESERVED = 1  #: clients with a signed URL or an API key

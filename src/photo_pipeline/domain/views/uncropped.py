@@ -5,6 +5,7 @@ from typing import Final
 
 from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import is_copy
+from photo_pipeline.domain.presets.visibility import Access
 
 SAME_PICTURE: Final = ("resize", "watermark", "detect")
 """Stages whose renditions show the photo as it is, except for watermarks and blurred faces."""
@@ -12,11 +13,8 @@ SAME_PICTURE: Final = ("resize", "watermark", "detect")
 
 def whole_pictures(photo: Photo) -> list[Rendition]:
     """Return the public renditions that show the whole photo, in the order of the pipeline."""
-    public = [
-        r
-        for r in photo.renditions
-        if not (photo.withholds(r.name, r.stage) or photo.preset.reserves(r.name, r.stage))
-    ]
+    unrestricted = (Access.PUBLIC, Access.SIGNED)
+    public = [r for r in photo.renditions if photo.access(r.name, r.stage) in unrestricted]
     return whole_among(public, photo)
 
 

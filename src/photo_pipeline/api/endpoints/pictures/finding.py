@@ -24,10 +24,10 @@ from photo_pipeline.api.endpoints.pictures.stored_file import (
 )
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.document import VERSION, sidecar_url, version
-from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import EXTENSION, Credentials
 from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, negotiated_picture
+from photo_pipeline.domain.presets.visibility import Access
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import TERMINAL, PhotoStatus
 from photo_pipeline.domain.views.uncropped import is_uncropped
@@ -68,9 +68,15 @@ async def find_picture(wanted: PictureRequest, photo: Photo) -> StoredFile:
 
 
 async def _find_original(wanted: PictureRequest, photo: Photo) -> StoredFile:
-    if photo.preset.reserves(ORIGINAL):  # also where nobody needs a key
-        await wanted.signed_for_s()
-    _check_served(photo, ORIGINAL, None)
+    match access := photo.access(ORIGINAL):
+        case Access.PUBLIC | Access.SIGNED:
+            pass  # the endpoint has checked that the client may read the photo
+        case Access.RESERVED:  # also where nobody needs a key
+            await wanted.signed_for_s()
+        case _:
+            if photo.preset.reserves(ORIGINAL):
+                await wanted.signed_for_s()
+            raise _refusal(photo, ORIGINAL, access)
     return original_file(photo, PRIVATE_CACHE)
 
 
@@ -79,8 +85,7 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
     name = wanted.name.removesuffix(_MANIFEST_SUFFIX)
     rendition = photo.rendition(name)
     stage = rendition.stage if rendition else None
-    left_s = await wanted.signed_for_s() if photo.signs(name, stage) else None
-    _check_served(photo, name, stage)
+    left_s = await _authorize(wanted, photo, name, stage)
     size = Size.parse(wanted.name) if photo.preset.on_demand else None
     if rendition is None and size and not await _names_coming_rendition(wanted, photo, size):
         if size.step is None and left_s is None:
@@ -107,6 +112,21 @@ async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
         return manifest_file(photo, rendition, manifest, cache_control)
     url = sidecar_url(photo, rendition, request.app[PUBLIC_URL])
     return replace(rendition_file(photo, rendition, cache_control), manifest_url=url)
+
+
+async def _authorize(
+    wanted: PictureRequest, photo: Photo, name: str, stage: str | None
+) -> int | None:
+    """Return the result of ``signed_for_s``, or None for a public picture; raise a refusal."""
+    match access := photo.access(name, stage):
+        case Access.PUBLIC:
+            return None
+        case Access.SIGNED | Access.RESERVED:
+            return await wanted.signed_for_s()
+        case _:
+            if photo.signs(name, stage):  # only a client with a signature or key learns the reason
+                await wanted.signed_for_s()
+            raise _refusal(photo, name, access)
 
 
 async def _names_coming_rendition(wanted: PictureRequest, photo: Photo, size: Size) -> bool:
@@ -137,7 +157,7 @@ def _larger_reserved(picture: SizedPicture, size: Size) -> str | None:
     def fills(rendition: Rendition) -> bool:
         return rendition.width >= (size.width or 0) and rendition.height >= (size.height or 0)
 
-    reserved = (r for r in photo.renditions if photo.preset.reserves(r.name, r.stage))
+    reserved = (r for r in photo.renditions if photo.access(r.name, r.stage) is Access.RESERVED)
     larger = [r for r in reserved if r.width > picture.source.width and is_uncropped(r, photo)]
     if fills(picture.source) or not larger:
         return None
@@ -164,10 +184,13 @@ def _sidecar(rendition: Rendition) -> Credentials:
     return rendition.credentials
 
 
-def _check_served(photo: Photo, name: str, stage: str | None) -> None:
-    if photo.held:
-        if photo.moderation and photo.moderation.verdict is Verdict.PENDING:
-            raise errors.AwaitingDetectionError(f"detection of photo {photo.id} has not finished")
-        raise errors.HeldError(f"photo {photo.id} is held: see moderation in its status document")
-    if photo.withholds(name, stage):
-        raise errors.WithheldError(f"{name!r} of photo {photo.id} is not served")
+def _refusal(photo: Photo, name: str, access: Access) -> errors.PhotoPipelineError:
+    match access:
+        case Access.PENDING:
+            return errors.AwaitingDetectionError(f"detection of photo {photo.id} has not finished")
+        case Access.HELD if photo.held:  # else only its original is, and the verdict says nothing
+            return errors.HeldError(
+                f"photo {photo.id} is held: see moderation in its status document"
+            )
+        case _:
+            return errors.WithheldError(f"{name!r} of photo {photo.id} is not served")
