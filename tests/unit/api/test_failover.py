@@ -11,7 +11,7 @@ from photo_pipeline.api.access.browser_sessions import COOKIE
 from photo_pipeline.api.access.owner_tokens import TOKEN_PREFIX
 from photo_pipeline.api.services import SERVICES, served_photos
 from photo_pipeline.api.services.served_photos import MAX_KEPT_AGE_S, ServedPhotos
-from photo_pipeline.domain.document import version
+from photo_pipeline.domain.document import status_document, version
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
@@ -157,6 +157,18 @@ async def test_a_kept_record_stands_in_for_a_limited_time(
     with pytest.raises(StoreUnavailableError):
         await served.get(photo.id)
     await served.close()
+
+
+async def test_a_served_photo_can_be_neither_shown_nor_stored(
+    records: FakePictureRecords, photo: Photo
+) -> None:
+    served = ServedPhotos(records)
+    found = (await served.get(photo.id)).photo
+    await served.close()
+    with pytest.raises(AttributeError, match="has no attribute"):
+        status_document(found)
+    with pytest.raises(ValueError, match="incomplete"):
+        found.model_dump()
 
 
 async def test_kept_records_are_limited_in_bytes(

@@ -14,7 +14,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final, NamedTuple, cast
+from typing import Any, Final, NamedTuple, Self, cast
+
+from pydantic import model_serializer
 
 from photo_pipeline.api.access.owner_scope import current_owner
 from photo_pipeline.api.services.shared_reads import SharedReads
@@ -23,7 +25,7 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
 from photo_pipeline.settings import MIB
 from photo_pipeline.storage.photos import Applied, Photos
-from photo_pipeline.storage.picture_records import PictureRecords
+from photo_pipeline.storage.picture_records import LEFT_OUT, PictureRecords
 
 NEEDS_PRIMARY: Final = "MongoDB: this picture needs the primary, which is unavailable"
 
@@ -36,10 +38,31 @@ far less than the day for which caches may keep the picture."""
 
 MAX_KNOWN_CHANGES: Final = 10_000  # photos; at 60 uploads a second, longer than a secondary may lag
 _MAX_ID_LENGTH: Final = 100
+_LEFT_OUT: Final = frozenset(LEFT_OUT)
+
+
+class ServedPhoto(Photo, defer_build=True):
+    """A photo without the fields in LEFT_OUT, so it can be neither stored nor shown.
+
+    Reading such a field raises AttributeError, because its default would pass for the real value.
+    """
+
+    @classmethod
+    def of(cls, photo: Photo) -> Self:
+        """Return the decoded record *photo* as this type."""
+        # The pickle protocol, because model_construct is slow and would restore the defaults.
+        served = cls.__new__(cls)
+        fields = {name: value for name, value in vars(photo).items() if name not in _LEFT_OUT}
+        served.__setstate__(photo.__getstate__() | {"__dict__": fields})
+        return served
+
+    @model_serializer
+    def _refuse(self) -> None:
+        raise TypeError("a served photo is incomplete: read the whole status document")
 
 
 class Served(NamedTuple):
-    """An incomplete photo (see ``PictureRecords``); *stale* if the primary has not confirmed it."""
+    """A ServedPhoto, or a whole photo; *stale* if the primary has not confirmed it."""
 
     photo: Photo
     stale: bool = False
@@ -135,7 +158,9 @@ class ServedPhotos:
 
     def _photo(self, photo_id: str, record: bytes) -> Photo:
         kept = self._kept.get(photo_id)
-        return kept.photo if kept and kept.photo and kept.record == record else self._decode(record)
+        if kept and kept.photo and kept.record == record:
+            return kept.photo
+        return ServedPhoto.of(self._decode(record))
 
     def _keep(self, photo: Photo, record: bytes) -> None:
         decoded = photo if photo.id in self._kept else None
