@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
-from photo_pipeline.api.endpoints.pictures.caching import PRIVATE_CACHE
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
@@ -57,7 +56,7 @@ async def test_redirect_requires_the_signed_url(client: TestClient[Any, Any], wo
     path = f"/photos/{photo.id}/one"
     assert (await _get(client, path))[:2] == (403, "")
     status, location, cached = await _get(client, SIGNER.sign(path, "v=1"))
-    assert (status, cached) == (302, PRIVATE_CACHE)
+    assert (status, cached) == (302, "private, no-cache")
     assert location.startswith("https://storage.example/renditions/")
 
 
@@ -69,8 +68,8 @@ async def test_gate_is_checked_on_every_request(client: TestClient[Any, Any], wo
         status, location, cached = await _get(client, f"/photos/{photo.id}/one")
         assert status == expected
         if status == 302:
-            assert cached == PRIVATE_CACHE
-            assert location.endswith(PRIVATE_CACHE)
+            assert cached == "private, no-cache"
+            assert location.endswith("private, no-cache")
 
 
 async def test_cors_requests_get_their_own_url(client: TestClient[Any, Any], world: World) -> None:

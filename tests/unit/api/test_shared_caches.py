@@ -9,8 +9,11 @@ from aiohttp.test_utils import TestClient, TestServer
 from yarl import URL
 
 from photo_pipeline.api.endpoints.pictures.caching import (
-    PRIVATE_CACHE,
-    redirect_cache,
+    ByKey,
+    BySignature,
+    Grant,
+    Public,
+    gated_cache,
     rendition_cache,
 )
 from photo_pipeline.api.services import SERVICES
@@ -23,6 +26,7 @@ from support.pipeline import World, make_photo
 
 Client = TestClient[Any, Any]
 
+PRIVATE = "private, no-cache"
 GATED = HttpSettings(gated_max_age_s=600)
 SIGNED = HttpSettings(cache_signed_urls=True)
 BOTH = HttpSettings(gated_max_age_s=200_000, cache_signed_urls=True)
@@ -103,29 +107,31 @@ async def test_only_released_renditions_get_the_gated_lifetime(
 
 
 @pytest.mark.parametrize(
-    ("settings", "requested", "left_s", "moderated", "expected"),
+    ("settings", "requested", "grant", "moderated", "expected"),
     [
-        (HttpSettings(), "now", None, True, PRIVATE_CACHE),
-        (HttpSettings(), "now", 50, False, "private, max-age=50, must-revalidate"),
-        (HttpSettings(), "old", 50, False, PRIVATE_CACHE),
-        (SIGNED, "now", 50, False, "public, max-age=50, must-revalidate"),
-        (SIGNED, "now", 50, True, PRIVATE_CACHE),
-        (GATED, "now", 50, True, PRIVATE_CACHE),
-        (GATED, "old", None, True, "no-cache"),
-        (BOTH, "now", 0, False, PRIVATE_CACHE),
-        (BOTH, "now", 50, True, "public, max-age=0, s-maxage=50, must-revalidate"),
-        (BOTH, None, None, True, "public, max-age=0, s-maxage=86400, must-revalidate"),
+        (HttpSettings(), "now", Public(), True, PRIVATE),
+        (HttpSettings(), "now", BySignature(50), False, "private, max-age=50, must-revalidate"),
+        (HttpSettings(), "old", BySignature(50), False, PRIVATE),
+        (SIGNED, "now", BySignature(50), False, "public, max-age=50, must-revalidate"),
+        (SIGNED, "now", BySignature(50), True, PRIVATE),
+        (GATED, "now", BySignature(50), True, PRIVATE),
+        (GATED, "old", Public(), True, "no-cache"),
+        (BOTH, "now", ByKey(), False, PRIVATE),
+        (BOTH, "now", BySignature(0), False, PRIVATE),
+        (BOTH, "now", BySignature(50), True, "public, max-age=0, s-maxage=50, must-revalidate"),
+        (BOTH, None, Public(), True, "public, max-age=0, s-maxage=86400, must-revalidate"),
     ],
 )
 def test_the_strictest_lifetime_applies(
     settings: HttpSettings,
     requested: str | None,
-    left_s: int | None,
+    grant: Grant,
     moderated: bool,
     expected: str,
 ) -> None:
-    assert rendition_cache(requested, "now", left_s, settings, moderated=moderated) == expected
+    policy = rendition_cache(requested, "now", grant, settings, moderated=moderated)
+    assert policy.header == expected
 
 
 def test_shared_caches_keep_a_redirect_no_longer_than_its_target_is_valid() -> None:
-    assert redirect_cache("max-age=0, s-maxage=86400") == f"max-age=0, s-maxage={LINK_VALID_S}"
+    assert gated_cache(86_400).at_most(LINK_VALID_S) == gated_cache(LINK_VALID_S)

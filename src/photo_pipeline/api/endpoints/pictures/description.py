@@ -6,10 +6,11 @@ from photo_pipeline import errors
 from photo_pipeline.api.contract.endpoint import Response
 from photo_pipeline.api.contract.parts import EXAMPLES, PHOTO_ID, header, in_header
 from photo_pipeline.api.contract.schemas import Json
-from photo_pipeline.api.endpoints.pictures.caching import VERSIONED_CACHE, redirect_cache
+from photo_pipeline.api.endpoints.pictures.caching import VERSIONED_CACHE
 from photo_pipeline.api.endpoints.pictures.sending import IGNORED_PARAMETERS
 from photo_pipeline.domain.provenance import TDM_POLICY, TDM_RESERVATION
 from photo_pipeline.http.cache_tags import TAG_HEADERS
+from photo_pipeline.storage.interfaces import LINK_VALID_S
 
 IMAGE: Final = {"image/*": {"type": "string", "format": "binary"}}
 _STORAGE_URL: Final = "https://photos.s3.eu-west-1.amazonaws.com/renditions/9c/1280.jpg"
@@ -65,7 +66,7 @@ def file_responses(
             headers={
                 "Location": header("The URL in the photo storage.", _STORAGE_URL),
                 "Cache-Control": header(
-                    "Valid no longer than the URL.", redirect_cache(VERSIONED_CACHE)
+                    "Valid no longer than the URL.", VERSIONED_CACHE.at_most(LINK_VALID_S).header
                 ),
                 "Vary": header("CORS requests get another URL.", "Sec-Fetch-Mode, Origin"),
                 **_TAGS,

@@ -21,6 +21,7 @@ from photo_pipeline.api.access.keys import make_token
 from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, PHOTO_ID, PHOTOS, header, in_path, json_body
+from photo_pipeline.api.endpoints.pictures.caching import ByKey
 from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, find_picture
 from photo_pipeline.api.endpoints.pictures.sizing import next_step
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
@@ -183,14 +184,14 @@ def _zip(request: web.Request, photo_ids: Sequence[str], picture: str) -> Zip:
 async def _find(request: web.Request, picture: str, photo: Photo) -> StoredFile:
     listed = photo.rendition(picture) is not None
 
-    async def signed_for_s() -> int:
+    async def check_credentials() -> ByKey:
         # Whoever may list photos gets the signed URLs of their renditions anyway.
         if listed or caller_of(request) is not ANYBODY:
-            return 0
+            return ByKey()
         raise errors.InvalidSignatureError(f"{picture!r} of photo {photo.id} needs a key")
 
     name = picture if listed else next_step(picture)
-    return await find_picture(PictureRequest(request, name, signed_for_s), photo)
+    return await find_picture(PictureRequest(request, name, check_credentials), photo)
 
 
 async def _send(request: web.Request, chosen: Zip) -> web.StreamResponse:

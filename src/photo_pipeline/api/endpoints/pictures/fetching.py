@@ -20,10 +20,12 @@ from photo_pipeline.api.endpoints.pictures.caching import (
     PLAIN_CACHE,
     PRIVATE_CACHE,
     REVIEW_CACHE,
+    STALE_MAX_AGE_S,
     VERSIONED_CACHE,
+    ByKey,
+    BySignature,
     gated_cache,
     signed_cache,
-    stale_cache,
 )
 from photo_pipeline.api.endpoints.pictures.description import (
     CONDITIONAL_HEADERS,
@@ -73,7 +75,7 @@ _SIGNED: Final = (
         header(
             "Shared caches must not store it, because its metadata may contain the location. "
             "Browsers revalidate each time, with the `ETag`.",
-            PRIVATE_CACHE,
+            PRIVATE_CACHE.header,
         )
     ),
     errors=(*FILE_ERRORS, *_HELD, *_UNSIGNED),
@@ -113,11 +115,12 @@ async def get_original(request: web.Request) -> web.StreamResponse:
     ),
     responses=file_responses(
         header(
-            f"With the current `{VERSION}`. Without: `{PLAIN_CACHE}`; with an old one: "
-            f"`{OUTDATED_CACHE}`. If the preset has a gate: `{PRIVATE_CACHE}`, or "
-            f"`{gated_cache(600)}` with `PHOTO_GATED_MAX_AGE_S=600`. With a signed URL, until it "
-            f"expires: `{signed_cache(3600)}`, or `public` with `PHOTO_CACHE_SIGNED_URLS`.",
-            VERSIONED_CACHE,
+            f"With the current `{VERSION}`. Without: `{PLAIN_CACHE.header}`; with an old one: "
+            f"`{OUTDATED_CACHE.header}`. If the preset has a gate: `{PRIVATE_CACHE.header}`, or "
+            f"`{gated_cache(600).header}` with `PHOTO_GATED_MAX_AGE_S=600`. With a signed URL, "
+            f"until it expires: `{signed_cache(3600).header}`, or `public` with "
+            "`PHOTO_CACHE_SIGNED_URLS`.",
+            VERSIONED_CACHE.header,
         ),
         {**IMAGE, CONTENT_TYPE: IMAGE["image/*"]},
         Link=header(
@@ -154,7 +157,7 @@ async def get_rendition(request: web.Request) -> web.StreamResponse:
         in_path("rendition", "`original`, or the rendition's name.", "1280"),
         *CONDITIONAL_HEADERS,
     ),
-    responses=file_responses(header("Caches must not store it.", REVIEW_CACHE)),
+    responses=file_responses(header("Caches must not store it.", REVIEW_CACHE.header)),
     errors=(*FILE_ERRORS, errors.UnknownRenditionError, errors.NotModeratedError),
 )
 async def get_reviewed_picture(request: web.Request) -> web.StreamResponse:
@@ -198,8 +201,8 @@ async def _file(request: web.Request, find: Find, served: Served, lookup: Lookup
         # A later revision may allow what this one refuses.
         with suppress(errors.PhotoPipelineError):
             file = await find(request, served, lookup)
-            if not file.cache_control.startswith("private"):
-                return replace(file, cache_control=stale_cache(file.cache_control))
+            if file.cache.shared:
+                return replace(file, cache=file.cache.at_most(STALE_MAX_AGE_S))
     raise errors.StoreUnavailableError(NEEDS_PRIMARY)
 
 
@@ -207,7 +210,7 @@ async def _find_picture(request: web.Request, served: Served, lookup: Lookup) ->
     wanted = PictureRequest(
         request,
         request.match_info.get("rendition", ORIGINAL),
-        partial(_signed_for_s, request, served),
+        partial(_check_credentials, request, served),
         request.headers.get(hdrs.ACCEPT, ""),
         lookup,
         served.stale,
@@ -228,16 +231,16 @@ async def _find_reviewed(request: web.Request, served: Served, _: Lookup) -> Sto
     return rendition_file(photo, rendition, REVIEW_CACHE)
 
 
-async def _signed_for_s(request: web.Request, served: Served) -> int:
-    """Return how many seconds the signed URL is valid; 0 if only a key allows the request.
+async def _check_credentials(request: web.Request, served: Served) -> BySignature | ByKey:
+    """Return what allows the request of a picture that is not public.
 
     Raises InvalidSignatureError or SignatureExpiredError.
     """
     if served.stale and not request.app[SERVICES].settings.http.cache_signed_urls:
         raise errors.StoreUnavailableError(NEEDS_PRIMARY)
     try:
-        return seconds_left(request)
+        return BySignature(seconds_left(request))
     except _UNSIGNED:
         if not served.stale and await has_key_to_read(request, served.photo.owner):
-            return 0
+            return ByKey()
         raise

@@ -7,9 +7,16 @@ from typing import Final
 from aiohttp import web
 
 from photo_pipeline import errors
-from photo_pipeline.api.endpoints.pictures.caching import PRIVATE_CACHE, rendition_cache
-from photo_pipeline.api.endpoints.pictures.sizing import (
+from photo_pipeline.api.endpoints.pictures.caching import (
+    PRIVATE_CACHE,
     SUBSTITUTE_CACHE,
+    ByKey,
+    BySignature,
+    Grant,
+    Public,
+    rendition_cache,
+)
+from photo_pipeline.api.endpoints.pictures.sizing import (
     Lookup,
     check_extension,
     find_sized,
@@ -32,6 +39,7 @@ from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import TERMINAL, PhotoStatus
 from photo_pipeline.domain.views.uncropped import is_uncropped
 from photo_pipeline.http.accept import accepted_formats
+from photo_pipeline.http.cache_policy import CachePolicy
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.urls.signed_urls import SIGNATURE
 
@@ -42,14 +50,14 @@ _MANIFEST_SUFFIX: Final = f".{EXTENSION}"
 class PictureRequest:
     """The picture that *request* asks for, ``original`` or a *name*.
 
-    *signed_for_s* returns how many seconds the signed URL is valid, and 0 if none is needed;
-    else it raises InvalidSignatureError or SignatureExpiredError. *accepted* are content types.
+    *check_credentials* returns what allows the request of a picture that is not public, or raises
+    InvalidSignatureError or SignatureExpiredError. *accepted* are content types.
     *stale*: the photo was not read from the primary of MongoDB.
     """
 
     request: web.Request
     name: str
-    signed_for_s: Callable[[], Awaitable[int]]
+    check_credentials: Callable[[], Awaitable[BySignature | ByKey]]
     accepted: str = ""
     lookup: Lookup = Lookup.WAIT
     stale: bool = False
@@ -64,7 +72,17 @@ def check_exists(photo: Photo) -> None:
 async def find_picture(wanted: PictureRequest, photo: Photo) -> StoredFile:
     """Return the original or a rendition; raise the error that explains why there is none."""
     check_exists(photo)
-    return await (_find_original if wanted.name == ORIGINAL else _find_rendition)(wanted, photo)
+    if wanted.name == ORIGINAL:
+        return await _find_original(wanted, photo)
+    name = wanted.name.removesuffix(_MANIFEST_SUFFIX)
+    rendition = photo.rendition(name)
+    grant = await _authorize(wanted, photo, name, rendition.stage if rendition else None)
+    if rendition is None:
+        if file := await _find_size(wanted, photo, grant):
+            return file
+        raise await _missing_rendition(wanted, photo, name)
+    find = _find_rendition if name == wanted.name else _find_manifest
+    return find(wanted.request, photo, rendition, grant)
 
 
 async def _find_original(wanted: PictureRequest, photo: Photo) -> StoredFile:
@@ -72,60 +90,79 @@ async def _find_original(wanted: PictureRequest, photo: Photo) -> StoredFile:
         case Access.PUBLIC | Access.SIGNED:
             pass  # the endpoint has checked that the client may read the photo
         case Access.RESERVED:  # also where nobody needs a key
-            await wanted.signed_for_s()
+            await wanted.check_credentials()
         case _:
             if photo.preset.reserves(ORIGINAL):
-                await wanted.signed_for_s()
+                await wanted.check_credentials()
             raise _refusal(photo, ORIGINAL, access)
     return original_file(photo, PRIVATE_CACHE)
 
 
-async def _find_rendition(wanted: PictureRequest, photo: Photo) -> StoredFile:
-    request = wanted.request
-    name = wanted.name.removesuffix(_MANIFEST_SUFFIX)
-    rendition = photo.rendition(name)
-    stage = rendition.stage if rendition else None
-    left_s = await _authorize(wanted, photo, name, stage)
-    size = Size.parse(wanted.name) if photo.preset.on_demand else None
-    if rendition is None and size and not await _names_coming_rendition(wanted, photo, size):
-        if size.step is None and left_s is None:
-            left_s = await wanted.signed_for_s()
-        if left_s is None:  # whoever signs a URL may choose any width
-            redirect_to_step(request, photo, wanted.name)
-        if picture := negotiated_picture(photo, size, accepted_formats(wanted.accepted)):
-            cache_control = SUBSTITUTE_CACHE  # a later stage may watermark or blur its source
-            if photo.status in TERMINAL:
-                cache_control = _cache_control(request, photo, left_s, picture.source)
-            file = await find_sized(request, picture, cache_control, wanted.lookup)
-            better = _larger_reserved(picture, size) if SIGNATURE in request.query else None
-            return replace(file, reserved_rendition=better)
-    if rendition is None:
-        if photo.preset.on_demand:
-            check_extension(wanted.name)
-        unfinished = photo.status not in TERMINAL
-        if unfinished and (size or wanted.stale or await will_have(request, photo.id, name)):
-            raise errors.NotReadyError(f"rendition {name!r} is not ready yet")
-        raise errors.UnknownRenditionError(f"photo {photo.id} has no rendition {name!r}")
-    manifest = _sidecar(rendition) if name != wanted.name else None
-    cache_control = _cache_control(request, photo, left_s, manifest or rendition)
-    if manifest:
-        return manifest_file(photo, rendition, manifest, cache_control)
+def _find_rendition(
+    request: web.Request, photo: Photo, rendition: Rendition, grant: Grant
+) -> StoredFile:
+    file = rendition_file(photo, rendition, _cache_policy(request, photo, grant, rendition))
     url = sidecar_url(photo, rendition, request.app[PUBLIC_URL])
-    return replace(rendition_file(photo, rendition, cache_control), manifest_url=url)
+    return replace(file, manifest_url=url) if url else file
 
 
-async def _authorize(
-    wanted: PictureRequest, photo: Photo, name: str, stage: str | None
-) -> int | None:
-    """Return the result of ``signed_for_s``, or None for a public picture; raise a refusal."""
+def _find_manifest(
+    request: web.Request, photo: Photo, rendition: Rendition, grant: Grant
+) -> StoredFile:
+    manifest = rendition.credentials
+    if manifest is None or manifest.key is None:
+        raise errors.UnknownRenditionError(
+            f"rendition {rendition.name!r} has no manifest beside it"
+        )
+    return manifest_file(photo, rendition, manifest, _cache_policy(request, photo, grant, manifest))
+
+
+async def _find_size(wanted: PictureRequest, photo: Photo, grant: Grant) -> StoredFile | None:
+    """Return the on-demand size that the request names, or None if there is none."""
+    request = wanted.request
+    size = Size.parse(wanted.name) if photo.preset.on_demand else None
+    if size is None or await _names_coming_rendition(wanted, photo, size):
+        return None
+    if isinstance(grant, Public):  # whoever signs a URL may choose any size
+        if size.step is None:
+            grant = await wanted.check_credentials()
+        else:
+            redirect_to_step(request, photo, wanted.name)
+    picture = negotiated_picture(photo, size, accepted_formats(wanted.accepted))
+    if picture is None:
+        return None
+    cache = SUBSTITUTE_CACHE  # a later stage may watermark or blur its source
+    if photo.status in TERMINAL:
+        cache = _cache_policy(request, photo, grant, picture.source)
+    file = await find_sized(request, picture, cache, wanted.lookup)
+    better = _larger_reserved(picture, size) if SIGNATURE in request.query else None
+    return replace(file, reserved_rendition=better) if better else file
+
+
+async def _missing_rendition(
+    wanted: PictureRequest, photo: Photo, name: str
+) -> errors.PhotoPipelineError:
+    """Return the error that says whether the rendition *name* is still to come."""
+    is_size = False
+    if photo.preset.on_demand:
+        check_extension(wanted.name)
+        is_size = Size.parse(wanted.name) is not None
+    unfinished = photo.status not in TERMINAL
+    if unfinished and (is_size or wanted.stale or await will_have(wanted.request, photo.id, name)):
+        return errors.NotReadyError(f"rendition {name!r} is not ready yet")
+    return errors.UnknownRenditionError(f"photo {photo.id} has no rendition {name!r}")
+
+
+async def _authorize(wanted: PictureRequest, photo: Photo, name: str, stage: str | None) -> Grant:
+    """Return what allows the request of the picture *name*, or raise why nothing does."""
     match access := photo.access(name, stage):
         case Access.PUBLIC:
-            return None
+            return Public()
         case Access.SIGNED | Access.RESERVED:
-            return await wanted.signed_for_s()
+            return await wanted.check_credentials()
         case _:
             if photo.signs(name, stage):  # only a client with a signature or key learns the reason
-                await wanted.signed_for_s()
+                await wanted.check_credentials()
             raise _refusal(photo, name, access)
 
 
@@ -165,23 +202,15 @@ def _larger_reserved(picture: SizedPicture, size: Size) -> str | None:
     return next(filter(fills, larger), larger[-1]).name
 
 
-def _cache_control(
-    request: web.Request, photo: Photo, left_s: int | None, source: Rendition | Credentials
-) -> str:
-    """Return the Cache-Control of *source*, or of an on-demand size that is made from it."""
+def _cache_policy(
+    request: web.Request, photo: Photo, grant: Grant, source: Rendition | Credentials
+) -> CachePolicy:
+    """Return the cache policy of *source*, or of an on-demand size that is made from it."""
     requested, current = request.query.get(VERSION), version(source)
     if requested not in (None, current) and requested in {*map(version, photo.renditions)}:
         requested = None  # not outdated, but it would not change with these bytes
     settings, moderated = request.app[SERVICES].settings.http, photo.moderation is not None
-    return rendition_cache(requested, current, left_s, settings, moderated=moderated)
-
-
-def _sidecar(rendition: Rendition) -> Credentials:
-    if rendition.credentials is None or rendition.credentials.key is None:
-        raise errors.UnknownRenditionError(
-            f"rendition {rendition.name!r} has no manifest beside it"
-        )
-    return rendition.credentials
+    return rendition_cache(requested, current, grant, settings, moderated=moderated)
 
 
 def _refusal(photo: Photo, name: str, access: Access) -> errors.PhotoPipelineError:

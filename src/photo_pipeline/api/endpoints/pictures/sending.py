@@ -7,12 +7,11 @@ from typing import Final
 from aiohttp import hdrs, web
 
 from photo_pipeline import errors
-from photo_pipeline.api.endpoints.pictures.caching import redirect_cache
 from photo_pipeline.api.endpoints.pictures.stored_file import UNKNOWN_SIZE, StoredFile, stored_size
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.provenance import tdm_headers
 from photo_pipeline.http.ranges import Part, not_modified, requested_part
-from photo_pipeline.storage.interfaces import PictureLinks
+from photo_pipeline.storage.interfaces import LINK_VALID_S, PictureLinks
 
 _MODE: Final = "Sec-Fetch-Mode"
 
@@ -36,7 +35,7 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
     if not_modified(request, file.sha256):
         headers = {
             hdrs.ETAG: f'"{file.sha256}"',
-            hdrs.CACHE_CONTROL: file.cache_control,
+            hdrs.CACHE_CONTROL: file.cache.header,
             **file.vary,
         }
         return web.Response(status=304, headers=headers)
@@ -54,7 +53,7 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
         redirect = _redirect(request, file, links)
         redirect.headers.update(notices)
         return redirect
-    headers = file.headers | notices
+    headers = {**file.headers, hdrs.CACHE_CONTROL: file.cache.header, **notices}
     if is_head:
         return web.Response(headers={**headers, hdrs.CONTENT_LENGTH: str(file.size)})
     return await _send(request, file, part, headers)
@@ -76,14 +75,14 @@ def _redirect(request: web.Request, file: StoredFile, links: PictureLinks) -> we
         file.key,
         content_type=file.content_type,
         disposition=file.disposition,
-        cache_control=file.cache_control,
+        cache_control=file.cache.header,
         # Browsers send the mode over HTTPS only, and no origin to the API's own pages.
         cors=request.headers.get(_MODE) == "cors" or hdrs.ORIGIN in request.headers,
     )
     # No ETag: a browser would apply a 304 to its cached redirect, whose URL has expired.
     headers: dict[str, str] = {
         hdrs.LOCATION: url,
-        hdrs.CACHE_CONTROL: redirect_cache(file.cache_control),
+        hdrs.CACHE_CONTROL: file.cache.at_most(LINK_VALID_S).header,
         hdrs.VARY: ", ".join((_MODE, hdrs.ORIGIN, *file.vary.values())),
         **file.link,
     }

@@ -10,6 +10,7 @@ import structlog
 from aiohttp import web
 
 from photo_pipeline import errors
+from photo_pipeline.api.endpoints.pictures.caching import SUBSTITUTE_CACHE
 from photo_pipeline.api.endpoints.pictures.stored_file import (
     UNKNOWN_SIZE,
     StoredFile,
@@ -23,13 +24,12 @@ from photo_pipeline.broker.topology import SIZE_TIMEOUT_S
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.on_demand import EXTENSIONS, Size, SizedPicture
+from photo_pipeline.http.cache_policy import CachePolicy
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.storage.blobs import size_key
 
 log = structlog.get_logger()
 
-SUBSTITUTE_CACHE: Final = "no-store"
-"""A larger fallback is not cached, because the next request may find the right size."""
 _FIRST_POLL_S: Final = 0.03
 _POLL_BACKOFF: Final = 1.4
 
@@ -71,13 +71,13 @@ def check_extension(name: str) -> None:
 
 
 async def find_sized(
-    request: web.Request, picture: SizedPicture, cache_control: str, lookup: Lookup
+    request: web.Request, picture: SizedPicture, cache: CachePolicy, lookup: Lookup
 ) -> StoredFile:
     """Return the file of *picture*, or its larger source if no worker makes it in time."""
     if picture.source_suffices:
-        file = rendition_file(picture.photo, picture.source, cache_control)
+        file = rendition_file(picture.photo, picture.source, cache)
     elif (size := await _file_size(picture, request.app, lookup)) is not None:
-        file = sized_file(picture, size, cache_control)
+        file = sized_file(picture, size, cache)
     else:
         larger = rendition_file(picture.photo, picture.source, SUBSTITUTE_CACHE)
         file = replace(larger, too_large=True)

@@ -14,6 +14,7 @@ from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.uploads.file_names import with_extension, without_extension
 from photo_pipeline.errors import MissingBlobError
+from photo_pipeline.http.cache_policy import CachePolicy
 from photo_pipeline.storage.blobs import Blobs, safe_name, size_key
 
 UNKNOWN_SIZE: Final = -1
@@ -36,7 +37,7 @@ class StoredFile:
     size: int
     name: str
     content_type: str
-    cache_control: str
+    cache: CachePolicy
     data_mining: str | None = None
     manifest_url: str | None = None
     by_accept: bool = False
@@ -66,7 +67,6 @@ class StoredFile:
         """The headers that describe the whole file."""
         return {
             hdrs.CONTENT_TYPE: self.content_type,
-            hdrs.CACHE_CONTROL: self.cache_control,
             hdrs.ETAG: f'"{self.sha256}"',
             hdrs.ACCEPT_RANGES: "bytes",
             hdrs.CONTENT_DISPOSITION: self.disposition,
@@ -75,7 +75,7 @@ class StoredFile:
         }
 
 
-def original_file(photo: Photo, cache_control: str) -> StoredFile:
+def original_file(photo: Photo, cache: CachePolicy) -> StoredFile:
     """Return the unchanged upload."""
     return StoredFile(
         key=photo.original,
@@ -83,12 +83,12 @@ def original_file(photo: Photo, cache_control: str) -> StoredFile:
         size=photo.bytes,
         name=with_extension(photo.filename, photo.format),
         content_type=photo.content_type,
-        cache_control=cache_control,
+        cache=cache,
         data_mining=photo.data_mining,
     )
 
 
-def rendition_file(photo: Photo, rendition: Rendition, cache_control: str) -> StoredFile:
+def rendition_file(photo: Photo, rendition: Rendition, cache: CachePolicy) -> StoredFile:
     """Return the picture of *rendition*."""
     return StoredFile(
         key=rendition.key,
@@ -96,12 +96,12 @@ def rendition_file(photo: Photo, rendition: Rendition, cache_control: str) -> St
         size=rendition.bytes,
         name=_download_name(photo.filename, rendition),
         content_type=rendition.content_type,
-        cache_control=cache_control,
+        cache=cache,
         data_mining=photo.data_mining,
     )
 
 
-def sized_file(picture: SizedPicture, size: int, cache_control: str) -> StoredFile:
+def sized_file(picture: SizedPicture, size: int, cache: CachePolicy) -> StoredFile:
     """Return an on-demand *picture*, whose file has *size* bytes."""
     return StoredFile(
         key=size_key(picture),
@@ -109,13 +109,13 @@ def sized_file(picture: SizedPicture, size: int, cache_control: str) -> StoredFi
         size=size,
         name=f"{_stem(picture.photo.filename)}-{picture.size.name}.{picture.extension}",
         content_type=FORMATS[picture.format].content_type,
-        cache_control=cache_control,
+        cache=cache,
         data_mining=picture.photo.data_mining,
     )
 
 
 def manifest_file(
-    photo: Photo, rendition: Rendition, manifest: Credentials, cache_control: str
+    photo: Photo, rendition: Rendition, manifest: Credentials, cache: CachePolicy
 ) -> StoredFile:
     """Return the *manifest* that is stored beside *rendition*."""
     return StoredFile(
@@ -124,7 +124,7 @@ def manifest_file(
         size=manifest.bytes,
         name=f"{PurePath(_download_name(photo.filename, rendition)).stem}.{EXTENSION}",
         content_type=CONTENT_TYPE,
-        cache_control=cache_control,
+        cache=cache,
     )
 
 
