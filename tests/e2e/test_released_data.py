@@ -31,8 +31,8 @@ from support.webhook_receiver import Receiver, receiving
 
 SIGNATURE = re.compile(r"[?&]exp=\d+&sig=\w+")
 SHORT_LIVED = ("idempotency_keys", "sessions", "upload_addresses")
-CORRECTED = {"for_sale": ["for_sale.srcset.jpeg"]}
-"""A release offered the blurred copy of a picture without a watermark to everybody."""
+CORRECTED = {(release, "for_sale"): ["for_sale.srcset.jpeg"] for release in ("4a95f8c", "69338d9")}
+"""These releases offered the blurred copy of a picture without a watermark to everybody."""
 
 
 class Stored:
@@ -152,21 +152,22 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
     api = await fleet.start_api("api,reconcile", environment=stored.settings)
     for name, old in stored.photos.items():
         new = await fleet.status(api, old["id"])
-        assert _missing(old, new, name) == CORRECTED.get(name, [])
+        assert _missing(old, new, name) == CORRECTED.get((stored.folder.parent.name, name), [])
         for rendition in new["renditions"]:
             assert await _hash(fleet, api, rendition["url"]) == rendition["sha256"]
             if (credentials := rendition.get("credentials")) and (url := credentials["url"]):
                 receipt = rendition["receipt"]["credentials"]
                 assert await _hash(fleet, api, url) == receipt["sha256"]
-        if (path := old["links"]["original"]) and name != "deleted":
+        if (path := old["links"]["original"]) and old["status"] != "deleted":
             assert await _hash(fleet, api, path) == old["sha256"]
     for path, old in stored.responses["lists"].items():
         await until(partial(_is_as_before, fleet, api, path, old))  # labels once they have an index
     listed = await _ask(fleet, api, "GET", "/photos")
-    kept = {old["id"] for name, old in stored.photos.items() if name != "deleted"}
+    kept = {old["id"] for old in stored.photos.values() if old["status"] != "deleted"}
     assert {item["id"] for item in listed["items"]} == kept
     by_people = {"approved", "rejected"}
     decided = [each for each in stored.photos.values() if _verdict(each) in by_people]
+    decided.sort(key=lambda each: each["moderation"]["at"], reverse=True)
     decisions = (await _ask(fleet, api, "GET", "/review/decisions"))["items"]
     assert [each["photo"]["moderation"] for each in decisions] == [
         each["moderation"] for each in decided
@@ -226,13 +227,14 @@ async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
     api = await fleet.start_api("api,workers,reconcile", environment=environment)
     done = [photo["id"] for photo in stored.photos.values() if photo["detection"]]
     before = [await fleet.status(api, photo_id) for photo_id in done]
+    had_tags = "tags" in stored.photos["done"]["detection"]  # since 0.3.0
     key = {"PHOTO_API_KEY": stored.responses["key"]} if stored.responses.get("key") else {}
     command = ("reprocess", "--status", "done", "--from-stage", "detect", "--url", api.url)
     job = await run_command(*command, environment=key, within_s=60)
     assert job.status == 0, job
     for old in before:
         new = await fleet.status(api, old["id"])
-        assert "tags" not in old["detection"]
+        assert ("tags" in old["detection"]) == had_tags
         assert new["detection"]["tags"], old["preset"]
         assert (new["status"], _verdict(new)) == ("done", _verdict(old))
         assert not _missing(old["stages"][:-1], new["stages"][:-1])

@@ -31,6 +31,7 @@ pytestmark = [
 ]
 
 PAGE = manual.page("operations/upgrade")
+VERSION_0_1 = ("68c151b", "4a95f8c")
 VERSION_0_2 = "69338d9"
 WORKERS = "resize,watermark,detect,reconcile,monitor"
 CAT, COFFEE, PERSON = (SAMPLES / f"{name}.jpg" for name in ("cat-small", "coffee-gps", "astronaut"))
@@ -89,7 +90,7 @@ async def test_upgrade_keeps_photos_and_adds_features(
         "rejected": await fleet.upload(api, CAT, preset="gated"),
         "deleted": await fleet.upload(api, CAT),
     }
-    if release == VERSION_0_2:  # we no longer install the face model of earlier ones
+    if release not in VERSION_0_1:  # we no longer install the face model of earlier ones
         ids["blurred"] = await fleet.upload(api, PERSON, preset="blurred")
     photos = await fleet.outcomes(api, list(ids.values()))
     assert {photo["status"] for photo in photos} == {"done"}
@@ -97,7 +98,7 @@ async def test_upgrade_keeps_photos_and_adds_features(
     await _call(api, "DELETE", f"/photos/{ids['deleted']}")
     paths = [f"/photos/{i}/{name}" for i in ids.values() for name in ("320", "original")]
     paths += [each["url"] for photo in photos for each in photo["renditions"] if each.get("url")]
-    if release == VERSION_0_2:
+    if release not in VERSION_0_1:
         paths.append(size := f"/photos/{ids['cat']}/w160")
         await _until_made(api, size)
     pictures = await _pictures(api, paths)
@@ -106,7 +107,7 @@ async def test_upgrade_keeps_photos_and_adds_features(
     await workers.terminate()
     await fleet.start(f"{WORKERS},search", environment=UNDERSTANDING)
     assert (await fleet.outcome(api, await fleet.upload(api, COFFEE)))["status"] == "done"
-    if release == VERSION_0_2:
+    if release not in VERSION_0_1:
         assert await _until_made(api, f"/photos/{ids['cat']}/w240.webp") == ("WEBP", 240)
     assert await _pictures(api, paths) == pictures
     listed = await _found(api, "/photos")
@@ -114,12 +115,13 @@ async def test_upgrade_keeps_photos_and_adds_features(
 
     await operator.start_api(operator.variables)
     assert await _pictures(operator, paths) == pictures
-    if release != VERSION_0_2:
+    if release in VERSION_0_1:
         await operator.follow(manual.section(PAGE, "From 0.1.0"))
-    await operator.follow(manual.section(PAGE, "From 0.2.0"))
+    if release in {*VERSION_0_1, VERSION_0_2}:
+        await operator.follow(manual.section(PAGE, "From 0.2.0"))
 
     for path, (status, etag) in (await _pictures(operator, paths)).items():
-        is_remade = "-blurred" in path or (ids["proof"] in path and release != VERSION_0_2)
+        is_remade = "-blurred" in path or (ids["proof"] in path and release in VERSION_0_1)
         assert status == pictures[path][0], path
         assert is_remade or etag == pictures[path][1], path
     assert await _found(operator, "/photos") == listed
@@ -180,7 +182,7 @@ async def test_rollback_keeps_photos_that_used_new_features(
     await workers.terminate()
     await fleet.start(WORKERS, **old)
     size = f"/photos/{ids['owned']}/w256"
-    if release == VERSION_0_2:
+    if release not in VERSION_0_1:
         assert await _until_made(operator, size, BROWSER) == ("AVIF", 256)
     else:
         assert await _picture(operator, size, BROWSER) == (("JPEG", 320), "no-store")
@@ -188,12 +190,15 @@ async def test_rollback_keeps_photos_that_used_new_features(
 
     api = await fleet.start_api(**old)
     commands = manual.section(PAGE, "Roll back")
-    await _mongosh(database, commands.partition("### ")[0] if release == VERSION_0_2 else commands)
+    if release in VERSION_0_1:
+        await _mongosh(database, commands)
+    elif release == VERSION_0_2:
+        await _mongosh(database, commands.partition("### ")[0])
     assert await _pictures(api, paths) == pictures
     assert await _found(api, "/photos") == listed
     assert await _found(api, "/review") == [ids["held"]]
-    if release == VERSION_0_2:
-        assert len(await _found(api, "/jobs")) == 1
+    if release not in VERSION_0_1:
+        assert len(await _found(api, "/jobs")) == (1 if release == VERSION_0_2 else 3)
         assert await _until_made(api, f"/photos/{ids['newer']}/w160") == ("JPEG", 160)
     await _call(api, "POST", f"/photos/{ids['newer']}/reprocess", preset="web")
     photos = await fleet.outcomes(api, [*listed, await fleet.upload(api, CAT)])

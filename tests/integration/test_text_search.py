@@ -12,6 +12,7 @@ from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, first_id, new_pho
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.search.index_keys import (
+    KEYS_VERSION,
     folder_key,
     metadata_key,
     preset_key,
@@ -218,7 +219,8 @@ async def test_photos_of_earlier_releases_are_found(database: Database, release:
     await database["photos"].update_one(
         {"_id": changed}, {"$set": {"found_by.3.keys": ["headline"]}}
     )
-    assert await keys.add_missing() == len(stored) < BATCH_SIZE
+    outdated = {each["_id"] for each in stored if KEYS_VERSION not in str(each.get("found_by"))}
+    assert await keys.add_missing() == len(outdated | {changed}) < BATCH_SIZE
     assert await keys.add_missing() == 0
     for each in kept:
         names = await find(photos, each["filename"])

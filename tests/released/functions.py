@@ -8,13 +8,10 @@ import ast
 import dis
 import inspect
 import re
-import warnings
-from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Iterator
 from enum import Enum
 from importlib import import_module
 from inspect import Parameter
-from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any, ParamSpec, TypeVar
 
@@ -49,38 +46,12 @@ def find(path: str) -> tuple[Any, bool]:
     return found, is_method
 
 
-def function_lines(page: str, sources: Iterable[Path], earlier: Iterable[str]) -> Iterator[str]:
-    """Yield all names of the modules that *page* promises, and what *sources* import.
-
-    Replacements of *earlier* promises are included.
-    """
-    table = page.partition("## Which names you may rely on")[2]
-    rows = re.findall(r"^\| (`.*?`) \|", table, flags=re.MULTILINE)
-    in_prose = re.findall(rf"`{PACKAGE}\.(\w+)`", table)
-    for module in (*in_prose, *re.findall(r"`([\w.]+)`", " ".join(rows))):
+def function_lines(page: str) -> Iterator[str]:
+    """Yield all names of the modules that *page* promises."""
+    section = page.partition("## Which names you may rely on")[2]
+    for module in re.findall(rf"`{PACKAGE}\.(\w+)`", section):
         for name in _public_names(import_module(f"{PACKAGE}.{module}")):
             yield from _describe_all(f"{module}.{name}")
-    for source in sources:
-        for node in ast.walk(ast.parse(source.read_text())):
-            if isinstance(node, ast.ImportFrom) and f"{node.module}".startswith(f"{PACKAGE}."):
-                module = f"{node.module}".removeprefix(f"{PACKAGE}.")
-                for alias in node.names:
-                    yield from _describe_all(f"{module}.{alias.name}", fields_only=True)
-    for line in earlier:
-        with suppress(AttributeError, ImportError):  # this release has broken the promise
-            yield from _describe_all(_new_path(path_of(line)), fields_only=True)
-
-
-def _new_path(path: str) -> str:
-    """Return the path that the deprecation warning for *path* recommends, else *path*."""
-    with warnings.catch_warnings(record=True, action="always") as caught:
-        find(path)
-    for warning in caught:
-        if moved := re.fullmatch(
-            rf"{PACKAGE}\.(\S+) is now {PACKAGE}\.(\S+)", str(warning.message)
-        ):
-            path = path.replace(*moved.groups(), 1)
-    return path
 
 
 def _public_names(module: ModuleType) -> Iterator[str]:
@@ -116,7 +87,7 @@ def _members(class_: type) -> dict[str, Any]:
     return {n: member for n, member in members.items() if not n.startswith(("_", "model_"))}
 
 
-def _describe_all(path: str, *, fields_only: bool = False) -> Iterator[str]:
+def _describe_all(path: str) -> Iterator[str]:
     """Yield a line for what *path* names, and one for each member of a class."""
     yield _describe(path)
     found, _ = find(path)
@@ -125,7 +96,7 @@ def _describe_all(path: str, *, fields_only: bool = False) -> Iterator[str]:
     inherited = {name for base in found.__bases__ for name in _members(base)}
     for name, member in _members(found).items():
         is_method = isinstance(member, FunctionType | staticmethod | classmethod)
-        if name not in inherited and not (fields_only and is_method):
+        if name not in inherited:
             yield _describe(f"{path}.{name}") if is_method else f"{path}.{name}"
 
 

@@ -1,10 +1,10 @@
 """Pin a release: write down what it promises, so that later versions keep it.
 
 ``.venv/bin/python tests/released/pin.py COMMIT`` runs the code of the commit, and writes the folder
-of the release: what it offers, which names can be imported, its stages and subscribers with the
-examples of its manual, its presets, what its processes store, and which requests it accepts.
+of the release: what it offers, the names of ``sdk``, ``client`` and ``testing``, the stages and
+subscribers of its manual, its presets, what its processes store, and which requests it accepts.
 
-For a release that is pinned already, it only adds names, requests and documents.
+For a release that is pinned already, it only adds requests and documents.
 """
 
 import io
@@ -43,23 +43,24 @@ def pin(commit: str) -> None:
             pin_once(code, release)
             names.append(name)
         pin_behaviour(code, release)
-        pin_names(code, release, [HERE / each for each in names[: names.index(name) + 1]])
     (HERE / "releases.txt").write_text("\n".join(names) + "\n")
 
 
 def pin_once(code: Path, release: Path) -> None:
-    """Write what only the latest release can be asked for: its surface, sources and stored data."""
+    """Write what only the latest release can be asked for: its surface, examples and data."""
+    from released.functions import function_lines  # noqa: PLC0415
     from released.presets import effective_presets  # noqa: PLC0415
     from released.surface import promises  # noqa: PLC0415
 
     stored = release / "stored"
     stored.mkdir(parents=True, exist_ok=True)
     shutil.copy(HERE / "presets.toml", stored)
-    copy_sources(code, release / "sources")
+    copy_examples(code, release / "sources")
     run_script("store.py", code / "src", stored)
     text = json.dumps(effective_presets(stored / "presets.toml"), indent=1, ensure_ascii=False)
     (stored / "effective_presets.json").write_text(f"{text}\n")
     add_new(release / "surface.txt", promises())
+    add_new(release / "functions.txt", function_lines(extending_page(code)))
 
 
 def pin_behaviour(code: Path, release: Path) -> None:
@@ -69,20 +70,6 @@ def pin_behaviour(code: Path, release: Path) -> None:
     run_script("record_requests.py", code / "src", accepted := code / "accepted.txt")
     add_new(release / "requests.txt", accepted.read_text().splitlines())
     add_new(release / "documents.txt", document_lines())
-
-
-def pin_names(code: Path, release: Path, up_to_it: list[Path]) -> None:
-    """Write the names that can be imported; existing lines may have been edited, and stay."""
-    from released.functions import function_lines, path_of  # noqa: PLC0415
-
-    def read(folder: Path, name: str) -> str:
-        return (folder / name).read_text() if (folder / name).exists() else ""
-
-    own = set(map(path_of, read(release, "functions.txt").splitlines()))
-    earlier = sorted(line for each in up_to_it for line in read(each, "functions.txt").splitlines())
-    sources = sorted(release.glob("sources/**/*.py"))
-    lines = function_lines(extending_page(code), sources, earlier)
-    add_new(release / "functions.txt", [line for line in lines if path_of(line) not in own])
 
 
 def run_script(name: str, *arguments: Path) -> None:
@@ -101,22 +88,18 @@ def unpack(commit: str, folder: Path) -> None:
 
 
 def extending_page(code: Path) -> str:
-    """Return the page on stages and subscribers, which has moved; the first release has none."""
-    return "".join(path.read_text() for path in code.glob("docs/**/extending.md"))
+    """Return the page on stages and subscribers."""
+    return (code / "docs/reference/extending.md").read_text()
 
 
-def copy_sources(code: Path, folder: Path) -> None:
-    """Copy stages and subscribers, with those that the manual shows."""
-    package = code / "src/photo_pipeline"
+def copy_examples(code: Path, folder: Path) -> None:
+    """Copy the stages and subscribers of the manual; the built-in ones use internal names."""
     page = extending_page(code)
     section = page.partition("## Your own subscriber")[2]
     texts = {"my_subscriber.py": re.findall(PROGRAM, section, re.MULTILINE | re.DOTALL)[0]}
     created = r"Create\s`\S+/(\w+\.py)`.*?" + PROGRAM
     for name, text in re.findall(created, page, re.MULTILINE | re.DOTALL):
         texts[f"{'stages' if 'STAGE = ' in text else 'subscribers'}/{name}"] = text
-    for path in (*package.glob("stages/*.py"), *package.glob("subscribers/*.py")):
-        if path.name != "__init__.py":
-            texts[str(path.relative_to(package))] = path.read_text()
     for name, text in texts.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text)

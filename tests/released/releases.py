@@ -1,6 +1,8 @@
 """The releases whose promises are kept. Each has a folder, named by its commit: see ``pin.py``."""
 
+from collections.abc import Sequence
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -8,10 +10,16 @@ FOLDER = Path(__file__).parent
 RELEASES = tuple(FOLDER / name for name in (FOLDER / "releases.txt").read_text().split())
 """The oldest first."""
 
-LATEST_FIRST = [
-    pytest.param(release, id=release.name, marks=[pytest.mark.long] if earlier else [])
-    for earlier, release in enumerate(reversed(RELEASES))
-]
+
+def latest_first(releases: Sequence[Path]) -> list[Any]:
+    """Return *releases* as the parameters of a test; all but the latest are marked ``long``."""
+    return [
+        pytest.param(release, id=release.name, marks=[pytest.mark.long] if earlier else [])
+        for earlier, release in enumerate(reversed(releases))
+    ]
+
+
+LATEST_FIRST = latest_first(RELEASES)
 """In slow tests, ``make test`` tries the latest release, ``make test-long`` the rest."""
 
 

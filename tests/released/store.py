@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 from collections import deque
+from collections.abc import Awaitable, Callable
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
@@ -29,7 +30,7 @@ from support.waiting import until
 from support.webhook_receiver import Receiver, receiving
 
 SECRET = "whsec_c2VjcmV0IG9mIDI0IHJhbmRvbSBieXRl"  # noqa: S105  # of this machine alone
-LISTS = ("/dead", "/counts", "/days", "/labels?prefix=c", "/batches", "/known", "/jobs")
+LISTS = ("/dead", "/counts", "/days", "/labels?prefix=c", "/batches", "/known", "/jobs", "/owners")
 PERSON = {"by": "an editor"}
 
 
@@ -74,7 +75,7 @@ async def _use(
         "PHOTO_PRESETS_FILE": str(presets),
     }
     fleet.http.headers["Authorization"] = f"Bearer {key['key']}"
-    cat, person, broken = _make_files(home)
+    cat, person, coffee, broken = _make_files(home)
 
     api = await fleet.start_api("all", source=source, environment=environment)
 
@@ -94,6 +95,9 @@ async def _use(
         "for_sale": await fleet.upload(api, person, preset="for-sale"),
         "deleted": await fleet.upload(api, cat, preset="small"),
         "reprocessed": await fleet.upload(api, cat, preset="signed"),
+        "rejected": await fleet.upload(api, coffee, preset="small", owner="ada"),
+        "cropped": await fleet.upload(api, cat, preset="small", owner="ada"),
+        "erased": await fleet.upload(api, cat, preset="small", owner="bob", caption="Bob's cat"),
     }
     headers = {"Idempotency-Key": "of-a-release"}
     again = await call("POST", "/upload/", data=_form(cat, preset="small"), headers=headers)
@@ -102,20 +106,16 @@ async def _use(
     await call("POST", used["url"], data=_form(cat))
     ids["from_page"] = used["id"]
     await fleet.outcomes(api, list(ids.values()))
-    for verdict in ("reject", "undecided"):
-        await call("POST", f"/review/{ids['held']}", json={"verdict": verdict, **PERSON})
-    await call("POST", f"/review/{ids['approved']}", json={"verdict": "approve", **PERSON})
-    await call("DELETE", f"/photos/{ids['deleted']}")
-    await call("PATCH", f"/photos/{ids['done']}", json={"headline": "A cat", "keywords": ["pet"]})
-    await call("POST", "/known", json={"label": "spam", "pictures": [{"sha256": "0" * 64}]})
+    await _change(call, ids)
     wanted = {"action": "reprocess", "photos": {"id": ids["reprocessed"]}, "to": "small"}
-    job = await call("POST", "/jobs", json=wanted)
+    await call("POST", "/jobs", json=wanted)
+    await call("DELETE", "/owners/bob")
 
-    async def job_is_done() -> bool:
-        return bool((await call("GET", f"/jobs/{job['id']}"))["state"] == "done")
+    async def jobs_are_done() -> bool:
+        return {job["state"] for job in (await call("GET", "/jobs"))["items"]} == {"done"}
 
-    await until(job_is_done)
-    await fleet.outcome(api, ids["reprocessed"])
+    await until(jobs_are_done)
+    await fleet.outcomes(api, [ids["reprocessed"], ids["cropped"]])
     async with fleet.http.post(f"{api.url}/session") as response:
         cookie = {name: morsel.value for name, morsel in response.cookies.items()}
 
@@ -125,6 +125,7 @@ async def _use(
         return calls.count("/heard") == times <= calls.count("/missed")
 
     await until(lambda: called("reprocessed", 2))
+    await until(lambda: called("cropped", 2))
     # The last event reaches one of the two receivers, and then waits for a process.
     receiver.responses["/missed"] = deque(web.Response(status=500) for _ in range(100))
     ids["late"] = await fleet.upload(api, cat, preset="small")
@@ -149,15 +150,31 @@ async def _use(
     }
 
 
-def _make_files(home: Path) -> tuple[Path, Path, Path]:
-    """Write small photos of a cat and of a person, and a truncated one."""
-    cat, person, broken = (home / f"{name}.jpg" for name in ("cat", "person", "broken"))
-    for sample, path in (("cat-small.jpg", cat), ("photographer-gray.jpg", person)):
+async def _change(call: Callable[..., Awaitable[Any]], ids: dict[str, str]) -> None:
+    """Judge, edit and delete photos, and fill the blocklist."""
+    blocking = {"verdict": "reject", "known": "takedown", **PERSON}
+    await call("POST", f"/review/{ids['rejected']}", json=blocking)
+    await call("PATCH", f"/photos/{ids['cropped']}", json={"edit": {"crop": [0, 0, 0.8, 0.8]}})
+    await call("PUT", "/owners/ada", json={"max_photos": 100})
+    for verdict in ("reject", "undecided"):
+        await call("POST", f"/review/{ids['held']}", json={"verdict": verdict, **PERSON})
+    await call("POST", f"/review/{ids['approved']}", json={"verdict": "approve", **PERSON})
+    await call("DELETE", f"/photos/{ids['deleted']}")
+    await call("PATCH", f"/photos/{ids['done']}", json={"headline": "A cat", "keywords": ["pet"]})
+    await call("POST", "/known", json={"label": "spam", "pictures": [{"sha256": "0" * 64}]})
+
+
+def _make_files(home: Path) -> tuple[Path, Path, Path, Path]:
+    """Write small photos of a cat, a person and a cup of coffee, and a truncated one."""
+    names = ("cat", "person", "coffee", "broken")
+    cat, person, coffee, broken = (home / f"{name}.jpg" for name in names)
+    samples = {"cat-small.jpg": cat, "photographer-gray.jpg": person, "coffee-gps.jpg": coffee}
+    for sample, path in samples.items():
         with Image.open(SAMPLES / sample) as image:
             image.thumbnail((320, 320))
             image.save(path, quality=80)
     broken.write_bytes(cat.read_bytes()[:5000])
-    return cat, person, broken
+    return cat, person, coffee, broken
 
 
 def _make_key(source: Path) -> dict[str, str]:

@@ -47,7 +47,7 @@ def test_released_functions_can_be_called_as_before() -> None:
 
 
 def test_next_release_pins_the_modules_that_the_manual_promises() -> None:
-    lines = list(function_lines(extending_page(ROOT), sources=(), earlier=()))
+    lines = list(function_lines(extending_page(ROOT)))
     assert {line.partition(".")[0] for line in lines} == {"sdk", "client", "testing"}
     assert {"sdk.Stage", "client.Client.upload", "testing.Service"} <= set(map(path_of, lines))
     for line in lines:

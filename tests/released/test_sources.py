@@ -16,11 +16,13 @@ from photo_pipeline import stages, subscribers
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
 from photo_pipeline.moved_names import MOVED, PREFIX
-from released.releases import FOLDER, LATEST_FIRST, RELEASES, lines_of
+from released.releases import FOLDER, RELEASES, latest_first, lines_of
 from support.paths import SAMPLES
 
 SAMPLE = SAMPLES / "astronaut.jpg"
 PARAMETERS = {"detect": {"blur_faces": ["640", "1280-watermarked"], "rendition": "640"}}
+WITH_BUILT_IN_STAGES = [each for each in RELEASES if (each / "sources/stages/resize.py").exists()]
+"""Since 0.3.0, the names that the built-in stages import are no longer promised."""
 
 each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda release: release.name)
 may_use_old_names = pytest.mark.filterwarnings("ignore:photo_pipeline:DeprecationWarning")
@@ -51,7 +53,7 @@ def todays() -> dict[str, Output]:
     return outputs
 
 
-@pytest.mark.parametrize("release", LATEST_FIRST)
+@pytest.mark.parametrize("release", latest_first(WITH_BUILT_IN_STAGES))
 @may_use_old_names
 def test_released_stages_match_the_current_ones(release: Path, todays: dict[str, Output]) -> None:
     pictures = {ORIGINAL: SAMPLE.read_bytes()}
