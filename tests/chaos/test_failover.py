@@ -153,7 +153,7 @@ async def _fail_over(
         async with fault(primary):
             for _ in range(BLOCKING):
                 tasks.create_task(block())
-            await until(_is(fleet, f"{gated}/320", (503, "no-store")))
+            await until(_is(fleet, f"{gated}/320", (503, "private, no-store")))
             assert (await _get(fleet, f"{viewed}/original"))[0] == 503
             for name in ("320", "w160"):
                 assert await _get(fleet, f"{never_served}/{name}") == (200, "public, max-age=10")

@@ -32,7 +32,7 @@ async def test_on_demand_sizes_are_served_by_url(fleet: Fleet, tmp_path: Path) -
     async def fetch(url: str, accept: str = "*/*") -> tuple[bytes, Image.Image]:
         async with fleet.http.get(api.url + url, headers={"Accept": accept}) as response:
             assert response.status == 200, await response.text()
-            assert response.headers["Cache-Control"] != "no-store"
+            assert "no-store" not in response.headers["Cache-Control"]
             data = await response.read()
             return data, Image.open(BytesIO(data))
 

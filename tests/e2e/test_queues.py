@@ -16,7 +16,7 @@ LATER = {"PHOTO_RETRY_DELAYS_S": "300"}  # longer than the test
 async def _queues(fleet: Fleet, api: RoleProcess) -> dict[str, Any]:
     async with fleet.http.get(f"{api.url}/queues") as response:
         assert response.status == 200, await response.text()
-        assert response.headers["Cache-Control"] == "no-store"
+        assert response.headers["Cache-Control"] == "private, no-store"
         found: dict[str, Any] = await response.json()
         return found
 

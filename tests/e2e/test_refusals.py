@@ -300,11 +300,11 @@ async def test_a_refused_range_is_not_cached_as_the_picture(fleet: Fleet, api: R
     url = f"{api.url}/photos/{photo_id}/original"
     async with fleet.http.get(url, headers={"Range": "bytes=99999999-"}) as response:
         assert response.status == 416
-        assert response.headers["Cache-Control"] == "no-store"
+        assert response.headers["Cache-Control"] == "private, no-store"
         assert response.content_type != "image/jpeg"
     async with fleet.http.get(url, headers={"If-Match": '"other"'}) as response:
         assert response.status == 412
-        assert response.headers["Cache-Control"] == "no-store"
+        assert response.headers["Cache-Control"] == "private, no-store"
 
 
 async def test_root_url_leads_to_the_documentation(fleet: Fleet, api: RoleProcess) -> None:

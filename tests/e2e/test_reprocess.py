@@ -224,7 +224,7 @@ async def test_versioned_url_is_immutable(fleet: Fleet, presets: dict[str, str])
     assert old["640"] == new["640"]
     for url, cache in (
         (new[name], "public, max-age=31536000, immutable"),
-        (old[name], "no-cache"),
+        (old[name], "no-cache, max-age=0"),
         (new["640"], "public, max-age=31536000, immutable"),
         (new[name].split("?")[0], "public, max-age=86400"),
         (f"/photos/{photo_id}/original", "private, no-cache"),

@@ -71,7 +71,7 @@ async def test_rendition_replaced_meanwhile_is_served_in_its_new_version(
     async with client.get(f"/photos/{photo.id}/one", params={"v": old.sha256[:16]}) as response:
         assert response.status == 200
         assert await response.read() == b"otohp!"
-        assert response.headers["Cache-Control"] == "no-cache"
+        assert response.headers["Cache-Control"] == "no-cache, max-age=0"
 
 
 async def test_rendition_deleted_meanwhile_is_gone(

@@ -1,7 +1,16 @@
-"""Say which caches may keep a response, and for how long."""
+"""Say which caches may keep a response, and for how long.
+
+A response is private unless its handler gives it a shared policy. ``private`` is always spelled
+out: Fastly looks at neither credentials nor ``no-cache``, and not every configuration of it honours
+``no-store``.
+"""
 
 from dataclasses import dataclass, replace
-from typing import Self
+from typing import Final, Self, TypeVar
+
+from aiohttp import hdrs, web
+
+Response = TypeVar("Response", bound=web.StreamResponse)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,7 +43,8 @@ class CachePolicy:
         if not self.store:
             return "no-store" if self.shared else "private, no-store"
         if self.max_age_s is None:
-            return "no-cache" if self.shared else "private, no-cache"
+            # Fastly keeps a response without a lifetime for an hour.
+            return "no-cache, max-age=0" if self.shared else "private, no-cache"
         directives = ["public" if self.shared else "private", f"max-age={self.max_age_s}"]
         if self.shared_max_age_s is not None:
             directives.append(f"s-maxage={self.shared_max_age_s}")
@@ -43,3 +53,27 @@ class CachePolicy:
         if self.immutable:
             directives.append("immutable")
         return ", ".join(directives)
+
+
+PRIVATE_NO_CACHE: Final = CachePolicy()
+PRIVATE_NO_STORE: Final = CachePolicy(store=False)
+
+_HAS_POLICY: Final = web.ResponseKey("has_cache_policy", bool)
+
+
+def with_policy(response: Response, policy: CachePolicy) -> Response:
+    """Return *response*, with the header of *policy*."""
+    response.headers[hdrs.CACHE_CONTROL] = policy.header
+    response[_HAS_POLICY] = True
+    return response
+
+
+def make_private_by_default(response: web.StreamResponse) -> None:
+    """Keep all caches from storing *response*, unless it has a policy.
+
+    If the handler has set the header to ``no-cache``, the caller's own cache may still keep the
+    response and revalidate it.
+    """
+    if _HAS_POLICY not in response:
+        revalidates = response.headers.get(hdrs.CACHE_CONTROL, "").endswith("no-cache")
+        with_policy(response, PRIVATE_NO_CACHE if revalidates else PRIVATE_NO_STORE)

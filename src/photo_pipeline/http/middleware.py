@@ -8,6 +8,7 @@ import structlog
 from aiohttp import hdrs, web
 from aiohttp.typedefs import Handler
 
+from photo_pipeline.http.cache_policy import make_private_by_default
 from photo_pipeline.http.problems import problem_of
 from photo_pipeline.metrics import Metrics
 
@@ -19,7 +20,6 @@ _ID: Final = web.RequestKey("id", str)
 _RESPONDING: Final = web.RequestKey("responding", bool)
 
 _SECURITY_HEADERS: Final = {
-    "Cache-Control": "no-store",  # else a shared cache may store what was fetched with X-API-Key
     "X-Content-Type-Options": "nosniff",
     "Referrer-Policy": "same-origin",
     "Cross-Origin-Resource-Policy": "cross-origin",  # so that other sites can embed the pictures
@@ -68,5 +68,6 @@ async def set_common_headers(request: web.Request, response: web.StreamResponse)
     request[_RESPONDING] = True
     if _ID in request:  # aiohttp refuses an unknown Expect header before any middleware runs
         response.headers[REQUEST_ID] = request[_ID]
+    make_private_by_default(response)
     for name, value in _SECURITY_HEADERS.items():
         response.headers.setdefault(name, value)

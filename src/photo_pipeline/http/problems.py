@@ -72,10 +72,7 @@ def problem_of(request: web.Request, error: Exception) -> web.Response:
         title=title, status=status, code=code, detail=detail, instance=public_path(request)
     )
     body = _with_line_end(problem.model_dump_json(exclude_none=True)).encode()
-    response = web.Response(status=status, body=body, content_type=PROBLEM_JSON, headers=headers)
-    # Otherwise caches may keep serving the problem after the picture exists.
-    response.headers[hdrs.CACHE_CONTROL] = "no-store"
-    return response
+    return web.Response(status=status, body=body, content_type=PROBLEM_JSON, headers=headers)
 
 
 def _explain(request: web.Request, error: web.HTTPException) -> str | None:

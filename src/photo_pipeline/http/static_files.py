@@ -8,8 +8,10 @@ from typing import Final
 from aiohttp import hdrs, web
 from aiohttp.helpers import ETag
 
-IMMUTABLE: Final = "public, max-age=31536000, immutable"
-REVALIDATE: Final = "no-cache"
+from photo_pipeline.http.cache_policy import CachePolicy, with_policy
+
+IMMUTABLE: Final = CachePolicy(shared=True, max_age_s=365 * 86_400, immutable=True)
+REVALIDATE: Final = CachePolicy(shared=True)
 _SYNC_COMPRESS_BYTES: Final = 64 * 1024  # larger bodies would block the event loop: use a thread
 _DIGEST_CHARACTERS: Final = 16  # only distinguishes versions of a file
 
@@ -35,7 +37,7 @@ def digest(body: bytes) -> str:
 
 
 def file_response(
-    request: web.Request, body: bytes, content_type: str, cache_control: str
+    request: web.Request, body: bytes, content_type: str, policy: CachePolicy
 ) -> web.Response:
     """Return *body*, or 304 if the client has it."""
     tag = ETag(digest(body), is_weak=True)  # weak, because compressed responses have the same tag
@@ -50,6 +52,5 @@ def file_response(
         )
         response.enable_compression()
     response.etag = tag
-    response.headers[hdrs.CACHE_CONTROL] = cache_control
     response.headers[hdrs.VARY] = hdrs.ACCEPT_ENCODING
-    return response
+    return with_policy(response, policy)

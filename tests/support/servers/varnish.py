@@ -12,21 +12,22 @@ from support.paths import ROOT
 from support.waiting import until
 
 VARNISHD: Final = "/usr/sbin/varnishd"
+FASTLY_RULES: Final = Path(__file__).with_name("fastly.vcl")
 
 
-def copy_configuration(folder: Path, api_port: int) -> None:
-    """Copy the configuration to *folder*, and replace nothing but the API's port."""
+def copy_configuration(folder: Path, api_port: int, rules: Path | None = None) -> None:
+    """Copy the configuration or other *rules* to *folder*; replace nothing but the API's port."""
     shutil.copytree(ROOT / "deploy/varnish", folder)
     main = folder / "default.vcl"
-    main.write_text(main.read_text().replace('"8000"', f'"{api_port}"'))
+    main.write_text((rules or main).read_text().replace('"8000"', f'"{api_port}"'))
 
 
 @asynccontextmanager
 async def running_varnish(
-    folder: Path, *, api_port: int, port: int, purge_port: int
+    folder: Path, *, api_port: int, port: int, purge_port: int, rules: Path | None = None
 ) -> AsyncIterator[None]:
     """Serve the API at *api_port* on *port* of localhost."""
-    copy_configuration(folder, api_port)
+    copy_configuration(folder, api_port, rules)
     main, log = folder / "default.vcl", folder / "output.log"
     with log.open("wb") as output:
         process = await asyncio.create_subprocess_exec(

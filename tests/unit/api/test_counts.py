@@ -41,5 +41,5 @@ async def test_counts_are_filtered_by_scope(
     if expected is None:
         assert (response.status, body["code"]) == (403, "missing_scope")
     else:
-        assert response.headers["Cache-Control"] == "no-store"
+        assert response.headers["Cache-Control"] == "private, no-store"
         assert tuple(body.values()) == expected

@@ -28,7 +28,7 @@ from support.pipeline import World, resizable_photo
 
 SIGNER = Signer(secrets=(b"a secret of the test",))
 STALE = (200, "public, max-age=10")
-UNAVAILABLE = (503, "no-store")
+UNAVAILABLE = (503, "private, no-store")
 
 
 @pytest.fixture
@@ -78,7 +78,7 @@ async def test_a_secondary_serves_public_pictures_for_a_short_lifetime(
     base = f"/photos/{photo.id}"
     for name in ("one", f"one?v={version(made.source)}", "w320"):
         assert await _get(client, f"{base}/{name}") == STALE
-    assert await _get(client, f"{base}/one?v=old") == (200, "no-cache")
+    assert await _get(client, f"{base}/one?v=old") == (200, "no-cache, max-age=0")
     assert await _get(client, f"{base}/one", headers={"If-None-Match": "*"}) == (304, STALE[1])
     assert await _get(client, f"{base}/w480") == (200, "no-store")
     assert not world.publisher.queues["sizes"], "no worker could read the photo"

@@ -206,7 +206,7 @@ async def test_the_status_document(world: World, client: Client, path: str) -> N
     async with client.get(path + photo.id, headers=headers) as response:
         assert response.status == 304
         # RFC 9110, 15.4.5: what a 200 would have had.
-        assert response.headers["Cache-Control"] == "no-cache"
+        assert response.headers["Cache-Control"] == "private, no-cache"
 
 
 async def test_long_poll_returns_before_proxy_timeouts(

@@ -103,7 +103,7 @@ async def test_only_released_renditions_get_the_gated_lifetime(
         document["revision"] += 1
         _, headers = await _get(client, f"/photos/{photo_id}/one")
         shared = "public, max-age=0, s-maxage=600, must-revalidate"
-        assert headers["Cache-Control"] == (shared if moderation.released else "no-store")
+        assert headers["Cache-Control"] == (shared if moderation.released else "private, no-store")
 
 
 @pytest.mark.parametrize(
@@ -115,7 +115,7 @@ async def test_only_released_renditions_get_the_gated_lifetime(
         (SIGNED, "now", BySignature(50), False, "public, max-age=50, must-revalidate"),
         (SIGNED, "now", BySignature(50), True, PRIVATE),
         (GATED, "now", BySignature(50), True, PRIVATE),
-        (GATED, "old", Public(), True, "no-cache"),
+        (GATED, "old", Public(), True, "no-cache, max-age=0"),
         (BOTH, "now", ByKey(), False, PRIVATE),
         (BOTH, "now", BySignature(0), False, PRIVATE),
         (BOTH, "now", BySignature(50), True, "public, max-age=0, s-maxage=50, must-revalidate"),

@@ -120,7 +120,7 @@ async def test_a_size_is_immutable_only_with_the_version_of_its_source(
     for v, expected in (
         (source, "public, max-age=31536000, immutable"),
         (other, "public, max-age=86400"),
-        ("outdated", "no-cache"),
+        ("outdated", "no-cache, max-age=0"),
     ):
         async with client.get(f"/photos/{photo.id}/w320?v={v}") as response:
             assert response.headers["Cache-Control"] == expected

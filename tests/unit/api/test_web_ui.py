@@ -57,6 +57,6 @@ async def test_files_are_few_small_and_cached_forever(aiohttp_client: AiohttpCli
 async def test_file_of_another_version_is_not_cached(aiohttp_client: AiohttpClient) -> None:
     client = await _client(aiohttp_client)
     old = await client.get("/page/0123/app.js")
-    assert (old.status, old.headers["Cache-Control"]) == (200, "no-cache")
+    assert (old.status, old.headers["Cache-Control"]) == (200, "no-cache, max-age=0")
     for missing in ("index.html", "unknown.js", "../../settings.py", "%2e%2e/docs/init.js"):
         assert (await client.get(f"/page/0123/{missing}")).status == 404

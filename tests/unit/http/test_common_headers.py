@@ -8,11 +8,14 @@ from photo_pipeline.http.middleware import set_common_headers
 
 
 @pytest.mark.parametrize(
-    ("own", "sent"), [({}, "no-store"), ({"Cache-Control": "max-age=60"}, "max-age=60")]
+    ("own", "sent"),
+    [
+        ({}, "private, no-store"),
+        ({"Cache-Control": "no-cache"}, "private, no-cache"),
+        ({"Cache-Control": "public, max-age=60"}, "private, no-store"),
+    ],
 )
-async def test_response_is_not_cached_unless_its_handler_says_so(
-    own: dict[str, str], sent: str
-) -> None:
+async def test_response_without_a_policy_is_private(own: dict[str, str], sent: str) -> None:
     async def handler(_: web.Request) -> web.Response:
         return web.Response(headers=own)
 

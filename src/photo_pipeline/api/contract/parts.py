@@ -32,8 +32,12 @@ def header(description: str, example: str | int, *, required: bool = True) -> Js
     return {"description": description, "required": required, "schema": schema, "example": example}
 
 
-NO_CACHE: Final = {"Cache-Control": header("Caches must revalidate each time.", "no-cache")}
-NO_STORE: Final = {"Cache-Control": header("Caches must not store it.", "no-store")}
+NO_CACHE: Final = {
+    "Cache-Control": header(
+        "Only the caller's own cache may keep it, and must revalidate it.", "private, no-cache"
+    )
+}
+NO_STORE: Final = {"Cache-Control": header("Caches must not store it.", "private, no-store")}
 
 
 def documented_page(model: type[BaseModel], path: str, example: str = "listPhotos") -> Response:

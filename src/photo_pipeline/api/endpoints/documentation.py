@@ -60,8 +60,8 @@ async def get_docs_asset(request: web.Request) -> web.StreamResponse:
     if path is None:
         raise web.HTTPNotFound
     body = await asyncio.to_thread(read_file, path)
-    cache_control = IMMUTABLE if request.query.get("v") == digest(body) else REVALIDATE
-    return file_response(request, body, _TYPES[PurePosixPath(path).suffix], cache_control)
+    policy = IMMUTABLE if request.query.get("v") == digest(body) else REVALIDATE
+    return file_response(request, body, _TYPES[PurePosixPath(path).suffix], policy)
 
 
 @Endpoint("GET /openapi.json", PUBLIC)

@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from aiohttp import hdrs, web
+from aiohttp import web
 from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
@@ -109,4 +109,4 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
     scopes = [scope for scope in Scope if scope in caller.scopes]
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
     document = CallerDocument(name=caller.name, scopes=scopes, owner=caller.owner, notice=notice)
-    return json_response(document, headers={hdrs.CACHE_CONTROL: "no-store"})
+    return json_response(document)

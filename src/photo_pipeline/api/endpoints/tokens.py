@@ -3,7 +3,7 @@
 from datetime import datetime, timedelta
 from typing import Annotated, Final
 
-from aiohttp import hdrs, web
+from aiohttp import web
 from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
@@ -98,4 +98,4 @@ async def create_token(request: web.Request) -> web.Response:
     )
     await services.stores.tokens.add(token)
     document = TokenDocument(token=secret, expires_at=token.expires_at)
-    return json_response(document, status=201, headers={hdrs.CACHE_CONTROL: "no-store"})
+    return json_response(document, status=201)

@@ -21,6 +21,7 @@ from photo_pipeline.api.serving.connections import Connections
 from photo_pipeline.api.serving.failover import bypass_lookups
 from photo_pipeline.api.serving.requests import RequestTracker
 from photo_pipeline.api.serving.routes import routes, rules
+from photo_pipeline.api.serving.runner import ApiRunner
 from photo_pipeline.api.serving.shadowed_renditions import prefer_renditions
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER, UploadLimiter
 from photo_pipeline.http.addresses import local_url
@@ -97,7 +98,7 @@ async def serving(
     background = app[SERVICES].background
     requests, connections = RequestTracker(), Connections()
     app.middlewares[:0] = [connections.follow, requests.track]
-    runner = web.AppRunner(
+    runner = ApiRunner(
         app,
         access_log=None,
         max_line_size=MAX_URL_BYTES,

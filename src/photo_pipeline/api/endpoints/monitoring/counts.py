@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Mapping
 
-from aiohttp import hdrs, web
+from aiohttp import web
 from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.caller import Scope
@@ -63,7 +63,7 @@ async def get_counts(request: web.Request) -> web.Response:
         dead_letters=dead_letters,
         estimated=any_estimated([*photos.values(), review, dead_letters]),
     )
-    return json_response(visible, headers={hdrs.CACHE_CONTROL: "no-store"})
+    return json_response(visible)
 
 
 async def _count(services: Services) -> tuple[Mapping[PhotoStatus, int], int | None, int | None]:

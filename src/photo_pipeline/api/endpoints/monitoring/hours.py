@@ -4,7 +4,7 @@ from dataclasses import asdict
 from datetime import datetime, timedelta
 from typing import Final
 
-from aiohttp import hdrs, web
+from aiohttp import web
 from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.rules import OPERATE
@@ -51,7 +51,7 @@ async def get_hours(request: web.Request) -> web.Response:
     """Count the photos of the last hours."""
     services = request.app[SERVICES]
     hours = await services.recent.get("hours", lambda: _count(services))
-    return json_response(hours, headers={hdrs.CACHE_CONTROL: "no-store"})
+    return json_response(hours)
 
 
 async def _count(services: Services) -> Hours:

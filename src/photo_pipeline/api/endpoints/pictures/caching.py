@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Final, assert_never
 
-from photo_pipeline.http.cache_policy import CachePolicy
+from photo_pipeline.http.cache_policy import PRIVATE_NO_CACHE, PRIVATE_NO_STORE, CachePolicy
 from photo_pipeline.settings import HttpSettings
 
 _DAY_S: Final = 86_400
@@ -11,12 +11,10 @@ _YEAR_S: Final = 365 * _DAY_S
 VERSIONED_CACHE: Final = CachePolicy(shared=True, max_age_s=_YEAR_S, immutable=True)
 PLAIN_CACHE: Final = CachePolicy(shared=True, max_age_s=_DAY_S)  # another run may replace it
 OUTDATED_CACHE: Final = CachePolicy(shared=True)
-PRIVATE_CACHE: Final = CachePolicy()
+PRIVATE_CACHE: Final = PRIVATE_NO_CACHE
 """Restricted pictures are revalidated before each use. That costs a 304, but a browser shows no
 cached copy after a sign-out or a deletion."""
-REVIEW_CACHE: Final = CachePolicy(store=False)
-SUBSTITUTE_CACHE: Final = CachePolicy(shared=True, store=False)
-"""A substitute for a size is not cached, because the next request may find the right one."""
+REVIEW_CACHE: Final = PRIVATE_NO_STORE
 
 STALE_MAX_AGE_S: Final = 10
 """The lifetime of a picture that is served during a failover. The photo may have been withdrawn and
@@ -66,6 +64,14 @@ def rendition_cache(
     if requested not in (None, current):
         return OUTDATED_CACHE if policy.shared else PRIVATE_CACHE
     return gated_cache(min(max_age_s, int(settings.gated_max_age_s))) if moderated else policy
+
+
+def substitute_cache(policy: CachePolicy) -> CachePolicy:
+    """Return the policy for the substitute of a size that would have *policy*.
+
+    No cache may keep it, because the next request may find the right picture.
+    """
+    return CachePolicy(shared=policy.shared, store=False)
 
 
 def signed_cache(left_s: int, *, shared: bool = False) -> CachePolicy:

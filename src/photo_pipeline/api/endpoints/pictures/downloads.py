@@ -144,7 +144,7 @@ async def prepare_download(request: web.Request) -> web.Response:
     await request.app[SERVICES].stores.downloads.add(download)
     url = request.app[PUBLIC_URL].http(f"/downloads/{token}")
     document = DownloadDocument(url=url, photos=len(photos), expires_at=expires_at)
-    headers = {hdrs.LOCATION: document.url, hdrs.CACHE_CONTROL: "no-store"}
+    headers = {hdrs.LOCATION: document.url}
     return json_response(document, status=201, headers=headers)
 
 
@@ -198,7 +198,6 @@ async def _send(request: web.Request, chosen: Zip) -> web.StreamResponse:
     headers = {
         hdrs.CONTENT_TYPE: _ZIP,
         hdrs.CONTENT_DISPOSITION: f'attachment; filename="photos-{utc_now():%Y-%m-%d}.zip"',
-        hdrs.CACHE_CONTROL: "no-store",
         "X-Accel-Buffering": "no",  # nginx would write up to a gigabyte to its disk
     }
     response = web.StreamResponse(headers=headers)

@@ -9,12 +9,12 @@ from aiohttp import web
 from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures.caching import (
     PRIVATE_CACHE,
-    SUBSTITUTE_CACHE,
     ByKey,
     BySignature,
     Grant,
     Public,
     rendition_cache,
+    substitute_cache,
 )
 from photo_pipeline.api.endpoints.pictures.sizing import (
     Lookup,
@@ -131,9 +131,9 @@ async def _find_size(wanted: PictureRequest, photo: Photo, grant: Grant) -> Stor
     picture = negotiated_picture(photo, size, accepted_formats(wanted.accepted))
     if picture is None:
         return None
-    cache = SUBSTITUTE_CACHE  # a later stage may watermark or blur its source
-    if photo.status in TERMINAL:
-        cache = _cache_policy(request, photo, grant, picture.source)
+    cache = _cache_policy(request, photo, grant, picture.source)
+    if photo.status not in TERMINAL:  # a later stage may watermark or blur its source
+        cache = substitute_cache(cache)
     file = await find_sized(request, picture, cache, wanted.lookup)
     better = _larger_reserved(picture, size) if SIGNATURE in request.query else None
     return replace(file, reserved_rendition=better) if better else file

@@ -10,6 +10,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures.stored_file import UNKNOWN_SIZE, StoredFile, stored_size
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.provenance import tdm_headers
+from photo_pipeline.http.cache_policy import with_policy
 from photo_pipeline.http.ranges import Part, not_modified, requested_part
 from photo_pipeline.storage.interfaces import LINK_VALID_S, PictureLinks
 
@@ -33,12 +34,8 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
     """
     services = request.app[SERVICES]
     if not_modified(request, file.sha256):
-        headers = {
-            hdrs.ETAG: f'"{file.sha256}"',
-            hdrs.CACHE_CONTROL: file.cache.header,
-            **file.vary,
-        }
-        return web.Response(status=304, headers=headers)
+        headers = {hdrs.ETAG: f'"{file.sha256}"', **file.vary}
+        return with_policy(web.Response(status=304, headers=headers), file.cache)
     links, is_head = services.picture_links, request.method == hdrs.METH_HEAD
     if is_head or (file.size == UNKNOWN_SIZE and (links or hdrs.RANGE in request.headers)):
         size = await stored_size(services.blobs, file.key)
@@ -53,9 +50,10 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
         redirect = _redirect(request, file, links)
         redirect.headers.update(notices)
         return redirect
-    headers = {**file.headers, hdrs.CACHE_CONTROL: file.cache.header, **notices}
+    headers = file.headers | notices
     if is_head:
-        return web.Response(headers={**headers, hdrs.CONTENT_LENGTH: str(file.size)})
+        headers[hdrs.CONTENT_LENGTH] = str(file.size)
+        return with_policy(web.Response(headers=headers), file.cache)
     return await _send(request, file, part, headers)
 
 
@@ -82,11 +80,10 @@ def _redirect(request: web.Request, file: StoredFile, links: PictureLinks) -> we
     # No ETag: a browser would apply a 304 to its cached redirect, whose URL has expired.
     headers: dict[str, str] = {
         hdrs.LOCATION: url,
-        hdrs.CACHE_CONTROL: file.cache.at_most(LINK_VALID_S).header,
         hdrs.VARY: ", ".join((_MODE, hdrs.ORIGIN, *file.vary.values())),
         **file.link,
     }
-    return web.Response(status=302, headers=headers)
+    return with_policy(web.Response(status=302, headers=headers), file.cache.at_most(LINK_VALID_S))
 
 
 async def _send(
@@ -101,8 +98,8 @@ async def _send(
             headers[hdrs.CONTENT_RANGE] = f"bytes {part.start}-{part.stop - 1}/{size}"
         length = (stop or size) - part.start
         if len(first) == length:  # aiohttp sends headers and body with one system call
-            return web.Response(status=status, body=first, headers=headers)
-        response = web.StreamResponse(status=status, headers=headers)
+            return with_policy(web.Response(status=status, body=first, headers=headers), file.cache)
+        response = with_policy(web.StreamResponse(status=status, headers=headers), file.cache)
         response.content_length = length
         await response.prepare(request)
         await response.write(first)

@@ -10,7 +10,7 @@ import structlog
 from aiohttp import web
 
 from photo_pipeline import errors
-from photo_pipeline.api.endpoints.pictures.caching import SUBSTITUTE_CACHE
+from photo_pipeline.api.endpoints.pictures.caching import substitute_cache
 from photo_pipeline.api.endpoints.pictures.stored_file import (
     UNKNOWN_SIZE,
     StoredFile,
@@ -79,7 +79,7 @@ async def find_sized(
     elif (size := await _file_size(picture, request.app, lookup)) is not None:
         file = sized_file(picture, size, cache)
     else:
-        larger = rendition_file(picture.photo, picture.source, SUBSTITUTE_CACHE)
+        larger = rendition_file(picture.photo, picture.source, substitute_cache(cache))
         file = replace(larger, too_large=True)
     return replace(file, by_accept=picture.size.format is None)
 

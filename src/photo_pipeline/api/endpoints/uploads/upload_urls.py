@@ -213,7 +213,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
         max_bytes=url.max_bytes,
         links=_links(url.photo_id, token, public_url),
     )
-    headers = {hdrs.LOCATION: document.url, hdrs.CACHE_CONTROL: "no-store"}
+    headers = {hdrs.LOCATION: document.url}
     return json_response(document, status=201, headers=headers)
 
 
