@@ -37,7 +37,9 @@ from support.fakes.bookmarks import FakeBookmark
 from support.many_photos import FILLED_WITHIN_S, api_of, fill
 
 ROUNDS: Final = 5
-NO_HIT: Final = "match=all&color=red&color=green&color=blue"  # each photo has two colours
+NO_HIT: Final = (
+    "match=all&color=red&color=green&color=blue&partial=true"  # each photo has two colours
+)
 REQUESTS: Final = {
     "/counts": "/counts",
     "search without a hit": f"/photos?{NO_HIT}",

@@ -10,6 +10,7 @@ import pytest
 
 from bench import capacity
 from photo_pipeline.api.endpoints.photos.listing import MAX_HORIZONS
+from photo_pipeline.api.services.ordered_pages import MAX_SEARCH_S
 from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.reconcile import orphaned_files
 from photo_pipeline.storage.estimates import EXACT_UP_TO
@@ -111,5 +112,6 @@ def test_overlay_holds_the_stated_photos(
 def test_stated_bounds_are_those_of_the_code() -> None:
     assert f"Up to {EXACT_UP_TO:,} photos, counts are exact" in PROSE
     assert f"{MAX_CANDIDATES:,} photos per request, or {MAX_CANDIDATES * MAX_HORIZONS:,}" in PROSE
+    assert f"stop filling a page after {MAX_SEARCH_S:g} seconds" in PROSE
     rounds = capacity.DAY_S / orphaned_files.MIN_PAUSE.total_seconds()
     assert 900_000 < rounds * orphaned_files.PHOTOS_PER_ROUND <= 1_000_000

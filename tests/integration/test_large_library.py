@@ -3,6 +3,7 @@
 The bounds are made small here; ``tests/bench/library.py`` measures the real ones.
 """
 
+import math
 import random
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
@@ -14,6 +15,7 @@ from aiohttp.test_utils import TestClient, TestServer
 from pymongo import UpdateOne
 
 from photo_pipeline.api.endpoints.photos import days, listing
+from photo_pipeline.api.services import ordered_pages
 from photo_pipeline.domain.photo import Photo, created_at, first_id
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.storage import estimates
@@ -80,6 +82,7 @@ async def large(stored: Library) -> AsyncIterator[Client]:
 
 
 def _lower_bounds(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ordered_pages, "MAX_SEARCH_S", math.inf)  # however slow this machine is
     monkeypatch.setattr(estimates, "EXACT_UP_TO", 100)
     monkeypatch.setattr(horizon, "MAX_CANDIDATES", CANDIDATES)
     monkeypatch.setattr(library, "SAMPLE_SIZE", 2 * MANY)  # all photos, so that nothing is random
@@ -129,37 +132,71 @@ async def _examined(database: Database, client: Client, url: str) -> tuple[Any, 
         "/photos?owner=owner-3&color=red,green",
         f"/days?{FEW_HITS}",
         f"/days?{FEW_HITS}&by=taken",
+        f"/days?{FEW_HITS}&limit=1",
+        f"/days?{FEW_HITS}&by=taken&limit=2",
     ],
 )
-async def test_cursors_lead_to_the_results_of_a_small_library(
+async def test_pages_have_the_results_of_a_small_library(
     url: str, stored: Library, large: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     expected = await _pages(stored.small, url)
     _lower_bounds(monkeypatch)
-    found = await _pages(large, url)
+    full = await _pages(large, url)
+    assert [page["items"] for page in full] == [page["items"] for page in expected]
+    found = await _pages(large, f"{url}&partial=true")
     assert _items(found) == _items(expected) != []
     assert found[-1].get("undated") == expected[-1].get("undated")
-    assert len(found) > len(expected)
-    assert not any("incomplete" in page for page in expected)
+    assert any("incomplete" in page for page in found)
+    assert not any("incomplete" in page for page in (*expected, *full))
+
+
+@pytest.mark.parametrize("path", ["/photos", "/days"])
+async def test_search_without_a_hit_runs_to_its_end_or_its_time_limit(
+    path: str, large: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    _lower_bounds(monkeypatch)
+    assert await _get(large, f"{path}?{NO_HIT}") == {"items": [], "next_cursor": None}
+    monkeypatch.setattr(ordered_pages, "MAX_SEARCH_S", 0)
+    page = await _get(large, f"{path}?{NO_HIT}&limit=1")
+    assert (page["items"], page["incomplete"]) == ([], True)
+    assert page["next_cursor"]
+
+
+@pytest.mark.parametrize("path", ["/photos", "/days"])
+async def test_full_last_page_has_no_cursor(
+    path: str, stored: Library, large: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The last hit is followed by several horizons without one."""
+    newest, *_ = await stored.database["photos"].find().sort("_id", -1).to_list(1)
+    await stored.database["photos"].update_one(
+        {"_id": newest["_id"]}, {"$set": {"found.colours": ["red", "green", "blue"]}}
+    )
+    try:
+        _lower_bounds(monkeypatch)
+        page = await _get(large, f"{path}?{NO_HIT}&limit=1")
+    finally:
+        await stored.database["photos"].replace_one({"_id": newest["_id"]}, newest)
+    assert (len(page["items"]), page["next_cursor"]) == (1, None)
 
 
 @pytest.mark.parametrize("more", ["", "&order=oldest", "&order=taken", "&q=jpg"])
-async def test_search_without_a_hit_stops_with_a_cursor(
+async def test_partial_search_without_a_hit_stops_with_a_cursor(
     more: str, stored: Library, large: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     _lower_bounds(monkeypatch)
-    page, examined = await _examined(stored.database, large, f"/photos?{NO_HIT}{more}")
+    url = f"/photos?{NO_HIT}{more}&partial=true"
+    page, examined = await _examined(stored.database, large, url)
     assert (page["items"], page["incomplete"]) == ([], True)
     assert examined <= 2 * CANDIDATES
     assert page["next_cursor"]
 
 
-async def test_page_is_empty_only_after_several_horizons(
+async def test_partial_page_is_empty_only_after_several_horizons(
     stored: Library, large: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     _lower_bounds(monkeypatch)
     reds = await stored.database["photos"].count_documents({"found.colours": "red"})
-    pages = await _pages(large, f"/photos?{NO_HIT}")
+    pages = await _pages(large, f"/photos?{NO_HIT}&partial=true")
     assert 1 < len(pages) <= reds / (listing.MAX_HORIZONS * CANDIDATES) + 1
 
 
@@ -242,12 +279,14 @@ async def test_large_owner_is_estimated_from_own_photos_only(
     assert estimates.any_estimated(n for name, n in found.items() if name.startswith("tag-"))
 
 
-async def test_page_of_days_ends_when_it_has_counted_enough(
+async def test_only_a_partial_page_of_days_ends_when_it_has_counted_enough(
     stored: Library, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (expected,) = await _pages(stored.small, "/days?limit=200")
     monkeypatch.setattr(days, "MAX_COUNTED", MANY // 4)
-    found = await _pages(stored.small, "/days?limit=200")
+    monkeypatch.setattr(ordered_pages, "MAX_SEARCH_S", math.inf)
+    assert await _pages(stored.small, "/days?limit=199") == [expected]
+    found = await _pages(stored.small, "/days?limit=200&partial=true")
     assert _items(found) == expected["items"]
     assert len(found) > 2
 

@@ -82,5 +82,5 @@ async def test_sharding_changes_no_response(database, sharded, monkeypatch):
     # The searches of a large library, which pause.
     monkeypatch.setattr(estimates, "EXACT_UP_TO", 100)
     monkeypatch.setattr(horizon, "MAX_CANDIDATES", 100)
-    paths = [path for path in PATHS if path.startswith("/photos")]
+    paths = [f"{path}&partial=true" for path in PATHS if path.startswith("/photos")]
     assert await responses(sharded, paths) == await responses(database, paths)

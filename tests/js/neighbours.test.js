@@ -12,7 +12,7 @@ test("the neighbour beyond a partly loaded search is read with its terms", async
   assert.deepEqual(await readNeighbours("a"), [newer, null]);
   assert.deepEqual(
     fetch.mock.calls.map((call) => call.arguments[0]),
-    ["https://example.com/prefix/photos?q=cat&limit=5&order=newest&cursor=a"],
+    ["https://example.com/prefix/photos?q=cat&limit=5&order=newest&cursor=a&partial=true"],
   );
 });
 

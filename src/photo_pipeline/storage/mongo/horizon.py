@@ -1,7 +1,7 @@
 """Bound the work of a search in a large library.
 
 MongoDB reads the photos of one term from its index, and compares each with the other terms. If all
-terms are common but never meet, it reads them all. So a page ends at the *horizon*: where the
+terms are common but never meet, it reads them all. So a query ends at the *horizon*: where the
 rarest term has had MAX_CANDIDATES photos. Finding it reads index keys only, and MongoDB's planner
 then chooses that index or a better one.
 """

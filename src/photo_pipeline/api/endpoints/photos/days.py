@@ -1,10 +1,11 @@
 """Count the photos of each day, for a calendar or a long gallery."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from datetime import date, datetime, time, timedelta
 from functools import cache, partial
+from time import monotonic
 from typing import Annotated, Final
 from zoneinfo import ZoneInfo, available_timezones
 
@@ -15,7 +16,8 @@ from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.ordered_pages import TAKEN, OrderedPageQuery
+from photo_pipeline.api.services.estimated import flag
+from photo_pipeline.api.services.ordered_pages import INCOMPLETE, TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.capture_time import local_time
 from photo_pipeline.domain.photo import created_at, first_id
@@ -29,7 +31,7 @@ UPLOADED: Final = "uploaded"
 _DAY: Final = timedelta(days=1)
 
 MAX_COUNTED: Final = 1_000_000
-"""A page ends early once its days have this many photos, which take about a second to count."""
+"""A step ends once its days have this many photos, which take about a second to count."""
 
 
 @cache
@@ -82,6 +84,7 @@ class DayPage(BaseModel):
 
     items: list[Day]
     next_cursor: str | None
+    incomplete: bool = flag(INCOMPLETE)
     undated: Undated | None = Field(
         None,
         exclude_if=lambda undated: undated is None,
@@ -94,8 +97,8 @@ class DayPage(BaseModel):
     for_owners(READ),
     PHOTOS,
     "Return the days on which photos were uploaded or taken, newest first, with the number of "
-    "photos that are not deleted. Continue until `next_cursor` is null, because in a large "
-    "library a page can be short or empty. With search terms, only matching photos count.",
+    "photos that are not deleted. Continue until `next_cursor` is null. Only the last page is "
+    "short, unless a page has `incomplete`. With search terms, only matching photos count.",
     query=DayQuery,
     responses={200: documented_page(DayPage, "/days")},
 )
@@ -103,18 +106,29 @@ async def list_days(request: web.Request) -> web.Response:
     """Count the photos of each day."""
     query, services = read_query(request, DayQuery), request.app[SERVICES]
     photos = services.stores.photos
-    _, after = query.position(by_taken=query.by == TAKEN)
+    query.position(by_taken=query.by == TAKEN)  # refuses a cursor of the other order
     if query.by == TAKEN:
-        by_taken = replace(selection_of(query, services), by_taken=True, after_taken=after)
-        find = partial(_count_taken_days, photos, query, by_taken)
+        by_taken = replace(selection_of(query, services), by_taken=True)
+        step = partial(_count_taken_days, photos, by_taken)
     else:
         selection = selection_of(query, services) if query.has_terms else None
-        find = partial(_count_some if query.day else _count_days, photos, query, selection)
-    page = await services.recent.get(("days", request.query_string), find)
+        step = partial(_count_some if query.day else _count_days, photos, selection)
+    page = await services.recent.get(("days", request.query_string), partial(_fill, query, step))
     return page_response(request, "/days", page, page.next_cursor)
 
 
-async def _count_days(photos: Photos, query: DayQuery, selection: Selection | None) -> DayPage:
+async def _fill(query: DayQuery, step: Callable[[DayQuery], Awaitable[DayPage]]) -> DayPage:
+    """Join the pages of *step*, until they are complete or the time is up."""
+    deadline, page = query.deadline(), await step(query)
+    while page.incomplete and monotonic() < deadline:
+        # With a limit of 0, the step only finds out whether another day follows.
+        rest = {"cursor": page.next_cursor, "limit": query.limit - len(page.items)}
+        more = await step(query.model_copy(update=rest))
+        page = more.model_copy(update={"items": [*page.items, *more.items]})
+    return page
+
+
+async def _count_days(photos: Photos, selection: Selection | None, query: DayQuery) -> DayPage:
     zone, before = ZoneInfo(query.zone), query.cursor
     days: list[Day] = []
     until = await photos.horizon(replace(selection, before=before)) if selection else None
@@ -122,12 +136,12 @@ async def _count_days(photos: Photos, query: DayQuery, selection: Selection | No
     # Skip from one day with photos to the next: an index serves both queries.
     while newest := await _newest(photos, within, before):
         if _is_full(days, query.limit):
-            return DayPage(items=days, next_cursor=before)
+            return DayPage(items=days, next_cursor=before, incomplete=len(days) < query.limit)
         day = created_at(newest).astimezone(zone).date()
         days.append(await _count(photos, selection, day, zone))
         before = _begin(day, zone)
     cursor = min(until, before or until) if isinstance(until, str) else None
-    return DayPage(items=days, next_cursor=cursor)
+    return DayPage(items=days, next_cursor=cursor, incomplete=cursor is not None)
 
 
 def _is_full(days: Sequence[Day], limit: int) -> bool:
@@ -135,39 +149,41 @@ def _is_full(days: Sequence[Day], limit: int) -> bool:
     return len(days) == limit or counted >= MAX_COUNTED
 
 
-async def _count_some(photos: Photos, query: DayQuery, selection: Selection | None) -> DayPage:
+async def _count_some(photos: Photos, selection: Selection | None, query: DayQuery) -> DayPage:
     """Count the photos of the requested days."""
     days, zone = sorted(set(query.day), reverse=True), ZoneInfo(query.zone)
     counted = await asyncio.gather(*(_count(photos, selection, day, zone) for day in days))
     return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
 
 
-async def _count_taken_days(photos: Photos, query: DayQuery, selection: Selection) -> DayPage:
+async def _count_taken_days(photos: Photos, selection: Selection, query: DayQuery) -> DayPage:
     if query.day:
         wanted = sorted(set(query.day), reverse=True)
         counted = await asyncio.gather(*(_count_taken(photos, selection, day) for day in wanted))
         return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
     days: list[Day] = []
-    after, until = selection.after_taken, await photos.horizon(selection)
+    _, after = query.position(by_taken=True)
+    until = await photos.horizon(replace(selection, after_taken=after))
     while latest := await photos.page(replace(selection, after_taken=after, until=until), 1):
         if latest[0].taken_at is None:
-            count = await photos.counts.selected(replace(selection, undated=True, after_taken=None))
+            count = await photos.counts.selected(replace(selection, undated=True))
             undated = Undated(photos=count, cursor=TakenKey("").cursor)
             return DayPage(items=days, next_cursor=None, undated=undated)
         day = local_time(latest[0].taken_at).date()
         if _is_full(days, query.limit):
-            return DayPage(items=days, next_cursor=TakenKey.before_day(day).cursor)
+            start = TakenKey.before_day(day).cursor
+            return DayPage(items=days, next_cursor=start, incomplete=len(days) < query.limit)
         days.append(await _count_taken(photos, selection, day))
         after = TakenKey.before_day(day - _DAY)
     cursor = min(until, after or until).cursor if isinstance(until, TakenKey) else None
-    return DayPage(items=days, next_cursor=cursor)
+    return DayPage(items=days, next_cursor=cursor, incomplete=cursor is not None)
 
 
 async def _count_taken(photos: Photos, selection: Selection, day: date) -> Day:
     text = day.isoformat()
     first, last = selection.taken_from or "", selection.taken_to or ""
     if first <= text and text[: len(last)] <= last:
-        one_day = replace(selection, taken_from=text, taken_to=text, after_taken=None)
+        one_day = replace(selection, taken_from=text, taken_to=text)
         found = await photos.counts.selected(one_day)
     else:
         found = 0

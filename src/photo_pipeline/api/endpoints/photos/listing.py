@@ -1,7 +1,7 @@
 """List photos, and search them."""
 
+import time
 from dataclasses import replace
-from functools import partial
 from operator import attrgetter
 from typing import Annotated, Any, Final
 
@@ -14,16 +14,15 @@ from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.best_matches import BestMatches, Description
 from photo_pipeline.api.services.estimated import flag
-from photo_pipeline.api.services.ordered_pages import TAKEN, OrderedPageQuery
+from photo_pipeline.api.services.ordered_pages import INCOMPLETE, TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.views.summary import Listed, PhotoSummary
 from photo_pipeline.errors import InvalidRequestError, SearchUnavailableError
-from photo_pipeline.http.paging import page_response, read_page
+from photo_pipeline.http.paging import page_response
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf, read_query
-from photo_pipeline.storage.estimates import EXACT_UP_TO
 from photo_pipeline.storage.photos import Photos, Selection
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -31,7 +30,7 @@ NEWEST: Final = "newest"
 OLDEST: Final = "oldest"
 
 MAX_HORIZONS: Final = 5
-"""A search continues this often before it returns an empty page, at which some clients stop."""
+"""Even with ``partial``, a search takes this many steps before it returns an empty page."""
 
 
 class ListQuery(PhotoTerms, OrderedPageQuery):
@@ -62,10 +61,7 @@ class PhotoPage(BaseModel):
     next_cursor: str | None = Field(
         description="Pass it as `cursor` to get the next page. Null on the last page."
     )
-    incomplete: bool = flag(
-        "The search stopped before the page was full, and continues at `next_cursor`. That "
-        f"happens only with several common terms in a library of more than {EXACT_UP_TO:,} photos."
-    )
+    incomplete: bool = flag(INCOMPLETE)
     total: int | None = Field(
         None,
         description="How many photos all pages have together. Only with `count=true`; null if "
@@ -85,8 +81,8 @@ class PhotoPage(BaseModel):
     for_owners(READ),
     PHOTOS,
     "Return a page of photos, newest first. To get the next page, pass `next_cursor` as "
-    "`cursor`. Continue until it is null, even after a short or empty page. New uploads do not "
-    "shift the pages, so no photo is repeated or skipped.\n\n"
+    "`cursor`. Continue until it is null. Only the last page is short, unless a page has "
+    "`incomplete`. New uploads do not shift the pages, so no photo is repeated or skipped.\n\n"
     "Deleted photos are only listed with `status=deleted`.",
     query=ListQuery,
     responses={200: documented_page(PhotoPage, "/photos")},
@@ -108,30 +104,37 @@ async def list_photos(request: web.Request) -> web.Response:
         by_taken=by_taken,
         after_taken=after_taken,
     )
-    page = await _search(photos, selection, query.limit, request.app[PUBLIC_URL])
+    page = await _search(photos, selection, query, request.app[PUBLIC_URL])
     if query.count:
         page.total = await photos.counts.selected(selection)
     return page_response(request, "/photos", page, page.next_cursor)
 
 
 async def _search(
-    photos: Photos, selection: Selection, limit: int, url: PublicUrl, horizons: int = MAX_HORIZONS
+    photos: Photos, selection: Selection, query: ListQuery, url: PublicUrl
 ) -> PhotoPage:
-    """Return the page up to the next horizon, or up to a later one while it is empty."""
-    until = await photos.horizon(selection)
-    read = partial(photos.summaries, replace(selection, until=until), public_url=url)
+    """Search from horizon to horizon, until the page is full or the time is up."""
+    deadline, limit, steps = query.deadline(), query.limit, 0
     cursor_of = _taken_cursor if selection.by_taken else attrgetter("sort_key")
-    shown, cursor = await read_page(read, limit, cursor_of)
-    items = [listed.item for listed in shown]
-    if cursor or until is None:
-        return PhotoPage(items=items, next_cursor=cursor)
-    if isinstance(until, TakenKey):
-        cursor, rest = until.cursor, replace(selection, after_taken=until)
-    else:
-        cursor, rest = until, replace(selection, before=until)
-    if items or horizons == 1:
-        return PhotoPage(items=items, next_cursor=cursor, incomplete=True)
-    return await _search(photos, rest, limit, url, horizons - 1)
+    found: list[Listed] = []
+    while True:
+        until = await photos.horizon(selection)
+        # One photo more than the page holds shows whether there is a next page.
+        found += await photos.summaries(
+            replace(selection, until=until), limit + 1 - len(found), url
+        )
+        items = [listed.item for listed in found[:limit]]
+        if len(found) > limit:
+            return PhotoPage(items=items, next_cursor=cursor_of(found[limit - 1]))
+        if until is None:
+            return PhotoPage(items=items, next_cursor=None)
+        if isinstance(until, TakenKey):
+            cursor, selection = until.cursor, replace(selection, after_taken=until)
+        else:
+            cursor, selection = until, replace(selection, before=until)
+        steps += 1
+        if time.monotonic() >= deadline and (items or steps >= MAX_HORIZONS):
+            return PhotoPage(items=items, next_cursor=cursor, incomplete=True)
 
 
 async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Response:

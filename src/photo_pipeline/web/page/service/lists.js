@@ -36,6 +36,9 @@ export function queryOf(filters) {
   return query;
 }
 
+/** Asks for a quick response: in a large library, a page may then be short or empty. */
+export const PARTIAL = ["partial", "true"];
+
 /** The cached list for *filters*, or a new one. */
 export function listOf(filters) {
   const query = queryOf(filters);
@@ -143,7 +146,7 @@ export class List {
   }
 
   async #up(gap) {
-    const query = new URLSearchParams([...this.#query, ["limit", PAGE], ["order", "oldest"], ["cursor", gap.below]]);
+    const query = this.#pageQuery(PAGE, ["order", "oldest"], ["cursor", gap.below]);
     const page = await fetchJson(`/photos?${query}`);
     this.add(page.items.map(merge));
     gap.below = page.next_cursor;
@@ -171,8 +174,12 @@ export class List {
     return this.#reading;
   }
 
+  #pageQuery(limit, ...more) {
+    return new URLSearchParams([...this.#query, ["limit", limit], ...more, PARTIAL]);
+  }
+
   async #read(cursor, ready) {
-    const query = new URLSearchParams([...this.#query, ["limit", PAGE]]);
+    const query = this.#pageQuery(PAGE);
     if (cursor) query.set("cursor", cursor);
     const [page] = await Promise.all([fetchJson(`/photos?${query}`), ready]);
     if (!cursor && page.next_cursor && this.#filters.length) this.counted = this.#count();
@@ -182,7 +189,7 @@ export class List {
 
   /** Counting many photos takes longer than listing the first page. */
   async #count() {
-    const query = new URLSearchParams([...this.#query, ["limit", 1], ["count", "true"]]);
+    const query = this.#pageQuery(1, ["count", "true"]);
     ({ total: this.total } = await fetchJson(`/photos?${query}`).catch(() => this));
   }
 
@@ -234,7 +241,7 @@ export class List {
 
   /** Read the newest photos of a list that ends with them. */
   async #readEnd() {
-    const query = new URLSearchParams([...this.#query, ["limit", PAGE]]);
+    const query = this.#pageQuery(PAGE);
     query.delete("order");
     const { items, next_cursor: next } = await fetchJson(`/photos?${query}`);
     const last = this.photos.at(-1)?.order ?? null;

@@ -29,7 +29,7 @@ export function markDay(rail, seen) {
 }
 
 const readDays = (query) =>
-  fetchJson(`/days?${new URLSearchParams({ ...query, limit: "200" })}`).catch(() => ({ items: [] }));
+  fetchJson(`/days?${new URLSearchParams({ ...query, limit: "200", partial: "true" })}`).catch(() => ({ items: [] }));
 
 /** Fill *rail*. *reach* (time, cursor) scrolls to a day; so does the URL of its link. */
 export async function fillRail(rail, reach) {

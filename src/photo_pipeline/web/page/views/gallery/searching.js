@@ -2,7 +2,7 @@
 
 import { language } from "../../parts/text.js";
 import { fetchJson } from "../../service/api.js";
-import { queryOf } from "../../service/lists.js";
+import { PARTIAL, queryOf } from "../../service/lists.js";
 import { tokenOwner } from "../../service/session.js";
 import { daysAsFilters } from "./terms.js";
 import { fold, typedDays, typedMonths } from "./typed-days.js";
@@ -35,24 +35,12 @@ function narrowed(filters, words, more) {
 
 /** How many photos match; null if there are too many to count, or the service does not respond. */
 export async function countFound(filters) {
-  const page = await read(
-    "/photos",
-    narrowed(filters, "", [
-      ["limit", 1],
-      ["count", "true"],
-    ]),
-  );
+  const page = await read("/photos", narrowed(filters, "", [["limit", 1], ["count", "true"], PARTIAL]));
   return page?.total ?? null;
 }
 
 async function findPhotos(filters, typed) {
-  const page = await read(
-    "/photos",
-    narrowed(filters, typed, [
-      ["limit", PHOTOS],
-      ["count", "true"],
-    ]),
-  );
+  const page = await read("/photos", narrowed(filters, typed, [["limit", PHOTOS], ["count", "true"], PARTIAL]));
   return { photos: page?.items ?? [], total: page?.total ?? null };
 }
 

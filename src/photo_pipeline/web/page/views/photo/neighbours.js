@@ -2,7 +2,7 @@
 
 import { fetchJson } from "../../service/api.js";
 import { parameters } from "../../service/chosen.js";
-import { currentList } from "../../service/lists.js";
+import { currentList, PARTIAL } from "../../service/lists.js";
 import { merge, photos } from "../../service/photos.js";
 
 const MAX_PAGES = 50; // in a large library, a search can return empty pages before its next hit
@@ -48,6 +48,7 @@ export async function readNeighbours(id) {
       ["limit", SOME],
       ["order", order],
       ["cursor", photos.get(id)?.order ?? id],
+      PARTIAL,
     ]);
     for (let n = 0; n < MAX_PAGES; n += 1) {
       const page = await fetchJson(`/photos?${query}`).catch(() => ({ items: [] }));
