@@ -144,6 +144,18 @@ async def test_deletion_accepts_other_letter_case(library: Library) -> None:
     assert await library.to_delete({"folder": "été"}) == [photo.id]
 
 
+async def test_thousands_of_folders_are_not_compared_by_mongodb(library: Library) -> None:
+    folders = [f"orders/{n}" for n in range(1001)]
+    wanted = [await library.add("a.jpg", folder=name) for name in ("orders/7/raw", "Orders/1000")]
+    await library.add("b.jpg", folder="Orders/7")
+    await library.database.command("profile", 2)
+    found = await library.to_delete({"folder": folders})
+    await library.database.command("profile", 0)
+    assert sorted(found) == sorted(photo.id for photo in wanted)
+    async for query in library.database["system.profile"].find():
+        assert str(query["command"]).count("'folder'") < 10
+
+
 async def test_reconcile_reindexes_photos_regardless_of_their_age(library: Library) -> None:
     old = (await library.add("old")).created_at.replace(year=2020)
     photo = await library.add("a.jpg", folder="कोमल", metadata=MUCH, updated_at=old)

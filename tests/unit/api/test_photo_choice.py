@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from photo_pipeline.api.services.photo_choice import MAX_IDS
 from photo_pipeline.api.services.photo_query import MAX_EXACT_VALUES, PhotoTerms
 from photo_pipeline.http.validation import MAX_VALUES
 from support.api import Client
@@ -16,9 +17,9 @@ TOO_MANY = list(map(str, range(MAX_EXACT_VALUES + 1)))
     ("terms", "reason"),
     [
         ({"match": "any"}, "match: needs a label or a color"),
-        ({"folder": TOO_MANY}, "folder: must have at most 1000 values"),
-        ({"batch": TOO_MANY}, "batch: must have at most 1000 values"),
-        ({"metadata": {"a": TOO_MANY[1:], "b": 1}}, "must have at most 1000 values"),
+        ({"folder": TOO_MANY}, "folder: must have at most 10000 values"),
+        ({"batch": TOO_MANY}, "batch: must have at most 10000 values"),
+        ({"metadata": {"a": TOO_MANY[1:], "b": 1}}, "must have at most 10000 values"),
         ({"metadata": dict.fromkeys(TOO_MANY[: MAX_VALUES + 1], 1)}, "must have at most 50 names"),
     ],
 )
@@ -27,6 +28,14 @@ async def test_unusable_terms_are_refused(client: Client, terms: Any, reason: st
         async with client.post(path, json={"photos": terms, **more}) as response:
             assert response.status == 400
             assert reason in (await response.json())["detail"]
+
+
+@pytest.mark.parametrize("term", ["metadata.order", "batch"])
+async def test_term_takes_as_many_values_as_ids(client: Client, world: World, term: str) -> None:
+    await world.photos.insert(make_photo(batch="7", metadata={"order": 7}))
+    body = {"action": "delete", "photos": {term: list(map(str, range(MAX_IDS)))}}
+    async with client.post("/jobs", json=body) as response:
+        assert (response.status, (await response.json())["total"]) == (202, 1)
 
 
 async def test_no_empty_term_selects_a_photo(client: Client, world: World) -> None:

@@ -1,5 +1,6 @@
 """Select many photos, by id or by search terms."""
 
+import asyncio
 from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
@@ -18,6 +19,7 @@ SHOWN_IDS: Final = 100
 SELECTION_BYTES: Final = 1_000_000  # request body limit: MAX_IDS ids, one per line
 _IDS: Final = "ids"
 _IDS_PER_QUERY: Final = 1000  # ids in a query
+_CONCURRENT_FOLDERS: Final = 8
 
 Terms = Mapping[str, Any]
 
@@ -86,27 +88,38 @@ async def _found(
     lists. A deletion only tolerates different case, because repeating the deletion of ``año`` must
     not delete ``ano``.
     """
-    for folder in selection.folders:
-        if other := await _other_spelling(folder, photos):
-            if not deleting:
-                selection = replace(selection, folders=())
-                break
-            if other.casefold() != folder.casefold():
-                raise _invalid(f"folder: no photo is in {folder!r}; did you mean {other!r}?")
-            selection = replace(selection, folders=(*selection.folders, other))
-    async for some in photos.ids(selection):
+    others = []
+    async for folder, other in _other_spellings(selection.folders, photos):
+        if not deleting:
+            selection = replace(selection, folders=())
+            break
+        if other.casefold() != folder.casefold():
+            raise _invalid(f"folder: no photo is in {folder!r}; did you mean {other!r}?")
+        others.append(other)
+    async for some in photos.ids(replace(selection, folders=(*selection.folders, *others))):
         yield some
+
+
+async def _other_spellings(
+    folders: Sequence[str], photos: Photos
+) -> AsyncIterator[tuple[str, str]]:
+    """Yield each folder that only exists in another spelling, with that spelling."""
+    for start in range(0, len(folders), _CONCURRENT_FOLDERS):
+        some = folders[start : start + _CONCURRENT_FOLDERS]
+        others = await asyncio.gather(*(_other_spelling(folder, photos) for folder in some))
+        for folder, other in zip(some, others, strict=True):
+            if other:
+                yield folder, other
 
 
 async def _other_spelling(folder: str, photos: Photos) -> str | None:
     """Return how a similar folder is spelt, if *folder* itself has no photos."""
     similar = Selection(statuses=NOT_DELETED, keys=((folder_key(folder),),))
-    if await photos.page(replace(similar, folders=(folder,)), 1):
-        return None
     for photo in await photos.page(similar, 1):
         other = "/".join((photo.folder or "").split("/")[: folder.count("/") + 1])
-        if folder_key(other) == folder_key(folder):  # else its stored keys are outdated
-            return other
+        # With another key, the photo's stored keys are outdated.
+        if other != folder and folder_key(other) == folder_key(folder):
+            return None if await photos.page(replace(similar, folders=(folder,)), 1) else other
     return None
 
 

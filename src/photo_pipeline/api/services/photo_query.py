@@ -47,7 +47,7 @@ ALL: Final = "all"
 MAX_WORDS: Final = 20
 SHA256: Final = matching("[0-9A-Fa-f]{64}", "64 hexadecimal digits")
 MAX_QUERY_IDS: Final = 100  # with more, the URL would be too long for some servers
-MAX_EXACT_VALUES: Final = 1000
+MAX_EXACT_VALUES: Final = 10_000
 """This limits ``owner``, ``folder``, ``batch``, and all ``metadata`` terms together."""
 _ID: Final = matching("[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}", "the id of a photo")
 _CODE: Final = matching(r"[\w-]{1,100}", "an error code, such as unreadable_image")

@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator, Collection, Sequence
 from dataclasses import replace
+from itertools import accumulate
 from typing import Final
 
 from pymongo import DESCENDING
@@ -69,14 +70,18 @@ class MongoPhotoIds:
     async def _pages(
         self, selection: Selection, fields: Sequence[str], size: int
     ) -> AsyncIterator[list[Document]]:
-        matching = await query_for(selection, self._collection)
+        # MongoDB would compare each photo with each folder, and there may be thousands.
+        folders = frozenset(selection.folders)
+        matching = await query_for(replace(selection, folders=()), self._collection)
+        fields = sorted({*fields, "folder"}) if folders else fields
         async for bounds in self._ranges(matching, page_bounds(selection)):
             for query, field in UploadOrder.queries(matching, bounds):
                 order = [(field, DESCENDING)]
                 async for page in read_pages(
                     self._collection, query, order, fields, size=size, timeout_s=PAGE_TIMEOUT_S
                 ):
-                    yield page
+                    if found := [each for each in page if not folders or _is_in(each, folders)]:
+                        yield found
 
     async def _ranges(self, matching: Document, bounds: Document) -> AsyncIterator[Document]:
         """Divide *bounds* at the horizons, so that no query takes longer in a larger library."""
@@ -86,6 +91,12 @@ class MongoPhotoIds:
             yield up_to(bounds, until, oldest_first=False)
             bounds = {**bounds, "$lt": until}
         yield bounds
+
+
+def _is_in(document: Document, folders: frozenset[str]) -> bool:
+    """Return whether a photo is in or below one of *folders*."""
+    parts = (document.get("folder") or "").split("/")
+    return not folders.isdisjoint(accumulate(parts, "{}/{}".format))
 
 
 def _sources(selection: Selection) -> set[str]:
