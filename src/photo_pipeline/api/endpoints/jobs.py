@@ -48,8 +48,8 @@ class JobBody(BaseModel, frozen=True, extra="forbid"):
         description=f"`ids`: a list of at most {MAX_IDS} ids; or parameters of `GET /photos`; "
         "`{}` selects all photos. Preview the search before you delete: `q` also matches "
         "prefixes of translated label names. `folder` selects only the folder with exactly this "
-        "spelling. If only a folder with different case or accents exists, `delete` is refused "
-        "and other actions use that folder."
+        "spelling. If it has no photos, a folder that differs only in case or accents is used "
+        "instead, but `delete` is refused if the accents differ."
     )
     to: str | None = Field(
         None,
