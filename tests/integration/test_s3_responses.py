@@ -135,6 +135,26 @@ async def test_versions_that_may_not_be_deleted_are_reported(serve: Serve, space
         assert (await check_archive(settings)).verdict is verdict
 
 
+async def test_server_that_cannot_list_versions_keeps_none(serve: Serve, space: Space) -> None:
+    """Cloudflare R2 responds like this."""
+
+    async def response(request: web.Request) -> web.Response:
+        if "versions" in request.query:
+            return _error(501, "NotImplemented")
+        if request.method == "GET":
+            return web.Response(text="<ListBucketResult></ListBucketResult>")
+        if request.method == "HEAD":
+            return web.Response(status=404)
+        return web.Response(headers={"ETag": "1", "x-amz-version-id": "2"})
+
+    url = f"s3://photos?endpoint={await serve(response)}"
+    with structlog.testing.capture_logs() as lines:
+        assert await open_blobs(url).delete_under("originals/ab/photo-1") is None
+    assert not lines
+    finding = await check_storage(read_settings({**space.environment, "PHOTO_STORAGE_URL": url}))
+    assert finding.verdict is Verdict.OK, finding.text
+
+
 @pytest.mark.parametrize("versions", [True, False])
 async def test_a_deletion_repeats_only_if_there_may_be_versions(
     serve: Serve, *, versions: bool

@@ -6,7 +6,7 @@ read its bytes. obstore cannot list or delete versions, and botocore would add 3
 
 import asyncio
 from collections.abc import Iterator, Mapping
-from typing import Final
+from http import HTTPStatus
 from xml.etree import ElementTree as ET
 
 from aiohttp import ClientSession
@@ -21,11 +21,13 @@ from photo_pipeline.storage.s3.signed_requests import (
     refusal_reason,
 )
 
-_NOT_FOUND: Final = 404
-
 
 class _RefusedError(Exception):
     """The server refuses a request, and would refuse it again."""
+
+
+class _NoVersionsError(Exception):
+    """The server has no versions. Cloudflare R2 has none, although it gives each write an id."""
 
 
 class Versions:
@@ -43,6 +45,8 @@ class Versions:
         try:
             async with open_session() as http:
                 return await self._delete(http, path)
+        except _NoVersionsError:
+            return None
         except _RefusedError as refusal:
             return str(refusal)
         except FAILURES as error:
@@ -76,8 +80,10 @@ class Versions:
         self, http: ClientSession, method: str, key: str, query: Mapping[str, str]
     ) -> str:
         async with await self._requests.send(http, method, key, query) as response:
-            if response.ok or (method == "DELETE" and response.status == _NOT_FOUND):
+            if response.ok or (method == "DELETE" and response.status == HTTPStatus.NOT_FOUND):
                 return await response.text()
+            if method == "GET" and response.status == HTTPStatus.NOT_IMPLEMENTED:
+                raise _NoVersionsError
             reason = await refusal_reason(response)
             if response.status in BUSY:
                 raise StorageDownError(f"S3: {reason} on a version of {key}")
