@@ -1,7 +1,10 @@
 """What serving a picture reads from MongoDB, and how many requests it sends to S3."""
 
+import time
 from collections.abc import AsyncIterator
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from random import Random
 
 import pytest
@@ -16,14 +19,16 @@ from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.backends import open_blobs, open_picture_links
 from photo_pipeline.storage.blobs import CHUNK_BYTES, size_key
 from photo_pipeline.storage.mongo import picture_records
-from photo_pipeline.storage.mongo.client import Database
+from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.picture_records import MongoPictureRecords
 from support.api import Client, api_over
 from support.fakes.blobs import FakeBlobs
 from support.pipeline import World, resizable_photo
+from support.servers.cluster import lone_member
 from support.servers.s3 import CREDENTIALS
 from support.stored_photos import finished_photo, small_photo
+from support.waiting import until
 
 
 async def test_a_record_gives_the_same_pictures_as_the_whole_document(database: Database) -> None:
@@ -60,6 +65,24 @@ async def test_a_slow_server_is_waited_for(
     pipeline = [{"$match": {"$expr": {"$function": slow}}}]
     await database.create_collection("photos", viewOn="stored", pipeline=pipeline)
     assert list(await MongoPictureRecords(database).read(["a"])) == ["a"]
+
+
+async def test_a_lone_secondary_is_read_only_while_its_last_write_is_recent(tmp_path: Path) -> None:
+    async with lone_member(tmp_path) as url, open_database(url) as database:
+        now = time.time()
+        await database.photos.insert_one({"_id": "a"})
+        await database.client.admin.command("replSetStepDown", 3600, force=True)
+        records = MongoPictureRecords(database, clock=lambda: now)
+
+        async def read() -> list[str]:
+            with suppress(StoreUnavailableError):  # until the driver has noticed the step-down
+                return list(await records.read(["a"], secondary=True))
+            return []
+
+        assert await until(read) == ["a"]
+        now = time.time() + picture_records.MAX_WRITE_AGE_S + 1
+        with pytest.raises(StoreUnavailableError, match="has had no write"):
+            await records.read(["a"], secondary=True)
 
 
 @dataclass

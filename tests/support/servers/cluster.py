@@ -64,6 +64,18 @@ async def embedded_cluster(
             )
 
 
+@asynccontextmanager
+async def lone_member(folder: Path) -> AsyncIterator[str]:
+    """Run a replica set that has only one member, and yield its URL."""
+    plan = functools.partial(_member, await mongod.find_mongod(), folder)
+    member = await start_on_free_ports(Server, 1, plan)
+    try:
+        await initiate(REPLICA_SET, [_address(member)])
+        yield f"mongodb://{_address(member)}/photos?replicaSet={REPLICA_SET}"
+    finally:
+        await member.kill()
+
+
 async def _stop(running: Iterable[Server]) -> None:
     await asyncio.gather(*(server.stop() for server in running))
 

@@ -1,14 +1,17 @@
 """Read the records for serving pictures from the primary of MongoDB, or from a secondary."""
 
 import asyncio
-from collections.abc import Collection, Mapping
+import time
+from collections.abc import Callable, Collection, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final
 
 import bson
 import pymongo
 from bson.raw_bson import RawBSONDocument
+from pymongo.client_session import ClientSession
 from pymongo.errors import ServerSelectionTimeoutError
 from pymongo.read_concern import ReadConcern
 from pymongo.read_preferences import Secondary
@@ -27,7 +30,12 @@ decides, which needs neither disk nor locks. A member that is merely slow gets t
 and so does a single server, which no other can replace."""
 
 MAX_LAG_S: Final = 90
-"""A secondary that is further behind is not read. MongoDB accepts no lower limit."""
+"""The driver avoids a secondary that is further behind. MongoDB accepts no lower limit."""
+
+MAX_WRITE_AGE_S: Final = 300
+"""A secondary whose last write is older is not used. Without a primary, the driver measures lag
+only against other secondaries, so a member that is cut off never lags. An idle primary still
+writes every ten seconds."""
 
 _THREADS: Final = 8  # two reads and a ping, and the readiness probes
 _PROJECTION: Final = dict.fromkeys((*LEFT_OUT, "found_by"), False)
@@ -41,7 +49,8 @@ class MongoPictureRecords:
     operations that wait for the primary.
     """
 
-    def __init__(self, database: Database) -> None:
+    def __init__(self, database: Database, clock: Callable[[], float] = time.time) -> None:
+        self._clock = clock
         self._database = database.delegate
         self._threads = ThreadPoolExecutor(_THREADS, "pictures")
         self._looking: Future[None] | None = None
@@ -67,12 +76,19 @@ class MongoPictureRecords:
             reasons = ",".join(str(server.error) for server in servers if server.error)
             with mongo_errors():  # as the driver would report it after its timeout
                 raise ServerSelectionTimeoutError(reasons or "no primary")
+        read_primary = partial(_read_unless_silent if has_secondary else _read, self._primary)
         return await asyncio.get_running_loop().run_in_executor(
-            self._threads,
-            _read_unless_silent if has_secondary else _read,
-            self._secondary if secondary else self._primary,
-            list(photo_ids),
+            self._threads, self._read_secondary if secondary else read_primary, list(photo_ids)
         )
+
+    def _read_secondary(self, photo_ids: list[str]) -> dict[str, bytes]:
+        with self._database.client.start_session(causal_consistency=False) as session:
+            records = _read_unless_silent(self._secondary, photo_ids, session)
+            last_write = session.operation_time  # of the member that has responded
+        if last_write is None or self._clock() - last_write.time > MAX_WRITE_AGE_S:
+            reason = f"MongoDB: the secondary has had no write for over {MAX_WRITE_AGE_S} s"
+            raise StoreUnavailableError(reason, in_doubt=False)
+        return records
 
     def decode(self, record: bytes) -> Photo:
         document = bson.decode(record, self._database.codec_options)
@@ -87,17 +103,23 @@ def _lacks_primary(servers: Collection[ServerDescription]) -> bool:
     )
 
 
-def _read_unless_silent(collection: Any, photo_ids: list[str]) -> dict[str, bytes]:
+def _read_unless_silent(
+    collection: Any, photo_ids: list[str], session: ClientSession | None = None
+) -> dict[str, bytes]:
     with suppress(StoreUnavailableError), pymongo.timeout(FIRST_TRY_S):
-        return _read(collection, photo_ids)
+        return _read(collection, photo_ids, session)
     _ping(collection)
-    return _read(collection, photo_ids)
+    return _read(collection, photo_ids, session)
 
 
-def _read(collection: Any, photo_ids: list[str]) -> dict[str, bytes]:
+def _read(
+    collection: Any, photo_ids: list[str], session: ClientSession | None = None
+) -> dict[str, bytes]:
     with mongo_errors():
         matching = {"_id": {"$in": photo_ids}}
-        found = collection.find(matching, _PROJECTION, batch_size=len(photo_ids) + 1)
+        found = collection.find(
+            matching, _PROJECTION, batch_size=len(photo_ids) + 1, session=session
+        )
         return {document["_id"]: bytes(document.raw) for document in found}
 
 
