@@ -5,11 +5,13 @@ import socket
 from collections.abc import Iterator
 from pathlib import Path
 
+import psutil
 import pytest
 import structlog
 
 from photo_pipeline.detectors.models import use_understanding
 from photo_pipeline.worker.model_download import download_models
+from support.servers.template import end_templates
 
 pytest_plugins = ["support.cost"]
 
@@ -37,6 +39,15 @@ def pytest_collection_modifyitems(items):
             item.add_marker("quick")
         elif "models" not in item.fixturenames:
             item.fixturenames.insert(0, "models")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def no_process_left() -> Iterator[None]:
+    """Fail the run if a child process outlives all tests and fixtures."""
+    yield
+    end_templates()
+    left = [child.as_dict(["pid", "name", "cmdline"]) for child in psutil.Process().children()]
+    assert not left, f"tests have left child processes: {left}"
 
 
 @pytest.fixture(scope="session")

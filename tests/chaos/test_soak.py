@@ -54,6 +54,7 @@ async def _soak(folder: Path, *arguments: str, broken: str = "") -> Soak:
     finally:
         if process.returncode is None:
             process.kill()
+            await process.wait()
     print(stderr.decode())  # noqa: T201  # pytest shows it with a failure
     return Soak(process.returncode, stderr.decode(), json.loads(out))
 
@@ -135,6 +136,7 @@ async def test_an_interrupted_soak_leaves_neither_process_nor_file(tmp_path: Pat
     finally:
         if process.returncode is None:
             process.kill()
+            await process.wait()
     assert process.returncode == 1, stderr.decode()
     assert "interrupted" in stderr.decode()
     assert _left_behind(folder) == []

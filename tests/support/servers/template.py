@@ -69,9 +69,10 @@ class Forks:
         self, channel: socket.socket, template: subprocess.Popen[bytes] | None = None
     ) -> None:
         self._channel = channel
-        self._template = template  # would warn if it were forgotten while it runs
+        self._template = template
         self._running: dict[int, ForkedProcess] = {}
-        asyncio.get_running_loop().add_reader(channel, self._on_message)
+        self._loop = asyncio.get_running_loop()
+        self._loop.add_reader(channel, self._on_message)
         self._started: asyncio.Queue[ForkedProcess] = asyncio.Queue()
         self._one_at_a_time = asyncio.Lock()
 
@@ -88,10 +89,17 @@ class Forks:
             socket.send_fds(self._channel, [request], files)
             return await self._started.get()
 
+    def close(self) -> None:
+        """End the template, which kills its forks, and wait for it."""
+        assert self._template, "only the process that started the template can end it"
+        self._loop.remove_reader(self._channel)
+        self._channel.close()
+        self._template.wait()
+
     def _on_message(self) -> None:
         message = self._channel.recv(REQUEST_BYTES)
         if not message:
-            asyncio.get_running_loop().remove_reader(self._channel)
+            self._loop.remove_reader(self._channel)
             raise ConnectionError("the template has ended")
         pid, status = json.loads(message)
         if status is None:
@@ -117,6 +125,12 @@ async def fork_command(
     with Path(os.devnull).open("rb") as nothing:
         files = (nothing.fileno(), output, errors)
         return await _forks[loop].start(COMMAND, arguments, environment, files)
+
+
+def end_templates() -> None:
+    """End the templates that ``fork_command`` has started."""
+    while _forks:
+        _forks.popitem()[1].close()
 
 
 def _start_template() -> Forks:
