@@ -4,6 +4,7 @@
   blocks see its variables. A block that ends with ``&`` starts the reader's site.
 - ``make run`` restarts the API with the shell's settings. Other targets have their own tests.
 - A ``json`` or ``text`` block is the output of the preceding commands; ``…`` stands for any text.
+  One more tag may follow those of a list ``"tags"``, because doubtful tags depend on the processor.
 - Any other block is appended to the file that its paragraph names, such as "Save this as `a.py`:".
   Without such a name, it is an excerpt and is skipped.
 
@@ -34,6 +35,7 @@ UNDERSTANDING: Final = {"PHOTO_UNDERSTANDING": "search"}
 
 _BLOCK: Final = re.compile(r"((?:^(?!```).+\n)*)\n```(\w+)\n((?s:.*?))^```$", re.MULTILINE)
 _FILE: Final = re.compile(r"`([\w-]+\.(?:py|m?js|html|toml|csv))`")
+_TAGS: Final = re.compile(r'("tags":\\\[[^]]+)(?=\\\])')  # in an escaped text
 _SHELL: Final = """
 set -aeo pipefail
 make() { if [ "$1" = run ]; then env -0 >.make-run; fi; }
@@ -167,7 +169,8 @@ async def reading(fleet: Fleet, folder: Path) -> AsyncIterator[Reader]:
 
 def _matches(expected: str, printed: str) -> bool:
     parts = "".join(expected.split()).split("…")
-    return re.fullmatch(".*".join(map(re.escape, parts)), "".join(printed.split())) is not None
+    pattern = _TAGS.sub(r'\1(?:,"[^"]+")?', ".*".join(map(re.escape, parts)))
+    return re.fullmatch(pattern, "".join(printed.split())) is not None
 
 
 def _read_variables(file: Path) -> dict[str, str]:

@@ -18,7 +18,10 @@ def test_overview_picture_matches_its_script(
     shown, drawn = DOCS / "pictures" / "overview.jpg", tmp_path / "overview.jpg"
     assert shown.stat().st_size < 200_000
     monkeypatch.setattr(sys, "argv", ["make_overview.py", str(drawn)])
-    runpy.run_path(str(DOCS / "pictures" / "make_overview.py"), run_name="__main__")
+    script = runpy.run_path(str(DOCS / "pictures" / "make_overview.py"), run_name="__main__")
     with Image.open(shown) as one, Image.open(drawn) as other:
-        difference = ImageStat.Stat(ImageChops.difference(one, other))
+        assert one.size == other.size
+        # Scores and doubtful tags differ between processors; test_tags.py judges them.
+        without_tags = (0, 0, script["TAGS"], one.height)
+        difference = ImageStat.Stat(ImageChops.difference(one, other).crop(without_tags))
     assert max(difference.mean) < 1

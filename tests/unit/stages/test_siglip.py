@@ -24,6 +24,10 @@ DESCRIPTIONS = {
     "coffee-gps.jpg": ("a cup of coffee", "una taza de café", "一杯咖啡"),
     "rocket-adobe-rgb.jpg": ("a rocket on a launch pad", "un cohete", "发射台上的火箭"),
 }
+MIN_MATCH = -8
+"""The default of PHOTO_MIN_MATCH. The weakest match has -6, give or take 1 between processors."""
+MIN_MEAN_LEAD = 7.5
+"""In logits, over the next best picture. The mean is 8.3 to 9.1; a single lead varies more."""
 
 
 def _picture(name: str) -> Image.Image:
@@ -33,10 +37,22 @@ def _picture(name: str) -> Image.Image:
 def test_each_description_matches_its_own_picture_best() -> None:
     pictures = np.array([siglip.picture_vector(_picture(name)) for name in DESCRIPTIONS])
     assert np.linalg.norm(pictures, axis=1) == pytest.approx(1, abs=1e-4)
+    leads = []
     for own, texts in enumerate(DESCRIPTIONS.values()):
         for text in texts:
             scores = siglip.logit(pictures @ siglip.text_vector(text))
-            assert scores[own] > max(-7, *np.delete(scores, own) + 1), (text, scores)
+            assert scores[own] > max(MIN_MATCH, *np.delete(scores, own)), (text, scores)
+            leads.append(scores[own] - np.delete(scores, own).max())
+    assert np.mean(leads) > MIN_MEAN_LEAD
+
+
+def test_model_gets_the_colour_channels_in_their_order() -> None:
+    """The samples keep their tags even if red and blue are swapped."""
+    colours = ("red", "blue")
+    pictures = np.array([siglip.picture_vector(Image.new("RGB", (64, 64), c)) for c in colours])
+    texts = np.array([siglip.text_vector(f"the colour {colour}") for colour in colours])
+    (red, red_as_blue), (blue_as_red, blue) = siglip.logit(pictures @ texts.T)
+    assert min(red - red_as_blue, blue - blue_as_red) > 2
 
 
 def test_case_and_words_beyond_the_limit_are_ignored() -> None:

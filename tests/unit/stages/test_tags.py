@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from photo_pipeline.detectors.inference.siglip import text_vector
-from photo_pipeline.detectors.tags import BONUS, word_vectors
-from photo_pipeline.detectors.vocabulary import vocabulary
+from photo_pipeline.detectors.inference.siglip import LOGIT_BIAS, LOGIT_SCALE, text_vector
+from photo_pipeline.detectors.tags import BONUS, WordVectors, select_tags, word_vectors
+from photo_pipeline.detectors.vocabulary import Word, vocabulary
 from photo_pipeline.domain.search.terms import SearchTerms, as_tag
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.stages.detect import STAGE, DetectParameters, detect
@@ -21,7 +21,7 @@ from support.pictures import save
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("understanding")]
 
 SAMPLE_TAGS: Final = {  # those that a sample must get, and further true ones (model-labelled)
-    "astronaut.jpg": ("person, astronaut", "spacesuit, portrait"),
+    "astronaut.jpg": ("person", "astronaut, spacesuit, portrait"),
     "brushes-display-p3.jpg": ("paintbrush", "paint"),
     "cat-small.jpg": ("cat, animal", "kitten"),
     "coffee-gps.jpg": ("coffee, drink", "cup, cappuccino"),
@@ -38,6 +38,8 @@ MAX_FALSE_TAGS: Final = 3
 """In all samples together, of about 30 tags. The model's 8-bit arithmetic amplifies differences in
 rounding, so the processor decides whether the fig gets "flower", or the photographer "binoculars".
 """
+MIN_MEAN_SCORE: Final = 0.84
+"""Rounding moves the mean score of the needed tags from 0.86 to 0.89, and a single one by 0.1."""
 NEVER_SAID: Final = re.compile(
     r"\b(wo)?m[ae]n\b|boy\b|girl|elderly|asian|african|muslim|jewish|hijab|priest|gay|couple|"
     r"pregnant|wheelchair|hospital|obese|homeless|protest|gorilla|monkey|\bape\b|\bgun\b|smil|beard"
@@ -91,8 +93,43 @@ def test_samples_get_few_false_tags() -> None:
     assert len(false_tags) <= MAX_FALSE_TAGS, false_tags
 
 
+def test_tags_of_the_subjects_have_high_scores_on_average() -> None:
+    means = []
+    for sample, (needed, _) in SAMPLE_TAGS.items():
+        scores = {tag["name"]: tag["score"] for tag in _sample_facts(sample)["tags"]}
+        means.append(np.mean([scores.get(name, 0) for name in needed.split(", ")]))
+    assert np.mean(means) >= MIN_MEAN_SCORE
+
+
+def test_astronaut_gets_one_of_two_rivals() -> None:
+    """Both words score alike, so the processor decides which one displaces the other."""
+    assert {"astronaut", "spacesuit"} & set(_names(_sample_facts("astronaut.jpg")["tags"]))
+
+
+@pytest.mark.parametrize(
+    ("logits", "similarity", "expected"),
+    [
+        pytest.param({"bus": 0, "bridge": -1}, 0.5, ["bus", "bridge"], id="second subject"),
+        pytest.param({"bus": 0, "tram": -1}, 0.7, ["bus"], id="rival"),
+        pytest.param({"bus": 0, "bridge": -2}, 0, ["bus"], id="far below the best"),
+        pytest.param({"bus": -4.5, "bridge": -4.6}, 0, ["bus"], id="guess after a doubtful word"),
+        pytest.param({"bus": 0, "person": -8.5}, 0, ["bus", "person"], id="common word"),
+        pytest.param({"bus": -5.5, "person": -9.5}, 0, [], id="no match"),
+    ],
+)
+def test_selection_follows_logits_and_similarity(
+    logits: dict[str, float], similarity: float, expected: list[str]
+) -> None:
+    """The vectors are made up, because the model's own vary too much to test these limits."""
+    words = tuple(Word(name, (name,)) for name in logits)
+    centred = np.array([[1, 0], [similarity, np.sqrt(1 - similarity**2)]], np.float32)
+    model = WordVectors(words, np.eye(2, dtype=np.float32), centred)
+    cosines = (np.array([*logits.values()], np.float32) - LOGIT_BIAS) / LOGIT_SCALE
+    assert [name for name, _ in select_tags(model, cosines, 0.5)] == expected
+
+
 def test_min_tag_drops_doubtful_tags() -> None:
-    assert _names(_facts("rocket-adobe-rgb.jpg", min_tag=0.9)["tags"]) == ["rocket"]
+    assert _names(_facts("rocket-adobe-rgb.jpg", min_tag=0.8)["tags"]) == ["rocket"]
 
 
 def test_vocabulary_is_large_consistent_and_harmless() -> None:
