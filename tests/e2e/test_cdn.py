@@ -111,8 +111,8 @@ async def test_pictures_are_cached_until_they_are_withdrawn(
             assert kept[0] in await stream.receive_str()
         await _browsers_share_their_formats(cache, f"/photos/{deleted[0]}/w160")
         spellings = (f"/photos/%30{deleted[0][1:]}/320", f"/photos/{deleted[0]}/320/?a=b")
-        for path in spellings:
-            await cache.fill(path)
+        for path in spellings * 2:
+            assert await cache.view(path) in {(200, "MISS"), (200, None)}  # None: piped
 
         await call("DELETE", f"/photos/{deleted[0]}")
         await call("DELETE", f"/photos/{erased[0]}?erase=true")

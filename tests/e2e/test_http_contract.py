@@ -167,8 +167,9 @@ CASES = [
     Case(200, "/downloads/{download}"),
     Case(404, "/downloads/nothing"),
     Case(308, "/photos/{done}/w313"),
-    Case(308, "/photos/{done}/original/"),
-    Case(308, "/review/{done}/640/"),
+    Case(200, "/photos/{done}/original/"),
+    Case(308, "/photos/\u0660{done}/original"),  # an Arabic-Indic zero
+    Case(308, "/review/{done}/64\u0660"),
     Case(404, "/photos/{lost}/original"),
     Case(403, "/photos/{proof}/original"),
     Case(403, "/photos/{proof}/640"),

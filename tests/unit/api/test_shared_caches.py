@@ -73,7 +73,9 @@ async def test_every_response_has_the_photos_id_as_tag(client: Client, photo_id:
 
 
 @pytest.mark.parametrize("prefix", ["", "/api"])
-async def test_other_spellings_redirect(client: Client, photo_id: str, prefix: str) -> None:
+async def test_other_spellings_are_served_privately(
+    client: Client, photo_id: str, prefix: str
+) -> None:
     encoded = f"%{ord(photo_id[0]):x}{photo_id[1:]}"
     for sent, name in (
         (f"/photos/{encoded}/one", "one"),
@@ -81,11 +83,22 @@ async def test_other_spellings_redirect(client: Client, photo_id: str, prefix: s
         (f"/photos/{photo_id}/%6Fn%65", "one"),
         (f"/photos/{photo_id}/one/", "one"),
         (f"/photos/{photo_id}/%6friginal", "original"),
-        (f"/photos/{photo_id}/w8%D9%A0%D9%A0%2Ejpg", "w800.jpg"),  # Arabic-Indic zeros
+        (f"/photos/{photo_id}/original/", "original"),
     ):
-        status, headers = await _get(client, f"{prefix}{sent}?v=1&a=%26")
-        assert (status, headers["Location"]) == (308, f"/api/photos/{photo_id}/{name}?v=1&a=%26")
-    assert (await _get(client, f"{prefix}/photos/{photo_id}/one"))[0] == 200
+        _, usual = await _get(client, f"{prefix}/photos/{photo_id}/{name}")
+        assert usual["Cache-Control"].startswith("public" if name == "one" else "private")
+        for expected, condition in ((200, {}), (304, {"If-None-Match": usual["ETag"]})):
+            status, headers = await _get(client, f"{prefix}{sent}", **condition)
+            assert (status, headers["ETag"]) == (expected, usual["ETag"])
+            assert headers["Cache-Control"] == usual["Cache-Control"].replace("public", "private")
+            assert headers["Cache-Tag"] == photo_id
+
+
+@pytest.mark.parametrize("prefix", ["", "/api"])
+async def test_digits_of_other_scripts_redirect(client: Client, photo_id: str, prefix: str) -> None:
+    sent = f"{prefix}/photos/{photo_id}/w8%D9%A0%D9%A0%2Ejpg"  # Arabic-Indic zeros
+    status, headers = await _get(client, f"{sent}?v=1&a=%26")
+    assert (status, headers["Location"]) == (308, f"/api/photos/{photo_id}/w800.jpg?v=1&a=%26")
 
 
 async def test_paths_that_name_no_picture_do_not_redirect(client: Client, photo_id: str) -> None:
@@ -104,6 +117,9 @@ async def test_only_released_renditions_get_the_gated_lifetime(
         _, headers = await _get(client, f"/photos/{photo_id}/one")
         shared = "public, max-age=0, s-maxage=600, must-revalidate"
         assert headers["Cache-Control"] == (shared if moderation.released else "private, no-store")
+        _, headers = await _get(client, f"/photos/{photo_id}/one/")
+        private = "private, max-age=0, must-revalidate"
+        assert headers["Cache-Control"] == (private if moderation.released else "private, no-store")
 
 
 @pytest.mark.parametrize(

@@ -165,8 +165,9 @@ async def test_reserved_picture_needs_a_signed_url_without_keys_too() -> None:
     async with TestClient(TestServer(api_over(world, public_url=url))) as client:
         for picture in ("original", CLEAN):
             target = f"/photos/{photo.id}/{picture}"
-            for path, status in ((target, 403), (signed(target, 3600), 200)):
-                async with client.get(path) as response:
+            valid = signed(target, 3600)
+            for path, status in ((target, 403), (valid, 200), (valid.replace("?", "/?"), 200)):
+                async with client.get(path, allow_redirects=False) as response:
                     assert response.status == status
 
 

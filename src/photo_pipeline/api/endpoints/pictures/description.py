@@ -76,8 +76,8 @@ def file_responses(
         ),
         304: Response("Your copy is up to date.", headers=cached),
         308: Response(
-            "A redirect to the canonical URL: it has no percent-encoding or trailing slash. An "
-            "unavailable width is rounded up.",
+            "A redirect to the canonical URL: an unavailable width is rounded up, and digits of "
+            "other scripts become ASCII.",
             headers={"Location": header("That URL.", f"/photos/{PHOTO_ID}/w960"), **_TAGS},
         ),
     }

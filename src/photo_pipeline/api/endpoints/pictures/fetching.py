@@ -34,7 +34,7 @@ from photo_pipeline.api.endpoints.pictures.description import (
     file_responses,
 )
 from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, check_exists, find_picture
-from photo_pipeline.api.endpoints.pictures.purgeable import make_purgeable
+from photo_pipeline.api.endpoints.pictures.purgeable import make_purgeable, purgeable_policy
 from photo_pipeline.api.endpoints.pictures.sending import RESERVED_RENDITION, send_file
 from photo_pipeline.api.endpoints.pictures.sizing import Lookup
 from photo_pipeline.api.endpoints.pictures.stored_file import (
@@ -119,7 +119,8 @@ async def get_original(request: web.Request) -> web.StreamResponse:
             f"`{OUTDATED_CACHE.header}`. If the preset has a gate: `{PRIVATE_CACHE.header}`, or "
             f"`{gated_cache(600).header}` with `PHOTO_GATED_MAX_AGE_S=600`. With a signed URL, "
             f"until it expires: `{signed_cache(3600).header}`, or `public` with "
-            "`PHOTO_CACHE_SIGNED_URLS`.",
+            "`PHOTO_CACHE_SIGNED_URLS`. If the path has percent-encoding or a trailing slash, it "
+            "is never `public`.",
             VERSIONED_CACHE.header,
         ),
         {**IMAGE, CONTENT_TYPE: IMAGE["image/*"]},
@@ -170,7 +171,7 @@ async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
     services, photo_id = request.app[SERVICES], request.match_info["id"]
     file = await _file(request, find, await services.served.get(photo_id), Lookup.ASSUME)
     try:
-        response = await send_file(request, file)
+        response = await _send(request, file)
     except errors.MissingBlobError:
         # Look again: an on-demand size may not exist yet, a new run may have replaced the file, or
         # a request deleted the photo.
@@ -186,10 +187,15 @@ async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
             await services.blobs.size(file.key)  # raises if this is not the database's storage
             log.error("blob.missing", key=file.key)
             raise
-        return await send_file(request, current)
+        return await _send(request, current)
     if is_size(file.key):  # it existed before, so this is at least its second request
         services.sizes_in_use.note(file.key, services.stores.size_uses, services.background)
     return response
+
+
+async def _send(request: web.Request, file: StoredFile) -> web.StreamResponse:
+    cache = purgeable_policy(request, file.cache)
+    return await send_file(request, file if cache is file.cache else replace(file, cache=cache))
 
 
 async def _file(request: web.Request, find: Find, served: Served, lookup: Lookup) -> StoredFile:
