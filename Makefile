@@ -73,6 +73,7 @@ models: $(VENV)/.dev
 	@PHOTO_UNDERSTANDING=search $(BIN)/photo-pipeline download-models
 
 test-long: $(VENV)/.dev test-programs models ## Run the longest tests, which are left out of "make test"
+	@sh .ci/install-package awscli /usr/bin/aws aws
 	$(BIN)/python -m pytest $(SIDE_BY_SIDE) -m long
 
 # The tests of a file share servers, so each file runs in one process, in the order of testpaths.
@@ -167,6 +168,7 @@ test-programs: servers ## Install Chromium, nginx and other programs for the tes
 		chromium-headless-shell
 	@sh .ci/install-package nginx /usr/sbin/nginx nginx
 	@sh .ci/install-package varnish /usr/sbin/varnishd varnishd
+	@sh .ci/install-package rsync /usr/bin/rsync rsync
 	@sh .ci/install-package openssl /usr/bin/openssl openssl
 	@sh .ci/install-package libimage-exiftool-perl /usr/bin/exiftool exiftool
 

@@ -17,7 +17,7 @@ sub vcl_recv {
   # Purges have a port of their own (varnishd -a purge=...), because behind a TLS proxy every
   # visitor seems to have a private IP address.
   if (local.socket == "purge") {
-    call purge_photo;
+    call purge_photos;
   }
   # Pipe, because WebSockets need it, and Varnish would hold originals and ZIP files in memory.
   if (req.method !~ "^(GET|HEAD)$"
@@ -30,15 +30,15 @@ sub vcl_recv {
   return (hash);
 }
 
-sub purge_photo {
+sub purge_photos {
   if (client.ip !~ purgers) {
     return (synth(403));
   }
-  if (req.method != "POST" || req.http.Surrogate-Key !~ "^[\w-]+$") {
-    return (synth(400, "POST a photo's id in the header Surrogate-Key"));
+  if (req.method != "POST" || req.http.Surrogate-Key !~ "^[\w-][\w -]*$") {
+    return (synth(400, "POST the ids of photos in the header Surrogate-Key"));
   }
   # Varnish works off bans in the background only if they test nothing but obj.*.
-  if (!std.ban("obj.http.Surrogate-Key == " + req.http.Surrogate-Key)) {
+  if (!std.ban("obj.http.Surrogate-Key ~ ^(" + regsuball(req.http.Surrogate-Key, " +", "|") + ")$")) {
     return (synth(500, std.ban_error()));
   }
   return (synth(200, "Purged"));

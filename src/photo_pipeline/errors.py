@@ -169,9 +169,12 @@ class WebhookFailedError(RetryableError):
     Remedy: Repair the receiver, then replay.
     """
 
-    def __init__(self, *args: object, wait_s: float = 0.0) -> None:
+    def __init__(
+        self, *args: object, wait_s: float = 0.0, response_status: int | None = None
+    ) -> None:
         super().__init__(*args)
         self.wait_s = wait_s
+        self.response_status = response_status
 
 
 class WebhookGoneError(WebhookFailedError):

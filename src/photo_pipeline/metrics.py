@@ -88,6 +88,14 @@ class Metrics:
             "Each webhook URL counts separately.",
             ["subscriber", "result"],
         )
+        self.purges_owed = gauge(
+            "photo_purges_owed",
+            "Photos whose purge a cache has not accepted yet, as seen by the reconcile role.",
+        )
+        self.purge_wait = gauge(
+            "photo_purge_wait_seconds",
+            "How long the oldest owed purge has waited, as seen by the reconcile role.",
+        )
         self.archived_files = counter(
             "photo_archived_files",
             "Files copied to the archive: original, rendition, status.",

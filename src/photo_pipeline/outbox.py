@@ -110,18 +110,18 @@ async def erase_bytes(photo_id: str, blobs: Blobs) -> str | None:
 
 
 async def erase_dead_letters(
-    photo_id: str, dead_letters: DeadLetters, erasures: Erasures, remove: RemoveDeadMessages
+    photo: Photo, dead_letters: DeadLetters, erasures: Erasures, remove: RemoveDeadMessages
 ) -> None:
     """Remove the dead letters of an erased photo from RabbitMQ, then their case files."""
     by_stage: defaultdict[str, list[str]] = defaultdict(list)
-    async for case in dead_letters.oldest(CaseSelection(state=CaseState.OPEN, photo_id=photo_id)):
+    async for case in dead_letters.oldest(CaseSelection(state=CaseState.OPEN, photo_id=photo.id)):
         by_stage[case.stage].append(case.id)
     for stage, case_ids in by_stage.items():
         try:
             await remove(stage, case_ids)
         except BrokerUnavailableError as error:  # the queue of a removed subscriber never returns
             log.warning("dead_letter.not_taken_out", stage=stage, error=error.message)
-    await erasures.erase_case_files(photo_id)
+    await erasures.erase_case_files(photo)
 
 
 async def send_verdicts(photo: Photo, photos: Photos, publisher: Publisher) -> None:

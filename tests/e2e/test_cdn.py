@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any
+from uuid import uuid4
 
 import aiohttp
 import pytest
@@ -198,5 +199,9 @@ async def _only_the_purge_port_purges(cache: Cache, photo_id: str, path: str) ->
 
     assert await purge(cache.url, photo_id) == 405
     assert await purge(cache.purge_url, photo_id, source="127.0.0.2") == 403
-    assert await purge(cache.purge_url, f"{photo_id} another") == 400
+    assert await purge(cache.purge_url, f"{photo_id}|.*") == 400
+    others = [str(uuid4()) for _ in range(99)]
+    assert await purge(cache.purge_url, " ".join([*others, photo_id[:-1]])) == 200
     assert await cache.view(path) == (200, "HIT")
+    assert await purge(cache.purge_url, " ".join([*others, photo_id])) == 200
+    assert await cache.view(path) == (200, "MISS")

@@ -79,7 +79,7 @@ async def operator(
 
 
 async def test_upgrade_keeps_photos_and_adds_features(
-    fleet: Fleet, operator: Reader, old: dict[str, Any], release: str, tmp_path: Path
+    fleet: Fleet, space: Space, operator: Reader, old: dict[str, Any], release: str, tmp_path: Path
 ) -> None:
     api, workers = await asyncio.gather(fleet.start_api(**old), fleet.start(WORKERS, **old))
     ids = {
@@ -135,6 +135,12 @@ async def test_upgrade_keeps_photos_and_adds_features(
     assert await until(lambda: _found(operator, "/photos?about=a cat")) == [ids["cat"]]
     assert await _until_made(operator, cat["srcset_auto"].split()[0], BROWSER) == ("AVIF", 160)
     await operator.run("photo-pipeline verify")
+
+    async def are_recorded() -> bool:
+        records = {(file.name.split(".")[0], file.name.split(".")[2]) for file in space.takedowns()}
+        return records == {(ids[kind], kind) for kind in ("rejected", "deleted")}
+
+    await until(are_recorded)
 
 
 async def test_rollback_keeps_photos_that_used_new_features(

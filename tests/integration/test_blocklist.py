@@ -54,8 +54,8 @@ async def test_pictures_are_listed_newest_first_until_they_are_removed(
     assert await blocklist.page(None, 9, "other") == [changed]
     assert await blocklist.count() == 4
     assert await blocklist.put([_picture(number, label="other") for number in range(3, 9)]) == 4
-    assert await blocklist.remove_labelled("other", 4) == 4
-    assert await blocklist.remove_labelled("other", 4) == 2
+    assert len(await blocklist.remove_labelled("other", 4)) == 4
+    assert len(await blocklist.remove_labelled("other", 4)) == 2
     assert await blocklist.count() == 2
 
 

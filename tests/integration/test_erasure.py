@@ -21,6 +21,7 @@ from photo_pipeline.storage.mongo.erasures import MongoErasures
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners import MongoOwners
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.mongo.purges import MongoPurges
 from photo_pipeline.storage.stores import Stores
 from support.pipeline import World, make_photo
 from support.waiting import until
@@ -37,6 +38,7 @@ def erase(database: Database) -> Erase:
         jobs=MongoJobs(database),
         dead_letters=MongoDeadLetters(database),
         erasures=MongoErasures(database),
+        purges=MongoPurges(database),
     )
     return Erase(
         stores=cast("Stores", stores),

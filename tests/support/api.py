@@ -29,6 +29,8 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import read_settings
 from photo_pipeline.storage.erasures import Erasures
+from photo_pipeline.storage.purges import PurgeBacklog, Purges
+from photo_pipeline.storage.retries import Retries
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.dead_letters import FakeDeadLetters
@@ -110,7 +112,14 @@ def api_over(
                 dead_letters=FakeDeadLetters(),
                 jobs=FakeJobs(),
                 blocklist=world.blocklist,
-                erasures=AsyncMock(Erasures),  # tested with MongoDB only
+                # These are tested with MongoDB only.
+                erasures=AsyncMock(Erasures, storage_id=AsyncMock(return_value=None)),
+                purges=AsyncMock(
+                    Purges,
+                    backlog=AsyncMock(return_value=PurgeBacklog()),
+                    owed_by=AsyncMock(return_value=0),
+                ),
+                retries=AsyncMock(Retries, counts=AsyncMock(return_value={})),
             ),
             served=ServedPhotos(records or FakePictureRecords(world.photos)),
             blobs=world.blobs,

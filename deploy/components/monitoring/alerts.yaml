@@ -34,6 +34,14 @@ spec:
             summary: "{{ $value | humanizePercentage }} of the attempts of {{ $labels.subscriber }} end in a retry"
             description: A webhook's receiver or the archive fails. Webhooks are retried for three days; then their events are dead letters.
             action: Look at `error` in the log lines `event.retrying` of this role, which name the receiver.
+        - alert: PhotoPurgesOwed
+          expr: max(photo_purge_wait_seconds) > 300
+          for: 5m
+          labels: {severity: critical}
+          annotations:
+            summary: "A purge has been owed for {{ $value | humanizeDuration }}"
+            description: A cache may still serve photos that were rejected, deleted or erased. No purge is lost; all are sent when the cache accepts them.
+            action: GET /queues has the cache's error in `purges`. Correct PHOTO_PURGE_URLS or PHOTO_PURGE_TOKEN, and see whether notify runs.
         - alert: PhotoSlow
           expr: |
             histogram_quantile(0.95, sum by (le) (rate(photo_outcome_seconds_bucket{status="done"}[15m]))) > 60

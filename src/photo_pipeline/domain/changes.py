@@ -7,6 +7,7 @@ out of the store and its fakes.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from enum import Enum, auto
 from functools import partial
 from typing import Any, Final
 
@@ -61,6 +62,13 @@ _VERDICT_EVENT: Final[Mapping[Verdict, EventType]] = {
 }
 
 
+class PurgeCause(Enum):
+    """Why caches must drop the pictures of a photo. The purges of takedowns are sent first."""
+
+    TAKEDOWN = auto()
+    NEW_PICTURES = auto()
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Change:
     """A transition of a photo, or of one of its stages, with its timeline entry.
@@ -69,7 +77,8 @@ class Change:
     only if the document has the values of ``expects``. ``fills_outbox``: a message or a deletion
     must follow, so the same update marks the outbox as pending. ``of_file`` are the facts of
     ``resize``: the store combines their texts with those that the photo has at that moment.
-    ``usage`` says how the usage of each owner changes; the store enforces their quotas.
+    ``usage`` says how the usage of each owner changes; the store enforces their quotas. With
+    ``purge``, the same update owes a purge of the photo.
     """
 
     photo_status: PhotoStatus
@@ -82,6 +91,7 @@ class Change:
     expects: Mapping[str, Any] = field(default_factory=dict)
     usage: Mapping[str, Usage] = field(default_factory=dict)
     of_file: Mapping[str, Any] | None = None
+    purge: PurgeCause | None = None
 
     def all_sets(self, photo: Photo | None) -> dict[str, Any]:
         """Return ``sets`` and the texts of *photo*; None stands for a photo without texts."""
@@ -164,6 +174,7 @@ def stage_done(
         facts={name: fact for name, fact in facts.items() if (stage, name) != (RESIZE, EMBEDDED)},
     )
     expects: dict[str, Any] = {}
+    purge = None
     if stage == RESIZE and EMBEDDED in facts:
         sets[EMBEDDED] = facts[EMBEDDED]
     if stage == DETECT:
@@ -175,6 +186,7 @@ def stage_done(
             verdict = after_detection(before, facts, at, moves=moves, known=blocklist_label)
             sets["moderation"] = verdict.model_dump(mode="python") if verdict else None
             expects = same_verdict(moderation)
+            purge = PurgeCause.TAKEDOWN if _begins_to_hold(moderation, verdict) else None
     if next_stage is None:  # until ``photo_done``, before which the worker may crash
         sets |= _position(stage, StageStatus.DONE, at)
     else:
@@ -186,10 +198,15 @@ def stage_done(
         sets=sets,
         of_file=facts if stage == RESIZE else None,
         expects=expects,
+        purge=purge,
         entry=TimelineEntry(
             at=at, type=EventType.STAGE_DONE, stage=stage, attempt=attempt, worker=worker
         ),
     )
+
+
+def _begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool:
+    return (before is None or before.released) and after is not None and not after.released
 
 
 def _attempt_failed(
@@ -218,17 +235,22 @@ stage_failed = partial(_attempt_failed, StageStatus.FAILED)
 """Record the last failed attempt."""
 
 
-def photo_done(*, at: datetime) -> Change:
-    """Record that all stages are done."""
+def photo_done(*, at: datetime, run: int = 1) -> Change:
+    """Record that all stages of *run* are done."""
     return Change(
         photo_status=PhotoStatus.DONE,
         sets={"finished_at": at, "position": None},
+        purge=_purge_after(run),
         entry=TimelineEntry(at=at, type=EventType.PHOTO_DONE),
     )
 
 
+def _purge_after(run: int) -> PurgeCause | None:
+    return PurgeCause.NEW_PICTURES if run > 1 else None  # a first run replaces no picture
+
+
 def photo_failed(
-    error: StageError, stage: str, *, fingerprint: str | None = None, at: datetime
+    error: StageError, stage: str, *, fingerprint: str | None = None, at: datetime, run: int = 1
 ) -> Change:
     """Record that the photo failed, with the *error* of the failed *stage*."""
     photo_error = PhotoError(
@@ -241,6 +263,7 @@ def photo_failed(
             "error": photo_error.model_dump(mode="python"),
             **_position(stage, StageStatus.FAILED, at),
         },
+        purge=_purge_after(run),
         entry=TimelineEntry(at=at, type=EventType.PHOTO_FAILED, stage=stage, error=error),
     )
 
@@ -279,6 +302,9 @@ def photo_requeued(
             )
         elif photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
             moderation = photo.moderation.model_copy(update={"gate": preset.gate})
+    restricts = _begins_to_hold(photo.moderation, moderation) or _access(preset) != _access(
+        photo.preset
+    )
     return Change(
         photo_status=PhotoStatus.QUEUED,
         sets={
@@ -298,8 +324,13 @@ def photo_requeued(
         increments={"run": 1},
         fills_outbox=True,
         expects=same_verdict(photo.moderation),
+        purge=PurgeCause.TAKEDOWN if restricts else None,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_QUEUED),
     )
+
+
+def _access(preset: Preset) -> tuple[object, ...]:
+    return preset.serve, preset.withheld, preset.reserved
 
 
 def _stays_passed(photo: Photo, preset: Preset) -> bool:
@@ -347,6 +378,7 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
         fills_outbox=True,
         expects={"owner": photo.owner},
         usage=usage_changes(photo.bytes, photo.owner, None),
+        purge=PurgeCause.TAKEDOWN,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_DELETED),
     )
 
@@ -395,6 +427,7 @@ def _verdict_changed(photo: Photo, moderation: Moderation, entry: TimelineEntry)
         sets={"moderation": moderation.model_dump(mode="python")},
         expects={"revision": photo.revision},
         fills_outbox=True,
+        purge=None if entry.type is EventType.PHOTO_APPROVED else PurgeCause.TAKEDOWN,
         entry=entry,
     )
 

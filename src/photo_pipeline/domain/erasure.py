@@ -11,6 +11,12 @@ from photo_pipeline.domain.trace_context import trace_of
 ERASED: Final = "erased"
 """Replaces a text that must not be empty."""
 
+NO_FILE: Final[Mapping[str, Any]] = {
+    **dict.fromkeys(("filename", "original", "format", "content_type", "sha256"), ""),
+    **dict.fromkeys(("bytes", "width", "height"), 0),
+}
+"""The fields about the upload in the tombstone of an erased photo."""
+
 _TEXT_TERM: Final = re.compile(r"(owner|q|folder|batch|creator|sha256|metadata)\b", re.IGNORECASE)
 """The search terms that quote a photo or its owner."""
 
@@ -29,14 +35,7 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
         run=tombstone.run,
         erasure=erasure,
         owner=tombstone.owner,
-        filename="",
-        original="",
-        format="",
-        content_type="",
-        sha256="",
-        bytes=0,
-        width=0,
-        height=0,
+        **NO_FILE,
         preset=Preset(name=ERASED, stages={}),
         pipeline=tombstone.pipeline,
         stages={name: StageSlot(status=slot.status) for name, slot in tombstone.stages.items()},

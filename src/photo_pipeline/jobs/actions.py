@@ -15,6 +15,7 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, Result
 from photo_pipeline.domain.runs.reprocessing import RerunPlan, rerun
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus
+from photo_pipeline.domain.takedowns import removal_of
 from photo_pipeline.errors import PermanentError, UnknownPhotoError, UnknownStageError
 from photo_pipeline.outbox import begin_run, erase_deleted
 from photo_pipeline.storage.blobs import Blobs
@@ -22,6 +23,7 @@ from photo_pipeline.storage.blocklist import Blocklist, label_to_hold
 from photo_pipeline.storage.dead_letters import DeadLetters
 from photo_pipeline.storage.interfaces import Jobs
 from photo_pipeline.storage.photos import Photos, find_photo, mark_deleted
+from photo_pipeline.takedowns import try_to_record
 
 log = structlog.get_logger()
 
@@ -123,6 +125,8 @@ def delete_photos(
             return SKIPPED
         if result.applied:
             log.info("photo.deleted", photo_id=active.id, job=job.id)
+        await try_to_record([removal_of(result.photo, erased=False)], blobs)
+        if result.applied:
             await erase_deleted(result.photo, photos, blobs, publisher, dead_letters)
         return DONE
 

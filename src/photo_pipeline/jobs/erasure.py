@@ -15,12 +15,14 @@ from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.photo import Erasure, Photo
 from photo_pipeline.domain.runs.job import ActivePhoto, Ended, Job, Result
+from photo_pipeline.domain.takedowns import Takedown, TakedownKind, removal_of
 from photo_pipeline.jobs.actions import DONE, SKIPPED
 from photo_pipeline.outbox import RemoveDeadMessages, erase_bytes, erase_dead_letters, erase_deleted
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.blobs import Blobs, archived_folder
 from photo_pipeline.storage.photos import find_photo, mark_deleted
 from photo_pipeline.storage.stores import Stores
+from photo_pipeline.takedowns import record_takedowns
 
 log = structlog.get_logger()
 
@@ -46,7 +48,11 @@ class Erase:
     async def __call__(self, job: Job, active: ActivePhoto, _: object) -> Ended | None:
         """Erase the photo, or return the result once the archive has erased it too."""
         photo = await find_photo(self.stores.photos, active.id)
-        if photo is None or _has_changed_hands(photo, job):
+        if photo is None:
+            return SKIPPED
+        if _has_changed_hands(photo, job):  # the record of the owner's erasure lists the photo
+            spared = Takedown(subject=photo.id, kind=TakedownKind.SPARED, at=job.created_at)
+            await record_takedowns([spared], self.blobs)
             return SKIPPED
         if photo.erasure is None or photo.erasure.job < job.id:  # a later job tries again
             await self._erase(photo.id, job)
@@ -57,8 +63,9 @@ class Erase:
                 return None
             error = error or NO_ARCHIVE_ROLE
         stores = self.stores
+        await record_takedowns([removal_of(photo, erased=True)], self.blobs)
         await erase_dead_letters(
-            photo.id, stores.dead_letters, stores.erasures, self.remove_dead_messages
+            photo, stores.dead_letters, stores.erasures, self.remove_dead_messages
         )
         # After a failure the tombstone keeps its owner, so that another erasure finds it.
         await stores.erasures.finish(photo, complete=error is None)

@@ -12,7 +12,7 @@ A process can die after any of them. The next one finds the same active photos, 
 
 import asyncio
 import random
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -61,6 +61,7 @@ class JobRunner:
     process: str
     role: str = "leader"
     throttle: Throttle | None = None  # for actions that need workers
+    count_purges: Callable[[Job], Awaitable[int]] | None = None  # those that an erasure owes
 
     async def run(self, stop: asyncio.Event) -> int:
         """Work on jobs until none is left. May raise a RetryableError.
@@ -108,6 +109,8 @@ class JobRunner:
             # Skipped photos need no worker, so others take their slots at once.
             while await self.advance(job, _limit(job, share)) and now() < until:
                 job = await self.jobs.get(job.id)
+            if job.purges_owed and not job.left:
+                await asyncio.sleep(INTERVAL_S)
         except RetryableError as error:
             log.warning("job.interrupted", job=job.id, code=error.code, error=error.message)
             await asyncio.sleep(PAUSE_S)
@@ -153,9 +156,12 @@ class JobRunner:
     async def _count(self, job: Job, ended: Mapping[str, Ended]) -> None:
         if job.action in NEED_WORKERS and self.throttle is not None:
             self.throttle.add_ended(sum(end != SKIPPED for end in ended.values()))
+        purges_owed = 0
+        if self.count_purges and job.action is JobAction.ERASE and job.left == len(ended):
+            purges_owed = await self.count_purges(job)
         while True:
             at = utc_now()
-            following = job.end(ended, at).measure(at)
+            following = job.changed(purges_owed=purges_owed).end(ended, at).measure(at)
             if following == job or await self.jobs.save(following):
                 break
             job = await self.jobs.get(job.id)  # it was paused meanwhile, for example

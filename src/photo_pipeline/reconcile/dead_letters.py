@@ -20,7 +20,7 @@ from photo_pipeline.domain.dead_letters.case_file import (
     open_case,
     photo_id_of,
 )
-from photo_pipeline.domain.dead_letters.replay import is_of_stage
+from photo_pipeline.domain.dead_letters.replay import is_of_deletion, is_of_stage
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import BrokerUnavailableError, RetryableError
 from photo_pipeline.metrics import Metrics
@@ -44,7 +44,7 @@ class DeadLetterRecorder:
     photos: Photos
     remove_dead_messages: Callable[[str, Collection[str]], Awaitable[int]]
     metrics: Metrics
-    discard: Callable[[str], Awaitable[None]] | None = None
+    discard: Callable[[Photo], Awaitable[None]] | None = None
 
     async def __call__(self, delivery: Delivery) -> Settlement:
         """Record the case file of one dead letter and return how to settle its copy."""
@@ -76,9 +76,10 @@ class DeadLetterRecorder:
         if photo is not None:
             # Only now: a deletion that has looked for cases before this one was stored shows here.
             deleted = await erase_of_deleted([photo.id], self.dead_letters, self.photos)
-            if deleted and self.discard and (await self.photos.get(photo.id)).erasure:
-                await self.discard(photo.id)
-                return
+            if deleted and self.discard and (photo := await self.photos.get(photo.id)).erasure:
+                await self.discard(photo)
+                if not is_of_deletion(case, photo):
+                    return
         if photo is not None and is_of_stage(case):
             await self._close_earlier(case, photo)
         if not is_new:

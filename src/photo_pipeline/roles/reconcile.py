@@ -10,6 +10,7 @@ from photo_pipeline.broker.connection import Link, open_link
 from photo_pipeline.broker.dead_letter_queues import DeadLetterQueues
 from photo_pipeline.broker.queue_counts import count_messages
 from photo_pipeline.broker.stranded_queues import count_stranded
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.jobs import background_uploads
 from photo_pipeline.jobs import runner as jobs
@@ -24,6 +25,7 @@ from photo_pipeline.reconcile import (
     outbox,
     search_keys,
     stranded_events,
+    takedowns,
     tombstones,
 )
 from photo_pipeline.reconcile.dead_letters import PREFETCH, DeadLetterRecorder
@@ -33,9 +35,11 @@ from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.installation import MongoSubscriberUses, MongoTopologyPrefixes
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
+from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.mongo.tombstones import MongoTombstones
 
 LINK_TIMEOUT_S: Final = 5.0  # ample for connecting, and short enough not to delay a stop
+PURGE_METRICS_INTERVAL_S: Final = 10.0
 
 
 @asynccontextmanager
@@ -116,7 +120,14 @@ def _periodic_tasks(
         },
         throttle=Throttle(search.queues.values(), count_queues),
         process=resources.worker,
+        count_purges=stores.purges.owed_by,
     )
+
+    async def measure_purges(_: asyncio.Event) -> int:
+        backlog, now = await stores.purges.backlog(), utc_now()
+        metrics.purges_owed.set(backlog.owed)
+        metrics.purge_wait.set((now - (backlog.oldest or now)).total_seconds())
+        return 0
 
     async def drop_lists(_: asyncio.Event) -> int:
         await stores.jobs.drop_lists()
@@ -149,6 +160,12 @@ def _periodic_tasks(
         photos=photos,
         remove_dead_messages=dead_queues.remove_dead_messages,
     )
+    record_takedowns = takedowns.TakedownRecorder(
+        sources=MongoTakedownSources(resources.database),
+        stores=stores,
+        blobs=blobs,
+        bookmark=bookmark(takedowns.BOOKMARK),
+    )
     return (
         PeriodicTask("outbox", outbox.INTERVAL_S, flush_outbox),
         PeriodicTask("background uploads", background_uploads.INTERVAL_S, start_waiting),
@@ -160,4 +177,6 @@ def _periodic_tasks(
         PeriodicTask("texts of deleted photos", deleted_texts.INTERVAL_S, erase_texts),
         PeriodicTask("tombstones", tombstones.INTERVAL_S, clean_tombstones),
         PeriodicTask("left events", stranded_events.INTERVAL_S, warn_of_stranded_events),
+        PeriodicTask("takedowns", takedowns.INTERVAL_S, record_takedowns),
+        PeriodicTask("owed purges", PURGE_METRICS_INTERVAL_S, measure_purges),
     )

@@ -35,6 +35,8 @@ from photo_pipeline.storage.mongo.idempotency import MongoIdempotencyKeys
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners import MongoOwners
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.mongo.purges import MongoPurges
+from photo_pipeline.storage.mongo.retries import MongoRetries
 from photo_pipeline.storage.mongo.sessions import MongoSessions
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.mongo.tokens import MongoTokens
@@ -101,6 +103,29 @@ def refused_formats(settings: HttpSettings) -> frozenset[str]:
         return parse_formats(settings.refused_formats)
 
 
+def mongo_stores(database: Database) -> Stores:
+    """Return all stores in *database*."""
+    return Stores(
+        photos=MongoPhotos(database),
+        owners=MongoOwners(database),
+        tokens=MongoTokens(database),
+        deliveries=MongoDeliveryLog(database),
+        idempotency=MongoIdempotencyKeys(database),
+        sessions=MongoSessions(database),
+        upload_urls=MongoUploadUrls(database),
+        upload_counts=MongoUploadCounts(database),
+        size_uses=MongoSizeUses(database),
+        downloads=MongoDownloads(database),
+        batches=MongoBatches(database),
+        dead_letters=MongoDeadLetters(database),
+        jobs=MongoJobs(database),
+        blocklist=MongoBlocklist(database),
+        erasures=MongoErasures(database),
+        purges=MongoPurges(database),
+        retries=MongoRetries(database),
+    )
+
+
 @asynccontextmanager
 async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
     """Yield the shared resources, without waiting for any server to be available."""
@@ -136,23 +161,7 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
             settings=settings,
             database=database,
             defaults=defaults,
-            stores=Stores(
-                photos=MongoPhotos(database),
-                owners=MongoOwners(database),
-                tokens=MongoTokens(database),
-                deliveries=MongoDeliveryLog(database),
-                idempotency=MongoIdempotencyKeys(database),
-                sessions=MongoSessions(database),
-                upload_urls=MongoUploadUrls(database),
-                upload_counts=MongoUploadCounts(database),
-                size_uses=MongoSizeUses(database),
-                downloads=MongoDownloads(database),
-                batches=MongoBatches(database),
-                dead_letters=MongoDeadLetters(database),
-                jobs=MongoJobs(database),
-                blocklist=MongoBlocklist(database),
-                erasures=MongoErasures(database),
-            ),
+            stores=mongo_stores(database),
             blobs=blobs,
             publisher=publisher,
             search=search,

@@ -21,6 +21,7 @@ from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.purpose import Purpose
 from photo_pipeline.storage.mongo.installation import MongoSubscriberUses
 from photo_pipeline.subscribers import Tools, load
+from photo_pipeline.worker.erased_events import WithoutErasedData
 from photo_pipeline.worker.event_distributor import EventDistributor
 from photo_pipeline.worker.event_failures import EVERY_RECEIVER, EventFailures
 from photo_pipeline.worker.subscriber import SubscriberConsumer
@@ -57,6 +58,7 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
         deliveries=resources.stores.deliveries,
         metrics=resources.metrics,
         open_storage=open_another,
+        purges=resources.stores.purges,
     )
     missing = subscriber.missing_setting(settings)
     uses = MongoSubscriberUses(resources.database)
@@ -81,8 +83,14 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
             worker=resources.worker,
             retry_delays_s=settings.retry_delays_s(name),
             queue_delays_s=resources.topology.retry_delays_s,
+            retries=resources.stores.retries,
         )
         handles = handle if isinstance(handle, Mapping) else {EVERY_RECEIVER: handle}
+        if missing is None:
+            handles = {
+                receiver: WithoutErasedData(each, resources.stores, resources.public_url)
+                for receiver, each in handles.items()
+            }
         consumers = {
             receiver: SubscriberConsumer(
                 name=name,

@@ -322,7 +322,7 @@ class NotifySettings(Section):
     """A list of the purge URLs of Varnish, Fastly or Cloudflare.
 
     When a photo's pictures are removed or replaced, each URL receives the photo's id as a cache
-    tag. Failed purges are retried like webhooks. See docs/guides/cdn.md.
+    tag. A purge is retried until it succeeds. See docs/guides/cdn.md.
     """
     purge_token: SecretStr | None = None
     """The CDN's API token. It is sent to each of `PHOTO_PURGE_URLS`."""

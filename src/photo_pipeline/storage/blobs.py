@@ -16,6 +16,8 @@ ORIGINALS: Final = "originals"
 RENDITIONS: Final = "renditions"
 IDENTITIES: Final = "storage-ids"
 """The folder of the small blobs that the package ``identity`` writes; they belong to no photo."""
+TAKEDOWNS: Final = "takedowns"
+"""The folder of the records in ``takedown_files.py``, which outlive their photos."""
 
 SHARED_FOLDERS: Final = 2
 """The first folders of a key, kind and shard, belong to many photos; the third to one photo."""

@@ -1,6 +1,6 @@
 """The interface of the blocklist."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Protocol
 
 from photo_pipeline.domain.blocklist import BlocklistEntry, Likeness, approved, likenesses
@@ -26,8 +26,11 @@ class Blocklist(Protocol):
     async def remove(self, picture_id: str) -> bool:
         """Remove an entry; return whether it existed."""
 
-    async def remove_labelled(self, label: str, limit: int) -> int:
-        """Remove at most *limit* entries with *label*; return how many."""
+    async def remove_labelled(self, label: str, limit: int) -> list[str]:
+        """Remove at most *limit* entries with *label*; return their ids."""
+
+    async def entries(self, ids: Sequence[str]) -> Mapping[str, BlocklistEntry]:
+        """Return the entries with these *ids* by id, without unknown ones."""
 
     async def count(self) -> int:
         """Return the estimated number of entries."""

@@ -1,6 +1,7 @@
 """The interface for erasing photos and owners from all stores."""
 
 from collections.abc import Sequence
+from datetime import datetime
 from typing import Protocol
 
 from photo_pipeline.domain.photo import Erasure, Photo
@@ -12,14 +13,29 @@ class Erasures(Protocol):
     async def erase_owner(self, owner: str, job_id: int) -> None:
         """Remove the owner's record and downloads, and the id from jobs before *job_id*."""
 
+    async def remember_owner(self, owner_hash: str, at: datetime) -> None:
+        """Remember permanently that this database has the erasure of an owner at *at*."""
+
+    async def remembered_owner(self, owner_hash: str) -> datetime | None:
+        """Return the time of the owner's latest erasure that this database has, or None."""
+
+    async def storage_id(self) -> str | None:
+        """Return the id by which the photo storage knows this database."""
+
     async def erase_job_terms(self, photo_ids: Sequence[str]) -> None:
         """Remove the texts from the terms of the jobs whose lists have one of these photos."""
 
     async def erase_photo(self, tombstone: Photo, erasure: Erasure) -> None:
         """Remove the records that refer to a deleted photo, then empty its tombstone."""
 
-    async def erase_case_files(self, photo_id: str) -> None:
-        """Remove the case files of a photo's dead letters."""
+    async def state_of(self, photo_id: str) -> tuple[Erasure | None, str | None]:
+        """Return the erasure and the owner of a photo, at less cost than its whole document."""
+
+    async def erase_case_files(self, tombstone: Photo) -> None:
+        """Remove the case files of a photo's dead letters.
+
+        Those of the event ``photo.deleted`` are only emptied, so that they can be replayed.
+        """
 
     async def pending_in_archive(self, limit: int) -> list[str]:
         """Return the ids of at most *limit* erased photos that the archive may still have."""

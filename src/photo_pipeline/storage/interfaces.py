@@ -170,6 +170,9 @@ class Jobs(Protocol):
         There may be fewer, but not none while photos wait for their turn.
         """
 
+    async def photo_ids(self, job: Job) -> list[str]:
+        """Return the ids of all photos of *job*; none some time after its end."""
+
     async def plan(self, job_id: int) -> RerunPlan:
         """Return the presets of a job."""
 

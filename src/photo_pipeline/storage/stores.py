@@ -10,6 +10,8 @@ from photo_pipeline.storage.delivery_log import DeliveryLog
 from photo_pipeline.storage.erasures import Erasures
 from photo_pipeline.storage.owners import Owners, Tokens
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.purges import Purges
+from photo_pipeline.storage.retries import Retries
 from photo_pipeline.storage.size_uses import SizeUses
 
 
@@ -32,6 +34,8 @@ class Stores:
     blocklist: Blocklist
     erasures: Erasures
     size_uses: SizeUses
+    purges: Purges
+    retries: Retries
 
     async def ensure_indexes(self) -> None:
         """Create the missing indexes of all stores; a failure of one does not stop the others."""

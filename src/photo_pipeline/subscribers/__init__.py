@@ -20,6 +20,7 @@ from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.delivery_log import DeliveryLog
 from photo_pipeline.storage.identity.purpose import Purpose
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.purges import Purges
 
 Handle = Callable[[OutcomeEvent], Awaitable[None]]
 """Handle one event.
@@ -49,6 +50,7 @@ class Tools:
     deliveries: DeliveryLog
     metrics: Metrics
     open_storage: OpenStorage = _open_unconfirmed
+    purges: Purges | None = None
 
 
 OpenSubscriber = Callable[[Tools], AbstractAsyncContextManager[Handle | Mapping[str, Handle]]]

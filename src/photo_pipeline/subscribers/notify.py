@@ -4,13 +4,14 @@ Each URL has its own queue, retries and entries in the delivery log. So a slow o
 does not delay the others, and no URL gets an event twice. Only a crash between a response and its
 log entry repeats a call; receivers recognize it by its ``webhook-id``.
 
-Each of PHOTO_PURGE_URLS is a receiver too, with its own queue and retries.
+This subscriber also sends the owed purges to PHOTO_PURGE_URLS; see ``purging.py``.
 """
 
 import time
 from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, nullcontext
 from dataclasses import dataclass
+from functools import partial
 from hashlib import sha256
 from typing import Final, Never
 
@@ -26,11 +27,14 @@ from photo_pipeline.errors import (
     WebhookTimeoutError,
     reading_setting,
 )
-from photo_pipeline.settings import NotifySettings, Settings
+from photo_pipeline.purging import CachePurger, retire_purges, send_purges
+from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.settings import Settings
 from photo_pipeline.storage.delivery_log import DeliveryLog, delivery_key
+from photo_pipeline.storage.purges import Purges
 from photo_pipeline.subscribers import ALL_EVENTS, Handle, Subscriber, Tools
 from photo_pipeline.webhooks.addresses import ALL_NETWORKS
-from photo_pipeline.webhooks.purge import Purge
+from photo_pipeline.webhooks.purge import Purge, outdates_pictures
 from photo_pipeline.webhooks.receiver import MAX_CALLS, Receiver
 from photo_pipeline.webhooks.sender import Send, open_sender, place
 from photo_pipeline.webhooks.signing import (
@@ -109,23 +113,41 @@ def missing_setting(settings: Settings) -> str | None:
 @asynccontextmanager
 async def open_subscriber(tools: Tools) -> AsyncIterator[Handle | Mapping[str, Handle]]:
     """Yield a handler for each URL; without a URL, one that ignores every event."""
-    async with _open_webhooks(tools) as webhooks, _open_purges(tools.settings.notify) as purges:
+    async with _open_webhooks(tools) as webhooks, _open_purges(tools) as purges:
         yield {**webhooks, **purges} or _ignore
 
 
 @asynccontextmanager
-async def _open_purges(settings: NotifySettings) -> AsyncIterator[Mapping[str, Handle]]:
+async def _open_purges(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
+    settings, store = tools.settings.notify, tools.purges
     if not settings.purge_urls:
-        yield {}
+        async with run_in_background(retire_purges(store)) if store else nullcontext():
+            yield {}
         return
     log.info("purges.on", caches=[place(url) for url in settings.purge_urls])
     async with open_sender(ALL_NETWORKS) as send:
-        yield {
+        caches = {
             f"purge-{receiver_id(url)}": Purge(
                 url=url, token=settings.purge_token, send=send, receiver=Receiver(place(url))
             )
             for url in settings.purge_urls
         }
+        if store is None:
+            yield caches
+            return
+        delays_s = tools.settings.retry_delays_s(NAME)
+        purgers = [
+            CachePurger(cache=cache, purge=purge, store=store, retry_delays_s=delays_s)
+            for cache, purge in caches.items()
+        ]
+        async with run_in_background(send_purges(store, purgers)):
+            yield dict.fromkeys(caches, partial(_owe_purge, store))
+
+
+async def _owe_purge(store: Purges, event: OutcomeEvent) -> None:
+    """Owe the purge of a change that an earlier release made, which only published an event."""
+    if outdates_pictures(event):
+        await store.owe(event.photo_id, event.at)
 
 
 @asynccontextmanager

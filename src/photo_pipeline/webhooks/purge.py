@@ -1,7 +1,8 @@
-"""Purge a photo from a CDN or cache by its tag, whenever its pictures are withdrawn or replaced."""
+"""The request that purges photos from a CDN or cache by their tags."""
 
 import asyncio
 import json
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 from urllib.parse import urlsplit
@@ -9,7 +10,8 @@ from urllib.parse import urlsplit
 import structlog
 from pydantic import SecretStr
 
-from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.messages import OUTCOMES, OutcomeEvent
+from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import EventType
 from photo_pipeline.webhooks.receiver import Receiver
@@ -26,48 +28,47 @@ _FASTLY: Final = "api.fastly.com"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Purge:
-    """Purges the photos of events at one URL."""
+    """Sends purge requests to one URL."""
 
     url: str
     token: SecretStr | None
     send: Send
     receiver: Receiver
 
-    async def __call__(self, event: OutcomeEvent) -> None:
-        """Purge the photo of *event* if necessary; raise the errors of ``Send``."""
-        if not _outdates_pictures(event):
-            return
-        # At most REPEAT_AFTER_S, because the clock of the event's machine may be ahead.
-        wait_s = REPEAT_AFTER_S - max(0, (utc_now() - event.at).total_seconds())
-        repeat_at = asyncio.get_running_loop().time() + wait_s
-        await self._purge(event)
-        if wait_s > 0:
-            await asyncio.sleep(repeat_at - asyncio.get_running_loop().time())
-            await self._purge(event)
+    async def photos(self, photo_ids: Sequence[str]) -> None:
+        """Purge these photos with one request; raise the errors of ``Send``."""
+        await self.send(self.url, *self._request(photo_ids))
+        log.info("cache.purged", photos=len(photo_ids), cache=place(self.url))
 
-    async def _purge(self, event: OutcomeEvent) -> None:
-        async with self.receiver.calling():
-            await self.send(self.url, *self._request(event.photo_id))
-        log.info("cache.purged", event_id=event.event_id, cache=place(self.url))
-
-    def _request(self, tag: str) -> tuple[bytes, dict[str, str]]:
+    def _request(self, tags: Sequence[str]) -> tuple[bytes, dict[str, str]]:
         """Return body and headers. Fastly and Varnish read the header, Cloudflare the body."""
         token = self.token.get_secret_value() if self.token else ""
-        headers = {"Surrogate-Key": tag}
+        headers = {"Surrogate-Key": " ".join(tags)}
         if urlsplit(self.url).hostname == _FASTLY:
             return b"", headers | {"Fastly-Key": token}
         if token:
             headers["Authorization"] = f"Bearer {token}"
-        return json.dumps({"tags": [tag]}).encode(), headers | {"Content-Type": "application/json"}
+        return json.dumps({"tags": tags}).encode(), headers | {"Content-Type": "application/json"}
+
+    async def __call__(self, event: OutcomeEvent) -> None:
+        """Purge the photo of *event* without the store, as subscribers written for 0.3.0 do."""
+        if not outdates_pictures(event):
+            return
+        # At most REPEAT_AFTER_S, because the clock of the event's machine may be ahead.
+        wait_s = REPEAT_AFTER_S - max(0, (utc_now() - event.at).total_seconds())
+        for delay_s in (0, wait_s) if wait_s > 0 else (0,):
+            await asyncio.sleep(delay_s)
+            async with self.receiver.calling():
+                await self.photos([event.photo_id])
 
 
-def _outdates_pictures(event: OutcomeEvent) -> bool:
+def outdates_pictures(event: OutcomeEvent) -> bool:
     """Return whether a cache may have pictures of the photo that the API no longer serves.
 
-    The most frequent events need no purge, which matters because CDNs limit their number.
+    The end of a first run needs no purge, unless the blocklist holds a photo that had no gate.
     """
-    photo = event.photo
-    if event.type is EventType.PHOTO_DONE:
-        runs = sum(entry.type is EventType.PHOTO_QUEUED for entry in photo.timeline)
-        return runs > 1 or (photo.moderation is not None and not photo.moderation.released)
-    return event.type is not EventType.PHOTO_APPROVED
+    if event.type not in OUTCOMES:
+        return event.type is not EventType.PHOTO_APPROVED
+    moderation = event.photo.moderation
+    runs = sum(entry.type is EventType.PHOTO_QUEUED for entry in event.photo.timeline)
+    return runs > 1 or bool(moderation and moderation.gate is Gate.OFF and not moderation.released)

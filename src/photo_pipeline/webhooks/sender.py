@@ -131,7 +131,8 @@ class _Sender:
             message += f": {response.text}"
         if response.status == HTTPStatus.GONE:
             raise WebhookGoneError(message)
-        raise WebhookFailedError(message, wait_s=retry_after_s(response.retry_after) or 0.0)
+        wait_s = retry_after_s(response.retry_after) or 0.0
+        raise WebhookFailedError(message, wait_s=wait_s, response_status=response.status)
 
     async def _post(self, url: str, body: bytes, headers: Mapping[str, str]) -> Response:
         target = _target(url)

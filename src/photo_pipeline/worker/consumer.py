@@ -215,7 +215,7 @@ class StageConsumer:
                 await self.recorder.publisher.work(message, trace=progress.trace)
                 return
             if photo.status is PhotoStatus.PROCESSING:
-                done = changes.photo_done(at=utc_now())
+                done = changes.photo_done(at=utc_now(), run=photo.run)
                 photo = (await self.recorder.apply(progress, done)).photo
             await self.recorder.publish_outcome(progress, photo)
         except errors.RetryableError:

@@ -6,7 +6,9 @@
 import math
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Final
 
 import structlog
@@ -14,7 +16,9 @@ import structlog
 from photo_pipeline.broker.deliveries import Delivery
 from photo_pipeline.broker.publisher import Properties, Publisher
 from photo_pipeline.domain.amqp_headers import ATTEMPT, NOT_BEFORE, RECEIVER, RepeatHeaders
-from photo_pipeline.errors import RetryableError
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.errors import RetryableError, StoreUnavailableError
+from photo_pipeline.storage.retries import Retries
 from photo_pipeline.worker.dead_letter_headers import dead_letter_headers
 from photo_pipeline.worker.result import Result
 from photo_pipeline.worker.retry import DeadLetter, Retry, decide
@@ -26,6 +30,9 @@ EVERY_RECEIVER: Final = ""
 
 MAX_WAIT_S: Final = 86_400.0  # caps Retry-After at the longest delay that settings allow
 
+ATTEMPT_S: Final = 60.0
+"""How long an event counts as retrying after its delay, while it is queued and attempted."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EventFailures:
@@ -33,6 +40,7 @@ class EventFailures:
 
     *key* is the routing key that brings a retry back to this subscriber alone. An event has one
     retry for each of *retry_delays_s*. *queue_delays_s* are the delays of all retry queues.
+    *retries* counts the waiting events by *key*.
     """
 
     key: str
@@ -40,6 +48,7 @@ class EventFailures:
     worker: str
     retry_delays_s: Sequence[float]
     queue_delays_s: Sequence[float] = ()
+    retries: Retries | None = None
 
     async def handle(self, delivery: Delivery, receiver: str, error: Exception) -> Result:
         """Retry, postpone or dead-letter the event for one receiver."""
@@ -51,12 +60,27 @@ class EventFailures:
                 wait_s = round(max(delay_s, asked_s), 3)
                 log.warning(event, code=reason.code, error=reason.message, delay_s=wait_s)
                 not_before = math.ceil(time.time() + asked_s) if asked_s > delay_s else None
+                if not isinstance(error, StoreUnavailableError):
+                    # A postponed first attempt looks like a new event, so ``ended`` misses it.
+                    counted_s = wait_s + (ATTEMPT_S if next_attempt > 1 else 0)
+                    await self._count(_message_id(delivery, receiver), counted_s)
                 await self._repeat(delivery, receiver, next_attempt, delay_s, not_before)
                 return result
             case DeadLetter(reason):
                 log.error("event.failed", code=reason.code, error=reason.message)
                 await self._dead_letter(delivery, receiver, error, attempt)
                 return Result.FAILED
+
+    async def _count(self, message_id: str | None, seconds: float) -> None:
+        if self.retries and message_id:
+            with suppress(StoreUnavailableError):  # the retry matters more than its count
+                await self.retries.add(self.key, message_id, utc_now() + timedelta(seconds=seconds))
+
+    async def ended(self, delivery: Delivery) -> None:
+        """Stop counting *delivery* as retrying, because no further attempt follows."""
+        if self.retries and delivery.message_id and attempt_of(delivery) > 1:
+            with suppress(StoreUnavailableError):  # the entry expires
+                await self.retries.remove(self.key, delivery.message_id)
 
     async def is_early(self, delivery: Delivery) -> bool:
         """Delay *delivery* again if its Retry-After has not passed; return whether it was."""

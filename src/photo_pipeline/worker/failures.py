@@ -91,7 +91,9 @@ class Failures:
                 return result
             stage = progress.message.stage
             cause = fingerprint(stage, reason.code, origin_of(error))
-            failed = changes.photo_failed(reason, stage, fingerprint=cause, at=utc_now())
+            failed = changes.photo_failed(
+                reason, stage, fingerprint=cause, at=utc_now(), run=progress.message.run
+            )
             recorded = await self.recorder.apply(progress, failed)
             await self.recorder.publish_outcome(progress, recorded.photo)
         await self._dead_letter(progress, error)

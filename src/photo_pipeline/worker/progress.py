@@ -109,7 +109,7 @@ class Progress:
         self.changes.append(done())
         if following is None:
             if not self.replaced:  # else the photo is done only once they are deleted
-                self.changes.append(changes.photo_done(at=at))
+                self.changes.append(changes.photo_done(at=at, run=photo.run))
         elif stays:
             self.current = following
             self.start()

@@ -54,6 +54,8 @@ class SubscriberConsumer:
             try:
                 if not await self.failures.is_early(delivery):
                     result = await self._handle(delivery)
+                    if result not in (Result.RETRYING, Result.POSTPONED):
+                        await self.failures.ended(delivery)
                     self.metrics.subscriber_events.labels(self.name, result).inc()
             except Exception as failure:  # noqa: BLE001  # never lose the event
                 log.warning("event.returned", error=str(failure))

@@ -12,6 +12,7 @@ from support.broken_resize import break_resize
 from support.browser import Seen, noon_zone, watch
 from support.operations import operations
 from support.paths import SAMPLES
+from support.purge_api import purge_api
 from support.servers.processes import Fleet, RoleProcess
 
 FAST_RETRIES = {"PHOTO_RETRY_DELAYS_S": "0.1"}
@@ -220,3 +221,34 @@ async def test_large_screen_is_filled_and_idle_stages_are_no_alarm(
         box = await page.locator(".columns").bounding_box()
         assert box is not None
         assert box["y"] + box["height"] > 1440 / 2
+
+
+async def test_headline_reports_retrying_webhooks_and_owed_purges(
+    fleet: Fleet, page: Page, seen: Seen, closed_port: int
+) -> None:
+    async with purge_api() as cdn:
+        environment = {
+            "PHOTO_PURGE_URLS": cdn.url,
+            "PHOTO_WEBHOOK_URLS": f"http://127.0.0.1:{closed_port}/hook",
+            "PHOTO_WEBHOOK_SECRET": "a-secret-of-this-test",
+            "PHOTO_WEBHOOK_ALLOWED_NETWORKS": "127.0.0.1/32",
+            "PHOTO_WEBHOOK_RETRY_DELAYS_S": "0.1,0.2,600",
+        }
+        api = await fleet.start_api("api,workers,notify,reconcile", environment=environment)
+        await fleet.upload(api, SAMPLES / "cat-small.jpg", owner="ada")
+        await page.goto(f"{api.url}/#/operations")
+        headline = page.get_by_role("heading", level=1)
+        await expect(headline).to_have_text(
+            "1 event is waiting for a retry. All else is well.", timeout=WITHIN_MS
+        )
+
+        cdn.down = True
+        await fleet.http.delete(f"{api.url}/owners/ada", raise_for_status=True)
+        await expect(headline).to_have_text(
+            "1 photo has not been purged from the cache.", timeout=WITHIN_MS
+        )
+        await expect(page.locator(".operations header")).to_contain_text("returned 500")
+        await expect(page.get_by_role("region", name="Jobs")).to_contain_text(
+            "waiting for 1 cache purge", timeout=WITHIN_MS
+        )
+    assert seen.complaints == []

@@ -59,6 +59,9 @@ class FakeJobs:
         end = min(job.begun + limit, job.begun - job.begun % 3 + 3)
         return self._photos[job.id][job.begun : end]
 
+    async def photo_ids(self, job: Job) -> list[str]:
+        return self._photos[job.id]
+
     async def plan(self, job_id: int) -> RerunPlan:
         return self._plans[job_id]
 

@@ -196,9 +196,12 @@ class FakeBlocklist:
     async def remove(self, picture_id: str) -> bool:
         return self.pictures.pop(picture_id, None) is not None
 
-    async def remove_labelled(self, label: str, limit: int) -> int:
+    async def remove_labelled(self, label: str, limit: int) -> list[str]:
         found = [each.id for each in self.pictures.values() if each.label == label][:limit]
-        return sum([await self.remove(picture_id) for picture_id in found])
+        return [picture_id for picture_id in found if await self.remove(picture_id)]
+
+    async def entries(self, ids: Sequence[str]) -> dict[str, BlocklistEntry]:
+        return {id_: self.pictures[id_] for id_ in ids if id_ in self.pictures}
 
     async def count(self) -> int:
         return len(self.pictures)

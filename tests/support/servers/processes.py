@@ -19,7 +19,7 @@ import aiohttp
 import psutil
 from obstore.store import S3Store
 
-from photo_pipeline.storage.blobs import IDENTITIES
+from photo_pipeline.storage.blobs import IDENTITIES, TAKEDOWNS
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.http_contract import checking, http_contract
 from support.paths import ROOT
@@ -69,11 +69,16 @@ class Space:
 
     def files(self) -> list[Path | StoredObject]:
         """Every file of photos in the storage, temporary ones included."""
+        return [path for path in self._all_files() if not {IDENTITIES, TAKEDOWNS} & {*path.parts}]
+
+    def takedowns(self) -> list[Path | StoredObject]:
+        """The records of takedowns."""
+        return [path for path in self._all_files() if TAKEDOWNS in path.parts]
+
+    def _all_files(self) -> list[Path | StoredObject]:
         if self.objects is None:
-            found = files_in(self.storage)
-        else:
-            found = objects_in(self.objects, self.storage)
-        return [path for path in found if path.parent.name != IDENTITIES]
+            return files_in(self.storage)
+        return objects_in(self.objects, self.storage)
 
 
 def new_space(servers: EmbeddedServers, folder: Path) -> Space:

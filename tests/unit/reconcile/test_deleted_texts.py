@@ -136,7 +136,7 @@ async def test_dead_letter_that_arrives_after_an_erasure_is_discarded(world: Wor
             routing_key=NOTIFY,
         )
     )
-    discard.assert_awaited_once_with(photo.id)
+    discard.assert_awaited_once_with(await world.photos.get(photo.id))
 
 
 async def test_periodic_task_erases_old_cases_and_removes_their_messages(world: World) -> None:

@@ -21,6 +21,7 @@ from support.pipeline import make_outcome
 
 DONE = make_outcome()
 BLOCKED = Moderation(gate=Gate.OFF, verdict=Verdict.BLOCKED)
+HELD = Moderation(gate=Gate.HOLD, verdict=Verdict.REVIEW)
 
 
 def _event(kind: EventType, age_s: float = 60, **photo: Any) -> OutcomeEvent:
@@ -48,7 +49,9 @@ async def _requests(event: OutcomeEvent, url: str = "http://cache.example") -> l
         (_event(EventType.PHOTO_APPROVED), 0),
         (_event(EventType.PHOTO_DONE, moderation=BLOCKED), 1),  # it was public until detection
         (_event(EventType.PHOTO_DONE, timeline=[*DONE.photo.timeline] * 2), 1),
-        (_event(EventType.PHOTO_FAILED), 1),
+        (_event(EventType.PHOTO_DONE, moderation=HELD), 0),  # it was never public
+        (_event(EventType.PHOTO_FAILED), 0),
+        (_event(EventType.PHOTO_FAILED, timeline=[*DONE.photo.timeline] * 2), 1),
         (_event(EventType.PHOTO_REJECTED), 1),
         (_event(EventType.PHOTO_UNDECIDED), 1),
         (_event(EventType.PHOTO_DELETED), 1),

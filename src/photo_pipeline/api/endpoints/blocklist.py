@@ -1,6 +1,7 @@
 """List, add and remove blocklist entries."""
 
 import re
+from collections.abc import Sequence
 from datetime import datetime
 from functools import partial
 from typing import Annotated, Any, Final
@@ -25,9 +26,12 @@ from photo_pipeline.domain.blocklist import (
     listed_picture,
 )
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.takedowns import unblocking_of
 from photo_pipeline.http.paging import PhotoPageQuery, page_response, read_page
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body, read_query
+from photo_pipeline.storage.inventory import is_photo_id
+from photo_pipeline.takedowns import try_to_record
 
 log = structlog.get_logger()
 
@@ -203,6 +207,7 @@ async def remove_known(request: web.Request) -> web.Response:
     picture_id = request.match_info["id"]
     if not await request.app[SERVICES].stores.blocklist.remove(picture_id.lower()):
         raise errors.UnknownPictureError(f"no blocklist entry {picture_id}")
+    await _record_removals(request, [picture_id.lower()])
     log.info("known.removed", id=picture_id, by=caller_of(request).name)
     return json_response(KnownRemoved(removed=1))
 
@@ -219,9 +224,17 @@ async def remove_known(request: web.Request) -> web.Response:
 async def remove_known_with_label(request: web.Request) -> web.Response:
     """Remove all blocklist entries with a label."""
     query = read_query(request, RemovalQuery)
-    removed = await request.app[SERVICES].stores.blocklist.remove_labelled(query.label, MAX_REMOVED)
+    ids = await request.app[SERVICES].stores.blocklist.remove_labelled(query.label, MAX_REMOVED)
+    await _record_removals(request, ids)
+    removed = len(ids)
     log.info("known.removed", label=query.label, pictures=removed, by=caller_of(request).name)
     return json_response(LabelRemoved(removed=removed, more=removed == MAX_REMOVED))
+
+
+async def _record_removals(request: web.Request, entry_ids: Sequence[str]) -> None:
+    """Keep ``recover`` from adding the entries of rejected photos again."""
+    records = map(unblocking_of, filter(is_photo_id, entry_ids))
+    await try_to_record(records, request.app[SERVICES].blobs)
 
 
 def _document(picture: BlocklistEntry) -> KnownDocument:

@@ -31,6 +31,7 @@ from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.imaging.watermark.logo import MAX_LOGO_BYTES, MAX_LOGO_PIXELS
 from photo_pipeline.settings import MIB
 from photo_pipeline.settings.field_types import Bytes
+from photo_pipeline.takedowns import record_owner_erasure, unless_unavailable
 
 MAX_QUOTA: Final = 2**53  # the largest integer that every JSON parser keeps
 OWNER_BODY_BYTES: Final = 2 * MAX_LOGO_BYTES  # base64 with line breaks, and the other fields
@@ -195,14 +196,16 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
     "Erase an owner. The API immediately revokes the owner's tokens, sessions and upload URLs, "
     "and removes the name and logo. A job with the action `erase` then erases the owner's "
     "photos, including deleted photos and archived copies. Only their ids remain. Photos that "
-    "the job cannot erase count as `failed`. Repeat the request to retry them. For an unknown "
-    "owner, the job is empty.",
+    "the job cannot erase count as `failed`. Repeat the request to retry them. The job is "
+    "`done` only when every cache has accepted the purges. For an unknown owner, the job is empty.",
     parameters=(OWNER,),
     responses={202: Response("The job.", JobDocument)},
     errors=(errors.InvalidRequestError,),
 )
 async def erase_owner(request: web.Request) -> web.Response:
     """Erase an owner."""
-    stores, by = request.app[SERVICES].stores, caller_of(request).name
-    job = await start_owner_erasure(owner_in_path(request), stores, by)
+    services, by = request.app[SERVICES], caller_of(request).name
+    job = await start_owner_erasure(owner_in_path(request), services.stores, by)
+    async with unless_unavailable():
+        await record_owner_erasure(job, services.stores, services.blobs)
     return json_response(JobDocument.of(job), status=202)

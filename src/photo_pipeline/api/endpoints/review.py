@@ -29,9 +29,10 @@ from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judg
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict, decided
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.runs.editing import awaits_pictures
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.takedowns import decision_time, takedowns_of
 from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.http.paging import PhotoPageQuery, page_response, read_page
 from photo_pipeline.http.path_prefix import PUBLIC_URL
@@ -39,6 +40,7 @@ from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body, read_query
 from photo_pipeline.outbox import send_verdicts
 from photo_pipeline.storage.blocklist import Blocklist, find_label
+from photo_pipeline.takedowns import try_to_record
 
 log = structlog.get_logger()
 
@@ -153,11 +155,13 @@ async def review_photo(request: web.Request) -> web.Response:
         services.background.spawn(f"verdict {photo_id}", _publish(services, photo))
     # After the verdict, so that a refused request leaves the blocklist alone. Also if the photo had
     # the verdict already: an earlier request may have failed in between.
+    entry = None
     if body.known:
-        entry = blocklist_entry(photo, label=body.known, by=by, at=utc_now())
+        entry = blocklist_entry(photo, label=body.known, by=by, at=decision_time(photo))
         await services.stores.blocklist.put([entry])
     elif body.verdict != "reject":
         await services.stores.blocklist.remove(photo.id)
+    await try_to_record(takedowns_of(photo, entry), services.blobs)
     document = status_document(photo, request.app[PUBLIC_URL])
     response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
     response.etag = ETag(str(photo.revision))
@@ -168,7 +172,7 @@ async def _change(photo: Photo, body: ReviewBody, by: str, blocklist: Blocklist)
     """Return the change that gives *photo* the verdict of *body*, None if it has it."""
     if body.verdict != "reject":
         _require_verdict(photo)
-    moderation, at = photo.moderation or Moderation(gate=Gate.OFF), utc_now()
+    moderation, at = photo.moderation or Moderation(gate=Gate.OFF), decision_time(photo)
     if body.verdict == UNDECIDED:
         if moderation.verdict not in BY_A_PERSON:
             return None

@@ -66,6 +66,8 @@ async def _add_job(
         measured_at=now,
         by=by,
     )
+    # Without photos the job is done at once, unless an earlier erasure still owes purges.
+    job = job.changed(purges_owed=await stores.purges.owed_by(job))
     job = await stores.jobs.add(job, photo_ids(), RerunPlan())
     log.info("job.created", job=job.id, action=job.action, photos=job.total, by=by)
     return job

@@ -26,6 +26,10 @@ class JobDocument(BaseModel):
     failed: int
     skipped: int = Field(description="Photos that needed no action, such as deleted ones.")
     left: int
+    purges_owed: int = Field(
+        description="The erased photos that a cache has yet to purge, counted once none is `left`. "
+        "An erasure keeps running until this is 0. `GET /queues` says why a purge fails."
+    )
     created_at: datetime
     begins_at: datetime | None = Field(
         description="When a job with `begins_in_s` begins; null for others."

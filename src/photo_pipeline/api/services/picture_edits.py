@@ -11,6 +11,7 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.pictures.edit import Fraction, PhotoEdit
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
 from photo_pipeline.domain.runs.reprocessing import rerun
+from photo_pipeline.domain.takedowns import decision_time
 from photo_pipeline.storage.blocklist import label_to_hold
 from photo_pipeline.storage.edit_files import edit_files
 
@@ -46,7 +47,7 @@ async def picture_change(wanted: PictureEdits, photo: Photo, services: Services)
 
     Raises NotFinishedError or DetectionUnavailableError.
     """
-    given, at = wanted.model_fields_set, utc_now()
+    given, at = wanted.model_fields_set, decision_time(photo)
     edit = (wanted.edit and wanted.edit.or_none()) if "edit" in given else photo.edit
     point = wanted.focal_point if "focal_point" in given else moved_focal_point(photo, edit)
     if (edit, point) == (photo.edit, photo.focal_point):

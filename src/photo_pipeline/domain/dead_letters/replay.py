@@ -1,5 +1,6 @@
 """Decide how to replay a dead letter."""
 
+import re
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -40,7 +41,14 @@ class NotifyAgain:
     event: OutcomeEvent
 
 
-Replay = RunAgain | SendAgain | NotifyAgain
+@dataclass(frozen=True, slots=True)
+class NotifyDeletion:
+    """Publish the deletion of *photo* again. The message was erased, but the tombstone suffices."""
+
+    photo: Photo
+
+
+Replay = RunAgain | SendAgain | NotifyAgain | NotifyDeletion
 
 
 def decide(
@@ -53,6 +61,8 @@ def decide(
     """
     if case.state is not CaseState.OPEN:
         raise DeadLetterClosedError(f"the dead letter was already {case.state}")
+    if photo is not None and is_of_deletion(case, photo):
+        return NotifyDeletion(photo)
     if case.erased_at is not None:
         raise DeadLetterObsoleteError("the photo was deleted")
     if case.message.bytes > len(case.message.body):
@@ -76,6 +86,20 @@ def decide(
 def is_of_stage(case: CaseFile) -> bool:
     """Return whether the dead letter belongs to a stage and not to a subscriber."""
     return "." not in case.stage
+
+
+def is_of_deletion(case: CaseFile, photo: Photo) -> bool:
+    """Return whether the dead letter is the event ``photo.deleted`` of *photo*."""
+    is_candidate = photo.status is PhotoStatus.DELETED and not is_of_stage(case)
+    return is_candidate and re.match(deletion_message_ids(photo), case.message.id or "") is not None
+
+
+def deletion_message_ids(tombstone: Photo) -> str:
+    """Return a regular expression for the ids of the messages with the event ``photo.deleted``.
+
+    They begin with the event's id; a receiver or a replay adds to it.
+    """
+    return f"^{re.escape(tombstone.id)}:{tombstone.revision}(:|$)"
 
 
 def _decide_for_stage(

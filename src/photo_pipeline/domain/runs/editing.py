@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
-from photo_pipeline.domain.changes import Change, same_verdict
+from photo_pipeline.domain.changes import Change, PurgeCause, same_verdict
 from photo_pipeline.domain.moderation import after_edit
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, StageSlot
 from photo_pipeline.domain.pictures.edit import UNEDITED, LastEdit, PhotoEdit, Point
@@ -37,12 +37,25 @@ def with_edit(
     """Return *photo* with *edit* and *focal_point*, and with the verdict that holds for them."""
     if edit == photo.edit and not _may_reveal_more(photo):
         return photo.model_copy(update={"focal_point": focal_point})
+    released = photo.moderation is not None and not photo.holds(ORIGINAL)
+    return with_new_picture(photo, edit, focal_point, original_released=released, at=at)
+
+
+def with_new_picture(
+    photo: Photo,
+    edit: PhotoEdit | None,
+    focal_point: Point | None,
+    *,
+    original_released: bool,
+    at: datetime,
+) -> Photo:
+    """Return *photo* after an edit at *at* that outdates its picture and its verdict."""
     width, height = (edit or UNEDITED).size(photo.original_size)
     last_edit = LastEdit(
         at=at,
         revision=photo.revision,
         original_size=photo.original_size,
-        original_released=photo.moderation is not None and not photo.holds(ORIGINAL),
+        original_released=original_released,
     )
     return photo.model_copy(
         update={
@@ -96,6 +109,7 @@ def run_edited(
             for name, slot in sets["stages"].items()
         }
         sets["stages"][pipeline[0]]["discarded"] += outdated
+        change = replace(change, purge=PurgeCause.TAKEDOWN)
     return replace(change, sets=sets, expects=same_verdict(photo.moderation))
 
 

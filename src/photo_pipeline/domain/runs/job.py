@@ -74,6 +74,7 @@ class Job(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     A ``waiting`` job does nothing until the store begins it, at ``begins_at`` or soon after.
     ``failed_in_a_row``, ``sampled`` and ``sample_failed`` serve to stop it after many failures,
     ``speed`` (photos per second) to estimate its end. At ``measured_at``, ``measured`` had ended.
+    An erasure is not done while it has ``purges_owed``.
     """
 
     id: int = Field(alias="_id")
@@ -88,6 +89,7 @@ class Job(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     done: int = 0
     failed: int = 0
     skipped: int = 0
+    purges_owed: int = 0
     active: tuple[ActivePhoto, ...] = ()
     created_at: datetime
     begins_at: datetime | None = None
@@ -145,7 +147,7 @@ class Job(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     def end(self, ended: Mapping[str, Ended], at: datetime) -> Self:
         """Count photos that have ended, by id; those that are not active were counted before.
 
-        The job is done after the last one, and stops after many failures.
+        The job is done after the last photo and purge, and stops after many failures.
         """
         new = [ended[photo.id] for photo in self.active if photo.id in ended]
         counts = Counter(each.result for each in new)
@@ -155,7 +157,7 @@ class Job(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
             last_error=errors[-1] if errors else self.last_error,
             **{result: getattr(self, result) + counts[result] for result in Result},
         )
-        if job.state in (JobState.RUNNING, JobState.PAUSED) and not job.left:
+        if job.state in (JobState.RUNNING, JobState.PAUSED) and not (job.left or job.purges_owed):
             return job.changed(state=JobState.DONE, waiting=False, finished_at=at)
         for each in new:
             job = job.judge(each, at)

@@ -1,6 +1,6 @@
 """Store the blocklist in MongoDB."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel, ReplaceOne
@@ -61,19 +61,23 @@ class MongoBlocklist:
             result = await self._collection.delete_one({"_id": picture_id})
         return result.deleted_count == 1
 
-    async def remove_labelled(self, label: str, limit: int) -> int:
-        removed = 0
-        while removed < limit:
-            some = min(limit - removed, _BATCH)
+    async def remove_labelled(self, label: str, limit: int) -> list[str]:
+        removed: list[str] = []
+        while len(removed) < limit:
+            some = min(limit - len(removed), _BATCH)
             with mongo_errors():
                 cursor = self._collection.find({"label": label}, {"_id": True}).limit(some)
-                found = await cursor.to_list(some)
-                ids = {"$in": [each["_id"] for each in found]}
-                result = await self._collection.delete_many({"_id": ids, "label": label})
-            removed += result.deleted_count
-            if len(found) < some:
+                ids = [each["_id"] for each in await cursor.to_list(some)]
+                await self._collection.delete_many({"_id": {"$in": ids}, "label": label})
+            removed += ids
+            if len(ids) < some:
                 break
         return removed
+
+    async def entries(self, ids: Sequence[str]) -> Mapping[str, BlocklistEntry]:
+        with mongo_errors():
+            found = await self._collection.find({"_id": {"$in": list(ids)}}).to_list(None)
+        return {each["_id"]: BlocklistEntry.model_validate(each) for each in found}
 
     async def count(self) -> int:
         with mongo_errors():

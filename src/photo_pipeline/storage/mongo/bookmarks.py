@@ -30,3 +30,8 @@ class MongoBookmark:
     async def move(self, position: str) -> None:
         with mongo_errors():
             await self._collection.update_one(self._own, {"$set": {"position": position}})
+
+    async def reset(self) -> None:
+        """Let the next round begin at the start."""
+        with mongo_errors():
+            await self._collection.delete_one(self._own)

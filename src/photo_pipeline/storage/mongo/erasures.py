@@ -1,21 +1,33 @@
 """Erase photos and owners from every collection of MongoDB.
 
-``deliveries``, ``job_photos``, ``sessions``, ``revocations`` and ``size_uses`` hold only ids and
-hashes.
+``deliveries``, ``retries``, ``job_photos``, ``sessions``, ``revocations``, ``installation`` and
+``size_uses`` hold only ids and hashes.
 """
 
 import json
+import re
 from collections.abc import Sequence
+from datetime import datetime
 from typing import Final
 
 from pymongo import IndexModel
 
+from photo_pipeline.domain.changes import PurgeCause
+from photo_pipeline.domain.dead_letters.replay import deletion_message_ids
 from photo_pipeline.domain.erasure import ERASED, erased_photo, erased_terms, mentions
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.photo import Erasure, Photo
-from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, mongo_errors
+from photo_pipeline.storage.mongo.client import (
+    Database,
+    Document,
+    create_indexes,
+    mongo_errors,
+    upsert,
+)
+from photo_pipeline.storage.mongo.installation import MongoStorageRecords
 from photo_pipeline.storage.mongo.jobs import listing_any
 from photo_pipeline.storage.mongo.photo_changes import search_fields
+from photo_pipeline.storage.mongo.purges import new_purge
 
 _IN_ARCHIVE: Final[Document] = {"erasure.in_archive": True}
 
@@ -33,6 +45,9 @@ class MongoErasures:
         self._database = database
         self._photos = database["photos"]
         self._jobs = database["jobs"]
+        # No collection of their own for erased owners: a restore would keep one that its backup
+        # lacks, and recover would then take their erasures as applied.
+        self._installation = database["installation"]
 
     async def ensure_indexes(self) -> None:
         pending = IndexModel("erasure.in_archive", partialFilterExpression=_IN_ARCHIVE)
@@ -46,6 +61,18 @@ class MongoErasures:
             async for job in self._jobs.find({"_id": {"$lt": job_id}}, ["photos"]):
                 if mentions(json.loads(job["photos"]), owner):
                     await self._erase_terms(job)
+
+    async def remember_owner(self, owner_hash: str, at: datetime) -> None:
+        await upsert(self._installation, f"erased owner {owner_hash}", {"$max": {"at": at}})
+
+    async def remembered_owner(self, owner_hash: str) -> datetime | None:
+        with mongo_errors():
+            found = await self._installation.find_one({"_id": f"erased owner {owner_hash}"})
+        return found["at"] if found else None
+
+    async def storage_id(self) -> str | None:
+        record = await MongoStorageRecords(self._database).find()
+        return record.id if record else None
 
     async def erase_job_terms(self, photo_ids: Sequence[str]) -> None:
         with mongo_errors():
@@ -66,15 +93,29 @@ class MongoErasures:
         document["preset"] = photo.preset.document()
         only_hashes = {"$set": {"label": ERASED, "by": None, "photo_id": None}}
         not_yet = {"erasure.job": {"$not": {"$gte": erasure.job}}}  # two processes may lead
+        # If an earlier release deleted the photo, nothing shows that its purge succeeded.
+        unknown_purge = {"$literal": new_purge(photo.updated_at, PurgeCause.TAKEDOWN)}
+        owed = {"owed_since": "$owed_since", "purge": {"$ifNull": ["$purge", unknown_purge]}}
+        erased = {"$literal": document | search_fields(document)}
+        replacement = {"$replaceWith": {"$mergeObjects": [erased, owed]}}
         with mongo_errors():
             await self._database["idempotency_keys"].delete_many({"photo_id": photo.id})
             await self._database["upload_addresses"].delete_one(own)
             await self._database["known_pictures"].update_one(own, only_hashes)
-            await self._photos.replace_one(own | not_yet, document | search_fields(document))
+            await self._photos.update_one(own | not_yet, [replacement])
 
-    async def erase_case_files(self, photo_id: str) -> None:
+    async def state_of(self, photo_id: str) -> tuple[Erasure | None, str | None]:
         with mongo_errors():
-            await self._database["dead_letters"].delete_many({"photo_id": photo_id})
+            found = await self._photos.find_one({"_id": photo_id}, ["erasure", "owner"]) or {}
+        erasure = found.get("erasure")
+        return erasure and Erasure.model_validate(erasure), found.get("owner")
+
+    async def erase_case_files(self, tombstone: Photo) -> None:
+        cases, own = self._database["dead_letters"], {"photo_id": tombstone.id}
+        of_deletion = re.compile(deletion_message_ids(tombstone))
+        with mongo_errors():
+            await cases.delete_many({**own, "message.id": {"$not": of_deletion}})
+            await cases.update_many(own, {"$set": {"photo": None}})
 
     async def pending_in_archive(self, limit: int) -> list[str]:
         with mongo_errors():

@@ -127,9 +127,8 @@ class MongoJobs:
         with mongo_errors():
             jobs = [_job(each) for each in await self._jobs.find(due, _WITHOUT_PLAN).to_list(None)]
             for job in jobs:
-                lists = [f"{job.id}/{n}" for n in range(-(-job.total // PHOTOS_PER_LIST))]
                 await self._lists.update_many(
-                    {"_id": {"$in": lists}}, {"$rename": {_PHOTOS_FOR_LATER: _PHOTOS}}
+                    {"_id": {"$in": _list_ids(job)}}, {"$rename": {_PHOTOS_FOR_LATER: _PHOTOS}}
                 )
                 await self.save(job.end_waiting(now))  # else it has changed: the next call decides
 
@@ -145,6 +144,14 @@ class MongoJobs:
         with mongo_errors():
             found = await self._lists.find_one({"_id": f"{job.id}/{number}"}, some)
         return found[_PHOTOS] if found else []
+
+    async def photo_ids(self, job: Job) -> list[str]:
+        photo_ids = []
+        for list_id in _list_ids(job):
+            with mongo_errors():
+                found = await self._lists.find_one({"_id": list_id}) or {}
+            photo_ids += found.get(_PHOTOS, [])
+        return photo_ids
 
     async def plan(self, job_id: int) -> RerunPlan:
         with mongo_errors():
@@ -176,6 +183,10 @@ class MongoJobs:
 def listing_any(photo_ids: Sequence[str]) -> Document:
     """Return the query for the lists in ``job_photos`` that have one of *photo_ids*."""
     return {"$or": [{field: {"$in": list(photo_ids)}} for field in (_PHOTOS, _PHOTOS_FOR_LATER)]}
+
+
+def _list_ids(job: Job) -> list[str]:
+    return [f"{job.id}/{n}" for n in range(-(-job.total // PHOTOS_PER_LIST))]
 
 
 def _state(job: Job) -> Document:

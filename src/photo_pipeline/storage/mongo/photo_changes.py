@@ -11,6 +11,7 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.search.index_keys import SOURCES, keys_of, search_keys
 from photo_pipeline.storage.mongo.client import Document
 from photo_pipeline.storage.mongo.photo_indexes import SHORT_SORT_KEY
+from photo_pipeline.storage.mongo.purges import owing_purge
 
 
 def filter_for(changes: Sequence[Change]) -> Document:
@@ -54,6 +55,8 @@ def update_for(changes: Sequence[Change], photo: Photo | None = None) -> Documen
     for change in changes:
         sets |= {"status": change.photo_status, "updated_at": change.entry.at}
         sets |= change.all_sets(photo)
+        if change.purge is not None:
+            sets |= owing_purge(change.entry.at, change.purge)
         if change.stage is not None:
             sets[f"stages.{change.stage}.status"] = change.stage_status
         increments.update(change.increments)

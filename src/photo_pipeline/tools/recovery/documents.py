@@ -1,6 +1,7 @@
 """Recreate the status documents of stored photos.
 
-The photos keep their ids, and so their URLs. The role ``reconcile`` then starts their runs.
+The photos keep their ids and URLs, and their recorded takedowns. The role ``reconcile`` then starts
+their runs.
 """
 
 import asyncio
@@ -24,13 +25,14 @@ from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs, Written
 from photo_pipeline.storage.edit_files import read_edit
 from photo_pipeline.storage.inventory import unknown_photos
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 
 
 async def create_documents(
-    photos: Photos, blobs: Blobs, settings: Settings, *, preset: str
+    takedowns: TakedownRecovery, settings: Settings, *, preset: str
 ) -> tuple[int, int]:
     """Create all missing documents with *preset*; return how many, and how many failed."""
+    photos, blobs = takedowns.stores.photos, takedowns.blobs
     limit_pixels(settings.work.max_pixels)
     plans = read_plans(settings)
     chosen = plans.presets.named(preset)
@@ -43,6 +45,7 @@ async def create_documents(
             failed += 1
         else:
             created += await photos.insert(photo)
+            await takedowns.repeat(await takedowns.missing.of_photo(photo_id))
     return created, failed
 
 

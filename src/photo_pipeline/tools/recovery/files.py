@@ -1,4 +1,4 @@
-"""Replace missing files of finished photos: originals from the archive, renditions by a new run."""
+"""Replace the missing files of photos: originals from the archive, renditions by a new run."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -9,7 +9,7 @@ from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
 from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.storage.blobs import Blobs, Written, archived_original_key
 from photo_pipeline.storage.edit_files import read_edit
@@ -47,15 +47,15 @@ async def _run_again(photo: Photo, blobs: Blobs) -> Change:
     """Return the change that starts a run, with an edit that a restored database has missed."""
     preset, pipeline, at = photo.preset, photo.pipeline, utc_now()
     stored = await read_edit(photo.id, blobs)
-    if stored is None or stored.at <= photo.updated_at:
+    if stored is None or (photo.last_edit and stored.at <= photo.last_edit.at):
         return rerun(photo, preset=preset, pipeline=pipeline, from_stage=None, at=at)
     edited = with_edit(photo, stored.edit, moved_focal_point(photo, stored.edit), at=stored.at)
     return run_edited(photo, edited, preset=preset, pipeline=pipeline, at=at)
 
 
 async def _incomplete(photos: Photos, blobs: Blobs) -> AsyncIterator[tuple[Photo, set[str]]]:
-    """Yield finished photos with the keys of their files that are missing or incomplete."""
-    async for page in all_photos(photos, (PhotoStatus.DONE, PhotoStatus.FAILED)):
+    """Yield photos with the keys of their files that are missing or incomplete."""
+    async for page in all_photos(photos, NOT_DELETED):
         found = await asyncio.gather(*(incomplete_files(photo, blobs) for photo in page))
         for photo, files in zip(page, found, strict=True):
             if files:

@@ -11,8 +11,9 @@ from photo_pipeline.domain.status import PhotoStatus
 class Violation:
     """A problem with one picture of a photo.
 
-    ``rendition`` may be ``original``. ``what`` is ``bytes``, ``sha256``, ``privacy``, ``fidelity``
-    or ``credentials``, or the error code if a file could not be read or compared.
+    ``rendition`` may be ``original``. ``what`` is ``bytes``, ``sha256``, ``privacy``,
+    ``fidelity``, ``credentials`` or ``takedown``, or the error code if a file could not be read or
+    compared. For the erasure of an owner, ``photo_id`` is the hash of the owner's id.
     """
 
     photo_id: str

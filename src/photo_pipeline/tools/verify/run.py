@@ -12,8 +12,10 @@ from rich.console import Console
 from rich.progress import Progress, SpinnerColumn, TextColumn, TimeElapsedColumn
 
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.extensions import stage_names
+from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import open_verified_blobs
 from photo_pipeline.running.lifecycle import only_first_error
 from photo_pipeline.settings import Settings, WorkSettings
@@ -21,19 +23,20 @@ from photo_pipeline.stages import load
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.notes import other_databases
 from photo_pipeline.storage.inventory import all_photos, unknown_photos
+from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation import MongoStorageRecords
-from photo_pipeline.storage.mongo.owners import MongoOwners
-from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.owners import Owners
 from photo_pipeline.storage.photos import Photos, find_photo
 from photo_pipeline.tools.verify.photo_check import PhotoCheck, check_sizes
-from photo_pipeline.tools.verify.report import Checked, VerificationReport
+from photo_pipeline.tools.verify.report import Checked, VerificationReport, Violation
 from photo_pipeline.worker.sandbox.executor import sandbox
 
 SIZE_JOBS: Final = 32
 """Photos whose sizes are compared at a time: S3 has 20 ms of latency, but high concurrency."""
 NOTHING_TO_CHECK: Final = 2
+TAKEDOWN: Final = "takedown"
+_RECOVERABLE: Final = ("missing_blob", TAKEDOWN)
 
 
 Check = Callable[[Photo], Awaitable[Checked]]
@@ -49,22 +52,23 @@ async def verify(
     """
     async with AsyncExitStack() as stack:
         database = await stack.enter_async_context(open_database(settings.store.mongo_url))
-        photos, blobs = MongoPhotos(database), await open_verified_blobs(settings.store, database)
+        stores, blobs = mongo_stores(database), await open_verified_blobs(settings.store, database)
+        photos = stores.photos
         check: Check
         if quick:
             check, jobs = partial(check_sizes, blobs), SIZE_JOBS
         else:
-            checking = _photo_check(blobs, MongoOwners(database), settings.work, jobs)
+            checking = _photo_check(blobs, stores.owners, settings.work, jobs)
             check = await stack.enter_async_context(checking)
         report = VerificationReport()
-        others: list[str] = []
+        others = await other_databases(blobs, await MongoStorageRecords(database).find())
         with _progress(report):
+            missing = MissingTakedowns(stores, blobs, shared=bool(others))
+            report.violations += await _check_takedowns(missing, photo_id)
             await check_all(photos, check, report, photo_id=photo_id, jobs=jobs)
             if photo_id is None:
                 async for _ in unknown_photos(photos, blobs):
                     report.unknown += 1
-        if report.unknown:
-            others = await other_databases(blobs, await MongoStorageRecords(database).find())
     report.violations.sort(key=str)
     if as_json:
         print(json.dumps(report.document(), indent=2))  # noqa: T201  # the result
@@ -72,18 +76,34 @@ async def verify(
         for violation in report.violations:
             print(violation)  # noqa: T201
         print(report.summary)  # noqa: T201
-    if others:
+    if others and report.unknown:
         print(  # noqa: T201
             f"the photos without a status document may belong to another database: "
             f"{'; '.join(others)}; PHOTO_MONGO_URL names {database.name}",
             file=sys.stderr,
         )
-    elif report.unknown or any(each.what == "missing_blob" for each in report.violations):
+    elif report.unknown or any(each.what in _RECOVERABLE for each in report.violations):
         print("photo-pipeline recover replaces what is missing", file=sys.stderr)  # noqa: T201
-    if not report.photos:
+    if not report.photos and not report.violations:
         print("nothing was checked: there is no finished photo", file=sys.stderr)  # noqa: T201
         return NOTHING_TO_CHECK
     return 1 if report.violations or report.unknown else 0
+
+
+async def _check_takedowns(missing: MissingTakedowns, photo_id: str | None) -> list[Violation]:
+    if photo_id is not None:
+        records = await missing.of_photo(photo_id)
+    else:
+        records = await missing.of_owners() + await missing.of_photos()
+    return [
+        Violation(
+            record.subject,
+            ORIGINAL,
+            TAKEDOWN,
+            f"{record.kind} at {record.at:%F %T} UTC, but not in the database",
+        )
+        for record in records
+    ]
 
 
 @asynccontextmanager

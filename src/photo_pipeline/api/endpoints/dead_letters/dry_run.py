@@ -8,7 +8,13 @@ from pydantic import BaseModel
 from photo_pipeline import errors
 from photo_pipeline.api.services import Services
 from photo_pipeline.domain.dead_letters.case_file import CaseFile
-from photo_pipeline.domain.dead_letters.replay import NotifyAgain, RunAgain, SendAgain, decide
+from photo_pipeline.domain.dead_letters.replay import (
+    NotifyAgain,
+    NotifyDeletion,
+    RunAgain,
+    SendAgain,
+    decide,
+)
 from photo_pipeline.domain.messages import DryRunError, DryRunMessage
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.storage.dead_letters import CaseSelection
@@ -58,7 +64,7 @@ async def _first_replayable(services: Services, selection: CaseSelection) -> tup
             match decide(case, stored, at=utc_now()):
                 case RunAgain(photo) | SendAgain(photo):
                     return case, photo
-                case NotifyAgain():
+                case NotifyAgain() | NotifyDeletion():
                     reason = errors.NotReplayableError(
                         "no dry run for events: the subscriber would act on the event"
                     )

@@ -27,8 +27,15 @@ from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.runs import start_processing
 from photo_pipeline.domain.amqp_headers import RECEIVER, RepeatHeaders
 from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseFile, CaseState
-from photo_pipeline.domain.dead_letters.replay import NotifyAgain, RunAgain, SendAgain, decide
+from photo_pipeline.domain.dead_letters.replay import (
+    NotifyAgain,
+    NotifyDeletion,
+    RunAgain,
+    SendAgain,
+    decide,
+)
 from photo_pipeline.domain.document import status_document
+from photo_pipeline.domain.messages import deletion_event
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.http.problems import json_response
@@ -85,7 +92,8 @@ class Replayed(BaseModel):
     "- For a photo that still waits for the message, the message is published again as a first "
     "attempt.\n"
     "- An event is published again, to the one subscriber that failed. If the photo is held now, "
-    "the event has the current status document.",
+    "the event has the current status document. Of a deleted photo, only `photo.deleted` can be "
+    "replayed.",
     parameters=(ID,),
     responses={202: Response("Replayed.", DeadLetterFile)},
     errors=(*_ERRORS, errors.DeadLetterClosedError, errors.BrokerUnavailableError),
@@ -178,22 +186,30 @@ async def _restart(services: Services, case: CaseFile) -> int | None:
                 await services.publisher.work(message, trace=photo.trace)
                 return photo.run
             case NotifyAgain(event):
-                receiver = case.message.headers.get(RECEIVER)  # a webhook, if only that failed
                 body = case.message.body
                 if stored and stored.held:  # the old event may show the photo as served
                     document = status_document(stored, services.publisher.public_url)
                     body = event.model_copy(update={"photo": document}).encode()
-                await services.publisher.resend(
-                    body,
-                    key=case.stage,
-                    # A new id, because a case file's id derives from it: if the event fails again,
-                    # it needs a new case.
-                    message_id=f"{event.event_id}:{case.id}",
-                    photo_id=case.photo_id,
-                    headers=RepeatHeaders(
-                        attempt=1,
-                        receiver=receiver if isinstance(receiver, str) else None,
-                        **trace_of(case.message.headers).headers(),
-                    ).encode(),
-                )
+                await _publish_again(services, case, event.event_id, body)
                 return None
+            case NotifyDeletion(photo):
+                event = deletion_event(photo, services.publisher.public_url)
+                await _publish_again(services, case, event.event_id, event.encode())
+                return None
+
+
+async def _publish_again(services: Services, case: CaseFile, event_id: str, body: bytes) -> None:
+    receiver = case.message.headers.get(RECEIVER)  # a webhook, if only that failed
+    await services.publisher.resend(
+        body,
+        key=case.stage,
+        # A new id, because a case file's id derives from it: if the event fails again, it needs a
+        # new case.
+        message_id=f"{event_id}:{case.id}",
+        photo_id=case.photo_id,
+        headers=RepeatHeaders(
+            attempt=1,
+            receiver=receiver if isinstance(receiver, str) else None,
+            **trace_of(case.message.headers).headers(),
+        ).encode(),
+    )

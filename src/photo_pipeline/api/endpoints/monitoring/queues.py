@@ -1,6 +1,7 @@
 """Show the state of every queue of the pipeline, and pause stages."""
 
 import asyncio
+from collections import Counter
 from datetime import datetime
 
 import structlog
@@ -16,6 +17,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.storage.estimates import EXACT_UP_TO
 from photo_pipeline.text.typed_text import parse_word
 
 log = structlog.get_logger()
@@ -43,9 +45,21 @@ class SubscriberQueue(BaseModel):
 
     subscriber: str
     queue: str
-    ready: int
-    dead: int
+    ready: int = Field(description="Events that wait in the queue.")
+    retrying: int = Field(
+        description="Events that wait for another attempt; each webhook URL counts separately. "
+        "While a cache is failing, `notify` also counts the owed purges."
+    )
+    dead: int = Field(description="Dead letters.")
     consumers: int
+
+
+class OwedPurges(BaseModel):
+    """The purges that caches have not accepted yet. Without a purge URL, none is owed."""
+
+    owed: int = Field(description="Photos that wait for a purge or for its repetition.")
+    oldest_s: float | None = Field(description="How many seconds the oldest has waited.")
+    error: str | None = Field(description="Why a cache did not accept the latest request.")
 
 
 class Queues(BaseModel):
@@ -53,16 +67,17 @@ class Queues(BaseModel):
 
     stages: list[StageQueue]
     subscribers: list[SubscriberQueue]
+    purges: OwedPurges
 
 
 @Endpoint(
     "GET /queues",
     OPERATE,
     OPERATION,
-    "Return the queue of each stage, in the order of the pipeline, and of each subscriber. "
-    "`ready`, `dead` and `consumers` come from RabbitMQ; `running`, `retrying` and `oldest_s` "
-    "come from the status documents. `rate` is based on the changes that this API process saw in "
-    "the last minute.",
+    "Return the queue of each stage, in the order of the pipeline, and of each subscriber, and "
+    "the owed purges. `ready`, `dead` and `consumers` come from RabbitMQ, the other counts from "
+    f"MongoDB. Counts of retrying events and of purges stop at {EXACT_UP_TO:,}. `rate` is based on "
+    "the changes that this API process saw in the last minute.",
     responses={200: Response("The queues.", Queues, NO_STORE)},
     errors=(errors.BrokerUnavailableError,),
 )
@@ -78,6 +93,10 @@ async def get_queues(request: web.Request) -> web.Response:
     counts = await services.count_queues([*work.values(), *outcomes.values(), *dead.values()])
     standings, paused = await asyncio.gather(photos.standings(), services.stage_pauses.paused())
     oldest = dict(zip(work, await asyncio.gather(*map(photos.oldest_waiting, work)), strict=True))
+    retrying = Counter(await services.stores.retries.counts())
+    purges = await services.stores.purges.backlog()
+    if purges.error:
+        retrying[names.subscriber_key("notify")] += purges.owed
     queues = Queues(
         stages=[
             StageQueue(
@@ -99,11 +118,15 @@ async def get_queues(request: web.Request) -> web.Response:
                 subscriber=name,
                 queue=queue,
                 ready=counts[queue].ready,
+                retrying=retrying[names.subscriber_key(name)],
                 dead=counts[dead[name]].ready,
                 consumers=counts[queue].consumers,
             )
             for name, queue in outcomes.items()
         ],
+        purges=OwedPurges(
+            owed=purges.owed, oldest_s=_seconds_since(purges.oldest), error=purges.error
+        ),
     )
     return json_response(queues, headers={hdrs.CACHE_CONTROL: "no-store"})
 

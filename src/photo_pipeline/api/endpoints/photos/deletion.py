@@ -15,11 +15,13 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.erasure import start_photo_erasure
 from photo_pipeline.api.services.runs import Ignored, IgnoredField
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.takedowns import removal_of
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import parse_query
 from photo_pipeline.outbox import erase_deleted
 from photo_pipeline.storage.photos import mark_deleted
+from photo_pipeline.takedowns import try_to_record
 
 log = structlog.get_logger()
 
@@ -78,6 +80,7 @@ async def delete_photo(request: web.Request) -> web.Response:
     if erase:
         job = await start_photo_erasure(photo.id, services.stores, caller_of(request).name)
         job_id = str(job.id)
+    await try_to_record([removal_of(photo, erased=erase)], services.blobs)
     deleted = Deleted(id=photo.id, status=photo.status, job=job_id, ignored=ignored)
     return json_response(deleted, status=202)
 

@@ -14,7 +14,7 @@ from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
-from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.picture_edits import (
     PICTURE_EDITS_MEAN,
     PictureEdits,
@@ -37,11 +37,13 @@ from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.takedowns import takedowns_of
 from photo_pipeline.domain.texts import PLAIN
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.imaging.metadata.items import unique_keywords
+from photo_pipeline.takedowns import try_to_record
 
 log = structlog.get_logger()
 
@@ -195,12 +197,18 @@ async def edit_photo(request: web.Request) -> web.Response:
         photo, applied = result.photo, result.applied
     if applied:
         log.info("photo.edited", photo_id=photo.id, fields=sorted(body.model_fields_set))
-    if applied and run:
-        start_processing(services, photo)
-    elif applied:
-        hint = services.publisher.status(latest_event(photo), trace=photo.trace)
-        services.background.spawn(f"edit {photo.id}", hint)
+        _publish(services, photo, starts_run=run is not None)
+    if body.model_fields_set & PictureEdits.model_fields.keys():
+        await try_to_record(takedowns_of(photo), services.blobs)
     document = status_document(photo, request.app[PUBLIC_URL])
     response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
     response.etag = ETag(str(photo.revision))
     return response
+
+
+def _publish(services: Services, photo: Photo, *, starts_run: bool) -> None:
+    if starts_run:
+        start_processing(services, photo)
+    else:
+        hint = services.publisher.status(latest_event(photo), trace=photo.trace)
+        services.background.spawn(f"edit {photo.id}", hint)

@@ -117,6 +117,7 @@ function progress(job, over) {
     job.state !== "running" && t(`operations.states.${job.state}`),
     t("operations.progress", { done: over, n: job.total }),
     job.skipped > 0 && t("operations.nothingToDo", { n: job.skipped }),
+    job.purges_owed > 0 && t("operations.jobPurges", { n: job.purges_owed }),
     left > 0 && t("operations.left", { time: duration(Math.max(1000, left)) }),
     job.reason,
   ]

@@ -9,7 +9,7 @@ import { now } from "../../service/clock.js";
 import { failuresNode, isEvent, readCauses } from "./failures.js";
 import { hoursNode, readHours } from "./hours.js";
 import { jobsNode, readJobs } from "./jobs.js";
-import { isLate, isStopped, remember, stageTable, subscriberTable } from "./stages.js";
+import { arePurgesLate, isLate, isStopped, remember, stageTable, subscriberTable } from "./stages.js";
 
 const POLL_INTERVAL_MS = 2000;
 const HOURS_INTERVAL_MS = 30_000;
@@ -60,7 +60,11 @@ export function operationsView() {
       const side = el("div", { class: "side" }, jobs.node, tables);
       node.replaceChildren(head, hours.node, el("div", { class: "columns" }, failures.node, side));
     }
-    update(head, el("h1", {}, summary(queues, causes)), el("p", {}, waiting(queues), remedy(queues)));
+    update(
+      head,
+      el("h1", {}, summary(queues, causes)),
+      el("p", {}, waiting(queues), remedy(queues), purgeStatus(queues)),
+    );
     hours.draw(counted, causes);
     jobs.draw(begun);
     renew(tables[0], stageTable(queues, read));
@@ -84,17 +88,22 @@ const names = (stages) => ({ stages: listed(stages.map((stage) => stageName(stag
 const sum = (some, value) => some.reduce((total, one) => total + value(one), 0);
 
 /** The one-line summary; what needs an operator comes first. */
-function summary({ stages }, causes) {
+function summary({ stages, subscribers, purges }, causes) {
   const some = (test) => stages.filter(test);
+  if (arePurgesLate(purges)) return t("operations.purgesOwed", { n: purges.owed });
   if (some(isStopped).length) return t("operations.noWorker", names(some(isStopped)));
   if (some(({ paused }) => paused).length) return t("operations.paused", names(some(({ paused }) => paused)));
   if (some(isLate).length) return t("operations.late", names(some(isLate)));
   const moves = sum(stages, ({ ready, running, retrying }) => ready + running + retrying) > 0;
   const photos = sum(causes, (cause) => (isEvent(cause) ? 0 : cause.count));
   const failed = photos || sum(causes, ({ count }) => count);
-  if (!failed) return t(moves ? "operations.moving" : "operations.well");
-  const rest = t(moves ? "operations.restMoves" : "operations.restIsWell");
-  return `${t(photos ? "operations.photosFailed" : "operations.eventsFailed", { n: failed })} ${rest}`;
+  const retrying = sum(subscribers, (subscriber) => subscriber.retrying);
+  const problems = [
+    failed > 0 && t(photos ? "operations.photosFailed" : "operations.eventsFailed", { n: failed }),
+    retrying > 0 && t("operations.eventsRetrying", { n: retrying }),
+  ].filter(Boolean);
+  if (!problems.length) return t(moves ? "operations.moving" : "operations.well");
+  return [...problems, t(moves ? "operations.restMoves" : "operations.restIsWell")].join(" ");
 }
 
 function waiting({ stages }) {
@@ -110,4 +119,11 @@ function remedy({ stages }) {
   const roles = stages.filter(isStopped).map(({ stage }) => stage);
   const command = el("code", {}, `photo-pipeline --role ${roles.join(",")}`);
   return roles.length > 0 && [" ", parts("operations.startOne", { command })];
+}
+
+/** Why purges are late, or how many are on their way. */
+function purgeStatus({ purges }) {
+  if (purges.error) return ` ${t("operations.purgeError", { reason: purges.error })}`;
+  if (arePurgesLate(purges)) return ` ${t("operations.oldestPurge", { time: duration(purges.oldest_s * 1000) })}`;
+  return purges.owed > 0 && ` ${t("operations.purging", { n: purges.owed })}`;
 }

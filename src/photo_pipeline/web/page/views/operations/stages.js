@@ -17,6 +17,8 @@ export function remember(queues) {
 /** Photos are waiting and there is no worker. An idle stage may do without workers. */
 export const isStopped = ({ consumers, ready, paused }) => !consumers && ready > 0 && !paused;
 export const isLate = (stage) => stage.oldest_s > LATE_S && !stage.paused;
+/** A cache refuses purges, or nobody sends them. It may still serve photos that were taken down. */
+export const arePurgesLate = ({ error, oldest_s: oldest }) => Boolean(error) || oldest > LATE_S;
 
 const header = (columns) =>
   el(
@@ -114,7 +116,7 @@ export const subscriberTable = ({ subscribers }) =>
   el(
     "table",
     {},
-    header(["subscribers", "listening", "waiting", "failed", "", ""]),
+    header(["subscribers", "listening", "waiting", "retrying", "failed", ""]),
     el(
       "tbody",
       {},
@@ -125,8 +127,8 @@ export const subscriberTable = ({ subscribers }) =>
           el("th", { scope: "row" }, stageName(one.subscriber)),
           cell("listening", count(one.consumers)),
           cell("waiting", count(one.ready)),
+          cell("retrying", count(one.retrying), one.retrying > 0),
           cell("failed", count(one.dead)),
-          el("td"),
           el("td"),
         ),
       ),

@@ -1,0 +1,73 @@
+"""The changes that repeat a recorded takedown in a restored database."""
+
+from dataclasses import replace
+from datetime import datetime
+from typing import Final
+
+from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
+from photo_pipeline.domain.erasure import ERASED, NO_FILE
+from photo_pipeline.domain.moderation import Gate, Moderation, decided
+from photo_pipeline.domain.photo import Photo, created_at
+from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_new_picture
+from photo_pipeline.domain.runs.new_photo import new_photo
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.takedowns import Takedown, TakedownKind
+from photo_pipeline.domain.trace_context import trace_of
+
+MODERATOR: Final = "recover"
+REASON: Final = "repeated after a restore"
+"""A record has neither the name of the moderator nor the reason."""
+
+
+def repeated_verdict(photo: Photo, record: Takedown, blocklist_label: str | None) -> Change:
+    """Return the change that gives *photo* the verdict of *record*, with the record's time."""
+    if record.kind is TakedownKind.UNDECIDED:
+        return decision_withdrawn(
+            photo, by=MODERATOR, reason=REASON, blocklist_label=blocklist_label, at=record.at
+        )
+    before = photo.moderation or Moderation(gate=Gate.OFF)
+    approve = record.kind is TakedownKind.APPROVED
+    verdict = decided(before, approve=approve, by=MODERATOR, reason=REASON, at=record.at)
+    return photo_judged(photo, verdict, at=record.at)
+
+
+def repeated_edit(
+    photo: Photo, record: Takedown, blocklist_label: str | None, *, at: datetime
+) -> Change:
+    """Return the change that gives *photo* the edit of *record*, and starts another run.
+
+    Unlike a request, it also replaces a run that was in progress at the time of the backup.
+    """
+    edit, released = record.details.edit, record.details.original_released
+    finished = photo.model_copy(update={"status": PhotoStatus.DONE})
+    point = moved_focal_point(photo, edit)
+    edited = with_new_picture(finished, edit, point, original_released=released, at=record.at)
+    change = run_edited(
+        finished,
+        edited,
+        preset=photo.preset,
+        pipeline=photo.pipeline,
+        blocklist_label=blocklist_label,
+        at=at,
+    )
+    sets = {**change.sets, **({"background": False} if photo.background else {})}
+    # The expected status overrides the statuses from which a run may start.
+    return replace(change, sets=sets, expects={"revision": photo.revision, "status": photo.status})
+
+
+def placeholder(photo_id: str) -> Photo:
+    """Return an empty photo to delete in place of one that the restored database never knew.
+
+    Its tombstone owes the purge, lets the archive erase its copies, and keeps the id from reuse.
+    """
+    photo = new_photo(
+        id=photo_id,
+        **NO_FILE,
+        preset=Preset(name=ERASED, stages={}),
+        pipeline=PIPELINE,
+        trace=trace_of({}),
+        background=True,  # so that no run starts before the deletion
+    )
+    return photo.model_copy(update={"created_at": created_at(photo_id)})

@@ -1,0 +1,155 @@
+"""Send the purges that photos owe, until every cache has accepted them.
+
+One ``notify`` process, the leader, sends all purges. It calls each cache with one request at a
+time, so it can collect tags and keep to the cache's rate limit.
+"""
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import timedelta
+from functools import partial
+from http import HTTPStatus
+from typing import Final
+from uuid import uuid4
+
+import structlog
+
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.errors import StoreUnavailableError, WebhookFailedError, WebhookRefusedError
+from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
+from photo_pipeline.storage.purges import OwedPurge, Purges
+from photo_pipeline.webhooks import purge
+from photo_pipeline.webhooks.purge import Purge
+
+log = structlog.get_logger()
+
+MAX_TAGS: Final = 100  # in one request: Cloudflare's limit, and below Fastly's
+POLL_INTERVAL_S: Final = 0.25
+
+MIN_BULK_TAGS: Final = 5
+BULK_INTERVAL_S: Final = 12.0
+"""A request with MIN_BULK_TAGS shows that many photos are changing. The next request then waits
+this long, unless it is full earlier. Cloudflare's free plan allows one request in this time."""
+
+MAX_RETRY_DELAY_S: Final = 30.0  # one request for all owed purges costs a broken cache little
+MAX_RETRY_AFTER_S: Final = 3600.0
+SINGLE_TAGS_S: Final = 600.0  # how long a cache that refuses several tags gets one at a time
+
+LEASE_S: Final = 10.0  # how long purges stall after the leader has died
+RELEASE_TIMEOUT_S: Final = 1.0
+RETIRE_AFTER_S: Final = 60.0
+
+
+@dataclass(slots=True, kw_only=True)
+class CachePurger:
+    """Sends the owed purges of the cache with the id *cache*. ``error`` says why it is failing."""
+
+    cache: str
+    purge: Purge
+    store: Purges
+    retry_delays_s: Sequence[float]
+    error: str | None = None
+    _failures: int = 0
+    _paused_until: float = 0.0
+    _collects_until: float = 0.0
+    _single_until: float = 0.0
+
+    async def send_next(self) -> bool:
+        """Send one request if it is due; return whether the cache has accepted one."""
+        now = asyncio.get_running_loop().time
+        if now() < self._paused_until:
+            return False
+        limit = 1 if now() < self._single_until else MAX_TAGS
+        repeat_before = utc_now() - timedelta(seconds=purge.REPEAT_AFTER_S)
+        owed = await self.store.due(self.cache, repeat_before, limit)
+        if not owed or (len(owed) < limit and now() < self._collects_until):
+            return False
+        try:
+            accepted = await self._send(owed)
+        except (WebhookFailedError, WebhookRefusedError) as error:
+            self._pause(error)
+            return False
+        self.error, self._failures = None, 0
+        if len(accepted) >= MIN_BULK_TAGS:
+            self._collects_until = now() + BULK_INTERVAL_S
+        await self.store.settle(self.cache, accepted, repeat_before)
+        return True
+
+    async def _send(self, owed: Sequence[OwedPurge]) -> Sequence[OwedPurge]:
+        """Return the purges that the cache has accepted."""
+        try:
+            await self.purge.photos([each.photo_id for each in owed])
+            return owed
+        except WebhookFailedError as error:
+            if len(owed) == 1 or error.response_status != HTTPStatus.BAD_REQUEST:
+                raise
+        # The Varnish configuration of 0.3.0 refuses requests with several tags.
+        await self.purge.photos([owed[0].photo_id])
+        self._single_until = asyncio.get_running_loop().time() + SINGLE_TAGS_S
+        return owed[:1]
+
+    def _pause(self, error: WebhookFailedError | WebhookRefusedError) -> None:
+        delays_s = self.retry_delays_s
+        delay_s = min(delays_s[min(self._failures, len(delays_s) - 1)], MAX_RETRY_DELAY_S)
+        if isinstance(error, WebhookFailedError):
+            delay_s = max(delay_s, min(error.wait_s, MAX_RETRY_AFTER_S))
+        self.error, self._failures = error.message, self._failures + 1
+        self._paused_until = asyncio.get_running_loop().time() + delay_s
+        log.warning("cache.not_purged", error=error.message, delay_s=round(delay_s, 3))
+
+
+@dataclass(slots=True)
+class _Leader:
+    store: Purges
+    purgers: Sequence[CachePurger]
+    process: str = field(default_factory=lambda: uuid4().hex)
+    renew_at: float = 0.0
+    leads: bool = False
+    reported: Mapping[str, str] = field(default_factory=dict)
+
+    async def lead(self, _: asyncio.Event) -> int:
+        """Take or renew the lease, and assign new purges to the caches."""
+        now, led = asyncio.get_running_loop().time(), self.leads
+        errors = {each.cache: each.error for each in self.purgers if each.error}
+        leads = led
+        if not led or now >= self.renew_at or errors != self.reported:
+            leads = await self.store.lead(self.process, LEASE_S, errors)
+            self.renew_at, self.reported = now + LEASE_S / 3, errors
+        if leads:
+            # The previous leader may have had other URLs. A new URL takes over their purges.
+            await self.store.assign([each.cache for each in self.purgers], reassign=not led)
+        self.leads = leads
+        return 0
+
+    async def send(self, purger: CachePurger, _: asyncio.Event) -> int:
+        while self.leads and await purger.send_next():
+            pass
+        return 0
+
+
+async def send_purges(store: Purges, purgers: Sequence[CachePurger]) -> None:
+    """Send purges until this is cancelled; an interrupted request is repeated later."""
+    leader = _Leader(store, purgers)
+    task = partial(PeriodicTask, "purges", POLL_INTERVAL_S)
+    tasks = [task(leader.lead), *(task(partial(leader.send, purger)) for purger in purgers)]
+    try:
+        await run_periodic_tasks(tasks, asyncio.Event(), create_indexes=[store.ensure_indexes])
+    finally:
+        if leader.leads:  # let another process take over at once
+            with suppress(StoreUnavailableError, TimeoutError):
+                async with asyncio.timeout(RELEASE_TIMEOUT_S):
+                    await store.lead(leader.process, 0, leader.reported)
+
+
+async def retire_purges(store: Purges) -> None:
+    """Stop counting purges as owed once no process has a purge URL; run until cancelled.
+
+    The purges themselves stay, in case the setting was only forgotten.
+    """
+    while True:
+        before = utc_now()
+        await asyncio.sleep(RETIRE_AFTER_S)
+        with suppress(StoreUnavailableError):
+            await store.retire(before)

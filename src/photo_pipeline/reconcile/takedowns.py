@@ -1,0 +1,65 @@
+"""Write the records of takedowns that the photo storage lacks.
+
+They are missing if an earlier release made the takedown, if the storage was unavailable, or if the
+API died in between. The task follows the changes of the photos, so its first rounds go through the
+whole library.
+"""
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import aclosing
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.takedowns import takedowns_of
+from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.bookmarks import Bookmark
+from photo_pipeline.storage.inventory import PAGE
+from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
+from photo_pipeline.storage.stores import Stores
+from photo_pipeline.takedowns import record_owner_erasure, record_takedowns
+
+BOOKMARK: Final = "takedowns"
+INTERVAL_S: Final = 10.0
+OVERLAP: Final = timedelta(seconds=30)  # for clocks that differ, and updates that are in progress
+PAGES_PER_ROUND: Final = 50  # of 1,000 photos, so a million photos take 20 rounds
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TakedownRecorder:
+    """The periodic task. *bookmark* has the time up to which every takedown is recorded."""
+
+    sources: MongoTakedownSources
+    stores: Stores
+    blobs: Blobs
+    bookmark: Bookmark
+
+    async def __call__(self, stop: asyncio.Event) -> int:
+        """Return how many records were missing. May raise a RetryableError."""
+        if (position := await self.bookmark.take(timedelta(0))) is None:
+            return 0
+        since = datetime.fromisoformat(position) if position else datetime.fromtimestamp(0, UTC)
+        written, pages_left, until = 0, PAGES_PER_ROUND, utc_now() - OVERLAP
+        async with aclosing(self.sources.changed(since)) as pages:
+            async for photo_ids, reached in pages:
+                written += await self._record_photos(photo_ids)
+                pages_left -= 1
+                if stop.is_set() or (pages_left <= 0 and reached > since):
+                    until = min(until, reached)
+                    break
+        for job_id in await self.sources.owner_erasures(since, until):
+            job = await self.stores.jobs.get(job_id)
+            written += await record_owner_erasure(job, self.stores, self.blobs)
+        await self.bookmark.move(until.isoformat())
+        return written
+
+    async def _record_photos(self, photo_ids: Sequence[str]) -> int:
+        written = 0
+        for start in range(0, len(photo_ids), PAGE):
+            photos = await self.stores.photos.get_all(photo_ids[start : start + PAGE])
+            entries = await self.stores.blocklist.entries([photo.id for photo in photos])
+            records = (r for photo in photos for r in takedowns_of(photo, entries.get(photo.id)))
+            written += await record_takedowns(records, self.blobs)
+        return written

@@ -1,0 +1,92 @@
+"""Find the takedowns that the photo storage records and the database lacks.
+
+A takedown reaches the database first, and the records are listed before the database is read. So
+a takedown that happens meanwhile is not reported.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+from photo_pipeline.domain import takedowns
+from photo_pipeline.domain.blocklist import BlocklistEntry
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.takedowns import Takedown, TakedownKind, latest
+from photo_pipeline.storage.blobs import SHARDS, Blobs
+from photo_pipeline.storage.inventory import PAGE
+from photo_pipeline.storage.stores import Stores
+from photo_pipeline.storage.takedown_files import OWNERS, list_takedowns, shard_of, with_details
+
+
+@dataclass(frozen=True, slots=True)
+class MissingTakedowns:
+    """Compares *blobs* with *stores*.
+
+    If the storage is *shared*, a record without a status document may be another installation's.
+    """
+
+    stores: Stores
+    blobs: Blobs
+    shared: bool
+    _listed: dict[str, dict[str, list[Takedown]]] = field(default_factory=dict)
+
+    async def of_owners(self) -> list[Takedown]:
+        """Return the missing erasures of owners, oldest first."""
+        missing, storage_id = [], await self.stores.erasures.storage_id()
+        for subject, records in (await list_takedowns(OWNERS, self.blobs)).items():
+            known = await self.stores.erasures.remembered_owner(subject)
+            newer = (each for each in records if known is None or known < each.at)
+            missing += [await with_details(each, self.blobs) for each in newer]
+        own = (each for each in missing if not self.shared or each.details.storage_id == storage_id)
+        return sorted(own, key=lambda record: record.at)
+
+    async def of_photos(self) -> list[Takedown]:
+        """Return the missing takedowns of all photos."""
+        missing = []
+        for shard in SHARDS:
+            missing += await self.among(await list_takedowns(shard, self.blobs))
+        return missing
+
+    async def of_photo(self, photo_id: str) -> list[Takedown]:
+        """Return the missing takedowns of one photo."""
+        shard = shard_of(photo_id)
+        if shard not in self._listed:  # callers go through the photos shard by shard
+            self._listed.clear()
+            self._listed[shard] = await list_takedowns(shard, self.blobs)
+        records = self._listed[shard].get(photo_id)
+        return await self.among({photo_id: records}) if records else []
+
+    async def among(self, records: Mapping[str, Sequence[Takedown]]) -> list[Takedown]:
+        """Return those of the *records*, by photo id, that the database lacks.
+
+        The records of one photo are in the order in which to repeat them.
+        """
+        missing, photo_ids = [], sorted(records)
+        for start in range(0, len(photo_ids), PAGE):
+            page = photo_ids[start : start + PAGE]
+            photos = {photo.id: photo for photo in await self.stores.photos.get_all(page)}
+            entries = await self.stores.blocklist.entries(page)
+            for id_ in page:
+                if id_ in photos or not self.shared:
+                    missing += await self._lacking(records[id_], photos.get(id_), entries.get(id_))
+        return missing
+
+    async def _lacking(
+        self, records: Sequence[Takedown], photo: Photo | None, entry: BlocklistEntry | None
+    ) -> list[Takedown]:
+        missing = []
+        # Undoing a rejection also removes the entry, even if that has no record of its own.
+        undone = (TakedownKind.UNDECIDED, TakedownKind.APPROVED)
+        blocking = latest(records, *takedowns.BLOCKINGS, *undone)
+        if blocking and takedowns.lacks_blocking(entry, blocking):
+            kind = TakedownKind.UNBLOCKED if blocking.kind in undone else blocking.kind
+            blocking = await with_details(blocking, self.blobs)
+            missing.append(blocking.model_copy(update={"kind": kind}))
+        removal = latest(records, TakedownKind.ERASED) or latest(records, TakedownKind.DELETED)
+        if removal is not None:
+            return [*missing, removal] if takedowns.lacks_removal(photo, removal) else missing
+        changes = latest(records, TakedownKind.EDITED), latest(records, *takedowns.VERDICTS)
+        lacking = [
+            each for each in changes if each and photo and takedowns.lacks_change(photo, each)
+        ]
+        lacking.sort(key=lambda record: record.at)
+        return missing + [await with_details(each, self.blobs) for each in lacking]

@@ -1,0 +1,71 @@
+"""The interface of the store of owed purges.
+
+A change that outdates a photo's pictures owes a purge in the same atomic update. So no outage of a
+cache, of the role ``notify`` or of RabbitMQ can lose the purge.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import NamedTuple, Protocol
+
+from photo_pipeline.domain.runs.job import Job
+
+
+class OwedPurge(NamedTuple):
+    """The purge of a photo, and the time of the latest change that owes it."""
+
+    photo_id: str
+    at: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class PurgeBacklog:
+    """How many photos wait for a purge, since when, and why a cache refused the last request."""
+
+    owed: int = 0
+    oldest: datetime | None = None
+    error: str | None = None
+
+
+class Purges(Protocol):
+    """The purges that photos owe. Every method may raise StoreUnavailableError.
+
+    A photo owes each cache two purges: one at once, and a repetition. A purge that is late enough
+    serves as both. Caches have ids. Nothing counts as owed while no process has a purge URL.
+    """
+
+    async def ensure_indexes(self) -> None:
+        """Create the indexes for the queries below; idempotent."""
+
+    async def owe(self, photo_id: str, at: datetime) -> None:
+        """Owe a purge for a change at *at*, unless this change or a later one has owed it."""
+
+    async def lead(self, process: str, for_s: float, errors: Mapping[str, str]) -> bool:
+        """Take or renew the lease on sending purges; return False if another process holds it.
+
+        *errors* has the latest error of each cache that is failing.
+        """
+
+    async def retire(self, before: datetime) -> None:
+        """Record that no process has a purge URL, if the last lease ended before *before*."""
+
+    async def assign(self, caches: Sequence[str], *, reassign: bool) -> None:
+        """Let new purges wait for all *caches*; with *reassign*, also those of other caches."""
+
+    async def due(self, cache: str, repeat_before: datetime, limit: int) -> list[OwedPurge]:
+        """Return at most *limit* purges for *cache*, those of takedowns first.
+
+        A repetition is due if its change was before *repeat_before*.
+        """
+
+    async def settle(
+        self, cache: str, purges: Sequence[OwedPurge], repeat_before: datetime
+    ) -> None:
+        """Record that *cache* has accepted *purges*, except for photos that have changed since."""
+
+    async def backlog(self) -> PurgeBacklog:
+        """Describe all owed purges."""
+
+    async def owed_by(self, erasure: Job) -> int:
+        """Count the purges that *erasure* owes, and those of earlier erasures of its owner."""

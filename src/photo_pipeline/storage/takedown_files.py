@@ -1,0 +1,59 @@
+"""Store the records of takedowns in the photo storage.
+
+The key is ``takedowns/<shard>/<subject>.<Unix milliseconds>.<kind>.json``, so a listing shows all
+but the details. The files lie outside the folders of their photos, which a deletion removes.
+"""
+
+import re
+from collections import defaultdict
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+from photo_pipeline.domain.takedowns import Takedown, TakedownDetails, TakedownKind
+from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs
+
+OWNERS: Final = "owners"
+"""The shard with the erasures of owners. The others are the SHARDS of the photos."""
+
+_NAME: Final = re.compile(rf"([0-9a-f-]+)\.(\d{{13}})\.({'|'.join(TakedownKind)})\.json")
+_EPOCH: Final = datetime.fromtimestamp(0, UTC)
+_MILLISECOND: Final = timedelta(milliseconds=1)
+
+
+def shard_of(photo_id: str) -> str:
+    """Return the shard with the records of a photo."""
+    return photo_id[-2:]
+
+
+def _key(record: Takedown) -> str:
+    shard = OWNERS if record.kind is TakedownKind.OWNER_ERASED else shard_of(record.subject)
+    name = f"{record.subject}.{(record.at - _EPOCH) // _MILLISECOND}.{record.kind}.json"
+    return f"{TAKEDOWNS}/{shard}/{name}"
+
+
+async def write_takedown(record: Takedown, blobs: Blobs) -> bool:
+    """Store *record* durably; return False if it was stored already."""
+    if await blobs.size(_key(record)) is not None:
+        return False
+    await blobs.write(_key(record), record.details.model_dump_json(exclude_defaults=True).encode())
+    return True
+
+
+async def list_takedowns(shard: str, blobs: Blobs) -> dict[str, list[Takedown]]:
+    """Return the records of a shard by subject, without their details."""
+    records = defaultdict(list)
+    for name in await blobs.names(f"{TAKEDOWNS}/{shard}"):
+        if found := _NAME.fullmatch(name):
+            subject, at = found[1], _EPOCH + int(found[2]) * _MILLISECOND
+            records[subject].append(Takedown(subject=subject, kind=TakedownKind(found[3]), at=at))
+    return dict(records)
+
+
+async def with_details(record: Takedown, blobs: Blobs) -> Takedown:
+    """Return a listed *record* with its details; raise UnreadableImageError if they are damaged."""
+    try:
+        details = TakedownDetails.model_validate_json(await blobs.read(_key(record)))
+    except ValueError as error:
+        raise UnreadableImageError(f"{_key(record)} is damaged") from error
+    return record.model_copy(update={"details": details})

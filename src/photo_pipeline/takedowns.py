@@ -1,0 +1,64 @@
+"""Record takedowns in the photo storage, after the database has them."""
+
+import asyncio
+from collections.abc import AsyncIterator, Iterable
+from contextlib import asynccontextmanager
+from typing import Final
+
+import structlog
+
+from photo_pipeline.domain.runs.job import Job
+from photo_pipeline.domain.takedowns import Takedown, TakedownDetails, TakedownKind
+from photo_pipeline.errors import RetryableError
+from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.stores import Stores
+from photo_pipeline.storage.takedown_files import write_takedown
+
+log = structlog.get_logger()
+
+MAX_WAIT_S: Final = 5.0  # for the storage, before a request is answered without its record
+CONCURRENT_WRITES: Final = 16
+
+
+@asynccontextmanager
+async def unless_unavailable() -> AsyncIterator[None]:
+    """Give up the records of the block if the storage is down or full.
+
+    A takedown must succeed then too. ``reconcile`` writes its record later.
+    """
+    try:
+        async with asyncio.timeout(MAX_WAIT_S):
+            yield
+    except (RetryableError, TimeoutError) as error:
+        log.warning("takedown.not_recorded", error=str(error) or "no response from the storage")
+
+
+async def record_takedowns(records: Iterable[Takedown], blobs: Blobs) -> int:
+    """Store the *records* that the storage lacks; return how many. May raise a RetryableError."""
+    pending, written = list(records), 0
+    for start in range(0, len(pending), CONCURRENT_WRITES):
+        some = pending[start : start + CONCURRENT_WRITES]
+        written += sum(await asyncio.gather(*(write_takedown(each, blobs) for each in some)))
+    return written
+
+
+async def try_to_record(records: Iterable[Takedown], blobs: Blobs) -> None:
+    """Store *records*, unless the storage is unavailable."""
+    async with unless_unavailable():
+        await record_takedowns(records, blobs)
+
+
+async def record_owner_erasure(job: Job, stores: Stores, blobs: Blobs) -> int:
+    """Record the erasure of an owner, with the photos that *job* erases.
+
+    Return how many records were missing. May raise a RetryableError.
+    """
+    subject, at = job.owner_hash or "", job.created_at
+    # First, because ``recover`` repeats the recorded erasures that the database does not know.
+    await stores.erasures.remember_owner(subject, at)
+    details = TakedownDetails(
+        photo_ids=tuple(await stores.jobs.photo_ids(job)),
+        storage_id=await stores.erasures.storage_id(),
+    )
+    record = Takedown(subject=subject, kind=TakedownKind.OWNER_ERASED, at=at, details=details)
+    return await record_takedowns([record], blobs)

@@ -1,0 +1,171 @@
+"""Repeat the takedowns that a restored database lacks.
+
+This needs no RabbitMQ: later, ``reconcile`` publishes the events and starts the runs, ``notify``
+sends the purges, and ``archive`` erases its copies. After a crash, every step can be repeated.
+"""
+
+import sys
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Final
+
+from photo_pipeline.domain import takedowns
+from photo_pipeline.domain.blocklist import BlocklistEntry
+from photo_pipeline.domain.changes import Change, photo_edited
+from photo_pipeline.domain.photo import Erasure, Photo, utc_now
+from photo_pipeline.domain.runs.reprocessing import rerun
+from photo_pipeline.domain.runs.restoring import placeholder, repeated_edit, repeated_verdict
+from photo_pipeline.domain.status import NOT_DELETED, TERMINAL, PhotoStatus
+from photo_pipeline.domain.takedowns import Takedown, TakedownKind
+from photo_pipeline.outbox import erase_bytes
+from photo_pipeline.storage.blobs import SHARDS, Blobs
+from photo_pipeline.storage.blocklist import find_label, label_to_hold
+from photo_pipeline.storage.inventory import aged_pages
+from photo_pipeline.storage.missing_takedowns import MissingTakedowns
+from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
+from photo_pipeline.storage.photos import Photos, Selection, mark_deleted
+from photo_pipeline.storage.stores import Stores
+from photo_pipeline.storage.takedown_files import list_takedowns, shard_of
+
+LABEL: Final = "restored"  # of a blocklist entry, because a record has no text
+NO_JOB: Final = 0  # lower than the id of any job, so that a later erasure looks at the photo again
+ALL_JOBS: Final = sys.maxsize
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TakedownRecovery:
+    """Repeats takedowns. *had_archive*: an archive may have copies of erased photos."""
+
+    missing: MissingTakedowns
+    sources: MongoTakedownSources
+    stores: Stores
+    blobs: Blobs
+    had_archive: bool
+
+    async def repeat_owner_erasures(self) -> int:
+        """Erase owners and their photos again; return how many erasures were missing."""
+        records = await self.missing.of_owners()
+        hashes = {record.subject for record in records}
+        owners = await self.sources.owners_by_hash(hashes) if hashes else {}
+        for record in records:
+            owner = owners.pop(record.subject, None)
+            if owner is not None:
+                await self.stores.owners.revoke(owner)
+            await self._erase_photos_of(record)
+            if owner is not None:
+                await self._disown(owner)
+                await self.stores.erasures.erase_owner(owner, ALL_JOBS)
+            await self.stores.erasures.remember_owner(record.subject, record.at)
+        return len(records)
+
+    async def _erase_photos_of(self, erasure: Takedown) -> None:
+        by_shard = defaultdict(list)
+        for photo_id in erasure.details.photo_ids:
+            by_shard[shard_of(photo_id)].append(photo_id)
+        for shard, photo_ids in by_shard.items():
+            records, erased = await list_takedowns(shard, self.blobs), {}
+            for photo_id in photo_ids:
+                spared = takedowns.latest(records.get(photo_id, ()), TakedownKind.SPARED)
+                if spared is None or spared.at < erasure.at:
+                    kind = TakedownKind.ERASED
+                    erased[photo_id] = [Takedown(subject=photo_id, kind=kind, at=erasure.at)]
+            await self.repeat(await self.missing.among(erased))
+
+    async def _disown(self, owner: str) -> None:
+        """Remove an erased *owner* from the photos that were transferred before the erasure."""
+        photos = self.stores.photos
+        async for photo_ids in photos.ids(Selection(statuses=NOT_DELETED, owners=(owner,))):
+            for photo_id in photo_ids:
+                while (photo := await photos.get(photo_id)).owner == owner and not _is_gone(photo):
+                    await photos.apply(photo.id, photo.run, *await self._without_owner(photo))
+
+    async def _without_owner(self, photo: Photo) -> list[Change]:
+        at = utc_now()
+        changes = [photo_edited(photo, {"owner": None}, at=at)]
+        if photo.status in TERMINAL:  # its watermark may have the owner's name or logo
+            label = await label_to_hold(photo, self.stores.blocklist)
+            run = rerun(
+                photo,
+                preset=photo.preset,
+                pipeline=photo.pipeline,
+                from_stage=None,
+                blocklist_label=label,
+                at=at,
+            )
+            changes.append(run)
+        return changes
+
+    async def repeat_all(self) -> int:
+        """Repeat the missing takedowns of all photos; return how many."""
+        repeated = 0
+        for shard in SHARDS:
+            records = await list_takedowns(shard, self.blobs)
+            repeated += await self.repeat(await self.missing.among(records))
+            for own in records.values():
+                # The backup may have this verdict from an earlier time, but not its latest purge.
+                if verdict := takedowns.latest(own, TakedownKind.REJECTED, TakedownKind.UNDECIDED):
+                    await self.stores.purges.owe(verdict.subject, verdict.at)
+        return repeated
+
+    async def repeat(self, records: Sequence[Takedown]) -> int:
+        """Repeat these missing takedowns of photos in order; return how many."""
+        if erased := [each.subject for each in records if each.kind is TakedownKind.ERASED]:
+            await self.stores.erasures.erase_job_terms(erased)
+        for record in records:
+            if record.kind in takedowns.REMOVALS:
+                await self._remove(record)
+            elif record.kind in takedowns.BLOCKINGS:
+                await self._change_blocklist(record)
+            else:
+                await self._change_photo(record)
+        return len(records)
+
+    async def _remove(self, record: Takedown) -> None:
+        stores = self.stores
+        await stores.photos.insert(placeholder(record.subject))  # unless the photo is known
+        photo = (await mark_deleted(stores.photos, record.subject)).photo
+        if record.kind is TakedownKind.ERASED:
+            await stores.photos.vectors.remove(photo.id, photo.run)
+            await stores.dead_letters.erase([photo.id], utc_now())
+            await stores.erasures.erase_case_files(photo)
+            erasure = Erasure(job=NO_JOB, batch=photo.batch, in_archive=self.had_archive)
+            erased = photo.model_copy(update={"owner": None, "erasure": erasure})
+            await stores.erasures.erase_photo(erased, erasure)
+            await stores.erasures.finish(erased, complete=True)
+
+    async def _change_blocklist(self, record: Takedown) -> None:
+        if record.kind is TakedownKind.UNBLOCKED:
+            await self.stores.blocklist.remove(record.subject)
+            return
+        hashes, photo_id = record.details.model_dump(include={"sha256", "hash"}), record.subject
+        entry = BlocklistEntry(id=photo_id, label=LABEL, photo_id=photo_id, at=record.at, **hashes)
+        await self.stores.blocklist.put([entry])
+
+    async def _change_photo(self, record: Takedown) -> None:
+        photos, blocklist = self.stores.photos, self.stores.blocklist
+        while takedowns.lacks_change(photo := await photos.get(record.subject), record):
+            if record.kind is TakedownKind.EDITED:
+                label = await label_to_hold(photo, blocklist)
+                change = repeated_edit(photo, record, label, at=utc_now())
+            else:
+                label = await find_label(photo, lambda each: blocklist.label_of(each, photo.id))
+                change = repeated_verdict(photo, record, label)
+            await photos.apply(photo.id, photo.run, change)
+
+
+def _is_gone(photo: Photo) -> bool:
+    return photo.status is PhotoStatus.DELETED
+
+
+async def remove_deleted_files(photos: Photos, blobs: Blobs) -> int:
+    """Remove the files of deleted photos that a backup has brought back; return how many photos."""
+    removed, any_time = 0, utc_now() + timedelta(days=1)
+    for shard in SHARDS:
+        async for page in aged_pages(blobs, shard, any_time):
+            for photo_id, (_, status) in (await photos.runs(list(page))).items():
+                if status is PhotoStatus.DELETED:
+                    await erase_bytes(photo_id, blobs)
+                    removed += 1
+    return removed

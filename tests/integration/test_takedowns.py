@@ -1,0 +1,286 @@
+"""The records of takedowns: who writes them, and what ``recover`` makes of them."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from datetime import timedelta
+from random import Random
+from unittest.mock import AsyncMock
+
+import pytest
+
+from photo_pipeline.api.services.erasure import start_owner_erasure
+from photo_pipeline.domain import changes
+from photo_pipeline.domain.blocklist import blocklist_entry
+from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.runs.editing import run_edited, with_edit
+from photo_pipeline.domain.runs.job import ActivePhoto
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.takedowns import decision_time, unblocking_of
+from photo_pipeline.jobs.erasure import Erase
+from photo_pipeline.reconcile import takedowns
+from photo_pipeline.roles.resources import mongo_stores
+from photo_pipeline.roles.storages import storage_identity
+from photo_pipeline.settings import Settings
+from photo_pipeline.storage import inventory
+from photo_pipeline.storage.backends import open_blobs
+from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs
+from photo_pipeline.storage.identity.purpose import PHOTOS
+from photo_pipeline.storage.mongo import takedowns as sources
+from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
+from photo_pipeline.storage.mongo.client import Database
+from photo_pipeline.storage.photos import mark_deleted
+from photo_pipeline.storage.stores import Stores
+from photo_pipeline.takedowns import record_takedowns
+from photo_pipeline.tools.recovery.run import recover
+from photo_pipeline.tools.verify.run import verify
+from support.pipeline import World
+from support.stored_photos import finished_photo, small_photo
+
+CROP = PhotoEdit(crop=(0, 0, 0.5, 1))
+
+
+@dataclass(frozen=True)
+class Library:
+    """Changes photos as an earlier release does: without a record."""
+
+    settings: Settings
+    database: Database
+    stores: Stores
+    blobs: Blobs
+
+    async def add(self, **fields: object) -> str:
+        photo = await finished_photo(self.stores.photos, self.blobs, small_photo(Random(1)))  # noqa: S311
+        if fields:
+            await self.database["photos"].update_one({"_id": photo.id}, {"$set": fields})
+        return photo.id
+
+    async def get(self, photo_id: str) -> Photo:
+        return await self.stores.photos.get(photo_id)
+
+    async def judge(self, photo_id: str, verdict: Verdict) -> None:
+        photo = await self.get(photo_id)
+        at = decision_time(photo)
+        moderation = Moderation(gate=Gate.OFF, verdict=verdict, by="ada", at=at)
+        await self.stores.photos.apply(
+            photo.id, photo.run, changes.photo_judged(photo, moderation, at=at)
+        )
+
+    async def crop(self, photo_id: str) -> None:
+        photo = await self.get(photo_id)
+        at = decision_time(photo)
+        edited = with_edit(photo, CROP, None, at=at)
+        change = run_edited(photo, edited, preset=photo.preset, pipeline=photo.pipeline, at=at)
+        assert (await self.stores.photos.apply(photo.id, photo.run, change)).applied
+
+    async def block(self, photo_id: str) -> None:
+        photo = await self.get(photo_id)
+        at = decision_time(photo)
+        await self.stores.blocklist.put([blocklist_entry(photo, label="spam", by=None, at=at)])
+
+    async def reconcile(self) -> int:
+        recorder = takedowns.TakedownRecorder(
+            sources=sources.MongoTakedownSources(self.database),
+            stores=self.stores,
+            blobs=self.blobs,
+            bookmark=MongoBookmark(self.database, takedowns.BOOKMARK),
+        )
+        return await recorder(asyncio.Event())
+
+    async def snapshot(self) -> dict[str, list]:
+        names = await self.database.list_collection_names()
+        return {name: await self.database[name].find().to_list(None) for name in names}
+
+    async def restore(self, backup: dict[str, list]) -> None:
+        """Do what ``mongorestore --drop`` does: keep the collections that the backup lacks."""
+        for name, documents in backup.items():
+            await self.database[name].delete_many({})
+            if documents:
+                await self.database[name].insert_many(documents)
+
+    @asynccontextmanager
+    async def lost_changes(self) -> AsyncIterator[None]:
+        """Let reconcile record the changes of the block, then restore and recover."""
+        backup = await self.snapshot()
+        yield
+        await self.reconcile()
+        await self.restore(backup)
+        assert await recover(self.settings, preset="default") == 0
+        assert await self.verify() != 1
+
+    async def verify(self) -> int:
+        return await verify(self.settings, photo_id=None, jobs=1, as_json=False, quick=True)
+
+
+@pytest.fixture
+async def library(
+    settings: Settings, database: Database, monkeypatch: pytest.MonkeyPatch
+) -> Library:
+    monkeypatch.setattr(inventory, "MIN_AGE", -timedelta(minutes=1))
+    monkeypatch.setattr(takedowns, "OVERLAP", timedelta(0))
+    url, stores = settings.store.storage_url, mongo_stores(database)
+    await storage_identity(url, PHOTOS, database).compare()
+    for name in ("photos", "jobs", "job_photos", "known_pictures"):
+        await database.create_collection(name)
+    return Library(settings, database, stores, open_blobs(url))
+
+
+async def test_reconcile_records_the_takedowns_of_an_earlier_release(
+    library: Library, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    kept, rejected, cropped, deleted = [await library.add() for _ in range(4)]
+    backup = await library.snapshot()
+    await library.judge(rejected, Verdict.REJECTED)
+    await library.block(rejected)
+    await library.crop(cropped)
+    await mark_deleted(library.stores.photos, deleted)
+    monkeypatch.setattr(sources, "_PAGE_SIZE", 1)
+    monkeypatch.setattr(takedowns, "PAGES_PER_ROUND", 1)
+    assert sum([await library.reconcile() for _ in range(5)]) == 4
+    assert (await library.reconcile(), await library.verify()) == (0, 0)
+
+    await library.restore(backup)
+    assert await library.verify() == 1
+    assert await recover(library.settings, preset=None) == 0
+    assert (await library.get(kept)).revision == backup["photos"][0]["revision"]
+    assert (await library.get(rejected)).held
+    assert list(await library.stores.blocklist.entries([rejected])) == [rejected]
+    assert (await library.get(cropped)).edit == CROP
+    assert (await library.get(deleted)).status is PhotoStatus.DELETED
+
+
+async def test_a_storage_from_an_older_backup_gets_its_records_again(library: Library) -> None:
+    await library.add()
+    await library.judge(await library.add(), Verdict.REJECTED)
+    assert await library.reconcile() == 1
+    await library.blobs.delete_under(TAKEDOWNS)
+    await recover(library.settings, preset=None)
+    assert await library.reconcile() == 1
+
+
+async def test_an_edit_replaces_a_run_that_the_backup_has_in_progress(library: Library) -> None:
+    photo_id = await library.add(status=PhotoStatus.PROCESSING)
+    async with library.lost_changes():
+        await library.database["photos"].update_one({}, {"$set": {"status": PhotoStatus.DONE}})
+        await library.crop(photo_id)
+    photo = await library.get(photo_id)
+    assert (photo.edit, photo.status, list(photo.renditions)) == (CROP, PhotoStatus.QUEUED, [])
+
+
+@pytest.mark.parametrize(
+    ("approved_first", "verdict"), [(True, Verdict.REVIEW), (False, Verdict.APPROVED)]
+)
+async def test_an_approval_counts_only_for_the_picture_that_it_was_about(
+    library: Library, approved_first: bool, verdict: Verdict
+) -> None:
+    photo_id = await library.add()
+    await library.judge(photo_id, Verdict.REJECTED)
+    async with library.lost_changes():
+        if approved_first:
+            await library.judge(photo_id, Verdict.APPROVED)
+        await library.crop(photo_id)
+        if not approved_first:
+            await library.judge(photo_id, Verdict.APPROVED)
+    photo = await library.get(photo_id)
+    assert (photo.moderation.verdict, photo.edit) == (verdict, CROP)
+
+
+async def test_a_rejection_that_the_backup_has_from_earlier_owes_its_purge(
+    library: Library,
+) -> None:
+    photo_id, purges = await library.add(), library.stores.purges
+    await library.judge(photo_id, Verdict.REJECTED)
+    await library.database["photos"].update_one({}, {"$set": {"purge.waiting": []}})
+    async with library.lost_changes():
+        await library.judge(photo_id, Verdict.APPROVED)
+        await library.judge(photo_id, Verdict.REJECTED)
+    await purges.lead("notify", 1, {})
+    assert (await purges.backlog()).owed == 1
+
+
+async def test_a_decision_follows_one_from_a_clock_that_is_ahead(library: Library) -> None:
+    photo = await library.get(await library.add())
+    ahead = utc_now() + timedelta(hours=1)
+    rejected = Moderation(gate=Gate.OFF, verdict=Verdict.REJECTED, by="ada", at=ahead)
+    change = changes.photo_judged(photo, rejected, at=ahead)
+    assert decision_time((await library.stores.photos.apply(photo.id, 1, change)).photo) > ahead
+
+
+async def test_a_removed_blocklist_entry_stays_removed(library: Library) -> None:
+    photo_id = await library.add()
+    await library.judge(photo_id, Verdict.REJECTED)
+    await library.block(photo_id)
+    async with library.lost_changes():
+        await library.reconcile()
+        await library.stores.blocklist.remove(photo_id)
+        await record_takedowns([unblocking_of(photo_id)], library.blobs)
+    assert await library.stores.blocklist.entries([photo_id]) == {}
+
+
+async def test_an_erasure_that_had_only_begun_is_finished(library: Library) -> None:
+    stores = library.stores
+    erased, spared = [await library.add(owner="ada") for _ in range(2)]
+    await stores.owners.put("ada", {"name": "Ada"})
+    async with library.lost_changes():
+        unknown = await library.add(owner="ada")
+        job = await start_owner_erasure("ada", stores, None)
+        await library.database["photos"].update_one({"_id": spared}, {"$set": {"owner": "grace"}})
+        erase = Erase(
+            stores=stores,
+            blobs=library.blobs,
+            publisher=World().publisher,
+            **dict.fromkeys(("remove_dead_messages", "had_archive", "has_archive"), AsyncMock()),
+        )
+        await erase(job, ActivePhoto(id=spared, run=1), None)
+    for photo in await stores.photos.get_all([erased, unknown, spared]):
+        assert (photo.erasure is None, photo.owner) == (photo.id == spared, None)
+        assert bool(await library.blobs.names(f"originals/{photo.id[-2:]}/{photo.id}")) is (
+            photo.id == spared
+        )
+    assert await stores.owners.get("ada") is None
+
+
+async def test_an_owner_who_returns_after_an_erasure_stays(library: Library) -> None:
+    await start_owner_erasure("ada", library.stores, None)
+    assert await library.reconcile() == 1
+    async with library.lost_changes():
+        pass
+    photo_id = await library.add(owner="ada")
+    await library.stores.owners.put("ada", {"name": "Ada"})
+    async with library.lost_changes():
+        pass
+    assert (await library.get(photo_id)).owner == "ada"
+    assert await library.stores.owners.get("ada") is not None
+
+
+async def test_erased_files_from_an_old_backup_are_removed_even_without_a_database(
+    library: Library,
+) -> None:
+    deleted = await library.get(await library.add())
+    await mark_deleted(library.stores.photos, deleted.id)
+    await library.reconcile()
+    await library.database["photos"].delete_many({})
+    assert await recover(library.settings, preset="default") == 0
+    assert (await library.get(deleted.id)).status is PhotoStatus.DELETED
+    assert await library.blobs.size(deleted.original) is None
+
+
+async def test_records_of_another_installation_on_the_storage_are_ignored(library: Library) -> None:
+    own = await library.add(owner="ada")
+    await library.stores.owners.put("ada", {"name": "Ada"})
+    backup = await library.snapshot()
+    other = {"$set": {"storage": "other"}}
+    await library.database["installation"].update_one({"_id": "photo storage"}, other)
+    await library.blobs.write("storage-ids/other.txt", b"")
+    await library.database["photos"].delete_many({})
+    await mark_deleted(library.stores.photos, await library.add())
+    await start_owner_erasure("ada", library.stores, None)
+    assert await library.reconcile() == 2
+    await library.restore(backup)
+
+    await recover(library.settings, preset=None)
+    assert await library.database["photos"].distinct("_id") == [own]
+    assert (await library.get(own)).owner == "ada"
