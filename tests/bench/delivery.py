@@ -175,6 +175,10 @@ async def compare(case: str, loads: Mapping[str, Load], requests: int, rounds: i
             f"{each['times_bare']:8.2f} x bare ({min(ratios):.2f} to {max(ratios):.2f})",
             flush=True,
         )
+    if "before" in costs:  # neighbouring turns suffer alike from other load on the machine
+        pairs = zip(costs["ours"][1:], costs["before"][1:], strict=True)
+        ratio = statistics.median(ours.cpu_ms / before.cpu_ms for ours, before in pairs)
+        print(f"{case:10}ours / before {ratio:7.3f}", flush=True)
     return found
 
 
