@@ -47,6 +47,10 @@ class FakeBlobs:
         self.uploads_in_progress = 0
         self._injector = injector or FaultInjector()
 
+    def of_photos(self) -> set[str]:
+        """Return all keys except those of takedown records."""
+        return {key for key in self.data if not key.startswith("takedowns/")}
+
     @asynccontextmanager
     async def upload(self) -> AsyncIterator[FakeUpload]:
         self.uploads_in_progress += 1

@@ -148,7 +148,7 @@ async def test_edit_replaces_every_picture_and_null_restores_them(start):
     assert _urls(after).isdisjoint(_urls(before))
     assert [_red(await service.fetch(each["name"])) for each in after["renditions"]] == [0] * 4
     assert await service.fetch("original") == _upload()
-    assert set(service.world.blobs.data) == set(recorded_files(await service.photo()))
+    assert service.world.blobs.of_photos() == set(recorded_files(await service.photo()))
     outcome = service.world.publisher.outcomes[-1]
     assert outcome.type == "photo.done"
     assert {each.url for each in outcome.photo.renditions} == _urls(after)
@@ -159,7 +159,7 @@ async def test_edit_replaces_every_picture_and_null_restores_them(start):
 
     restored = await service.edit(None)
     assert (restored["edit"], restored["width"], _urls(restored)) == (None, 240, _urls(before))
-    assert set(service.world.blobs.data) == set(recorded_files(await service.photo()))
+    assert service.world.blobs.of_photos() == set(recorded_files(await service.photo()))
 
 
 async def test_texts_and_edit_change_together_or_not_at_all(start):
@@ -208,7 +208,7 @@ async def test_failed_edit_serves_nothing_and_can_be_edited_again(start):
     assert (await service.edit(LEFT))["status"] == "failed"
     assert await service.fetch("240") == 404
     assert (await service.edit(RIGHT))["status"] == "done"
-    assert set(service.world.blobs.data) == set(recorded_files(await service.photo()))
+    assert service.world.blobs.of_photos() == set(recorded_files(await service.photo()))
     service.world.entomb(service.id)
     assert (await service.patch({"edit": None}))[0] == 410
 

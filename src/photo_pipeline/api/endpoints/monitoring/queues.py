@@ -5,7 +5,7 @@ from collections import Counter
 from datetime import datetime
 
 import structlog
-from aiohttp import hdrs, web
+from aiohttp import web
 from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
@@ -128,7 +128,7 @@ async def get_queues(request: web.Request) -> web.Response:
             owed=purges.owed, oldest_s=_seconds_since(purges.oldest), error=purges.error
         ),
     )
-    return json_response(queues, headers={hdrs.CACHE_CONTROL: "no-store"})
+    return json_response(queues)
 
 
 class Pause(BaseModel, frozen=True, extra="forbid"):
