@@ -201,6 +201,17 @@ async def test_a_rejection_that_the_backup_has_from_earlier_owes_its_purge(
     assert (await purges.backlog()).owed == 1
 
 
+async def test_a_photo_uploaded_just_now_is_recovered_and_owes_a_purge(
+    library: Library, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(inventory, "MIN_AGE", timedelta(seconds=2))
+    async with library.lost_changes():
+        photo_id = await library.add()
+    assert (await library.get(photo_id)).status is PhotoStatus.QUEUED
+    await library.stores.purges.lead("notify", 1, {})
+    assert (await library.stores.purges.backlog()).owed == 1
+
+
 async def test_a_decision_follows_one_from_a_clock_that_is_ahead(library: Library) -> None:
     photo = await library.get(await library.add())
     ahead = utc_now() + timedelta(hours=1)

@@ -8,7 +8,7 @@ import asyncio
 import hashlib
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import aclosing
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
 from photo_pipeline.domain.photo import Photo, created_at, utc_now
@@ -20,6 +20,7 @@ from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.photos import Photos, Selection
 
 MIN_AGE: Final = timedelta(minutes=1)  # An upload stores its file just before its status document.
+END_OF_TIME: Final = datetime(9999, 1, 1, tzinfo=UTC)  # every file was written before it
 PAGE: Final = 50  # documents in memory, about 10 kB each
 AGED_PAGE: Final = 250  # photos whose keys are in memory, about 1 kB each
 
@@ -62,9 +63,11 @@ async def all_photos(
         before = page[-1].id
 
 
-async def unknown_photos(photos: Photos, blobs: Blobs) -> AsyncIterator[tuple[str, str]]:
-    """Yield id and key of every original without a status document."""
-    before = utc_now() - MIN_AGE
+async def unknown_photos(
+    photos: Photos, blobs: Blobs, *, any_age: bool = False
+) -> AsyncIterator[tuple[str, str]]:
+    """Yield id and key of each original without a status document; new ones with *any_age*."""
+    before = END_OF_TIME if any_age else utc_now() - MIN_AGE
     for shard in SHARDS:
         async for page in aged_pages(blobs, shard, before):
             known = await photos.runs(list(page))

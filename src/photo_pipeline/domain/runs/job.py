@@ -127,7 +127,7 @@ class Job(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
 
     def ends_at(self, now: datetime) -> datetime | None:
         """Estimate the end, or return None if it is unknown."""
-        if self.state is not JobState.RUNNING or not self.speed:
+        if self.state is not JobState.RUNNING or not self.speed or self.purges_owed:
             return None
         seconds = self.left / self.speed
         return now + timedelta(seconds=seconds) if seconds < timedelta.max.total_seconds() else None

@@ -161,8 +161,9 @@ def _row(job: Json) -> Sequence[Sequence[str]]:
     end = job["finished_at"] or job["ends_at"]
     about = "about " if end and not job["finished_at"] else ""
     began = job.get("begins_at") or job["created_at"]
+    owed = job.get("purges_owed")
     return (
-        (job["id"], job["state"]),
+        (job["id"], f"{job['state']}, {owed:,} purges owed" if owed else job["state"]),
         (job["action"], terms or "all"),
         (f"{job['total'] - job['left']} of {job['total']}", str(job["failed"])),
         (minute(began), f"{about}{minute(end)}" if end else "-"),

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import PurePosixPath
 from typing import BinaryIO
 
-from photo_pipeline.domain.photo import Photo, created_at
+from photo_pipeline.domain.photo import Photo, created_at, utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.runs.editing import with_edit
@@ -22,10 +22,24 @@ from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import Settings
+from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs, Written
 from photo_pipeline.storage.edit_files import read_edit
 from photo_pipeline.storage.inventory import unknown_photos
+from photo_pipeline.storage.photos import Photos
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
+
+
+async def wait_for_new_files(photos: Photos, blobs: Blobs) -> None:
+    """Wait until the originals without a document are too old to be uploads in progress."""
+    unknown = {id_ async for id_, _ in unknown_photos(photos, blobs, any_age=True)}
+    if unknown and (new := unknown - {id_ async for id_, _ in unknown_photos(photos, blobs)}):
+        seconds = inventory.MIN_AGE.total_seconds()
+        message = (
+            f"waiting {seconds:.0f} s, because {len(new)} stored photos may still be uploading"
+        )
+        print(message, file=sys.stderr)  # noqa: T201
+        await asyncio.sleep(seconds + 1)  # S3 rounds times to seconds
 
 
 async def create_documents(
@@ -45,6 +59,8 @@ async def create_documents(
             failed += 1
         else:
             created += await photos.insert(photo)
+            # Caches may have pictures from before an edit, or from a less strict preset.
+            await takedowns.stores.purges.owe(photo_id, utc_now())
             await takedowns.repeat(await takedowns.missing.of_photo(photo_id))
     return created, failed
 

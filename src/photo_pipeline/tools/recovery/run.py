@@ -15,7 +15,7 @@ from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation import MongoStorageRecords, MongoSubscriberUses
 from photo_pipeline.storage.mongo.owner_usage import OwnerUsage
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
-from photo_pipeline.tools.recovery.documents import create_documents
+from photo_pipeline.tools.recovery.documents import create_documents, wait_for_new_files
 from photo_pipeline.tools.recovery.files import replace_files
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery, remove_deleted_files
 from photo_pipeline.tools.recovery.vectors import replace_vectors
@@ -54,6 +54,7 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
         without_vector = await replace_vectors(photos)
         await OwnerUsage(database).invalidate()  # a dump reads one collection after another
         created = failed = unknown = 0
+        await wait_for_new_files(photos, blobs)
         if preset is not None:
             created, failed = await create_documents(takedowns, settings, preset=preset)
         else:

@@ -8,7 +8,6 @@ import sys
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import timedelta
 from typing import Final
 
 from photo_pipeline.domain import takedowns
@@ -22,7 +21,7 @@ from photo_pipeline.domain.takedowns import Takedown, TakedownKind
 from photo_pipeline.outbox import erase_bytes
 from photo_pipeline.storage.blobs import SHARDS, Blobs
 from photo_pipeline.storage.blocklist import find_label, label_to_hold
-from photo_pipeline.storage.inventory import aged_pages
+from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Photos, Selection, mark_deleted
@@ -161,9 +160,9 @@ def _is_gone(photo: Photo) -> bool:
 
 async def remove_deleted_files(photos: Photos, blobs: Blobs) -> int:
     """Remove the files of deleted photos that a backup has brought back; return how many photos."""
-    removed, any_time = 0, utc_now() + timedelta(days=1)
+    removed = 0
     for shard in SHARDS:
-        async for page in aged_pages(blobs, shard, any_time):
+        async for page in aged_pages(blobs, shard, END_OF_TIME):
             for photo_id, (_, status) in (await photos.runs(list(page))).items():
                 if status is PhotoStatus.DELETED:
                     await erase_bytes(photo_id, blobs)

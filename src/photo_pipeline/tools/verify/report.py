@@ -13,7 +13,7 @@ class Violation:
 
     ``rendition`` may be ``original``. ``what`` is ``bytes``, ``sha256``, ``privacy``,
     ``fidelity``, ``credentials`` or ``takedown``, or the error code if a file could not be read or
-    compared. For the erasure of an owner, ``photo_id`` is the hash of the owner's id.
+    compared. A takedown is about the ``photo``, or about the ``owner`` whose hash is ``photo_id``.
     """
 
     photo_id: str

@@ -12,8 +12,8 @@ from rich.console import Console
 from rich.progress import Progress, SpinnerColumn, TextColumn, TimeElapsedColumn
 
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.takedowns import TakedownKind
 from photo_pipeline.extensions import stage_names
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import open_verified_blobs
@@ -36,7 +36,6 @@ SIZE_JOBS: Final = 32
 """Photos whose sizes are compared at a time: S3 has 20 ms of latency, but high concurrency."""
 NOTHING_TO_CHECK: Final = 2
 TAKEDOWN: Final = "takedown"
-_RECOVERABLE: Final = ("missing_blob", TAKEDOWN)
 
 
 Check = Callable[[Photo], Awaitable[Checked]]
@@ -76,13 +75,15 @@ async def verify(
         for violation in report.violations:
             print(violation)  # noqa: T201
         print(report.summary)  # noqa: T201
+    if any(each.what == TAKEDOWN for each in report.violations):
+        print("photos that were taken down are back: run photo-pipeline recover", file=sys.stderr)  # noqa: T201
     if others and report.unknown:
         print(  # noqa: T201
             f"the photos without a status document may belong to another database: "
             f"{'; '.join(others)}; PHOTO_MONGO_URL names {database.name}",
             file=sys.stderr,
         )
-    elif report.unknown or any(each.what in _RECOVERABLE for each in report.violations):
+    elif report.unknown or any(each.what == "missing_blob" for each in report.violations):
         print("photo-pipeline recover replaces what is missing", file=sys.stderr)  # noqa: T201
     if not report.photos and not report.violations:
         print("nothing was checked: there is no finished photo", file=sys.stderr)  # noqa: T201
@@ -98,7 +99,7 @@ async def _check_takedowns(missing: MissingTakedowns, photo_id: str | None) -> l
     return [
         Violation(
             record.subject,
-            ORIGINAL,
+            "owner" if record.kind is TakedownKind.OWNER_ERASED else "photo",
             TAKEDOWN,
             f"{record.kind} at {record.at:%F %T} UTC, but not in the database",
         )

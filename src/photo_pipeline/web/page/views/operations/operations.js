@@ -106,7 +106,8 @@ function summary({ stages, subscribers, purges }, causes) {
   return [...problems, t(moves ? "operations.restMoves" : "operations.restIsWell")].join(" ");
 }
 
-function waiting({ stages }) {
+function waiting({ stages, purges }) {
+  if (arePurgesLate(purges)) return null;
   const n = sum(stages, ({ ready }) => ready);
   const oldest = Math.max(0, ...stages.map((stage) => stage.oldest_s ?? 0));
   if (!n) return t("operations.noneWaits");

@@ -112,7 +112,11 @@ function stageRow(stage, read) {
   );
 }
 
-export const subscriberTable = ({ subscribers }) =>
+/** The count of notify includes the purges that a cache refuses, but its row is about webhooks. */
+const retryingEvents = ({ subscriber, retrying }, purges) =>
+  subscriber === "notify" && purges.error ? retrying - purges.owed : retrying;
+
+export const subscriberTable = ({ subscribers, purges }) =>
   el(
     "table",
     {},
@@ -127,7 +131,7 @@ export const subscriberTable = ({ subscribers }) =>
           el("th", { scope: "row" }, stageName(one.subscriber)),
           cell("listening", count(one.consumers)),
           cell("waiting", count(one.ready)),
-          cell("retrying", count(one.retrying), one.retrying > 0),
+          cell("retrying", count(retryingEvents(one, purges)), retryingEvents(one, purges) > 0),
           cell("failed", count(one.dead)),
           el("td"),
         ),
