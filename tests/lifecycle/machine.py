@@ -1,0 +1,391 @@
+"""The actors of a photo's life, and their actions.
+
+An action sends its request, changes the model, and names the photo to check. Arguments are plain
+values, so that the steps that Hypothesis prints can be pasted into a test.
+"""
+
+import sys
+from collections.abc import Callable
+from functools import wraps
+from itertools import count
+from typing import Any
+
+import aiohttp
+from hypothesis import assume
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
+
+from lifecycle.checks import REASON, Checks
+from lifecycle.model import (
+    BACK_END,
+    EDITS,
+    MAX_PHOTOS,
+    MODERATOR,
+    OPERATOR,
+    PRESETS,
+    SIZE,
+    STRICTEST,
+    VISITOR,
+    Library,
+    Photo,
+)
+from lifecycle.pictures import make_picture
+from lifecycle.service import ATTEMPTS, Service
+
+photos = st.sampled_from(range(6))  # see ``pick``
+owners = st.sampled_from((0, 1))
+callers = st.sampled_from(("owner", "owner", BACK_END, "stranger"))
+presets = st.sampled_from([name for name in PRESETS if name != STRICTEST])
+
+has_photos = precondition(lambda self: self.library.living)
+
+_serial = count()
+
+
+def at_most_every(steps: int) -> Callable[[Callable[..., None]], Callable[..., None]]:
+    """Make an action rare: it is slow, or it would leave other actions nothing to work on."""
+
+    def decorate(action: Callable[..., None]) -> Callable[..., None]:
+        @wraps(action)
+        def noted(self: "PhotoLife", **arguments: Any) -> None:
+            self.next_steps[action] = self.steps + steps
+            action(self, **arguments)
+
+        return precondition(lambda self: self.steps >= self.next_steps.get(action, 0))(noted)
+
+    return decorate
+
+
+def new_word(kind: str) -> str:
+    """Return a word that occurs nowhere yet, not even in the late events of an earlier example."""
+    return f"{kind}{next(_serial)}x"
+
+
+class PhotoLife(RuleBasedStateMachine):
+    """A library with two owners, from its first upload on."""
+
+    def __init__(self, service: Service) -> None:
+        super().__init__()
+        service.reset()
+        self.service, self.library = service, Library()
+        self.cache, self.receiver = service.cache, service.receiver
+        self.owners = [new_word("ada"), new_word("bob")]
+        self.check = Checks(service, self.library, self.owners)
+        self.erasing: set[str] = set()  # the words of unfinished erasures
+        self.steps, self.finished = 0, False
+        self.next_steps: dict[object, int] = {}  # see ``at_most_every``
+        for owner in self.owners:
+            self.sign_in(owner)
+
+    def pick(self, number: int) -> Photo:
+        """Return a photo that is not deleted; for the highest number, any recent one."""
+        candidates = self.library.living if number < 5 else self.library.photos[-3:]
+        candidates = candidates or self.library.photos
+        return candidates[number % len(candidates)]
+
+    def name_caller(self, caller: str, photo: Photo) -> str:
+        if caller == "stranger":
+            return next(owner for owner in self.owners if owner != photo.owner)
+        return photo.owner if caller == "owner" and photo.owner in self.owners else BACK_END
+
+    def send(
+        self, caller: str, method: str, url: str, photo: Photo, refusal: int = 0, **body: Any
+    ) -> bool:
+        """Send a request about *photo*; return whether the model expects it to succeed."""
+        response = self.service.request(caller, method, url.format(photo.id), json=body or None)
+        if caller in self.owners and caller != photo.owner:
+            expected = {404}
+        elif photo.erased and caller in self.owners:
+            expected = {202, 404, 410}  # it has no owner once the erasure has finished
+        elif photo.deleted:
+            expected = {202} if method == "DELETE" else {410}
+        else:
+            expected = {refusal} if refusal else {200, 202}
+        assert response.status in expected, f"{caller}: {method} {url}: {response}; {photo}"
+        return response.status < 300
+
+    @initialize(first=presets, second=presets)
+    def begin(self, first: str, second: str) -> None:
+        assume(first != second)  # also skips the first example of Hypothesis, which only repeats
+        self.upload(owner=0, with_token=True, preset=first)
+        self.upload(owner=1, with_token=True, preset=second)
+
+    @invariant()
+    def after_each_step(self) -> None:
+        self.steps += 1
+        self.check.webhooks()
+        self.check.log()
+
+    # The back end and the owners
+
+    def sign_in(self, owner: str) -> None:
+        quota = {"max_photos": MAX_PHOTOS}
+        self.service.call(OPERATOR, "PUT", f"/owners/{owner}", json=quota)
+        wanted = {"owner": owner, "scopes": ["upload", "read", "edit"]}
+        created = self.service.call(BACK_END, "POST", "/tokens", json=wanted)
+        self.service.keys[owner] = created["token"]
+
+    @rule(owner=owners, with_token=st.booleans(), preset=presets)
+    def upload(self, owner: int, with_token: bool, preset: str) -> None:
+        word, data = new_word("photo"), make_picture(len(self.library.photos))
+        fields = {"owner": self.owners[owner], "preset": preset, "caption": f"{word} as uploaded"}
+        form = aiohttp.FormData(fields)
+        form.add_field("file", data, filename=f"{word}.png")
+        caller = fields["owner"] if with_token else BACK_END
+        response = self.service.request(caller, "POST", "/upload/", data=form)
+        assert response.status == (202 if self.library.has_room(fields["owner"]) else 403), response
+        if response.status == 202:
+            photo = self.library.add(id=response.json()["id"], word=word, size=len(data), **fields)
+            self.check.photo(photo)
+        self.check.accounts()
+
+    @has_photos
+    @rule(number=photos, caller=callers, edit=st.sampled_from(list(EDITS)))
+    def edit(self, number: int, caller: str, edit: str) -> None:
+        photo = self.pick(number)
+        caller = self.name_caller(caller, photo)
+        if self.send(caller, "PATCH", "/photos/{}", photo, edit=EDITS[edit].request):
+            photo.change_edit(edit)
+        self.check.photo(photo)
+
+    @has_photos
+    @rule(number=photos, caller=callers, remove=st.booleans())
+    def change_texts(self, number: int, caller: str, remove: bool) -> None:
+        photo = self.pick(number)
+        caption = None if remove else f"{photo.word} {new_word('text')}"
+        caller = self.name_caller(caller, photo)
+        if self.send(caller, "PATCH", "/photos/{}", photo, caption=caption):
+            photo.caption = caption
+        self.check.photo(photo)
+
+    @has_photos
+    @rule(number=photos, caller=callers)
+    @at_most_every(5)
+    def delete(self, number: int, caller: str) -> None:
+        photo = self.pick(number)
+        if self.send(self.name_caller(caller, photo), "DELETE", "/photos/{}", photo):
+            self.expect_deletions([photo])
+            photo.delete()
+        self.check.photo(photo)
+        self.check.accounts()
+
+    # The moderator
+
+    def judge(self, photo: Photo, verdict: str, **more: Any) -> bool:
+        refusal = 409 if photo.verdict is None and verdict != "reject" else 0
+        body = {"verdict": verdict, "reason": REASON, **more}
+        return self.send(MODERATOR, "POST", "/review/{}", photo, refusal, **body)
+
+    @has_photos
+    @rule(number=photos)
+    def approve(self, number: int) -> None:
+        photo = self.pick(number)
+        if self.judge(photo, "approve"):
+            photo.approve()
+        self.check.photo(photo)
+        self.check.blocklist()
+
+    @has_photos
+    @rule(number=photos, blocklist=st.booleans())
+    def reject(self, number: int, blocklist: bool) -> None:
+        photo = self.pick(number)
+        if self.judge(photo, "reject", known="spam" if blocklist else None):
+            photo.reject(blocklist=blocklist)
+        self.check.photo(photo)
+        self.check.blocklist()
+
+    @has_photos
+    @rule(number=photos)
+    def undo(self, number: int) -> None:
+        photo = self.pick(number)
+        if self.judge(photo, "undecided"):
+            photo.undo()
+        self.check.photo(photo)
+        self.check.blocklist()
+
+    # The operator
+
+    @has_photos
+    @rule(number=photos, preset=presets)
+    def reprocess(self, number: int, preset: str) -> None:
+        photo = self.pick(number)
+        if self.send(OPERATOR, "POST", "/photos/{}/reprocess", photo, preset=preset):
+            photo.reprocess(preset)
+        self.check.photo(photo)
+
+    @has_photos
+    @rule(number=photos)
+    def transfer(self, number: int) -> None:
+        photo = self.pick(number)
+        owner = self.name_caller("stranger", photo)
+        refusal = 0 if self.library.has_room(owner) else 403
+        if self.send(OPERATOR, "PATCH", "/photos/{}", photo, refusal, owner=owner):
+            photo.transfer(owner)
+        self.check.photo(photo)
+        self.check.accounts()
+
+    # Gap: an owner's token can erase too, which also removes the moderator's records.
+    @rule(number=photos)
+    @at_most_every(10)
+    def erase_photo(self, number: int) -> None:
+        photo = self.pick(number)
+        deleted = self.service.call(OPERATOR, "DELETE", f"/photos/{photo.id}?erase=true")
+        self.expect_deletions([photo])
+        photo.delete(erase=True)
+        self.follow_erasure(deleted["job"], [photo])
+
+    @rule(owner=owners, returns=st.booleans())
+    @at_most_every(15)
+    def erase_owner(self, owner: int, returns: bool) -> None:
+        """Erase an owner. The next user has a new id, unless the owner *returns*."""
+        name, keys = self.owners[owner], self.service.keys
+        job = self.service.call(OPERATOR, "DELETE", f"/owners/{name}")
+        self.check.revoked.append(revoked := new_word(f"{name}-revoked"))
+        keys[revoked] = keys.pop(name)
+        self.check.tokens()
+        self.expect_deletions(self.library.owned_by(name))
+        erased = self.library.erase_owner(name, returns=returns)
+        if not returns:
+            self.erasing.add(name)
+            self.owners[owner] = new_word(name[:3])
+        self.sign_in(self.owners[owner])
+        self.follow_erasure(job["id"], erased)
+
+    def expect_deletions(self, deleted: list[Photo]) -> None:
+        self.check.unreported |= {photo.id for photo in deleted if not photo.deleted}
+
+    def follow_erasure(self, job_id: str, erased: list[Photo]) -> None:
+        def waits_only_for_cache() -> dict[str, Any]:
+            job = self.service.call(OPERATOR, "GET", f"/jobs/{job_id}")
+            if not job["finished_at"]:
+                assert self.cache.down, job
+                assert job.get("purges_owed"), job
+                assert not job["left"], job
+            return job
+
+        job = self.service.eventually(waits_only_for_cache)
+        if job["finished_at"] and not job["failed"]:
+            cached = [photo.word for photo in self.check.stale().values() if photo in erased]
+            assert not cached, f"the erasure has succeeded, but the cache still serves {cached}"
+        else:
+            assert self.cache.down, job
+        self.erasing |= {photo.word for photo in erased}
+        self.finish_erasures()
+        for photo in erased:
+            self.check.photo(photo)
+        self.service.eventually(self.check.accounts)
+
+    def finish_erasures(self) -> None:
+        if self.cache.down:
+            return
+        self.service.eventually(self.check.jobs_have_succeeded)
+        while self.erasing:
+            self.check.erased_at.setdefault(self.erasing.pop(), self.receiver.now())
+        # The archive may be copying a photo during its erasure, and removes that copy afterwards.
+        self.service.eventually(self.check.stored_data)
+
+    @has_photos
+    @rule(delete=st.booleans())
+    @at_most_every(12)
+    def back_up(self, delete: bool) -> None:
+        self.service.back_up(delete=delete)
+        self.library.back_up()
+
+    @precondition(lambda self: self.library.backup is not None)
+    @rule()
+    @at_most_every(8)
+    def restore(self) -> None:
+        with self.service.stopped():
+            self.service.restore()
+            missed = self.library.backup_lacks_takedown() and self.service.verify()[0] == 0
+            status, output = self.service.recover(STRICTEST)
+            assert status == 0, output
+        self.check.tokens()
+        self.check.unreported.clear()  # the backup lacks later dead letters
+        for owner in self.owners:  # later tokens and quotas are lost
+            self.sign_in(owner)
+        self.check.after_restore()
+        self.finish_erasures()
+        assert not missed, "verify has not reported the missing takedowns"
+        status, output = self.service.verify()
+        assert status == (0 if self.library.living else 2), output
+
+    # The visitor
+
+    @has_photos
+    @rule(number=photos)
+    @at_most_every(5)
+    def visit(self, number: int) -> None:
+        """Request an on-demand size, and let all other callers look too."""
+        photo = self.pick(number)
+        self.check.requests(photo, [(VISITOR, f"/photos/{photo.id}/{SIZE}")])
+        self.check.photo(photo, thoroughly=True)
+
+    # The cache and the webhook receiver
+
+    @precondition(lambda self: not self.cache.down)
+    @rule()
+    @at_most_every(10)
+    def cache_goes_down(self) -> None:
+        self.cache.down = True
+        self.cache.refused.clear()
+
+    @precondition(lambda self: self.cache.down)
+    @rule(after_all_retries=st.booleans())
+    def cache_comes_back(self, after_all_retries: bool) -> None:
+        def has_refused_all_attempts() -> None:
+            for photo in self.check.stale().values():
+                assert self.cache.refused[photo.id] >= ATTEMPTS, f"no purge of {photo.word} is owed"
+
+        if after_all_retries:
+            self.service.eventually(has_refused_all_attempts)
+        self.cache.down = False
+        self.replay_until(self.check.cache_is_purged)
+        self.finish_erasures()
+
+    @precondition(lambda self: not self.receiver.down)
+    @rule()
+    @at_most_every(10)
+    def receiver_goes_down(self) -> None:
+        self.replay_until(self.check.deletions_are_reported)
+        self.receiver.hang()
+
+    @precondition(lambda self: self.receiver.down)
+    @rule(after_all_retries=st.booleans())
+    def receiver_comes_back(self, after_all_retries: bool) -> None:
+        def has_refused_all_attempts() -> None:
+            for photo_id in self.check.unreported:
+                assert len(self.receiver.deletions(photo_id)) >= ATTEMPTS, photo_id
+
+        if after_all_retries:
+            self.receiver.fail()
+            self.service.eventually(has_refused_all_attempts)
+        self.receiver.come_back()
+        self.check.webhooks()
+        self.replay_until(self.check.deletions_are_reported)
+
+    def replay_until(self, check: Callable[[], None]) -> None:
+        """Replay dead letters, as the operator does after an outage, until *check* passes."""
+
+        def replay_and_check() -> None:
+            self.service.call(OPERATOR, "POST", "/dead/replay")
+            check()
+
+        self.service.eventually(replay_and_check)
+
+    def finish(self) -> None:
+        """End all outages, and check everything once more."""
+        if self.cache.down:
+            self.cache_comes_back(after_all_retries=False)
+        self.receiver_comes_back(after_all_retries=False)
+        self.check.everything()
+        self.service.eventually(self.check.stored_data)
+        # Otherwise RabbitMQ would keep these messages during all later examples.
+        for group in self.service.call(OPERATOR, "GET", "/dead")["groups"]:
+            selected = {"fingerprint": group["fingerprint"]}
+            self.service.call(OPERATOR, "POST", "/dead/discard", json=selected)
+        self.finished = True
+
+    def teardown(self) -> None:
+        if not isinstance(sys.exception(), Exception):  # Hypothesis calls this after failures too
+            self.finish()

@@ -1,0 +1,277 @@
+"""What the manual promises: who may see which pixels and texts, and what each owner is charged.
+
+This module imports nothing from the product, so that it cannot share the product's mistakes. Where
+the manual allows several results, ``Photo.allow`` lists them, and ``Photo.observe`` continues with
+the one that the service has chosen. A comment that begins with "Gap" marks a known weakness of the
+product that the model tolerates: tighten the model there when you remove the weakness.
+"""
+
+from copy import deepcopy
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+VISITOR, BACK_END, MODERATOR, OPERATOR = "visitor", "back-end", "moderator", "operator"
+"""Every other caller is the id of an owner, who uses a token."""
+
+ORIGINAL, CLEAN, WATERMARKED, SIZE = "original", "clean", "clean-watermarked", "w16"
+MAX_PHOTOS = 3  # the quota of each owner
+RELEASED = frozenset({None, "passed", "approved"})
+
+
+class Preset(NamedTuple):
+    detected: str | None = None  # the verdict of its gate
+    signed: bool = False
+    watermarked: bool = False  # and the pictures without a watermark are withheld
+
+
+STRICTEST = "strictest"
+PRESETS = {
+    "public": Preset(),
+    "signed": Preset(signed=True),
+    "proofs": Preset(watermarked=True),
+    "screened": Preset(detected="passed"),
+    "moderated": Preset(detected="review"),
+    STRICTEST: Preset(detected="review", signed=True, watermarked=True),
+}
+
+
+class Edit(NamedTuple):
+    request: dict[str, Any] | None
+    quadrants: str  # the colours that remain, in reading order
+
+
+EDITS = {
+    "none": Edit(None, "RGBY"),
+    "left half": Edit({"crop": [0, 0, 0.5, 1]}, "RRBB"),
+    "top half": Edit({"crop": [0, 0, 1, 0.5]}, "RGRG"),
+    "rotated": Edit({"rotate": 90}, "BRYG"),
+}
+WHOLE = EDITS["none"].quadrants
+
+
+@dataclass(kw_only=True)
+class Photo:
+    """A photo. All its texts contain ``word``, and nothing else does."""
+
+    id: str
+    word: str
+    size: int
+    owner: str | None
+    preset: str
+    caption: str | None
+    edit: str = "none"
+    verdict: str | None = None
+    blocklisted: bool = False
+    deleted: bool = False
+    erased: bool = False
+    moderated: bool = False  # it was held or judged at some time
+    released_whole: bool = False  # it was released at some time without a crop
+    former_owners: frozenset[str | None] = frozenset()  # its earlier events name them
+    reprocessings: int = 0
+    allowed: dict[str, set[Any]] = field(default_factory=dict)
+
+    def allow(self, **values: set[Any]) -> None:
+        """Let each of these fields have any of several values, until it is observed."""
+        self.allowed |= values
+
+    def observe(self, **values: Any) -> None:
+        """Compare the fields with what the service reports."""
+        for name, value in values.items():
+            allowed = self.allowed.pop(name, {getattr(self, name)})
+            assert value in allowed, f"{self.word}: {name} is {value!r}, not one of {allowed}"
+            setattr(self, name, value)
+        if "verdict" not in values:
+            return
+        self.moderated |= self.verdict not in (None, "passed")
+        self.released_whole |= self.verdict in (None, "passed") or (
+            self.verdict == "approved" and not self.cropped
+        )
+
+    @property
+    def rules(self) -> Preset:
+        return PRESETS[self.preset]
+
+    @property
+    def cropped(self) -> bool:
+        return set(EDITS[self.edit].quadrants) != set(WHOLE)
+
+    @property
+    def renditions(self) -> tuple[str, ...]:
+        return (CLEAN, WATERMARKED) if self.rules.watermarked else (CLEAN,)
+
+    @property
+    def takedowns(self) -> tuple[bool, bool, str]:
+        """A value that changes when the photo is deleted, rejected or edited."""
+        return self.deleted, self.verdict == "rejected", self.edit
+
+    # Who sees what
+
+    def quadrants(self, picture: str) -> str:
+        """Return what *picture* shows to those who may see it."""
+        return WHOLE if picture == ORIGINAL else EDITS[self.edit].quadrants
+
+    def shows_status(self, caller: str) -> bool:
+        return caller in (BACK_END, OPERATOR, self.owner)
+
+    def shows(self, caller: str, picture: str, *, signed_url: bool = False) -> bool | None:
+        """Return whether *caller* gets *picture*; None if the manual allows both."""
+        if self.deleted or picture not in (ORIGINAL, SIZE, *self.renditions):
+            return False
+        if caller == MODERATOR:
+            return self.verdict is not None
+        withheld = self.rules.watermarked and picture in (ORIGINAL, CLEAN)
+        needs_key = self.rules.signed or picture == ORIGINAL
+        has_key = signed_url or self.shows_status(caller)
+        if self.verdict not in RELEASED or withheld or (needs_key and not has_key):
+            return False
+        if picture == ORIGINAL and self.cropped and self.verdict is not None:
+            return None if self.released_whole else False
+        # An owner's token finds only that owner's photos, but the pictures are public anyway.
+        return True if has_key or caller == VISITOR else None
+
+    # Actions
+
+    def change_edit(self, edit: str) -> None:
+        if edit == self.edit:
+            return
+        self.edit = edit
+        if self.verdict == "approved":
+            self.verdict = "review"
+        elif self.verdict in RELEASED:
+            self.verdict = self.rules.detected
+
+    def reprocess(self, preset: str) -> None:
+        self.preset = preset
+        self.reprocessings += 1
+        if self.verdict in (None, "passed"):
+            self.verdict = self.rules.detected
+        elif self.verdict == "approved" and self.rules.detected is None:
+            self.allow(verdict={"approved", None})
+
+    def transfer(self, owner: str) -> None:
+        self.former_owners |= {self.owner}
+        self.owner = owner
+
+    def approve(self) -> None:
+        self.verdict, self.blocklisted = "approved", False
+
+    def reject(self, *, blocklist: bool) -> None:
+        self.verdict = "rejected"
+        self.blocklisted |= blocklist
+
+    def undo(self) -> None:
+        self.blocklisted = False
+        if self.verdict not in ("approved", "rejected"):
+            return
+        # Gap: without a gate, the photo stays held. With one, an earlier run may have held it.
+        self.allow(verdict={self.rules.detected, "review"})
+        if self.rules.detected is None:
+            self.allowed["verdict"].add("passed")
+
+    def delete(self, *, erase: bool = False) -> None:
+        self.deleted, self.caption = True, None
+        self.erased |= erase
+
+    def restore(self, saved: "Photo | None", erased_since: set[str]) -> None:
+        """Keep every takedown. Other changes since the backup, which has *saved*, may be lost."""
+        if saved == self or self.erased:
+            return
+        self.former_owners |= {self.owner}
+        saved_owner = saved.owner if saved and saved.owner not in erased_since else None
+        self.allow(owner={saved_owner, self.owner})
+        if self.deleted:
+            return
+        if saved is None:  # ``recover`` creates a document from the files
+            self.caption, self.preset = None, STRICTEST
+            self.reprocessings += 1
+            if self.verdict != "rejected":
+                self.allow(verdict={"review", self.verdict} - {None, "passed"})
+            return
+        self.allow(caption={saved.caption, self.caption}, preset={saved.preset, self.preset})
+        if self.verdict == "rejected":
+            return
+        verdicts = {"review"} if self.moderated else set()
+        # Gap: a restore loses a stricter preset, and with it the verdict of that preset's gate.
+        if self.verdict in RELEASED or saved.reprocessings != self.reprocessings:
+            verdicts |= RELEASED
+        # Gap: it loses approvals and undone rejections, and with them the review that followed.
+        if saved.verdict in (None, "passed"):
+            verdicts.add(saved.verdict)
+        self.allow(verdict=verdicts)
+
+
+@dataclass
+class Library:
+    """All photos since the start, and what the latest backup has of them."""
+
+    photos: list[Photo] = field(default_factory=list)
+    erased_owners: set[str] = field(default_factory=set)
+    erased_since_backup: set[str] = field(default_factory=set)  # also the owners who returned
+    backup: dict[str, Photo] | None = None
+
+    @property
+    def living(self) -> list[Photo]:
+        return [photo for photo in self.photos if not photo.deleted]
+
+    def owned_by(self, owner: str) -> list[Photo]:
+        return [photo for photo in self.living if photo.owner == owner]
+
+    def charge(self, owner: str) -> dict[str, int]:
+        """Quotas count all originals that are not deleted, including held ones."""
+        photos = self.owned_by(owner)
+        return {"photos": len(photos), "bytes": sum(photo.size for photo in photos)}
+
+    def has_room(self, owner: str | None) -> bool:
+        return owner is None or len(self.owned_by(owner)) < MAX_PHOTOS
+
+    def add(self, **fields: Any) -> Photo:
+        photo = Photo(**fields)
+        photo.verdict = photo.rules.detected
+        self.photos.append(photo)
+        return photo
+
+    def erase_owner(self, owner: str, *, returns: bool) -> list[Photo]:
+        """Erase the photos of *owner*, also the deleted ones, and return them."""
+        photos = [photo for photo in self.photos if photo.owner == owner and not photo.erased]
+        for photo in photos:
+            photo.delete(erase=True)
+        self.erased_since_backup.add(owner)
+        if not returns:
+            self.erased_owners.add(owner)
+        return photos
+
+    def may_name(self, erased_owner: str, place: str, text: str) -> bool:
+        """Return whether the manual lists this record among those that an erasure leaves."""
+        if place.startswith("jobs/"):
+            return True
+        return place.startswith(("archive/", "dead_letters/")) and any(
+            photo.id in text and erased_owner in photo.former_owners and not photo.erased
+            for photo in self.photos
+        )
+
+    def back_up(self) -> None:
+        self.backup = {photo.id: deepcopy(photo) for photo in self.photos}
+        self.erased_since_backup.clear()
+
+    def restore(self) -> None:
+        assert self.backup is not None
+        for photo in self.photos:
+            photo.restore(self.backup.get(photo.id), self.erased_since_backup)
+
+    def is_only_reprocessed(self, photo: Photo) -> bool:
+        """Return whether *photo* was reprocessed since the backup, and not taken down."""
+        assert self.backup is not None
+        saved = self.backup.get(photo.id, photo)
+        return saved.reprocessings != photo.reprocessings and saved.takedowns == photo.takedowns
+
+    def backup_lacks_takedown(self) -> bool:
+        """Return whether the backup has a photo in a state that was taken down since."""
+        assert self.backup is not None
+        return any(
+            (photo.erased and not saved.erased)
+            or (photo.deleted and not saved.deleted)
+            or (not photo.deleted and photo.verdict == "rejected" != saved.verdict)
+            or (not photo.deleted and photo.cropped and photo.edit != saved.edit)
+            for photo in self.photos
+            if (saved := self.backup.get(photo.id))
+        )

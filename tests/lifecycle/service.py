@@ -1,0 +1,342 @@
+"""Run all roles in this process, and use them only as their users do.
+
+The service and its callers share one event loop, which runs while a caller waits. So the steps of
+the state machine are plain functions, and a restart of the roles takes a fraction of a second.
+"""
+
+import asyncio
+import hashlib
+import io
+import logging
+import os
+import pkgutil
+import shutil
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
+from contextlib import (
+    AsyncExitStack,
+    ExitStack,
+    asynccontextmanager,
+    contextmanager,
+    redirect_stderr,
+    redirect_stdout,
+    suppress,
+)
+from datetime import timedelta
+from pathlib import Path
+from typing import Any, TypeVar
+from unittest.mock import patch
+
+import aiohttp
+import pymongo
+import structlog
+import uvloop
+from aiohttp import web
+from PIL import Image
+
+from lifecycle.model import BACK_END, MODERATOR, OPERATOR, VISITOR
+from lifecycle.outside import Cache, Receiver, Response
+from photo_pipeline.roles import run_roles
+from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.tools.recovery.run import recover
+from photo_pipeline.tools.verify.run import verify
+from support.servers.processes import Space
+from support.waiting import DEADLINE_S
+
+T = TypeVar("T")
+
+SCOPES = {BACK_END: "upload,read,edit", MODERATOR: "review", OPERATOR: "read,review,operate"}
+RETRY_DELAYS_S = (0.02, 0.03)
+ATTEMPTS = len(RETRY_DELAYS_S) + 1
+FIRST_PAUSE_S, MAX_PAUSE_S = 0.01, 0.2
+MAX_SKIPPED_S = 3.0  # see ``wait_for_next_run``; longer intervals stay as they are
+WORKERS = ("resize", "watermark", "detect")
+OTHER_ROLES = ("api", "notify", "archive", "reconcile")
+
+CONSTANTS = {
+    "jobs.background_uploads:INTERVAL_S": 3600.0,
+    "jobs.erasure:ARCHIVE_STEP_S": 0.01,
+    "jobs.runner:INTERVAL_S": 0.01,
+    "purging:BULK_INTERVAL_S": 0.05,
+    "purging:LEASE_S": 0.1,  # a backup has the lease of a process that has ended since
+    "reconcile.outbox:MIN_AGE_S": 0.1,
+    "storage.inventory:MIN_AGE": timedelta(0),  # of the files that ``recover`` looks at
+    "webhooks.purge:REPEAT_AFTER_S": 0.0,  # a repeated purge could hide that a later one is missing
+    "webhooks.receiver:MAX_TIMEOUTS": 10**6,  # so that every attempt reaches the receiver
+}
+"""Delays and limits that no setting changes. A name that the source lacks is ignored."""
+
+
+class Service:
+    """The running service, with its cache and its webhook receiver."""
+
+    def __init__(self, space: Space, loop: asyncio.AbstractEventLoop) -> None:
+        self.cache, self.receiver = Cache(), Receiver()
+        self.keys = {name: f"photo_{name}_{'0' * 32}" for name in SCOPES}  # and tokens, by owner
+        self.errors: list[Mapping[str, Any]] = []  # log lines about unexpected exceptions
+        self.storage = space.storage
+        self.archive = space.storage.with_name("archive")
+        self._saved_files = space.storage.with_name("backup")
+        self._saved_documents: dict[str, list[Any]] = {}
+        self._space, self._run = space, loop.run_until_complete
+        self._roles = AsyncExitStack()
+        self._sleeping: set[asyncio.Task[bool]] = set()
+
+    @asynccontextmanager
+    async def running(self) -> AsyncIterator[None]:
+        self.archive.mkdir(parents=True)
+        async with AsyncExitStack() as stack:
+            outside = await stack.enter_async_context(_serving(self.cache, self.receiver))
+            self._settings = read_settings(self._environment(outside))
+            mongo = pymongo.MongoClient(self._space.environment["PHOTO_MONGO_URL"])
+            self._database = stack.enter_context(mongo).get_default_database()
+            self._http = await stack.enter_async_context(aiohttp.ClientSession())
+            await stack.enter_async_context(_roles(WORKERS, self._settings))
+            await stack.enter_async_context(self._roles)
+            stack.callback(self.receiver.come_back)
+            await self._start()
+            yield
+
+    def _environment(self, outside: str) -> dict[str, str]:
+        hashes = {name: hashlib.sha256(key.encode()).hexdigest() for name, key in self.keys.items()}
+        return {
+            **self._space.environment,
+            "PHOTO_API_KEYS": ";".join(f"{name} {SCOPES[name]} {hashes[name]}" for name in SCOPES),
+            "PHOTO_ARCHIVE_URL": self.archive.as_uri(),
+            "PHOTO_GATED_MAX_AGE_S": "3600",
+            "PHOTO_PRESETS_FILE": str(Path(__file__).with_name("presets.toml")),
+            "PHOTO_PURGE_URLS": f"{outside}/purge",
+            "PHOTO_SIGNING_SECRETS": "a-secret-for-signed-urls",
+            "PHOTO_STORAGE_RESERVE_BYTES": "0",
+            "PHOTO_SUBSCRIBERS": "notify,archive",
+            "PHOTO_UNDERSTANDING": "off",
+            "PHOTO_WEBHOOK_ALLOWED_NETWORKS": "127.0.0.1/32",
+            "PHOTO_WEBHOOK_RETRY_DELAYS_S": ",".join(map(str, RETRY_DELAYS_S)),
+            "PHOTO_WEBHOOK_SECRET": f"whsec_{'A' * 32}",
+            "PHOTO_WEBHOOK_URLS": f"{outside}/webhook",
+        }
+
+    async def _start(self) -> None:
+        self._url = await self._roles.enter_async_context(_roles(OTHER_ROLES, self._settings))
+
+    # Requests
+
+    def request(self, caller: str, method: str, url: str, **options: Any) -> Response:
+        return self._run(self._request(caller, method, url, **options))
+
+    def call(self, caller: str, method: str, url: str, **options: Any) -> Any:
+        """Return the JSON of a response that must be a success."""
+        response = self.request(caller, method, url, **options)
+        assert response.status < 300, f"{caller}: {method} {url}: {response.body!r}"
+        return response.json()
+
+    def get_all(self, requests: Iterable[tuple[str, str]]) -> list[Response]:
+        """Send ``GET`` for each caller and URL at once."""
+
+        async def get_all() -> list[Response]:
+            return await asyncio.gather(*(self._request(who, "GET", url) for who, url in requests))
+
+        return self._run(get_all())
+
+    async def _request(self, caller: str, method: str, url: str, **options: Any) -> Response:
+        headers = {} if caller == VISITOR else {"Authorization": f"Bearer {self.keys[caller]}"}
+        async with self._http.request(method, self._url + url, headers=headers, **options) as sent:
+            response = Response(sent.status, sent.headers, await sent.read())
+        assert response.status < 500, f"{caller}: {method} {url}: {response.body!r}"
+        return response
+
+    def eventually(self, check: Callable[[], T]) -> T:
+        """Let the service work until *check* raises no AssertionError."""
+        deadline, pause_s = time.monotonic() + DEADLINE_S, FIRST_PAUSE_S
+        while time.monotonic() < deadline:
+            with suppress(AssertionError):
+                return check()
+            for sleep in self._sleeping:
+                sleep.cancel()
+            self._run(asyncio.sleep(pause_s))
+            pause_s = min(pause_s * 1.5, MAX_PAUSE_S)
+        return check()
+
+    async def wait_for_next_run(self, stop: asyncio.Event, seconds: float) -> None:
+        """Wait between two runs of a periodic task, but not while the test waits for a result.
+
+        Short intervals would do too, but their queries would take a third of the CPU time.
+        """
+        sleep = asyncio.create_task(stop.wait())
+        if seconds < MAX_SKIPPED_S:
+            self._sleeping.add(sleep)
+        try:
+            await asyncio.wait([sleep], timeout=max(seconds, MAX_SKIPPED_S))
+        finally:
+            self._sleeping.discard(sleep)
+            sleep.cancel()
+
+    # Stored data
+
+    def stored(self) -> Iterator[tuple[str, bytes]]:
+        """Yield the place and the content of every document and every file."""
+        for collection, documents in self._dump().items():
+            for document in documents:
+                yield f"{collection}/{document['_id']}", repr(document).encode()
+        for folder in (self.storage, self.archive):
+            for name, content in _read_files(folder):
+                yield f"{folder.name}/{name}", content
+
+    def _dump(self) -> dict[str, list[Any]]:
+        names = self._database.list_collection_names()
+        return {name: list(self._database[name].find()) for name in names}
+
+    def _load(self, dump: Mapping[str, list[Any]]) -> None:
+        """Do what ``mongorestore --drop`` does, but keep the indexes, which are slow to create.
+
+        Unchanged documents never disappear, because the idle workers keep reading some.
+        """
+        for name, saved in dump.items():
+            collection = self._database[name]
+            documents = list(collection.find())
+            if added := {repr(each["_id"]) for each in documents} - {repr(e["_id"]) for e in saved}:
+                ids = [each["_id"] for each in documents if repr(each["_id"]) in added]
+                collection.delete_many({"_id": {"$in": ids}})
+            for document in saved:
+                if document not in documents:
+                    collection.replace_one({"_id": document["_id"]}, document, upsert=True)
+
+    def back_up(self, *, delete: bool) -> None:
+        """Copy MongoDB, then the photos. Without *delete*, the files of earlier backups stay."""
+        self._saved_documents = self._dump()
+        if delete:
+            shutil.rmtree(self._saved_files, ignore_errors=True)
+        _copy_files(self.storage, self._saved_files)
+
+    def restore(self) -> None:
+        self._load(self._saved_documents)
+        _copy_files(self._saved_files, self.storage)
+
+    def note_installation(self) -> None:
+        """Note the collections in which the roles describe themselves, which ``reset`` keeps."""
+
+        def storages_are_claimed() -> None:
+            records = repr(self._dump())
+            assert self.storage.as_uri() in records
+            assert self.archive.as_uri() in records
+
+        self.eventually(storages_are_claimed)
+        self._of_installation = {name for name, documents in self._dump().items() if documents}
+
+    def reset(self) -> None:
+        """Return to an empty library."""
+        self.cache.down = False
+        names = set(self._database.list_collection_names()) - self._of_installation
+        self._load({name: [] for name in names})
+        for folder in (self.storage, self.archive, self._saved_files):
+            for child in folder.glob("*"):
+                if child.name not in ("storage-ids", "tmp"):
+                    shutil.rmtree(child, ignore_errors=True)
+        self.receiver.come_back()
+        self.receiver.attempts.clear()
+        self.cache.entries.clear()
+        self.errors.clear()
+
+    @contextmanager
+    def stopped(self) -> Iterator[None]:
+        """Stop all roles but the workers, which are idle between steps, and slow to start."""
+        self.receiver.fail()
+        self._run(self._roles.aclose())
+        try:
+            yield
+        finally:
+            if self.receiver.down:
+                self.receiver.hang()
+            self._run(self._start())
+
+    # Commands
+
+    def verify(self) -> tuple[int, str]:
+        """Return the exit status and the output of ``verify --quick``."""
+        return self._command(
+            verify(self._settings, photo_id=None, jobs=1, as_json=False, quick=True)
+        )
+
+    def recover(self, preset: str) -> tuple[int, str]:
+        return self._command(recover(self._settings, preset=preset))
+
+    def _command(self, command: Awaitable[int]) -> tuple[int, str]:
+        with redirect_stdout(io.StringIO()) as output, redirect_stderr(output):
+            return self._run(command), output.getvalue()
+
+    def note_error(self, _logger: object, _level: str, line: Mapping[str, Any]) -> None:
+        if line.get("exc_info"):
+            self.errors.append(line)
+        raise structlog.DropEvent
+
+
+@contextmanager
+def running_service(space: Space) -> Iterator[Service]:
+    with ExitStack() as stack:
+        for name, value in CONSTANTS.items():
+            module, constant = name.split(":")
+            with suppress(ImportError, AttributeError):  # an earlier release may lack it
+                found = pkgutil.resolve_name(f"photo_pipeline.{module}")
+                stack.enter_context(patch.object(found, constant, value))
+        # A role expects to have its process to itself.
+        stack.enter_context(patch("photo_pipeline.roles.freeze_existing_objects"))
+        stack.enter_context(patch.object(Image, "MAX_IMAGE_PIXELS", Image.MAX_IMAGE_PIXELS))
+        runner = stack.enter_context(asyncio.Runner(loop_factory=uvloop.new_event_loop))
+        service = Service(space, runner.get_loop())
+        for module in ("running.periodic", "jobs.runner"):
+            waiting = f"photo_pipeline.{module}.wait_for_stop"
+            stack.enter_context(patch(waiting, service.wait_for_next_run))
+        structlog.configure(
+            processors=[service.note_error],
+            wrapper_class=structlog.make_filtering_bound_logger(logging.ERROR),
+        )
+        stack.callback(structlog.reset_defaults)
+        running = AsyncExitStack()
+        runner.run(running.enter_async_context(service.running()))
+        stack.callback(lambda: runner.run(running.aclose()))
+        service.note_installation()
+        yield service
+
+
+@asynccontextmanager
+async def _roles(roles: Iterable[str], settings: Settings) -> AsyncIterator[str | None]:
+    """Run *roles*, and yield the URL of the API."""
+    stop, ready = asyncio.Event(), asyncio.get_running_loop().create_future()
+    task = asyncio.create_task(run_roles(roles, settings, stop, ready.set_result))
+    try:
+        await asyncio.wait((task, ready), return_when=asyncio.FIRST_COMPLETED)
+        yield ready.result()
+    finally:
+        stop.set()
+        await task
+
+
+@asynccontextmanager
+async def _serving(cache: Cache, receiver: Receiver) -> AsyncIterator[str]:
+    app = web.Application()
+    app.add_routes([web.post("/purge", cache.purge), web.post("/webhook", receiver.receive)])
+    runner = web.AppRunner(app, access_log=None)
+    await runner.setup()
+    try:
+        await web.TCPSite(runner, "127.0.0.1", 0).start()
+        yield f"http://127.0.0.1:{runner.addresses[0][1]}"
+    finally:
+        await runner.cleanup()
+
+
+def _read_files(folder: Path) -> Iterator[tuple[str, bytes]]:
+    for parent, _, names in os.walk(folder):
+        for path in (Path(parent, name) for name in names):
+            name = path.relative_to(folder).as_posix()
+            if not name.startswith("tmp/"):
+                with suppress(FileNotFoundError):  # the service keeps running
+                    yield name, path.read_bytes()
+
+
+def _copy_files(source: Path, target: Path) -> None:
+    """Do what ``rsync --archive`` does: replace what differs, and delete nothing."""
+    existing = dict(_read_files(target))
+    for name, content in _read_files(source):
+        if existing.get(name) != content:
+            (target / name).parent.mkdir(parents=True, exist_ok=True)
+            (target / name).write_bytes(content)

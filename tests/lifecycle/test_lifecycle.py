@@ -1,0 +1,118 @@
+"""A photo's whole life, in random and in scripted steps."""
+
+import os
+
+import pytest
+from hypothesis import HealthCheck, Phase, seed, settings
+from hypothesis.internal.conjecture.providers import HypothesisProvider
+from hypothesis.stateful import run_state_machine_as_test
+
+from lifecycle.machine import PhotoLife
+from lifecycle.service import Service
+
+STEPS_PER_SEED = 50
+
+
+@pytest.fixture(autouse=True)
+def same_steps_in_every_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep Hypothesis from drawing the constants of the modules that other tests have imported."""
+    monkeypatch.setattr(HypothesisProvider, "_maybe_draw_constant", lambda *_, **__: None)
+
+
+def explore(service: Service, capsys, *, first_seed: int, steps: int) -> None:
+    """Run one example for each seed, until they have *steps* steps together.
+
+    Further examples of the same seed would mostly be variations of the first.
+    """
+    options = settings(
+        max_examples=1,
+        stateful_step_count=STEPS_PER_SEED,
+        phases=[Phase.generate, *([Phase.shrink] if os.environ.get("LIFECYCLE_SHRINK") else [])],
+        database=None,
+        deadline=None,
+        report_multiple_bugs=False,
+        suppress_health_check=list(HealthCheck),
+    )
+    machines: list[PhotoLife] = []
+
+    def new_machine() -> PhotoLife:
+        machines.append(PhotoLife(service))
+        return machines[-1]
+
+    number, done = first_seed - 1, 0
+    try:
+        while done < steps:
+            number += 1
+            run_state_machine_as_test(seed(number)(new_machine), settings=options)
+            # Hypothesis ignores failures in the teardown of an example that it has abandoned.
+            assert all(each.finished for each in machines if each.steps), "a final check has failed"
+            done += sum(machine.steps for machine in machines)
+            machines.clear()
+    finally:
+        with capsys.disabled():
+            print(f"\n{done} steps have passed; the last seed was {number}")  # noqa: T201
+
+
+def test_random_lives_keep_the_promises(service, capsys):
+    explore(service, capsys, first_seed=1, steps=200)
+
+
+@pytest.mark.long
+@pytest.mark.timeout(0)  # every wait has a deadline of its own
+def test_many_random_lives_keep_the_promises(service, capsys):
+    first_seed = int(os.environ.get("LIFECYCLE_SEED", "100"))
+    steps = int(os.environ.get("LIFECYCLE_STEPS", "5000"))
+    explore(service, capsys, first_seed=first_seed, steps=steps)
+
+
+@pytest.fixture
+def life(service: Service) -> PhotoLife:
+    """Return a machine in which each owner has one public photo: numbers 0 and 1."""
+    life = PhotoLife(service)
+    life.upload(owner=0, with_token=True, preset="public")
+    life.upload(owner=1, with_token=False, preset="public")
+    return life
+
+
+def test_takedowns_survive_a_restore(life):
+    life.upload(owner=0, with_token=True, preset="screened")
+    life.back_up(delete=True)
+    life.reject(number=0, blocklist=True)
+    life.edit(number=2, caller="owner", edit="left half")
+    life.erase_owner(owner=1, returns=False)
+    life.restore()
+    life.finish()
+
+
+def test_purges_outlast_an_outage_of_the_cache(life):
+    life.upload(owner=0, with_token=True, preset="screened")
+    life.cache_goes_down()
+    life.reject(number=0, blocklist=False)
+    life.delete(number=2, caller="owner")
+    life.erase_owner(owner=1, returns=False)
+    life.cache_comes_back(after_all_retries=True)
+    life.finish()
+
+
+def test_deletion_is_reported_after_an_outage_of_the_receiver(life):
+    life.receiver_goes_down()
+    life.delete(number=0, caller="owner")
+    life.receiver_comes_back(after_all_retries=True)
+    life.finish()
+
+
+def test_retried_webhooks_have_no_erased_data(life):
+    life.receiver_goes_down()
+    life.upload(owner=0, with_token=True, preset="public")
+    life.erase_owner(owner=0, returns=False)
+    life.receiver_comes_back(after_all_retries=True)
+    life.finish()
+
+
+def test_restore_keeps_the_purge_of_a_photo_that_the_backup_lacks(life):
+    life.back_up(delete=True)
+    life.upload(owner=0, with_token=True, preset="public")
+    life.cache_goes_down()
+    life.edit(number=2, caller="owner", edit="left half")
+    life.restore()
+    life.finish()
