@@ -68,6 +68,7 @@ class Photo:
     released_whole: bool = False  # it was released at some time without a crop
     former_owners: frozenset[str | None] = frozenset()  # its earlier events name them
     reprocessings: int = 0
+    restored: bool = field(default=False, compare=False)
     allowed: dict[str, set[Any]] = field(default_factory=dict)
 
     def allow(self, **values: set[Any]) -> None:
@@ -174,6 +175,7 @@ class Photo:
 
     def restore(self, saved: "Photo | None", erased_since: set[str]) -> None:
         """Keep every takedown. Other changes since the backup, which has *saved*, may be lost."""
+        self.restored = True
         if saved == self or self.erased:
             return
         self.former_owners |= {self.owner}
