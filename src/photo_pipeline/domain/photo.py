@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import Any, Final, Self
 from uuid import UUID
 
 from pydantic import BaseModel, ConfigDict, Field
@@ -20,6 +20,7 @@ from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, EDITED, OF_FILE, ORI
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.domain.texts import TAKEN_AT, Camera, TextLayers, Texts, embedded_layer
 from photo_pipeline.domain.trace_context import Trace
+from photo_pipeline.errors import PhotoDeletedError
 
 RESIZE: Final = "resize"
 DETECT: Final = "detect"
@@ -265,6 +266,12 @@ class Photo(_Facts):
     def rendition(self, name: str) -> Rendition | None:
         """Return the rendition *name*, or None if it does not exist (yet)."""
         return next((r for r in self.renditions if r.name == name), None)
+
+    def existing(self) -> Self:
+        """Return this photo; raise PhotoDeletedError if it is only a tombstone."""
+        if self.status is PhotoStatus.DELETED:
+            raise PhotoDeletedError(f"photo {self.id} was deleted")
+        return self
 
     def facts(self, stage: str) -> Mapping[str, Any]:
         """Return what *stage* has found, which is nothing before it has run."""

@@ -1,6 +1,6 @@
 """The interface of the store of status documents."""
 
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -330,13 +330,27 @@ async def find_photo(photos: Photos, photo_id: str | None) -> Photo | None:
     return None
 
 
+async def update_photo(
+    photos: Photos, photo_id: str, decide: Callable[[Photo], Awaitable[Sequence[Change]]]
+) -> Applied:
+    """Apply the changes that *decide* returns for a photo; without any, nothing is applied.
+
+    If somebody else changes the photo in between, *decide* is called again with the new state.
+    Raises UnknownPhotoError, and the errors of *decide*.
+    """
+    result = Applied(await photos.get(photo_id), applied=False)
+    while not result.applied and (changes := await decide(result.photo)):
+        result = await photos.apply(photo_id, result.photo.run, *changes)
+    return result
+
+
 async def mark_deleted(photos: Photos, photo_id: str) -> Applied:
     """Mark a photo as deleted; not applied if it was before. Raises UnknownPhotoError.
 
     Its files are still to be erased.
     """
-    result = Applied(await photos.get(photo_id), applied=False)
-    while result.photo.status is not PhotoStatus.DELETED:  # or its run or owner has changed
-        change = photo_deleted(result.photo, at=utc_now())
-        result = await photos.apply(photo_id, result.photo.run, change)
-    return result
+
+    async def decide(photo: Photo) -> list[Change]:
+        return [] if photo.status is PhotoStatus.DELETED else [photo_deleted(photo, at=utc_now())]
+
+    return await update_photo(photos, photo_id, decide)

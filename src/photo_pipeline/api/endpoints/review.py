@@ -40,6 +40,7 @@ from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body, read_query
 from photo_pipeline.outbox import send_verdicts
 from photo_pipeline.storage.blocklist import Blocklist, find_label
+from photo_pipeline.storage.photos import update_photo
 from photo_pipeline.takedowns import try_to_record
 
 log = structlog.get_logger()
@@ -139,18 +140,15 @@ async def review_photo(request: web.Request) -> web.Response:
         raise errors.InvalidRequestError("invalid request body: known: only for reject")
     by = _reviewer(caller_of(request), body.by)
     services, photo_id = request.app[SERVICES], request.match_info["id"]
-    photo = await services.stores.photos.get(photo_id)
-    applied = False
-    while not applied:  # a concurrent request or a worker has changed the photo: decide again
-        if photo.status is PhotoStatus.DELETED:
-            raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
-        require_match(request, photo)
+
+    async def decide(photo: Photo) -> list[Change]:
+        require_match(request, photo.existing())
         change = await _change(photo, body, by, services.stores.blocklist)
-        if change is None:
-            break
-        result = await services.stores.photos.apply(photo_id, photo.run, change)
-        photo, applied = result.photo, result.applied
-    if applied and photo.moderation:
+        return [change] if change else []
+
+    result = await update_photo(services.stores.photos, photo_id, decide)
+    photo = result.photo
+    if result.applied and photo.moderation:
         log.info("photo.judged", photo_id=photo_id, verdict=photo.moderation.verdict, by=by)
         services.background.spawn(f"verdict {photo_id}", _publish(services, photo))
     # After the verdict, so that a refused request leaves the blocklist alone. Also if the photo had

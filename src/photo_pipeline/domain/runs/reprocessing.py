@@ -9,10 +9,9 @@ from photo_pipeline.domain.changes import Change, photo_requeued
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.status import TERMINAL, PhotoStatus, StageStatus
+from photo_pipeline.domain.status import TERMINAL, StageStatus
 from photo_pipeline.errors import (
     NotFinishedError,
-    PhotoDeletedError,
     StageNotReusableError,
     UnknownStageError,
 )
@@ -67,9 +66,7 @@ def rerun(
     first. Earlier stages must be done and have the same parameters in the new preset. Raises
     PhotoDeletedError, NotFinishedError, UnknownStageError or StageNotReusableError.
     """
-    if photo.status is PhotoStatus.DELETED:
-        raise PhotoDeletedError(f"photo {photo.id} was deleted")
-    if photo.status not in TERMINAL:
+    if photo.existing().status not in TERMINAL:
         raise NotFinishedError(f"photo {photo.id} is {photo.status}; wait for its outcome")
     start = stage_named(from_stage or pipeline[0], pipeline)
     for name in pipeline[: list(pipeline).index(start)]:

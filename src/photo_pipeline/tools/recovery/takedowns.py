@@ -8,6 +8,7 @@ import sys
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 from photo_pipeline.domain import takedowns
@@ -24,7 +25,7 @@ from photo_pipeline.storage.blocklist import find_label, label_to_hold
 from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
-from photo_pipeline.storage.photos import Photos, Selection, mark_deleted
+from photo_pipeline.storage.photos import Photos, Selection, mark_deleted, update_photo
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import list_takedowns, shard_of
 
@@ -74,13 +75,14 @@ class TakedownRecovery:
 
     async def _disown(self, owner: str) -> None:
         """Remove an erased *owner* from the photos that were transferred before the erasure."""
-        photos = self.stores.photos
+        photos, decide = self.stores.photos, partial(self._without_owner, owner)
         async for photo_ids in photos.ids(Selection(statuses=NOT_DELETED, owners=(owner,))):
             for photo_id in photo_ids:
-                while (photo := await photos.get(photo_id)).owner == owner and not _is_gone(photo):
-                    await photos.apply(photo.id, photo.run, *await self._without_owner(photo))
+                await update_photo(photos, photo_id, decide)
 
-    async def _without_owner(self, photo: Photo) -> list[Change]:
+    async def _without_owner(self, owner: str, photo: Photo) -> list[Change]:
+        if photo.owner != owner or photo.status is PhotoStatus.DELETED:
+            return []
         at = utc_now()
         changes = [photo_edited(photo, {"owner": None}, at=at)]
         if photo.status in TERMINAL:  # its watermark may have the owner's name or logo
@@ -118,19 +120,28 @@ class TakedownRecovery:
             elif record.kind in takedowns.BLOCKINGS:
                 await self._change_blocklist(record)
             else:
-                await self._change_photo(record)
+                await update_photo(
+                    self.stores.photos, record.subject, partial(self._changes, record)
+                )
         return len(records)
 
     async def _remove(self, record: Takedown) -> None:
         stores = self.stores
         await stores.photos.insert(placeholder(record.subject))  # unless the photo is known
         photo = (await mark_deleted(stores.photos, record.subject)).photo
-        if record.kind is TakedownKind.ERASED:
+        if record.kind is not TakedownKind.DELETED:
+            full = record.kind is TakedownKind.ERASED
             await stores.photos.vectors.remove(photo.id, photo.run)
             await stores.dead_letters.erase([photo.id], utc_now())
             await stores.erasures.erase_case_files(photo)
-            erasure = Erasure(job=NO_JOB, batch=photo.batch, in_archive=self.had_archive)
-            erased = photo.model_copy(update={"owner": None, "erasure": erasure})
+            erasure = Erasure(
+                job=NO_JOB,
+                by_owner=not full,
+                batch=photo.erasure.batch if photo.erasure else photo.batch,
+                in_archive=full and self.had_archive,
+            )
+            owner = None if full else photo.owner
+            erased = photo.model_copy(update={"owner": owner, "erasure": erasure})
             await stores.erasures.erase_photo(erased, erasure)
             await stores.erasures.finish(erased, complete=True)
 
@@ -138,24 +149,20 @@ class TakedownRecovery:
         if record.kind is TakedownKind.UNBLOCKED:
             await self.stores.blocklist.remove(record.subject)
             return
-        hashes, photo_id = record.details.model_dump(include={"sha256", "hash"}), record.subject
+        hashes = record.details.model_dump(include=takedowns.BLOCKLIST_HASHES)
+        photo_id = record.subject
         entry = BlocklistEntry(id=photo_id, label=LABEL, photo_id=photo_id, at=record.at, **hashes)
         await self.stores.blocklist.put([entry])
 
-    async def _change_photo(self, record: Takedown) -> None:
-        photos, blocklist = self.stores.photos, self.stores.blocklist
-        while takedowns.lacks_change(photo := await photos.get(record.subject), record):
-            if record.kind is TakedownKind.EDITED:
-                label = await label_to_hold(photo, blocklist)
-                change = repeated_edit(photo, record, label, at=utc_now())
-            else:
-                label = await find_label(photo, lambda each: blocklist.label_of(each, photo.id))
-                change = repeated_verdict(photo, record, label)
-            await photos.apply(photo.id, photo.run, change)
-
-
-def _is_gone(photo: Photo) -> bool:
-    return photo.status is PhotoStatus.DELETED
+    async def _changes(self, record: Takedown, photo: Photo) -> list[Change]:
+        blocklist = self.stores.blocklist
+        if not takedowns.lacks_change(photo, record):
+            return []
+        if record.kind is TakedownKind.EDITED:
+            label = await label_to_hold(photo, blocklist)
+            return [repeated_edit(photo, record, label, at=utc_now())]
+        label = await find_label(photo, lambda each: blocklist.label_of(each, photo.id))
+        return [repeated_verdict(photo, record, label)]
 
 
 async def remove_deleted_files(photos: Photos, blobs: Blobs) -> int:

@@ -15,7 +15,6 @@ from photo_pipeline.api.services.estimated import flag
 from photo_pipeline.domain.document import LinksDocument, links
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.search.terms import HASH_BITS, NEAR, hamming
-from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.storage.estimates import Incomplete
@@ -70,9 +69,7 @@ class Duplicates(BaseModel):
 async def list_duplicates(request: web.Request) -> web.Response:
     """List duplicates of a photo."""
     photos, public_url = request.app[SERVICES].stores.photos, request.app[PUBLIC_URL]
-    photo = await photos.get(request.match_info["id"])
-    if photo.status is PhotoStatus.DELETED:
-        raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
+    photo = (await photos.get(request.match_info["id"])).existing()
     exact = await photos.exact_duplicates(photo, MAX_DUPLICATES)
     near, others = None, []
     if photo.found is not None and (own_hash := photo.found.hash) is not None:

@@ -30,19 +30,19 @@ from photo_pipeline.api.uploading.fields import (
     parse_alt_text,
     parse_text,
 )
-from photo_pipeline.domain.changes import photo_edited
+from photo_pipeline.domain.changes import Change, photo_edited
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
-from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.takedowns import takedowns_of
 from photo_pipeline.domain.texts import PLAIN
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.imaging.metadata.items import unique_keywords
+from photo_pipeline.storage.photos import update_photo
 from photo_pipeline.takedowns import try_to_record
 
 log = structlog.get_logger()
@@ -175,27 +175,24 @@ async def edit_photo(request: web.Request) -> web.Response:
     if "owner" in body.model_fields_set and Scope.OPERATE not in caller_of(request).scopes:
         raise errors.MissingScopeError("changing the owner needs the scope operate")
     merging = request.content_type == MERGE_PATCH
-    edits = {} if merging else body.values()
+    values = {} if merging else body.values()
     services, by = request.app[SERVICES], caller_of(request).name
-    photo = await services.stores.photos.get(request.match_info["id"])
-    applied, run = False, None
-    while not applied:  # the photo has changed meanwhile: decide again
-        if photo.status is PhotoStatus.DELETED:
-            raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
-        require_match(request, photo)
-        if merging:
-            edits = body.merged_into(photo).values()
+    run: Change | None = None
+
+    async def decide(photo: Photo) -> list[Change]:
+        nonlocal run
+        require_match(request, photo.existing())
+        edits = body.merged_into(photo).values() if merging else values
         run = await picture_change(body, photo, services)
         if run is None and "owner" in edits:
             run = await owner_change(body.owner, photo, services)
         if not edits and run is None:
-            break
-        change = photo_edited(photo, edits, by=by, at=utc_now())
-        result = await services.stores.photos.apply(
-            photo.id, photo.run, change, *filter(None, [run])
-        )
-        photo, applied = result.photo, result.applied
-    if applied:
+            return []
+        return [photo_edited(photo, edits, by=by, at=utc_now()), *filter(None, [run])]
+
+    result = await update_photo(services.stores.photos, request.match_info["id"], decide)
+    photo = result.photo
+    if result.applied:
         log.info("photo.edited", photo_id=photo.id, fields=sorted(body.model_fields_set))
         _publish(services, photo, starts_run=run is not None)
     if body.model_fields_set & PictureEdits.model_fields.keys():

@@ -18,10 +18,12 @@ from photo_pipeline.api.services.runs import (
     start_processing,
 )
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
-from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.storage.blocklist import label_to_hold
+from photo_pipeline.storage.photos import update_photo
 
 log = structlog.get_logger()
 
@@ -77,9 +79,8 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     """Reprocess a photo."""
     body = await read_body(request, ReprocessBody, limit=REPROCESS_BODY_BYTES)
     services = request.app[SERVICES]
-    photo = await services.stores.photos.get(request.match_info["id"])
-    applied = False
-    while not applied:  # a concurrent request has changed the photo: decide again
+
+    async def decide(photo: Photo) -> list[Change]:
         preset = services.plans.usable(current_preset(services.plans.presets, photo, body.preset))
         change = rerun(
             photo,
@@ -90,8 +91,9 @@ async def reprocess_photo(request: web.Request) -> web.Response:
             blocklist_label=await label_to_hold(photo, services.stores.blocklist),
             at=utc_now(),
         )
-        result = await services.stores.photos.apply(photo.id, photo.run, change)
-        photo, applied = result.photo, result.applied
+        return [change]
+
+    photo = (await update_photo(services.stores.photos, request.match_info["id"], decide)).photo
     log.info("photo.requeued", photo_id=photo.id, run=photo.run, preset=photo.preset.name)
     start_processing(services, photo)
     return accepted_response(request, photo)

@@ -15,7 +15,6 @@ from photo_pipeline.api.services.best_matches import BestMatches
 from photo_pipeline.api.services.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.search.messages import SearchRequest
 from photo_pipeline.domain.search.vectors import is_searchable
-from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.views.summary import PhotoSummary
 from photo_pipeline.http.paging import CURSOR, PageQuery, page_response
 from photo_pipeline.http.path_prefix import PUBLIC_URL
@@ -57,9 +56,7 @@ async def list_similar_photos(request: web.Request) -> web.Response:
     query = read_query(request, SimilarQuery)
     services = request.app[SERVICES]
     selection = selection_of(query, services)
-    photo = await services.stores.photos.get(request.match_info["id"])
-    if photo.status is PhotoStatus.DELETED:
-        raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
+    photo = (await services.stores.photos.get(request.match_info["id"])).existing()
     if photo.held:
         raise errors.HeldError(f"photo {photo.id} is held: see moderation in its status document")
     if not is_searchable(photo):

@@ -15,16 +15,16 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.runs import Ignored, IgnoredField
 from photo_pipeline.api.uploading.fields import parse_alt_text, parse_text
 from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, parse_sidecar
-from photo_pipeline.domain.changes import texts_replaced
+from photo_pipeline.domain.changes import Change, texts_replaced
 from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MetadataParameters, with_implied
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.stage import ALT_TEXT
-from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.texts import GROUPS, TOLD_BY, TextLayers, Texts
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body, read_query
+from photo_pipeline.storage.photos import update_photo
 
 log = structlog.get_logger()
 
@@ -107,23 +107,22 @@ async def correct_upload(request: web.Request) -> web.Response:
     dry_run = read_query(request, UploadTextsQuery).dry_run
     texts, sidecar, ignored = (await read_body(request, UploadTexts, limit=BODY_BYTES)).parse()
     services, by = request.app[SERVICES], caller_of(request).name
-    photo = await services.stores.photos.get(request.match_info["id"])
-    while True:
-        if photo.status is PhotoStatus.DELETED:
-            raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
-        before = photo.layers
+    before = after = TextLayers()
+
+    async def decide(photo: Photo) -> list[Change]:
+        nonlocal before, after
+        before = photo.existing().layers
         after = before.with_upload(texts, sidecar)
         if dry_run or after == before:
-            break
-        change = texts_replaced(photo, after, by=by, at=utc_now())
-        result = await services.stores.photos.apply(photo.id, photo.run, change)
-        photo = result.photo
-        if result.applied:  # else the photo has changed meanwhile: decide again
-            log.info("photo.edited", photo_id=photo.id, fields=_differences(before, after))
-            hint = services.publisher.status(latest_event(photo), trace=photo.trace)
-            services.background.spawn(f"edit {photo.id}", hint)
-            break
-    changed = _differences(before, after)
+            return []
+        return [texts_replaced(photo, after, by=by, at=utc_now())]
+
+    result = await update_photo(services.stores.photos, request.match_info["id"], decide)
+    photo, changed = result.photo, _differences(before, after)
+    if result.applied:
+        log.info("photo.edited", photo_id=photo.id, fields=changed)
+        hint = services.publisher.status(latest_event(photo), trace=photo.trace)
+        services.background.spawn(f"edit {photo.id}", hint)
     overridden = _differences(after.model_copy(update={"edits": {}}), after)
     return json_response(
         UploadTextsResult(

@@ -33,7 +33,7 @@ from photo_pipeline.api.endpoints.pictures.description import (
     IMAGE,
     file_responses,
 )
-from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, check_exists, find_picture
+from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, find_picture
 from photo_pipeline.api.endpoints.pictures.purgeable import make_purgeable, purgeable_policy
 from photo_pipeline.api.endpoints.pictures.sending import RESERVED_RENDITION, send_file
 from photo_pipeline.api.endpoints.pictures.sizing import Lookup
@@ -200,7 +200,7 @@ async def _send(request: web.Request, file: StoredFile) -> web.StreamResponse:
 
 async def _file(request: web.Request, find: Find, served: Served, lookup: Lookup) -> StoredFile:
     """Return the file; of a stale photo only one that shared caches may keep anyway."""
-    check_exists(served.photo)
+    served.photo.existing()
     if not served.stale:
         return await find(request, served, lookup)
     if served.photo.moderation is None:

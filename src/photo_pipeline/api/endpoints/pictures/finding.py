@@ -36,7 +36,7 @@ from photo_pipeline.domain.pictures.content_credentials import EXTENSION, Creden
 from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, negotiated_picture
 from photo_pipeline.domain.presets.visibility import Access
 from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.domain.status import TERMINAL, PhotoStatus
+from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.domain.views.uncropped import is_uncropped
 from photo_pipeline.http.accept import accepted_formats
 from photo_pipeline.http.cache_policy import CachePolicy
@@ -63,15 +63,9 @@ class PictureRequest:
     stale: bool = False
 
 
-def check_exists(photo: Photo) -> None:
-    """Raise PhotoDeletedError if *photo* was deleted."""
-    if photo.status is PhotoStatus.DELETED:
-        raise errors.PhotoDeletedError(f"photo {photo.id} was deleted")
-
-
 async def find_picture(wanted: PictureRequest, photo: Photo) -> StoredFile:
     """Return the original or a rendition; raise the error that explains why there is none."""
-    check_exists(photo)
+    photo.existing()
     if wanted.name == ORIGINAL:
         return await _find_original(wanted, photo)
     name = wanted.name.removesuffix(_MANIFEST_SUFFIX)
