@@ -97,7 +97,7 @@ def api_over(
     return make_app(
         Services(
             settings=SETTINGS,
-            stores=Stores(
+            all_stores=Stores(
                 photos=world.photos,
                 owners=FakeOwners(world.photos),
                 tokens=FakeTokens(),
@@ -148,7 +148,7 @@ def api_over(
 def partial_app(photos: object = None, **services: object) -> web.Application:
     """Return an application without routes that has only *photos* and these *services*."""
     app = web.Application()
-    services["stores"] = SimpleNamespace(photos=photos)
+    services["stores"] = services["all_stores"] = SimpleNamespace(photos=photos)
     app[SERVICES] = cast("Services", SimpleNamespace(**{"recent": RecentResponses(), **services}))
     app[PUBLIC_URL] = PublicUrl()
     app[RULES] = rules(all_endpoints())

@@ -53,7 +53,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         )
         services = Services(
             settings=settings,
-            stores=resources.stores,
+            all_stores=resources.stores,
             served=served,
             blobs=resources.blobs,
             remove_dead_messages=DeadLetterQueues(url, names).remove_dead_messages,

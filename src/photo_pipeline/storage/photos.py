@@ -117,7 +117,7 @@ class Ended:
     typical_s: float | None = None
 
 
-class PhotoCounts(Protocol):
+class ScopedCounts(Protocol):
     """Counts photos, without deleted ones. Every method may raise StoreUnavailableError.
 
     In a library of more than EXACT_UP_TO photos, a large count may be an ``Estimate``.
@@ -145,6 +145,18 @@ class PhotoCounts(Protocol):
     async def first_of_batches(self, owners: tuple[str, ...]) -> Mapping[str, str]:
         """Return the id of the first photo of *owners* in each batch, even of a deleted one."""
 
+    async def by_tag(
+        self, prefix: str, others: Sequence[str] = (), *, owners: tuple[str, ...] | None = None
+    ) -> Mapping[str, int]:
+        """Count the photos of each tag that begins with *prefix*, and of each of the *others*.
+
+        At most MAX_TAGS tags; those without photos are left out.
+        """
+
+
+class PhotoCounts(ScopedCounts, Protocol):
+    """Adds the counts that cannot be restricted to an owner."""
+
     async def ended(self, begin: datetime, end: datetime) -> Ended | None:
         """Count the photos that ended from *begin* up to, but not including *end*.
 
@@ -160,31 +172,21 @@ class PhotoCounts(Protocol):
         At most MAX_COUNTED of each.
         """
 
-    async def by_tag(
-        self, prefix: str, others: Sequence[str] = (), *, owners: tuple[str, ...] | None = None
-    ) -> Mapping[str, int]:
-        """Count the photos of each tag that begins with *prefix*, and of each of the *others*.
 
-        At most MAX_TAGS tags; those without photos are left out.
-        """
+class ScopedPhotos(Protocol):
+    """What can be done with all photos, and with those of one owner alike.
 
-
-class Photos(Protocol):
-    """The store of status documents. Every method may raise StoreUnavailableError.
-
-    A parameter *owners*, also in ``counts``, leaves out the photos of all others.
+    A parameter *owners*, also in ``counts``, leaves out the photos of all others. Every method may
+    raise StoreUnavailableError.
     """
 
     @property
-    def counts(self) -> PhotoCounts:
+    def counts(self) -> ScopedCounts:
         """The numbers of photos."""
 
     @property
     def vectors(self) -> Vectors:
         """The vectors of the photos."""
-
-    async def ensure_indexes(self) -> None:
-        """Create the indexes for the queries below; idempotent."""
 
     async def insert(self, photo: Photo) -> bool:
         """Store a new photo with its first message in the outbox, except for a background upload.
@@ -230,12 +232,6 @@ class Photos(Protocol):
     async def runs(self, photo_ids: Sequence[str]) -> Mapping[str, tuple[int, PhotoStatus]]:
         """Return run and status of the photos with these ids, without unknown ones."""
 
-    async def picture_keys(self, photo_ids: Sequence[str]) -> Mapping[str, set[str]]:
-        """Return the keys of the original and the renditions of each photo, without unknown ones.
-
-        A deleted photo has none.
-        """
-
     async def exact_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
         """Return at most *limit* other undeleted photos with the same SHA-256, newest first."""
 
@@ -253,17 +249,37 @@ class Photos(Protocol):
     ) -> AsyncIterator[Photo]:
         """Yield the photos whose last change is at *since* or later, in order of that change."""
 
-    def revisions_since(self, since: datetime) -> AsyncIterator[tuple[str, int]]:
-        """Yield id and revision of the photos whose last change is at *since* or later."""
-
-    async def standings(self) -> Standings:
-        """Count the photos that are running or retrying, by stage."""
-
     async def newest_id(self, before: str | None) -> str | None:
         """Return the sort key of the newest photo, or of the newest below the key *before*.
 
         Deleted photos are left out.
         """
+
+
+class Photos(ScopedPhotos, Protocol):
+    """The store of status documents, with the methods that tokens cannot use."""
+
+    @property
+    def counts(self) -> PhotoCounts:
+        """The numbers of photos."""
+
+    def on_change(self, callback: Callable[[str, int], None]) -> None:
+        """Call *callback* with the photo's id and revision after each ``apply``."""
+
+    async def ensure_indexes(self) -> None:
+        """Create the indexes for the queries below; idempotent."""
+
+    async def picture_keys(self, photo_ids: Sequence[str]) -> Mapping[str, set[str]]:
+        """Return the keys of the original and the renditions of each photo, without unknown ones.
+
+        A deleted photo has none.
+        """
+
+    def revisions_since(self, since: datetime) -> AsyncIterator[tuple[str, int]]:
+        """Yield id and revision of the photos whose last change is at *since* or later."""
+
+    async def standings(self) -> Standings:
+        """Count the photos that are running or retrying, by stage."""
 
     async def oldest_waiting(self, stage: str) -> datetime | None:
         """Return when the oldest photo in the queue of *stage* was queued, None if it is empty.
@@ -323,7 +339,7 @@ class Photos(Protocol):
         """
 
 
-async def find_photo(photos: Photos, photo_id: str | None) -> Photo | None:
+async def find_photo(photos: ScopedPhotos, photo_id: str | None) -> Photo | None:
     """Return a photo, or None if it does not exist."""
     with suppress(UnknownPhotoError):
         return await photos.get(photo_id) if photo_id else None
@@ -331,7 +347,7 @@ async def find_photo(photos: Photos, photo_id: str | None) -> Photo | None:
 
 
 async def update_photo(
-    photos: Photos, photo_id: str, decide: Callable[[Photo], Awaitable[Sequence[Change]]]
+    photos: ScopedPhotos, photo_id: str, decide: Callable[[Photo], Awaitable[Sequence[Change]]]
 ) -> Applied:
     """Apply the changes that *decide* returns for a photo; without any, nothing is applied.
 
@@ -344,7 +360,7 @@ async def update_photo(
     return result
 
 
-async def mark_deleted(photos: Photos, photo_id: str) -> Applied:
+async def mark_deleted(photos: ScopedPhotos, photo_id: str) -> Applied:
     """Mark a photo as deleted; not applied if it was before. Raises UnknownPhotoError.
 
     Its files are still to be erased.

@@ -9,17 +9,17 @@ from photo_pipeline.storage.dead_letters import DeadLetters
 from photo_pipeline.storage.delivery_log import DeliveryLog
 from photo_pipeline.storage.erasures import Erasures
 from photo_pipeline.storage.owners import Owners, Tokens
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.photos import Photos, ScopedPhotos
 from photo_pipeline.storage.purges import Purges
 from photo_pipeline.storage.retries import Retries
 from photo_pipeline.storage.size_uses import SizeUses
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Stores:
-    """One store for each collection. Each must have a method ``ensure_indexes``."""
+class ScopedStores:
+    """The stores as any request may use them, also one with an owner's token."""
 
-    photos: Photos
+    photos: ScopedPhotos
     owners: Owners
     tokens: Tokens
     deliveries: DeliveryLog
@@ -36,6 +36,13 @@ class Stores:
     size_uses: SizeUses
     purges: Purges
     retries: Retries
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Stores(ScopedStores):
+    """One store for each collection. Each must have a method ``ensure_indexes``."""
+
+    photos: Photos
 
     async def ensure_indexes(self) -> None:
         """Create the missing indexes of all stores; a failure of one does not stop the others."""

@@ -2,7 +2,7 @@
 
 import copy
 from collections import Counter
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from operator import itemgetter
@@ -46,6 +46,10 @@ class FakePhotos:
         self._injector = injector or FaultInjector()
         self.counts = FakePhotoCounts(self)
         self.vectors = FakeVectors()
+        self._on_change: Callable[[str, int], None] = lambda *_: None
+
+    def on_change(self, callback: Callable[[str, int], None]) -> None:
+        self._on_change = callback
 
     async def ensure_indexes(self) -> None:
         return None
@@ -83,7 +87,9 @@ class FakePhotos:
             applied = all(self._apply(photo_id, run, change) for change in changes)
             if before is not None and not applied:
                 self._documents[photo_id] = before
-        return Applied(await self.get(photo_id), applied=applied)
+        photo = await self.get(photo_id)
+        self._on_change(photo_id, photo.revision)
+        return Applied(photo, applied=applied)
 
     def _apply(self, photo_id: str, run: int, change: Change) -> bool:
         document = self._documents.get(photo_id)

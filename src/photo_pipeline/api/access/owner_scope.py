@@ -1,21 +1,21 @@
 """Restrict everything that a token's request reads and returns to the token's owner.
 
-Handlers know nothing about it. ``authorize`` calls them within ``acting_for``, and the stores of
-``Services`` then are that owner's views. So no handler can reach an unrestricted store by mistake.
+``authorize`` calls handlers within ``acting_for``, and ``Services.stores`` then are that owner's
+views. Caches and streams that requests share must ask ``current_owner`` themselves.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from dataclasses import replace
-from typing import Any, Final, TypeVar
+from dataclasses import fields, replace
+from typing import Final, TypeVar
 
 from pydantic import BaseModel
 
 from photo_pipeline.domain.views.uploader import owner_view
 from photo_pipeline.storage.owner_views.photos import OwnerPhotos
 from photo_pipeline.storage.owner_views.stores import OwnerBatches, OwnerDownloads
-from photo_pipeline.storage.stores import Stores
+from photo_pipeline.storage.stores import ScopedStores, Stores
 
 _OWNER: Final = ContextVar[str | None]("owner", default=None)
 
@@ -43,26 +43,14 @@ def shown(model: Model) -> Model:
     return view
 
 
-def scoped(stores: Stores) -> Stores:
-    """Return *stores* such that they follow ``current_owner``."""
-    views: dict[str, Callable[[str], object]] = {
-        "photos": lambda owner: OwnerPhotos(stores.photos, (owner,)),
-        "batches": lambda owner: OwnerBatches(stores.batches, OwnerPhotos(stores.photos, (owner,))),
-        "downloads": lambda owner: OwnerDownloads(stores.downloads, owner),
-    }
-    proxies: dict[str, Any] = {
-        name: _Scoped(getattr(stores, name), view) for name, view in views.items()
-    }
-    return replace(stores, **proxies)
-
-
-class _Scoped:
-    """A proxy for a store, or for its view while there is a current owner."""
-
-    def __init__(self, store: object, view: Callable[[str], object]) -> None:
-        self._store = store
-        self._view = view
-
-    def __getattr__(self, name: str) -> Any:
-        owner = current_owner()
-        return getattr(self._store if owner is None else self._view(owner), name)
+def scoped(stores: Stores) -> ScopedStores:
+    """Return *stores*, or their views for the current owner if there is one."""
+    if (owner := current_owner()) is None:
+        return stores
+    photos = OwnerPhotos(stores.photos, (owner,))
+    return replace(
+        ScopedStores(**{each.name: getattr(stores, each.name) for each in fields(stores)}),
+        photos=photos,
+        batches=OwnerBatches(stores.batches, photos),
+        downloads=OwnerDownloads(stores.downloads, owner),
+    )

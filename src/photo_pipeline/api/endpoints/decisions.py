@@ -72,7 +72,7 @@ async def list_decisions(request: web.Request) -> web.Response:
     selection = DecisionSelection(
         verdicts=tuple(map(Verdict, query.verdict)) or BY_A_PERSON, by=query.by, before=query.cursor
     )
-    read = partial(services.stores.photos.decided, selection)
+    read = partial(services.all_stores.photos.decided, selection)
     shown, cursor = await read_page(read, query.limit, _cursor)
     items = await review_items(request, shown)
     page = DecisionPage(

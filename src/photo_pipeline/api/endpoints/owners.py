@@ -207,5 +207,5 @@ async def erase_owner(request: web.Request) -> web.Response:
     services, by = request.app[SERVICES], caller_of(request).name
     job = await start_owner_erasure(owner_in_path(request), services.stores, by)
     async with unless_unavailable():
-        await record_owner_erasure(job, services.stores, services.blobs)
+        await record_owner_erasure(job, services.all_stores, services.blobs)
     return json_response(JobDocument.of(job), status=202)

@@ -92,7 +92,7 @@ async def list_review(request: web.Request) -> web.Response:
     """List photos under review."""
     query = read_query(request, PhotoPageQuery)
     services = request.app[SERVICES]
-    read = partial(services.stores.photos.waiting_for_review, query.cursor)
+    read = partial(services.all_stores.photos.waiting_for_review, query.cursor)
     shown, cursor = await read_page(read, query.limit, lambda photo: photo.id)
     page = ReviewPage(
         items=await review_items(request, shown),
@@ -206,5 +206,5 @@ async def _publish(services: Services, photo: Photo) -> None:
     publisher = services.publisher
     await asyncio.gather(
         publisher.status(latest_event(photo), trace=photo.trace),
-        send_verdicts(photo, services.stores.photos, publisher),
+        send_verdicts(photo, services.all_stores.photos, publisher),
     )

@@ -7,6 +7,7 @@ from typing import Final
 
 from aiohttp import web
 
+from photo_pipeline.api.access.owner_scope import scoped
 from photo_pipeline.api.services.background import BackgroundTasks
 from photo_pipeline.api.services.recent import RecentResponses
 from photo_pipeline.api.services.served_photos import ServedPhotos
@@ -27,18 +28,19 @@ from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.interfaces import PictureLinks, StagePauses
-from photo_pipeline.storage.stores import Stores
+from photo_pipeline.storage.stores import ScopedStores, Stores
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Services:
     """Everything that handlers need besides the request.
 
+    ``all_stores`` have the photos of all owners: use ``stores`` for whatever a token may request.
     With ``picture_links`` clients fetch pictures from the storage itself.
     """
 
     settings: Settings
-    stores: Stores
+    all_stores: Stores
     served: ServedPhotos
     blobs: Blobs
     stage_pauses: StagePauses
@@ -63,6 +65,11 @@ class Services:
     sizes_in_use: SizesInUse = field(default_factory=SizesInUse)
     background: BackgroundTasks = field(default_factory=BackgroundTasks)
     stopping: asyncio.Event = field(default_factory=asyncio.Event)
+
+    @property
+    def stores(self) -> ScopedStores:
+        """The stores, restricted to the owner of the current request if it has a token."""
+        return scoped(self.all_stores)
 
 
 SERVICES: Final = web.AppKey("services", Services)

@@ -13,7 +13,7 @@ from photo_pipeline.domain.runs.job import Job, JobAction
 from photo_pipeline.domain.runs.reprocessing import RerunPlan
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage.photos import Selection
-from photo_pipeline.storage.stores import Stores
+from photo_pipeline.storage.stores import ScopedStores
 
 log = structlog.get_logger()
 
@@ -21,7 +21,7 @@ BUSY_INTERVAL_S: Final = 0.05
 MAX_BUSY_S: Final = 30.0  # no reservation lasts longer; later ones began after the erasure
 
 
-async def start_owner_erasure(owner: str, stores: Stores, by: str | None) -> Job:
+async def start_owner_erasure(owner: str, stores: ScopedStores, by: str | None) -> Job:
     """End the access of *owner*, remove the record, and return the job that erases the photos.
 
     Every step can be repeated, so a client repeats a request that got no response.
@@ -37,7 +37,7 @@ async def start_owner_erasure(owner: str, stores: Stores, by: str | None) -> Job
     return job
 
 
-async def start_photo_erasure(photo_id: str, stores: Stores, by: str | None) -> Job:
+async def start_photo_erasure(photo_id: str, stores: ScopedStores, by: str | None) -> Job:
     """Return a new job that erases one photo."""
     selection = Selection(statuses=tuple(PhotoStatus), ids=(photo_id,))
     return await _add_job({"ids": [photo_id]}, selection, stores, by, None)
@@ -46,7 +46,7 @@ async def start_photo_erasure(photo_id: str, stores: Stores, by: str | None) -> 
 async def _add_job(
     terms: Mapping[str, Any],
     selection: Selection,
-    stores: Stores,
+    stores: ScopedStores,
     by: str | None,
     of_owner: str | None,
 ) -> Job:

@@ -11,7 +11,7 @@ from photo_pipeline.domain.search.index_keys import folder_key
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.validation import parse_query
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.photos import ScopedPhotos, Selection
 from photo_pipeline.text.typed_text import clean, find_word
 
 MAX_IDS: Final = 10_000
@@ -80,7 +80,7 @@ def _selection(terms: Terms, services: Services) -> Selection:
 
 
 async def _found(
-    selection: Selection, photos: Photos, *, deleting: bool = False
+    selection: Selection, photos: ScopedPhotos, *, deleting: bool = False
 ) -> AsyncIterator[Sequence[str]]:
     """Yield the ids of *selection*.
 
@@ -101,7 +101,7 @@ async def _found(
 
 
 async def _other_spellings(
-    folders: Sequence[str], photos: Photos
+    folders: Sequence[str], photos: ScopedPhotos
 ) -> AsyncIterator[tuple[str, str]]:
     """Yield each folder that only exists in another spelling, with that spelling."""
     for start in range(0, len(folders), _CONCURRENT_FOLDERS):
@@ -112,7 +112,7 @@ async def _other_spellings(
                 yield folder, other
 
 
-async def _other_spelling(folder: str, photos: Photos) -> str | None:
+async def _other_spelling(folder: str, photos: ScopedPhotos) -> str | None:
     """Return how a similar folder is spelt, if *folder* itself has no photos."""
     similar = Selection(statuses=NOT_DELETED, keys=((folder_key(folder),),))
     for photo in await photos.page(similar, 1):
@@ -144,7 +144,7 @@ def _parameters(terms: Terms) -> Iterator[tuple[str, str]]:
                 raise InvalidRequestError(f"{name}: must be text or a number")
 
 
-async def _existing(photo_ids: Sequence[str], photos: Photos) -> AsyncIterator[Sequence[str]]:
+async def _existing(photo_ids: Sequence[str], photos: ScopedPhotos) -> AsyncIterator[Sequence[str]]:
     for start in range(0, len(photo_ids), _IDS_PER_QUERY):
         some = photo_ids[start : start + _IDS_PER_QUERY]
         runs = await photos.runs(some)

@@ -13,7 +13,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 
 async def review_items(request: web.Request, photos: Sequence[Photo]) -> list[ReviewItem]:
     """Return what moderators see of *photos*, and count other photos of their uploaders."""
-    counts, public_url = request.app[SERVICES].stores.photos.counts, request.app[PUBLIC_URL]
+    counts, public_url = request.app[SERVICES].all_stores.photos.counts, request.app[PUBLIC_URL]
     names = list({photo.uploaded_by for photo in photos if photo.uploaded_by})
     found = await asyncio.gather(*map(counts.of_uploader, names))
     of_uploader = dict(zip(names, found, strict=True))

@@ -56,7 +56,7 @@ def current_preset(presets: Presets, photo: Photo, name: str | None = None) -> P
 def start_processing(services: Services, photo: Photo) -> None:
     """Publish the first message of a photo's new run, in the background."""
     services.background.spawn(
-        f"dispatch {photo.id}", begin_run(photo, services.stores.photos, services.publisher)
+        f"dispatch {photo.id}", begin_run(photo, services.all_stores.photos, services.publisher)
     )
 
 

@@ -12,19 +12,16 @@ import time
 from collections import OrderedDict
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final, NamedTuple, Self, cast
+from typing import Final, NamedTuple, Self
 
 from pydantic import model_serializer
 
 from photo_pipeline.api.access.owner_scope import current_owner
 from photo_pipeline.api.services.shared_reads import SharedReads
-from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
 from photo_pipeline.settings import MIB
-from photo_pipeline.storage.photos import Applied, Photos
 from photo_pipeline.storage.picture_records import LEFT_OUT, PictureRecords
 
 NEEDS_PRIMARY: Final = "MongoDB: this picture needs the primary, which is unavailable"
@@ -112,10 +109,6 @@ class ServedPhotos:
             return True
         return False
 
-    def noting_changes(self, photos: Photos) -> Photos:
-        """Return *photos* such that each change is noted, without the help of RabbitMQ."""
-        return cast("Photos", _NotingPhotos(photos, self))
-
     def note_change(self, photo_id: str, revision: int) -> None:
         """Record that the photo has reached *revision*, so that no earlier one stands in."""
         self._revisions[photo_id] = max(revision, self._revisions.pop(photo_id, 0))
@@ -173,17 +166,3 @@ class ServedPhotos:
     def _forget(self, photo_id: str) -> None:
         if kept := self._kept.pop(photo_id, None):
             self._kept_bytes -= kept.cost
-
-
-@dataclass(frozen=True, slots=True)
-class _NotingPhotos:
-    _photos: Photos
-    _served: ServedPhotos
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._photos, name)
-
-    async def apply(self, photo_id: str, run: int, *changes: Change) -> Applied:
-        result = await self._photos.apply(photo_id, run, *changes)
-        self._served.note_change(photo_id, result.photo.revision)
-        return result

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager, suppress
-from dataclasses import replace
 from socket import socket
 from typing import Final
 
@@ -11,7 +10,6 @@ import structlog
 from aiohttp import web
 
 from photo_pipeline.api.access.control import ACCESS, AccessControl, authorize
-from photo_pipeline.api.access.owner_scope import scoped
 from photo_pipeline.api.access.owner_tokens import TOKENS
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.access.upload_tokens import UPLOAD_URLS
@@ -59,8 +57,8 @@ def make_app(
     app[ACCESS] = access
     app[UPLOAD_URLS] = services.stores.upload_urls
     app[TOKENS] = services.stores.tokens
-    stores = replace(services.stores, photos=services.served.noting_changes(services.stores.photos))
-    app[SERVICES] = replace(services, stores=scoped(stores))
+    app[SERVICES] = services
+    services.all_stores.photos.on_change(services.served.note_change)  # also without RabbitMQ
     app[UPLOAD_LIMITER] = UploadLimiter(services.settings.http, services.blobs)
     app[HEALTH] = services.health
     app[METRICS] = services.metrics

@@ -17,7 +17,7 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.errors import InvalidRequestError
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.photos import ScopedPhotos, Selection
 from photo_pipeline.text.typed_text import clean
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
@@ -69,7 +69,7 @@ def read_flag(text: str | None, what: str) -> bool:
 
 
 async def stream_all_photos(
-    photos: Photos,
+    photos: ScopedPhotos,
     inbox: Inbox,
     since: datetime | None,
     public_url: PublicUrl = UNKNOWN,
@@ -123,7 +123,7 @@ async def _waiting_changes(inbox: Inbox) -> tuple[list[StatusEvent], bool]:
     return changes, True
 
 
-async def read_snapshot(photos: Photos, public_url: PublicUrl) -> FirstFrame:
+async def read_snapshot(photos: ScopedPhotos, public_url: PublicUrl) -> FirstFrame:
     """Read the newest photos; return their revisions by id, and the frame about them."""
     at = utc_now()
     newest = await photos.page(Selection(statuses=NOT_DELETED), SNAPSHOT_PHOTOS)

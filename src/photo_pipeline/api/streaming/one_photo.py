@@ -16,7 +16,7 @@ from photo_pipeline.domain.messages import StatusEvent, status_events
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import TERMINAL, WITHOUT_STATUS
 from photo_pipeline.errors import InvalidRequestError
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.photos import ScopedPhotos
 from photo_pipeline.text.typed_text import clean
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
@@ -46,7 +46,7 @@ def check_since(photo: Photo, since: int | None) -> None:
 
 
 async def stream_photo(
-    photos: Photos,
+    photos: ScopedPhotos,
     inbox: Hints,
     photo_id: str,
     since: int | None,

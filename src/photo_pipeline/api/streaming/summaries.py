@@ -11,7 +11,7 @@ from photo_pipeline.domain.messages import OUTCOMES, StatusEvent
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import WITHOUT_STATUS, EventType
 from photo_pipeline.domain.views.summary import summary
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.photos import ScopedPhotos
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 SHOWN: Final = OUTCOMES | WITHOUT_STATUS | {EventType.PHOTO_QUEUED, EventType.STAGE_DONE}
@@ -23,7 +23,7 @@ _MAX_CACHED: Final = 1000  # summaries, of about 4 kB
 class RecentSummaries:
     """Reads each changed photo once for all clients of this process."""
 
-    def __init__(self, photos: Photos, public_url: PublicUrl = UNKNOWN) -> None:
+    def __init__(self, photos: ScopedPhotos, public_url: PublicUrl = UNKNOWN) -> None:
         self._photos = photos
         self._public_url = public_url
         self._summaries: OrderedDict[str, tuple[int, str]] = OrderedDict()  # revision and JSON

@@ -127,6 +127,10 @@ class MongoPhotos:
         self._ids = MongoPhotoIds(database)
         self.counts = MongoPhotoCounts(database, self._order)
         self.vectors = MongoVectors(database)
+        self._on_change: Callable[[str, int], None] = lambda *_: None
+
+    def on_change(self, callback: Callable[[str, int], None]) -> None:
+        self._on_change = callback
 
     async def ensure_indexes(self) -> None:
         await self.vectors.ensure_indexes()
@@ -162,6 +166,7 @@ class MongoPhotos:
         async with self._usage.reserve(photo_id, usage) as reservation:
             result = await self._update(photo_id, run, changes)
             reservation.applied = result.applied
+        self._on_change(photo_id, result.photo.revision)
         return result
 
     async def _update(self, photo_id: str, run: int, changes: Sequence[Change]) -> Applied:

@@ -1,7 +1,7 @@
 """Restrict the store of photos to certain owners.
 
-A view has only the methods that are written here. So a new method of a store is unavailable to
-tokens until somebody has decided how to restrict it.
+A new method of ``Photos`` is unavailable to tokens, and mypy says so, until somebody has moved it
+to ``ScopedPhotos`` and restricted it here.
 """
 
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -15,7 +15,7 @@ from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.uploads.batch import Batch
 from photo_pipeline.domain.views.summary import Listed
 from photo_pipeline.errors import UnknownPhotoError
-from photo_pipeline.storage.photos import Applied, Horizon, PhotoCounts, Photos, Selection
+from photo_pipeline.storage.photos import Applied, Horizon, ScopedCounts, ScopedPhotos, Selection
 from photo_pipeline.storage.vectors import Vectors
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -33,16 +33,16 @@ def _both(wanted: Ids | None, allowed: Ids) -> Ids:
 
 @dataclass(frozen=True, slots=True)
 class OwnerCounts:
-    """The ``PhotoCounts`` of the photos of *owners*."""
+    """The ``ScopedCounts`` of the photos of *owners*."""
 
-    _counts: PhotoCounts
+    _counts: ScopedCounts
     _owners: Ids
 
     async def selected(self, selection: Selection) -> int | None:
         return await self._counts.selected(narrowed(selection, self._owners))
 
-    async def by_status(self) -> Mapping[PhotoStatus, int]:
-        return await self._counts.by_status(owners=self._owners)
+    async def by_status(self, *, owners: Ids | None = None) -> Mapping[PhotoStatus, int]:
+        return await self._counts.by_status(owners=_both(owners, self._owners))
 
     async def between(self, begin: str, end: str) -> int | None:
         return await self.selected(Selection(statuses=NOT_DELETED, begin=begin, end=end))
@@ -63,9 +63,9 @@ class OwnerCounts:
 
 @dataclass(frozen=True, slots=True)
 class OwnerPhotos:
-    """The ``Photos`` of *owners*. All others are unknown."""
+    """The ``ScopedPhotos`` of *owners*. All others are unknown."""
 
-    _photos: Photos
+    _photos: ScopedPhotos
     _owners: Ids
 
     @property
@@ -122,11 +122,13 @@ class OwnerPhotos:
         same = await self.page(Selection(statuses=NOT_DELETED, sha256=(photo.sha256,)), limit + 1)
         return [other for other in same if other.id != photo.id][:limit]
 
-    async def near_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
-        return await self._photos.near_duplicates(photo, limit, owners=self._owners)
+    async def near_duplicates(
+        self, photo: Photo, limit: int, *, owners: Ids | None = None
+    ) -> list[Photo]:
+        return await self._photos.near_duplicates(photo, limit, owners=_both(owners, self._owners))
 
-    def changed_since(self, since: datetime) -> AsyncIterator[Photo]:
-        return self._photos.changed_since(since, owners=self._owners)
+    def changed_since(self, since: datetime, *, owners: Ids | None = None) -> AsyncIterator[Photo]:
+        return self._photos.changed_since(since, owners=_both(owners, self._owners))
 
     async def batches(self, before: str | None, limit: int, only: Sequence[str]) -> list[Batch]:
         """Return a page as ``Batches.page`` does, but without senders.

@@ -67,9 +67,9 @@ async def get_counts(request: web.Request) -> web.Response:
 
 
 async def _count(services: Services) -> tuple[Mapping[PhotoStatus, int], int | None, int | None]:
-    counts = services.stores.photos.counts
     if current_owner():
-        return await counts.by_status(), None, None
+        return await services.stores.photos.counts.by_status(), None, None
+    counts = services.all_stores.photos.counts
     return await asyncio.gather(
         counts.by_status(), counts.under_review(), services.stores.dead_letters.count_open()
     )

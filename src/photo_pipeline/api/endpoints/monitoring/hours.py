@@ -65,5 +65,5 @@ async def _count(services: Services) -> Hours:
 
 
 async def _hour(services: Services, at: datetime) -> Hour | None:
-    ended = await services.stores.photos.counts.ended(at, at + _HOUR)
+    ended = await services.all_stores.photos.counts.ended(at, at + _HOUR)
     return None if ended is None else Hour(at=at, **asdict(ended))

@@ -84,7 +84,7 @@ class Queues(BaseModel):
 async def get_queues(request: web.Request) -> web.Response:
     """Show the queues."""
     services = request.app[SERVICES]
-    names, photos = services.names, services.stores.photos
+    names, photos = services.names, services.all_stores.photos
     pipeline, subscribers = services.plans.pipeline, services.topology.subscribers
     work = {name: names.stage_queue(name) for name in pipeline}
     outcomes = {name: names.subscriber_queue(name) for name in subscribers}

@@ -24,7 +24,7 @@ from photo_pipeline.domain.photo import created_at, first_id
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.http.paging import page_response
 from photo_pipeline.http.validation import OneOf, Several, read_query
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.photos import ScopedPhotos, Selection
 from photo_pipeline.text.typed_text import clean, find_word
 
 UPLOADED: Final = "uploaded"
@@ -128,7 +128,9 @@ async def _fill(query: DayQuery, step: Callable[[DayQuery], Awaitable[DayPage]])
     return page
 
 
-async def _count_days(photos: Photos, selection: Selection | None, query: DayQuery) -> DayPage:
+async def _count_days(
+    photos: ScopedPhotos, selection: Selection | None, query: DayQuery
+) -> DayPage:
     zone, before = ZoneInfo(query.zone), query.cursor
     days: list[Day] = []
     until = await photos.horizon(replace(selection, before=before)) if selection else None
@@ -149,14 +151,16 @@ def _is_full(days: Sequence[Day], limit: int) -> bool:
     return len(days) == limit or counted >= MAX_COUNTED
 
 
-async def _count_some(photos: Photos, selection: Selection | None, query: DayQuery) -> DayPage:
+async def _count_some(
+    photos: ScopedPhotos, selection: Selection | None, query: DayQuery
+) -> DayPage:
     """Count the photos of the requested days."""
     days, zone = sorted(set(query.day), reverse=True), ZoneInfo(query.zone)
     counted = await asyncio.gather(*(_count(photos, selection, day, zone) for day in days))
     return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
 
 
-async def _count_taken_days(photos: Photos, selection: Selection, query: DayQuery) -> DayPage:
+async def _count_taken_days(photos: ScopedPhotos, selection: Selection, query: DayQuery) -> DayPage:
     if query.day:
         wanted = sorted(set(query.day), reverse=True)
         counted = await asyncio.gather(*(_count_taken(photos, selection, day) for day in wanted))
@@ -179,7 +183,7 @@ async def _count_taken_days(photos: Photos, selection: Selection, query: DayQuer
     return DayPage(items=days, next_cursor=cursor, incomplete=cursor is not None)
 
 
-async def _count_taken(photos: Photos, selection: Selection, day: date) -> Day:
+async def _count_taken(photos: ScopedPhotos, selection: Selection, day: date) -> Day:
     text = day.isoformat()
     first, last = selection.taken_from or "", selection.taken_to or ""
     if first <= text and text[: len(last)] <= last:
@@ -194,14 +198,18 @@ def _begin(day: date, zone: ZoneInfo) -> str:
     return first_id(datetime.combine(day, time(), zone))
 
 
-async def _newest(photos: Photos, selection: Selection | None, before: str | None) -> str | None:
+async def _newest(
+    photos: ScopedPhotos, selection: Selection | None, before: str | None
+) -> str | None:
     if selection is None:
         return await photos.newest_id(before)
     found = await photos.page(replace(selection, before=before), 1)
     return found[0].sort_key if found else None
 
 
-async def _count(photos: Photos, selection: Selection | None, day: date, zone: ZoneInfo) -> Day:
+async def _count(
+    photos: ScopedPhotos, selection: Selection | None, day: date, zone: ZoneInfo
+) -> Day:
     begin, end = _begin(day, zone), _begin(day + _DAY, zone)
     if selection is None:
         found = await photos.counts.between(begin, end)

@@ -73,7 +73,9 @@ async def delete_photo(request: web.Request) -> web.Response:
     photo = result.photo
     if result.applied:
         log.info("photo.deleted", photo_id=photo.id)
-        erasing = erase_deleted(photo, photos, services.blobs, services.publisher, dead_letters)
+        erasing = erase_deleted(
+            photo, services.all_stores.photos, services.blobs, services.publisher, dead_letters
+        )
         services.background.spawn(f"erase {photo.id}", erasing)
     erase, ignored = _wants_erasure(request)
     job_id = None

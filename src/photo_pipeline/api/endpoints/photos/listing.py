@@ -23,7 +23,7 @@ from photo_pipeline.errors import InvalidRequestError, SearchUnavailableError
 from photo_pipeline.http.paging import page_response
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.validation import OneOf, read_query
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.photos import ScopedPhotos, Selection
 from photo_pipeline.urls.public_url import PublicUrl
 
 NEWEST: Final = "newest"
@@ -111,7 +111,7 @@ async def list_photos(request: web.Request) -> web.Response:
 
 
 async def _search(
-    photos: Photos, selection: Selection, query: ListQuery, url: PublicUrl
+    photos: ScopedPhotos, selection: Selection, query: ListQuery, url: PublicUrl
 ) -> PhotoPage:
     """Search from horizon to horizon, until the page is full or the time is up."""
     deadline, limit, steps = query.deadline(), query.limit, 0

@@ -35,7 +35,7 @@ from photo_pipeline.running.backoff import backoff_s
 from photo_pipeline.running.lifecycle import cancel_all
 from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs
 from photo_pipeline.storage.local.os_errors import os_errors
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.photos import ScopedPhotos
 
 log = structlog.get_logger()
 
@@ -88,7 +88,7 @@ class _Missing:
 class Zip:
     """A ZIP with the picture of each photo that *find* returns."""
 
-    photos: Photos
+    photos: ScopedPhotos
     blobs: Blobs
     photo_ids: Sequence[str]
     find: Find
