@@ -74,3 +74,11 @@ async def test_every_hash_that_differs_in_few_bits_is_found(blocklist: Blocklist
     assert await blocklist.label_of(Likeness(f"{2:064x}")) == "list 2"
     # An identical file takes precedence over a similar picture.
     assert await blocklist.label_of(Likeness(f"{2:064x}", f"{phash:016x}")) == "list 2"
+
+
+async def test_an_entry_also_blocks_the_unedited_picture(blocklist: Blocklist) -> None:
+    entry = _picture(1, hash="9c3a5f1e07d2b648", unedited_hash="63c5a0e1f82d49b7")
+    await blocklist.put([entry])
+    similar, other = Likeness(None, "63c5a0e1f82d49b4"), Likeness(None, "63c55f1e07d2b648")
+    assert [await blocklist.label_of(each) for each in (similar, other)] == [entry.label, None]
+    assert await blocklist.label_of(similar, ignore=entry.id) is None

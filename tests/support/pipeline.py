@@ -27,6 +27,7 @@ from photo_pipeline.worker.stage_runner import StageRunner
 from support.fakes.blobs import FakeBlobs
 from support.fakes.executor import InlineExecutor
 from support.fakes.faults import FaultInjector, ProcessKilled
+from support.fakes.owners import FakeOwners
 from support.fakes.photos import FakePhotos
 from support.fakes.publisher import FakePublisher
 from support.fakes.stores import FakeBlocklist, FakeStagePauses
@@ -131,6 +132,7 @@ class World:
         self.metrics = Metrics()
         self.pauses = Pauses(FakeStagePauses(), self.metrics)
         self.blocklist = FakeBlocklist()
+        self.owners = FakeOwners(self.photos)
         self.cuts = 0
 
     def use(self, injector: FaultInjector) -> None:
@@ -147,7 +149,11 @@ class World:
         return StageConsumer(
             name=name,
             runner=StageRunner(
-                stages=stages, blobs=self.blobs, executor=self.executor, signer=self.signer
+                stages=stages,
+                blobs=self.blobs,
+                executor=self.executor,
+                signer=self.signer,
+                owners=self.owners,
             ),
             recorder=recorder,
             blocklist=self.blocklist,

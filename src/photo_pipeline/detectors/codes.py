@@ -2,7 +2,8 @@
 
 import math
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from types import ModuleType
 from typing import Any, Final
 
@@ -28,8 +29,19 @@ MAX_MATRIX_SIDE: Final = 640  # pixels, for the rarer two-dimensional formats
 
 def detect(zxing: ModuleType, picture: Image.Image, _: Thresholds) -> Facts:
     """Return ``codes``, the largest first, with format (such as ``qr_code``), text and box."""
+    return _read(zxing, _searches(zxing.BarcodeFormat, picture.convert("L")))
+
+
+def _detect_small(zxing: ModuleType, picture: Image.Image, _: Thresholds) -> Facts:
+    """Return ``codes`` after a search for all formats in all pixels."""
+    formats = zxing.BarcodeFormat
+    wanted = [formats.QRCode, formats.AllLinear, formats.DataMatrix, formats.Aztec, formats.PDF417]
+    return _read(zxing, [(picture.convert("L"), {"formats": wanted})])
+
+
+def _read(zxing: ModuleType, searches: Iterable[tuple[Image.Image, dict[str, Any]]]) -> Facts:
     codes: list[dict[str, Any]] = []
-    for grey, options in _searches(zxing.BarcodeFormat, picture.convert("L")):
+    for grey, options in searches:
         known = {(code["format"], code["text"]) for code in codes}
         found = (_describe(code, grey.size) for code in zxing.read_barcodes(grey, **options))
         codes += [code for code in found if (code["format"], code["text"]) not in known]
@@ -74,3 +86,4 @@ def _load() -> Loaded[ModuleType]:
 CODES: Final = Detector(
     name="codes", version=1, available=code_reader_problem, load=_load, infer=detect
 )
+SMALL_CODES: Final = replace(CODES, infer=_detect_small)

@@ -3,12 +3,16 @@
 from collections.abc import Sequence
 from typing import Any
 
+from PIL import Image
+
+from photo_pipeline.detectors.codes import MAX_CODES, SMALL_CODES
 from photo_pipeline.detectors.detector import Detector
 from photo_pipeline.detectors.registry import Detections, run_on_view
 from photo_pipeline.domain.moderation import CODES, FLAGS, RULES, Flag
+from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.imaging.gain_map.display import MAP_ALONE
-from photo_pipeline.imaging.views import UNEDITED_VIEW, Views
+from photo_pipeline.imaging.views import Views
 
 
 def add_flags(
@@ -40,6 +44,14 @@ def add_flags(
             found.facts.pop(CODES, None)
     if flags:
         found.facts[FLAGS] = [flag.model_dump() for flag in flags]
+
+
+def add_small_codes(large: Image.Image, found: Detections) -> None:
+    """Add the codes that only a *large* version of the ordinary picture shows."""
+    if CODES in found.facts and (own := run_on_view(large, SMALL_CODES, found)) is not None:
+        known = {(code["format"], code["text"]) for code in found.facts[CODES]}
+        new = [code for code in own if (code["format"], code["text"]) not in known]
+        found.facts[CODES] = [*found.facts[CODES], *new][:MAX_CODES]
 
 
 def _search_views(views: Views, found: Detections, detector: Detector[Any], key: str) -> None:

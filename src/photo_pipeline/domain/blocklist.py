@@ -8,6 +8,7 @@ from typing import Annotated, Any, Final, NamedTuple, Self
 from pydantic import BaseModel, BeforeValidator, Field
 
 from photo_pipeline.domain.photo import DETECT, Photo, new_photo_id
+from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW
 from photo_pipeline.domain.search.terms import HASH_BITS, NEAR, bands, hamming
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
 
@@ -108,6 +109,8 @@ class BlocklistEntry(BaseModel, frozen=True, extra="ignore", populate_by_name=Tr
     label: str
     sha256: str | None = None
     hash: str | None = None
+    unedited_hash: str | None = Field(None, exclude_if=lambda hash_: hash_ is None)
+    """The perceptual hash of the original, if the rejected photo was edited."""
     photo_id: str | None = None
     by: str | None = None
     at: datetime
@@ -122,8 +125,17 @@ class BlocklistEntry(BaseModel, frozen=True, extra="ignore", populate_by_name=Tr
 def blocklist_entry(photo: Photo, *, label: str, by: str | None, at: datetime) -> BlocklistEntry:
     """Return the entry that blocks the picture of *photo*."""
     sha256, hash_ = Likeness.of(photo)
+    views = {view["name"]: view["dct_hash"] for view in photo.facts(DETECT).get("views", ())}
+    unedited = Likeness(None, views.get(UNEDITED_VIEW))
     return BlocklistEntry(
-        id=photo.id, label=label, sha256=sha256, hash=hash_, photo_id=photo.id, by=by, at=at
+        id=photo.id,
+        label=label,
+        sha256=sha256,
+        hash=hash_,
+        unedited_hash=unedited.hash if unedited.is_distinct else None,
+        photo_id=photo.id,
+        by=by,
+        at=at,
     )
 
 

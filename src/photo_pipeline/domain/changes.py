@@ -5,7 +5,7 @@ out of the store and its fakes.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import Enum, auto
 from functools import partial
@@ -13,10 +13,12 @@ from typing import Any, Final
 
 from photo_pipeline.domain.moderation import (
     FLAGGED,
+    WAITING,
     Gate,
     Moderation,
     Verdict,
     after_detection,
+    after_new_watermark,
     awaiting,
     judged,
 )
@@ -32,6 +34,7 @@ from photo_pipeline.domain.photo import (
     StageSlot,
     TimelineEntry,
 )
+from photo_pipeline.domain.pictures.personal_watermark import WATERMARK, shows_more
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, KEYWORDS
@@ -203,6 +206,32 @@ def stage_done(
             at=at, type=EventType.STAGE_DONE, stage=stage, attempt=attempt, worker=worker
         ),
     )
+
+
+def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, Any]) -> Change:
+    """Add to the end of ``watermark`` what a user's new text or logo means for the verdict.
+
+    One update then records the new pictures and holds them. *photo* has the new results.
+    """
+    before = photo.moderation
+    # An approval by an earlier release names no version.
+    trusts_logo = bool(before and before.verdict is Verdict.APPROVED and before.version is None)
+    if not shows_more(earlier_facts, photo.facts(WATERMARK), trusts_logo=trusts_logo):
+        return done
+    after = after_new_watermark(before, done.entry.at)
+    sets = {"moderation": after.model_dump(mode="python") if after else None}
+    return replace(
+        done,
+        sets={**done.sets, **sets, **(swapped(photo) if photo.run > 1 else {})},
+        expects=same_verdict(before),
+        purge=PurgeCause.TAKEDOWN if _begins_to_hold(before, after) else None,
+    )
+
+
+def swapped(photo: Photo) -> dict[str, int]:
+    """Return what to set if *photo* gets a new picture while a moderator may be looking at it."""
+    verdict = photo.moderation and photo.moderation.verdict
+    return {"swapped_after": photo.revision} if verdict in (*WAITING, Verdict.REJECTED) else {}
 
 
 def _begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool:
@@ -391,7 +420,7 @@ def photo_judged(photo: Photo, moderation: Moderation, *, at: datetime) -> Chang
     entry = TimelineEntry(
         at=at, type=_VERDICT_EVENT[moderation.verdict], by=moderation.by, reason=moderation.reason
     )
-    return _verdict_changed(photo, moderation, entry)
+    return _verdict_changed(photo, moderation.model_copy(update={"version": photo.version}), entry)
 
 
 def decision_withdrawn(
@@ -406,14 +435,22 @@ def decision_withdrawn(
     undecided, facts = Moderation(gate=before.gate), photo.facts(DETECT)
     moderation = judged(undecided, facts, at, moves=photo.moves, known=blocklist_label)
     unflagged = blocklist_label is None and moderation.band in (None, "ok") and not moderation.flags
-    if moderation.released and (before.flags or before.band not in (None, moderation.band)):
+    if before.gate is Gate.OFF and blocklist_label is None and _was_never_flagged(before):
+        served = {"verdict": Verdict.PASSED, "reason": None, "flags": ()}  # as before the rejection
+        moderation = moderation.model_copy(update=served)
+    elif moderation.released and (before.flags or before.band not in (None, moderation.band)):
         # Detection flagged it, and passed it only in a later run, which releases nothing.
         flagged = {"verdict": Verdict.REVIEW, "by": None, "reason": FLAGGED, "at": at}
-        moderation = before.model_copy(update=flagged)
+        moderation = before.model_copy(update=flagged | {"version": None})
     elif _awaits_detection(photo) and unflagged:
         moderation = Moderation(gate=before.gate)  # facts of an earlier run release nothing
     entry = TimelineEntry(at=at, type=EventType.PHOTO_UNDECIDED, by=by, reason=reason)
     return _verdict_changed(photo, moderation, entry)
+
+
+def _was_never_flagged(moderation: Moderation) -> bool:
+    """Return False for a photo that an earlier release has moved out of a gate that held it."""
+    return moderation.band in (None, "ok") and not moderation.flags
 
 
 def _awaits_detection(photo: Photo) -> bool:

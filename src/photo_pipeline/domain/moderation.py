@@ -48,6 +48,7 @@ FLAGGED: Final = "flagged for review by detection"
 _KNOWN: Final = "known picture: "
 _WAS_KNOWN: Final = "held as a known picture in an earlier run"
 _EDITED: Final = "edited after its approval"
+_NEW_WATERMARK: Final = "its watermark has changed since its approval"
 _LOST_GATE: Final = "moved to a preset without a gate before detection had passed it"
 
 
@@ -77,6 +78,13 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
         description="Why detection held the photo. Missing if there are none.",
     )
 
+    version: str | None = Field(
+        None,
+        exclude_if=lambda version: version is None,
+        description="What the moderator judged: a hash of the original, the edit, and the texts "
+        "and logo that users put into the watermark. Missing unless a moderator has decided.",
+    )
+
     @property
     def released(self) -> bool:
         """Whether the photo may be served."""
@@ -99,8 +107,9 @@ def awaiting(
     if before is not None:
         loses_gate = gate is Gate.OFF and before.gate is not Gate.OFF
         if before.verdict in BY_A_PERSON:
-            kept = before.model_copy(update={"gate": gate})
-            return None if loses_gate and kept.released else kept
+            if loses_gate:  # a rejected photo keeps its gate, in case the rejection is withdrawn
+                return None if before.released else before
+            return before.model_copy(update={"gate": gate})
         if before.verdict in WAITING and (known is not None or not blocklist_label_of(before)):
             kept = before if loses_gate else before.model_copy(update={"gate": gate})
             return kept if known is None else _blocked(kept, known, at)
@@ -120,9 +129,22 @@ def after_edit(before: Moderation | None, at: datetime) -> Moderation | None:
     if before is None or before.verdict is Verdict.PASSED:
         return None
     if before.verdict is Verdict.APPROVED:
-        update = {"verdict": Verdict.REVIEW, "reason": _EDITED, "by": None, "at": at}
-        return before.model_copy(update=update)
+        return _for_review(before, _EDITED, at)
     return before
+
+
+def after_new_watermark(before: Moderation | None, at: datetime) -> Moderation | None:
+    """Return what remains of a verdict when the watermark shows a user's new text or logo."""
+    if before is not None and before.verdict is Verdict.APPROVED:
+        return _for_review(before, _NEW_WATERMARK, at)
+    if before is not None and before.verdict is Verdict.PASSED:
+        return awaiting(before.gate)
+    return before
+
+
+def _for_review(before: Moderation, reason: str, at: datetime) -> Moderation:
+    update = {"verdict": Verdict.REVIEW, "reason": reason, "by": None, "at": at, "version": None}
+    return before.model_copy(update=update)
 
 
 def after_detection(

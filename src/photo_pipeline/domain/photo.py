@@ -1,16 +1,19 @@
 """The status document of a photo, as MongoDB stores it."""
 
+import json
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
+from hashlib import sha256
 from typing import Any, Final, Self
 from uuid import UUID
 
 from pydantic import BaseModel, ConfigDict, Field
 from uuid_utils import uuid7
 
-from photo_pipeline.domain.moderation import Moderation, Verdict
+from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.pictures.content_credentials import Credentials, Edit
 from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
+from photo_pipeline.domain.pictures.personal_watermark import OWNER_LOGO, USER_TEXTS, WATERMARK
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.presets.visibility import Access, Restriction
 from photo_pipeline.domain.provenance import Origin
@@ -235,6 +238,8 @@ class Photo(_Facts):
     finished_at: datetime | None = None
     position: Position | None = None
     moderation: Moderation | None = None
+    swapped_after: int | None = Field(None, exclude_if=lambda revision: revision is None)
+    """The revision after which the held photo last got a picture that shows something new."""
     found: SearchTerms | None = None
     stages: Mapping[str, StageSlot]
     timeline: tuple[TimelineEntry, ...]
@@ -307,7 +312,7 @@ class Photo(_Facts):
 
     def _shows_unjudged_parts(self, name: str) -> bool:
         """Return whether *name* is the original, and the verdict is on a crop of it."""
-        if name == ORIGINAL and self.moderation and self.edit and self.edit.crop:
+        if name == ORIGINAL and self.moderated and self.edit and self.edit.crop:
             return not (self.last_edit and self.last_edit.original_released)
         return False
 
@@ -321,6 +326,19 @@ class Photo(_Facts):
     def original_size(self) -> tuple[int, int]:
         """The displayed size of the original, which an edit does not change."""
         return self.last_edit.original_size if self.last_edit else (self.width, self.height)
+
+    @property
+    def moderated(self) -> bool:
+        """Whether a gate, a moderator or the blocklist decides if the photo is served."""
+        state = self.moderation and (self.moderation.gate, self.moderation.verdict)
+        return state not in (None, (Gate.OFF, Verdict.PASSED))  # the latter after an undo
+
+    @property
+    def version(self) -> str:
+        """A hash of what users have supplied of the published picture."""
+        watermark, edit = self.facts(WATERMARK), self.edit and self.edit.model_dump()
+        parts = [self.sha256, edit, watermark.get(USER_TEXTS), watermark.get(OWNER_LOGO)]
+        return sha256(json.dumps(parts).encode()).hexdigest()[:16]
 
     @property
     def held(self) -> bool:

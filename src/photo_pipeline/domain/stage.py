@@ -11,6 +11,7 @@ from pydantic_core import to_jsonable_python
 
 from photo_pipeline.domain.pictures.content_credentials import Edit
 from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.pictures.personal_watermark import DrawnLogo
 from photo_pipeline.domain.receipt import Receipt
 
 ORIGINAL: Final = "original"
@@ -88,6 +89,8 @@ class Subject:
     sidecar: Mapping[str, str] = field(default_factory=dict)
     attribution: Attribution = field(default_factory=Attribution)
     """Empty unless the stage ``needs_attribution``."""
+    drawn_logo: DrawnLogo | None = None
+    """The owner's logo, if the latest watermark shows it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

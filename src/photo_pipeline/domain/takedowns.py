@@ -36,6 +36,7 @@ class TakedownKind(StrEnum):
 REMOVALS: Final = (TakedownKind.DELETED, TakedownKind.ERASED)
 VERDICTS: Final = (TakedownKind.REJECTED, TakedownKind.UNDECIDED, TakedownKind.APPROVED)
 BLOCKINGS: Final = (TakedownKind.BLOCKED, TakedownKind.UNBLOCKED)
+BLOCKLIST_HASHES: Final = {"sha256", "hash", "unedited_hash"}
 
 _OF_EVENT: Final = {
     EventType.PHOTO_REJECTED: TakedownKind.REJECTED,
@@ -54,6 +55,7 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
     original_released: bool = False
     sha256: str | None = None
     hash: str | None = None
+    unedited_hash: str | None = None
     photo_ids: tuple[str, ...] = ()
     storage_id: str | None = None
 
@@ -73,7 +75,7 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
     if verdicts and (len(verdicts) > 1 or verdicts[0].type is not EventType.PHOTO_APPROVED):
         yield Takedown(subject=photo.id, kind=_OF_EVENT[verdicts[-1].type], at=verdicts[-1].at)
     if entry is not None:
-        hashes = TakedownDetails(sha256=entry.sha256, hash=entry.hash)
+        hashes = TakedownDetails(**entry.model_dump(include=BLOCKLIST_HASHES))
         yield Takedown(subject=photo.id, kind=TakedownKind.BLOCKED, at=entry.at, details=hashes)
     if photo.status is PhotoStatus.DELETED:
         yield removal_of(photo, erased=photo.erasure is not None)

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final, cast
 from PIL import Image
 from PIL.TiffImagePlugin import TiffImageFile
 
-from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW, PhotoEdit
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.containers.tiff import MAX_PREVIEWS, is_reduced
 from photo_pipeline.imaging.decode.animation import holdable, is_animated, open_frames
@@ -41,7 +41,8 @@ MOMENTS: Final = (1 / 8, 3 / 8, 5 / 8, 7 / 8)
 it stays when the animation ends."""
 
 BACKGROUNDS: Final = ("black", "white")
-UNEDITED_VIEW: Final = "unedited"
+LOGO_VIEW: Final = "logo"
+LOGO_SIDE: Final = 1280  # as large as the ordinary picture, because a logo may have a small code
 
 View = tuple[str, Image.Image]
 
@@ -77,6 +78,17 @@ def other_views(
     if _has_more_pages(original):
         views.missing.append("pages")
     return views
+
+
+def logo_views(picture: bytes) -> Views:
+    """Return the views of an owner's logo, or of a rendition that shows it."""
+    try:
+        logo = open_noted(picture, LOGO_SIDE).image
+    except PhotoPipelineError:
+        return Views(missing=[LOGO_VIEW])
+    backgrounds = BACKGROUNDS if logo.mode == "RGBA" else ()
+    others = {f"{LOGO_VIEW}_on_{colour}": on_background(logo, colour) for colour in backgrounds}
+    return Views({LOGO_VIEW: on_grey(logo), **others})
 
 
 def _hdr(

@@ -64,12 +64,16 @@ def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:
 
 
 def _reads(parameters: DetectParameters) -> tuple[str, ...]:
-    unedited = (ORIGINAL,) if parameters.edit else ()
-    return tuple(dict.fromkeys((parameters.rendition, *parameters.blur_faces, *unedited)))
+    names = [parameters.rendition, *parameters.blur_faces]
+    if parameters.edit or parameters.review_codes:
+        names.append(ORIGINAL)
+    if parameters.drawn_logo and parameters.drawn_logo.data is None:
+        names.append(parameters.drawn_logo.rendition)
+    return tuple(dict.fromkeys(names))
 
 
 def _for_photo(parameters: DetectParameters, subject: Subject) -> DetectParameters:
-    return parameters.model_copy(update={"edit": subject.edit}) if subject.edit else parameters
+    return parameters.model_copy(update={"edit": subject.edit, "drawn_logo": subject.drawn_logo})
 
 
 def _writes(parameters: DetectParameters) -> tuple[str, ...]:

@@ -238,6 +238,8 @@ def _for_photo(parameters: WatermarkParameters, subject: Subject) -> WatermarkPa
 def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
     # Bump this if only copies of originals change. Changed renditions are other inputs anyway.
     ingredients = {"original": "2"} if ORIGINAL in _reads(parameters) else {}
+    if parameters.owner_logo_data:  # earlier results do not say which logo they show
+        ingredients["owner_logo"] = "1"
     texts = " ".join([*_templates(parameters), *parameters.placeholder_values.values()])
     if dependencies := system_dependencies(texts):
         ingredients["lettering"] = " ".join(dependencies)

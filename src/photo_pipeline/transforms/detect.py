@@ -1,5 +1,6 @@
 """Detect what a photo shows, measure it, and blur faces."""
 
+from base64 import b64decode
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Final, NamedTuple
@@ -9,11 +10,12 @@ from PIL import Image
 from photo_pipeline.detectors.detector import Facts
 from photo_pipeline.detectors.faces import FACES
 from photo_pipeline.detectors.faces_to_blur import THOROUGH, KnownFaces, edited_faces, faces_to_hide
-from photo_pipeline.detectors.flags import add_flags
+from photo_pipeline.detectors.flags import add_flags, add_small_codes
 from photo_pipeline.detectors.inference.siglip import picture_vector
 from photo_pipeline.detectors.registry import detectors_for, run_detectors
 from photo_pipeline.detectors.views import judge_views
 from photo_pipeline.domain.presets.detect import DetectParameters, blurred_name
+from photo_pipeline.domain.presets.rendition import MAX_SIDE
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import (
     ALT_TEXT,
@@ -41,7 +43,7 @@ from photo_pipeline.imaging.gain_map.renditions import gain_map_for, without_gai
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, read_metadata
 from photo_pipeline.imaging.modes import GREY, as_mode, on_background, on_grey, visible_mask
 from photo_pipeline.imaging.scale import fit, shrink
-from photo_pipeline.imaging.views import BACKGROUNDS, other_views
+from photo_pipeline.imaging.views import BACKGROUNDS, Views, logo_views, other_views
 
 DETECTOR_SIDE: Final = 1280
 """Longest side in pixels of the picture for the detectors. They use 1024 at most, but a preset may
@@ -68,7 +70,7 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     ``perceptual_hash`` and ``dct_hash`` (algorithm, value). Transparent pixels (alpha below one
     half) are left out of colours and exposure; otherwise the photo is composited on middle grey.
 
-    Facts of other views, such as on an HDR screen or on black: ``views`` (name, dct_hash, unsafe),
+    Facts of other views, such as on black or the owner's logo: ``views`` (name, dct_hash, unsafe),
     and ``unchecked``, the parts of the file that could not be rendered. ``unsafe`` is that of the
     worst view. They come from the original if it is among the *inputs*, else from the rendition.
 
@@ -89,7 +91,13 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     found = run_detectors(opaque, parameters.wanted, detectors)
     vector = picture_vector(opaque).astype("<f2").tobytes() if "tags" in found.facts else None
     views = other_views(inputs.get(ORIGINAL, data), data, image, parameters.edit)
+    if logo := parameters.drawn_logo:
+        of_logo = logo_views(b64decode(logo.data) if logo.data else inputs[logo.rendition])
+        views = Views(views.pictures | of_logo.pictures, views.missing + of_logo.missing)
     judge_views(views, found)
+    if parameters.review_codes and ORIGINAL in inputs:  # as large as any rendition can be
+        original = open_noted(inputs[ORIGINAL], MAX_SIDE, edit=parameters.edit).image
+        add_small_codes(on_grey(original), found)
     add_flags(views, found, parameters, detectors)
     known = [_known_faces(large, found.facts), *_cut_faces(inputs, parameters)]
     copies = _blur_all({name: inputs[name] for name in parameters.blur_faces}, known, parameters)

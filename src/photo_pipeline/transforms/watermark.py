@@ -1,9 +1,10 @@
 """Copy renditions with a text or a logo on them."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 from typing import Any, Final
 
+from photo_pipeline.domain.pictures.personal_watermark import OWNER_LOGO, USER_TEXTS, logo_digest
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Note, Output
@@ -23,7 +24,7 @@ from photo_pipeline.imaging.watermark.marking import (
     mark_rows,
     unmarked,
 )
-from photo_pipeline.imaging.watermark.personal import choose
+from photo_pipeline.imaging.watermark.personal import Choice, choose
 from photo_pipeline.imaging.watermark.style import PhotoInputs, WatermarkStyle, marked_name
 
 Styles = Mapping[str, WatermarkStyle]
@@ -45,16 +46,19 @@ def watermark(
     reached, and the ``box``: left, top, width and height in fractions. ``text`` is what the first
     watermark says, None for a logo; others have their own in ``marks`` if it differs. ``notes``
     name the copies that have a fallback, or no watermark because they are too small for one.
+    ``user_texts`` and ``owner_logo`` say what users have supplied of the watermarks.
 
     Raises UnreadableImageError, TooManyPixelsError, and the errors of ``certified``.
     """
     pictures, expected, notes = [], {}, []
     marks: dict[str, dict[str, Any]] = {}
     facts: dict[str, Any] = {}
+    drawn: list[Choice] = []
     for name, wanted in styles.items():
         data, copy = without_gain_map(inputs[name]), marked_name(name)
         size = displayed_size(data)
-        style, text, reasons = choose(wanted, size, photo.placeholder_values, photo.owner_logo_data)
+        choice = choose(wanted, size, photo.placeholder_values, photo.owner_logo_data)
+        style, text, reasons = choice.style, choice.text, choice.reasons
         # In a JPEG made by ``resize``, encode only the rows below the watermark: the others stay as
         # they are, bit for bit. Any other file, or another ``encoding``, is encoded as a whole.
         omitted = not must_mark and not is_legible(size, style)
@@ -82,13 +86,22 @@ def watermark(
             "contrast": marked.mark.contrast,
             "box": _box(marked.size, marked.mark),
         }
+        drawn.append(choice)
         if facts.setdefault("text", text) != text:
             marks[name]["text"] = text
         if reasons:
             message = f"{copy} has a fallback watermark: {'; '.join(dict.fromkeys(reasons))}"
             notes.append(asdict(Note("watermark_fallback", message)))
-    facts |= {"marks": marks} | ({"notes": notes} if notes else {})
+    facts |= {"marks": marks} | _personal_facts(drawn) | ({"notes": notes} if notes else {})
     return Output(pictures=certified(pictures, expected), facts=facts)
+
+
+def _personal_facts(drawn: Sequence[Choice]) -> dict[str, Any]:
+    texts = sorted({text for choice in drawn for text in choice.user_texts})
+    logo = next((choice.style.image for choice in drawn if choice.owner_logo), None)
+    return ({USER_TEXTS: texts} if texts else {}) | (
+        {OWNER_LOGO: logo_digest(logo)} if logo else {}
+    )
 
 
 def check(

@@ -8,7 +8,9 @@ from functools import partial
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.messages import WorkMessage
+from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.photo import DETECT, Photo, utc_now
+from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.storage.blocklist import Blocklist, label_to_hold
@@ -17,12 +19,23 @@ from photo_pipeline.worker.stage_runner import Results
 
 
 @dataclass(frozen=True, slots=True)
-class Detection:
-    """The unrecorded end of detection: the change at *index*, which *done* made for *photo*."""
+class PendingVerdict:
+    """The unrecorded end of a stage that may change the verdict: the change at *index*.
+
+    *done* makes the change, apart from the verdict.
+    """
 
     index: int
-    photo: Photo
+    stage: str
+    results: Results
     done: partial[Change]
+
+    def change(self, moderation: Moderation | None, blocklist_label: str | None) -> Change:
+        """Return the change for a photo that has the verdict *moderation* before it."""
+        if self.stage == DETECT:
+            return self.done(moderation=moderation, blocklist_label=blocklist_label)
+        photo = self.results.photo.model_copy(update={"moderation": moderation})
+        return changes.with_new_watermark(self.done(), photo, self.results.earlier_facts or {})
 
 
 @dataclass(slots=True, kw_only=True)
@@ -35,6 +48,7 @@ class Progress:
     by key), and files to delete afterwards (``replaced``, keys).
 
     ``began`` (monotonic) and ``result`` are those of the latest stage, for the metrics.
+    ``verdicts`` are the changes that depend on the verdict ``judged_from``.
     ``redelivered``: an earlier consumer received the message and did not settle it.
     """
 
@@ -48,7 +62,8 @@ class Progress:
     changes: list[Change] = field(default_factory=list)
     pictures: dict[str, bytes] = field(default_factory=dict)
     replaced: set[str] = field(default_factory=set)
-    detection: Detection | None = None
+    verdicts: list[PendingVerdict] = field(default_factory=list)
+    judged_from: Moderation | None = None
 
     def __post_init__(self) -> None:
         self.current = self.message
@@ -96,17 +111,16 @@ class Progress:
             renditions=photo.stages[stage].renditions,
             facts=photo.stages[stage].facts,
             next_stage=following.stage if following and not stays else None,
-            moderation=photo.moderation,
             moves=photo.moves,
-            blocklist_label=blocklist_label,
             first_run=photo.run == 1,
             attempt=self.current.attempt,
             worker=self.worker,
             at=at,
         )
-        if stage == DETECT:
-            self.detection = Detection(len(self.changes), photo, done)
         self.changes.append(done())
+        if stage == DETECT or (stage == WATERMARK and not results.reused):
+            self.verdicts.append(PendingVerdict(len(self.changes) - 1, stage, results, done))
+            self._judge(photo.moderation, blocklist_label)
         if following is None:
             if not self.replaced:  # else the photo is done only once they are deleted
                 self.changes.append(changes.photo_done(at=at, run=photo.run))
@@ -114,26 +128,33 @@ class Progress:
             self.current = following
             self.start()
 
-    async def adopt_decision(self, stored: Photo, blocklist: Blocklist) -> bool:
-        """Base the verdict of detection on a decision that a moderator has made during the run.
+    def _judge(self, moderation: Moderation | None, blocklist_label: str | None) -> None:
+        """Make the changes that depend on the verdict again, starting from *moderation*."""
+        self.judged_from, is_expected = moderation, False
+        for pending in self.verdicts:
+            change = pending.change(moderation, blocklist_label)
+            if is_expected:  # they share one update, which finds the first verdict
+                change = replace(change, expects={})
+            if "moderation" in change.sets:
+                verdict, is_expected = change.sets["moderation"], True
+                moderation = verdict and Moderation.model_validate(verdict)
+            self.changes[pending.index] = change
 
-        Return whether *stored* has such a decision, so that the changes can be recorded now.
+    async def adopt_decision(self, stored: Photo, blocklist: Blocklist) -> bool:
+        """Base the pending changes on a verdict that the photo has got during the run.
+
+        Return whether *stored* has such a verdict, so that the changes can be recorded now.
         """
-        detection = self.detection
-        if detection is None or detection.photo.moderation == stored.moderation:
+        if not self.verdicts or self.judged_from == stored.moderation:
             return False
         decision = {"moderation": stored.moderation, "timeline": stored.timeline}
-        photo = detection.photo.model_copy(update=decision)
-        label = await label_to_hold(photo, blocklist)
-        self.changes[detection.index] = detection.done(
-            moderation=photo.moderation, blocklist_label=label
-        )
-        self.detection = replace(detection, photo=photo)
+        photo = self.verdicts[-1].results.photo.model_copy(update=decision)
+        self._judge(stored.moderation, await label_to_hold(photo, blocklist))
         return True
 
     def saved(self) -> set[str]:
         """Forget what is stored and recorded now; return the keys of the files to delete."""
         replaced, self.replaced = self.replaced, set()
         self.message, self.changes, self.pictures = self.current, [], {}
-        self.detection = None
+        self.verdicts = []
         return replaced

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from photo_pipeline.content_credentials.manifest import Certificate
-from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
+from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import Credentials
 from photo_pipeline.domain.pictures.detection_inputs import needs_original
 from photo_pipeline.domain.pictures.formats import FORMATS
@@ -29,6 +29,7 @@ class Results:
     """The photo with the results of one more stage.
 
     ``pictures`` are the new files to store, by key. They replace those with the keys ``replaced``.
+    ``earlier_facts`` are those that the stage had before it ran.
     """
 
     photo: Photo
@@ -36,6 +37,7 @@ class Results:
     replaced: frozenset[str] = frozenset()
     reused: bool = False
     vector: bytes | None = None
+    earlier_facts: Mapping[str, Any] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -71,14 +73,17 @@ class StageRunner:
         """Split *names* into requests to the sandbox, each with the presets of its stages by name.
 
         A stage that needs the attribution starts a new one, because earlier stages read the creator
-        and the date from the file.
+        and the date from the file. So does detection after it, which needs to know the drawn logo.
         """
         groups: list[dict[str, Any]] = []
+        may_draw_logo = False
         for name in names:
             stage = self.stages[name]
             preset = stage.typed(photo.preset.stages.get(name, {}))  # as it was at the upload
-            if not groups or stage.needs_attribution(preset):
+            needs_attribution = stage.needs_attribution(preset)
+            if not groups or needs_attribution or (name == DETECT and may_draw_logo):
                 groups.append({})
+            may_draw_logo |= needs_attribution and photo.owner is not None
             groups[-1][name] = preset
         return groups
 
@@ -181,6 +186,7 @@ class StageRunner:
             pictures=pictures,
             replaced=old.union(before.discarded) - {*pictures},
             vector=output.vector,
+            earlier_facts=before.facts,
         )
 
 

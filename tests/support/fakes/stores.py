@@ -180,7 +180,11 @@ class FakeBlocklist:
         return None
 
     async def label_of(self, likeness: Likeness, ignore: str | None = None) -> str | None:
-        others = ((likeness.distance(each.likeness), each) for each in self.pictures.values())
+        others = (
+            (likeness.distance(other), each)
+            for each in self.pictures.values()
+            for other in (each.likeness, Likeness(None, each.unedited_hash))
+        )
         same = [
             (distance, each.id, each.label)
             for distance, each in others

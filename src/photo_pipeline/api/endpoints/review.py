@@ -1,6 +1,7 @@
 """List the photos that wait for a moderator, and record the moderator's verdict."""
 
 import asyncio
+from collections.abc import Collection
 from functools import partial
 from typing import Annotated, Final
 
@@ -31,7 +32,7 @@ from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict, decided
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.runs.editing import awaits_pictures
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
 from photo_pipeline.domain.takedowns import decision_time, takedowns_of
 from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.http.paging import PhotoPageQuery, page_response, read_page
@@ -111,7 +112,10 @@ async def list_review(request: web.Request) -> web.Response:
     "that has a verdict can be approved, and is then served. The verdict also applies to the "
     "current run and later ones, and can be changed at any time; `undecided` withdraws it, and the "
     "verdict of detection applies again.\n\n"
-    "With `If-Match`, the verdict is only given if the photo still has that revision.\n\n"
+    "With `If-Match`, the verdict is only given if the photo still has that revision. A rejection "
+    "is only refused if another moderator has decided since. An approval needs `If-Match` if the "
+    "held photo got a picture that shows something new: a wider crop, or another text or logo in "
+    "its watermark.\n\n"
     "A picture that is rejected with a label in `known` is added to the blocklist: photos that "
     "look the same are held with the verdict `blocked` and the reason `known picture: …`, until "
     "the rejection is withdrawn or the rejected photo is approved.\n\n"
@@ -142,7 +146,7 @@ async def review_photo(request: web.Request) -> web.Response:
     services, photo_id = request.app[SERVICES], request.match_info["id"]
 
     async def decide(photo: Photo) -> list[Change]:
-        require_match(request, photo.existing())
+        _require_seen(request, photo.existing(), body.verdict)
         change = await _change(photo, body, by, services.stores.blocklist)
         return [change] if change else []
 
@@ -181,6 +185,27 @@ async def _change(photo: Photo, body: ReviewBody, by: str, blocklist: Blocklist)
         return None
     verdict = decided(moderation, approve=approve, by=by, reason=body.reason, at=at)
     return photo_judged(photo, verdict, at=at)
+
+
+def _require_seen(request: web.Request, photo: Photo, verdict: str) -> None:
+    """Raise PreconditionFailedError if the moderator may have missed a change that matters."""
+    if verdict == "reject":  # nothing that the owner does may keep a photo public
+        require_match(request, photo, since=_latest_revision(photo, VERDICT_EVENTS))
+        return
+    require_match(request, photo)
+    approved_at = _latest_revision(photo, {EventType.PHOTO_APPROVED})
+    was_swapped = photo.held and (photo.swapped_after or 0) >= approved_at
+    if verdict == "approve" and was_swapped and request.if_match is None:
+        raise errors.PreconditionFailedError(
+            "the picture was changed while the photo was held: look at it again, and send its "
+            "revision in If-Match"
+        )
+
+
+def _latest_revision(photo: Photo, types: Collection[EventType]) -> int:
+    """Return the revision of the latest change of one of these *types*, or 1 without any."""
+    entries = enumerate(photo.timeline, start=1)
+    return max((revision for revision, entry in entries if entry.type in types), default=1)
 
 
 def _reviewer(caller: Caller, by: str | None) -> str:

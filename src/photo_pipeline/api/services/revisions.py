@@ -7,16 +7,18 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.errors import PreconditionFailedError
 
 
-def require_match(request: web.Request, photo: Photo) -> None:
+def require_match(request: web.Request, photo: Photo, *, since: int | None = None) -> None:
     """Raise PreconditionFailedError if ``If-Match`` does not name the revision of *photo*.
 
-    The change that follows must expect this revision, and check again if it is not applied.
+    With *since*, that revision and later ones match too. The change that follows must expect the
+    current revision, and check again if it is not applied.
     """
     if request.if_match is None:
         return
     # With signed URLs, the ETag has a suffix after the revision.
     named = {tag.value.partition("-")[0] for tag in request.if_match}
-    if named.isdisjoint({str(photo.revision), ETAG_ANY}):
+    accepted = range(photo.revision if since is None else since, photo.revision + 1)
+    if named.isdisjoint({*map(str, accepted), ETAG_ANY}):
         raise PreconditionFailedError(
             f"the photo has changed: its revision is now {photo.revision}"
         )

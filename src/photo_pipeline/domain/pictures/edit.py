@@ -12,6 +12,9 @@ Area = tuple[float, float, float, float]
 Size = tuple[int, int]
 Fraction = Annotated[float, Field(ge=0, le=1)]
 
+UNEDITED_VIEW: Final = "unedited"
+"""The view in which detection sees the original of an edited photo."""
+
 QUARTER_TURN: Final = 90
 MAX_OVERHANG: Final = 0.001
 """How far a crop may reach beyond the picture, because clients round their fractions."""
@@ -64,6 +67,12 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
         left, top, right, bottom = self._pixels(original)
         width, height = self.turned_size(original)
         return self.unturned_area((left / width, top / height, right / width, bottom / height))
+
+    def shows_more_than(self, other: "PhotoEdit", original: Size) -> bool:
+        """Return whether this edit keeps a part of the original that *other* crops away."""
+        own, others = self.kept_area(original), other.kept_area(original)
+        overhangs = (others[0] - own[0], others[1] - own[1], own[2] - others[2], own[3] - others[3])
+        return max(overhangs) > MAX_OVERHANG
 
     def unturned_area(self, area: Area) -> Area:
         """Return where *area* of the flipped and rotated picture was before."""

@@ -6,6 +6,7 @@ from typing import Annotated, Final, Literal, Self, get_args
 from pydantic import BeforeValidator, Field, ValidationInfo, field_validator, model_validator
 
 from photo_pipeline.domain.pictures.edit import EditParameter
+from photo_pipeline.domain.pictures.personal_watermark import DrawnLogo
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.presets.phrases import (
     MAX_PHRASES,
@@ -107,6 +108,8 @@ class DetectParameters(Parameters):
     """Internal: the worker adds them for the sandbox."""
     edit: EditParameter = None
     """Internal: the photo's edit."""
+    drawn_logo: Annotated[DrawnLogo | None, _OMIT_EMPTY] = None
+    """Internal: the owner's logo in the photo's watermark."""
 
     @field_validator("detectors", "blur_faces")
     @classmethod

@@ -9,10 +9,11 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
-from photo_pipeline.domain.changes import Change, PurgeCause, same_verdict
+from photo_pipeline.domain.changes import Change, PurgeCause, same_verdict, swapped
 from photo_pipeline.domain.moderation import after_edit
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, StageSlot
 from photo_pipeline.domain.pictures.edit import UNEDITED, LastEdit, PhotoEdit, Point
+from photo_pipeline.domain.pictures.personal_watermark import OWNER_LOGO, USER_TEXTS, WATERMARK
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import EDITED, ORIGINAL, PLACEHOLDER
@@ -37,7 +38,7 @@ def with_edit(
     """Return *photo* with *edit* and *focal_point*, and with the verdict that holds for them."""
     if edit == photo.edit and not _may_reveal_more(photo):
         return photo.model_copy(update={"focal_point": focal_point})
-    released = photo.moderation is not None and not photo.holds(ORIGINAL)
+    released = photo.moderated and not photo.holds(ORIGINAL)
     return with_new_picture(photo, edit, focal_point, original_released=released, at=at)
 
 
@@ -109,12 +110,16 @@ def run_edited(
             for name, slot in sets["stages"].items()
         }
         sets["stages"][pipeline[0]]["discarded"] += outdated
+        if (edited.edit or UNEDITED).shows_more_than(photo.edit or UNEDITED, photo.original_size):
+            sets |= swapped(photo)
         change = replace(change, purge=PurgeCause.TAKEDOWN)
     return replace(change, sets=sets, expects=same_verdict(photo.moderation))
 
 
 def _without_picture(stage: str, slot: StageSlot) -> dict[str, Any]:
     facts = slot.facts if stage == RESIZE else {}
+    if stage == WATERMARK:  # to see whether the next watermark shows something else
+        facts = {name: slot.facts[name] for name in (USER_TEXTS, OWNER_LOGO) if name in slot.facts}
     return {
         "recipe": None,
         "renditions": [],

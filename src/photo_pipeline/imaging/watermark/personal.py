@@ -35,11 +35,16 @@ MIN_LOGO_COVERAGE: Final = 0.01
 
 
 class Choice(NamedTuple):
-    """A *style* without placeholders, its unwrapped *text*, and why others were not used."""
+    """A *style* without placeholders, its unwrapped *text*, and why others were not used.
+
+    *user_texts* are the values in *text* that users have supplied. *owner_logo*: it is drawn.
+    """
 
     style: WatermarkStyle
     text: str | None
     reasons: list[str]
+    user_texts: tuple[str, ...] = ()
+    owner_logo: bool = False
 
 
 def choose(
@@ -53,7 +58,7 @@ def choose(
     reasons = []
     if style.owner_logo and logo:
         try:
-            return Choice(_with_logo(style, size, logo), None, [])
+            return Choice(_with_logo(style, size, logo), None, [], owner_logo=True)
         except ValueError as error:
             reasons.append(str(error))
     if style.image is not None:
@@ -63,7 +68,8 @@ def choose(
             return Choice(style.model_copy(update={"text": template}), template, reasons)
         try:
             text = _filled(template, values, style.fonts)
-            return Choice(_with_text(style, size, text), text, reasons)
+            typed = tuple(values[name] for name in placeholders(template) if name != "year")
+            return Choice(_with_text(style, size, text), text, reasons, typed)
         except ValueError as error:
             reasons.append(str(error))
     text = fill(DEFAULT_FALLBACK, {"year": "", **values}).strip()

@@ -15,6 +15,7 @@ _HASHES: Final = {"_id": False, "hash": True, "sha256": True}
 """The index covers these fields, so the documents of the many candidates are not read. With a
 million pictures and a small cache, that takes a quarter of the time."""
 _BY_KEY: Final = IndexModel([("keys", ASCENDING), ("hash", ASCENDING), ("sha256", ASCENDING)])
+_UNEDITED_KEYS: Final = "unedited_keys"  # few entries have them, so they have an index of their own
 
 
 class MongoBlocklist:
@@ -25,7 +26,8 @@ class MongoBlocklist:
 
     async def ensure_indexes(self) -> None:
         by_label = IndexModel([("label", ASCENDING), ("place", DESCENDING)])
-        await create_indexes(self._collection, [_BY_KEY, IndexModel("place"), by_label])
+        indexes = [_BY_KEY, IndexModel(_UNEDITED_KEYS, sparse=True), IndexModel("place"), by_label]
+        await create_indexes(self._collection, indexes)
 
     async def label_of(self, likeness: Likeness, ignore: str | None = None) -> str | None:
         best: tuple[int, Document] | None = None
@@ -39,10 +41,17 @@ class MongoBlocklist:
                 if distance is not None and (best is None or distance < best[0]):
                     best = distance, other
             if best is None:
-                return None
+                return await self._label_of_unedited(likeness, ignore)
             found = await self._collection.find_one({**similar, **best[1]}, {"label": True})
         # If it was removed meanwhile, another one may be similar too.
         return found["label"] if found else await self.label_of(likeness, ignore)
+
+    async def _label_of_unedited(self, likeness: Likeness, ignore: str | None) -> str | None:
+        similar = {_UNEDITED_KEYS: {"$in": list(likeness.similar_keys)}, "_id": {"$ne": ignore}}
+        async for entry in self._collection.find(similar, ["label", "unedited_hash"]):
+            if likeness.distance(Likeness(None, entry["unedited_hash"])) is not None:
+                return str(entry["label"])
+        return None
 
     async def put(self, pictures: Sequence[BlocklistEntry]) -> int:
         added = 0
@@ -96,4 +105,6 @@ class MongoBlocklist:
 
 def _document(picture: BlocklistEntry) -> Document:
     document = picture.model_dump(mode="python", by_alias=True)
+    if picture.unedited_hash:
+        document[_UNEDITED_KEYS] = list(Likeness(None, picture.unedited_hash).keys)
     return {**document, "keys": list(picture.likeness.keys)}

@@ -203,7 +203,7 @@ def _cache_policy(
     requested, current = request.query.get(VERSION), version(source)
     if requested not in (None, current) and requested in {*map(version, photo.renditions)}:
         requested = None  # not outdated, but it would not change with these bytes
-    settings, moderated = request.app[SERVICES].settings.http, photo.moderation is not None
+    settings, moderated = request.app[SERVICES].settings.http, photo.moderated
     return rendition_cache(requested, current, grant, settings, moderated=moderated)
 
 

@@ -1,0 +1,59 @@
+"""What users have put into a photo's watermark: texts, and the owner's logo.
+
+Both are published with the picture, so they are part of the version that a verdict is about.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from hashlib import sha256
+from typing import Any, Final
+
+WATERMARK: Final = "watermark"
+USER_TEXTS: Final = "user_texts"
+"""The fact with the values of the placeholders that were drawn; missing if there are none."""
+OWNER_LOGO: Final = "owner_logo"
+"""The fact with the ``logo_digest`` of the owner's logo, if that was drawn."""
+
+Facts = Mapping[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class DrawnLogo:
+    """The owner's logo in the watermark of the *rendition*.
+
+    *data* is the PNG in base64; None if the owner has replaced the logo since it was drawn.
+    """
+
+    rendition: str
+    data: str | None
+
+
+def logo_digest(logo: str) -> str:
+    """Return a short hash of a *logo* in base64."""
+    return sha256(logo.encode()).hexdigest()[:32]
+
+
+def is_personal(facts: Facts) -> bool:
+    """Return whether the watermark with these *facts* shows anything that a user has supplied."""
+    return USER_TEXTS in facts or OWNER_LOGO in facts
+
+
+def drawn_texts(facts: Facts) -> dict[str, str | None]:
+    """Return what each rendition's watermark says, by the name of its source; None for a logo."""
+    marks = facts.get("marks", {})
+    return {name: mark.get("text", facts.get("text")) for name, mark in marks.items()}
+
+
+def shows_more(before: Facts, after: Facts, *, trusts_logo: bool) -> bool:
+    """Return whether the watermark *after* shows a user's text or logo that *before* did not.
+
+    Earlier releases recorded only the whole text, and not which logo they drew. With
+    *trusts_logo*, such a logo counts as the same.
+    """
+    texts, logo = after.get(USER_TEXTS, ()), after.get(OWNER_LOGO)
+    if is_personal(before):
+        same_logo = logo in (None, before.get(OWNER_LOGO))
+        return not (same_logo and set(texts) <= set(before.get(USER_TEXTS, ())))
+    drawn = drawn_texts(before).values()
+    same_logo = logo is None or (trusts_logo and None in drawn)
+    return not (same_logo and all(any(text in (old or "") for old in drawn) for text in texts))
