@@ -41,15 +41,20 @@ class Terms(TypedDict, total=False):
     order: Literal["newest", "oldest", "taken"]
 
 
-class _Attribution(TypedDict, total=False):
-    owner: str
-    preset: str
+class FixedFields(TypedDict, total=False):
+    """The fields of ``POST /tokens`` that the token's user cannot change."""
+
     metadata: Mapping[str, Any]
     batch: str
     creator: str
     credit: str
     copyright: str
     usage_terms: str
+
+
+class _Attribution(FixedFields, total=False):
+    owner: str
+    preset: str
 
 
 class UploadFields(_Attribution, total=False):

@@ -17,6 +17,7 @@ import aiohttp
 
 from photo_pipeline.client.arguments import (
     Changes,
+    FixedFields,
     OwnerSettings,
     Terms,
     UploadFields,
@@ -192,9 +193,14 @@ class Client:
         *,
         preset: str | None = None,
         lifetime_s: float | None = None,
+        **fixed: Unpack[FixedFields],
     ) -> Token:
-        """Return a token that reaches only the photos of *owner*; by default for an hour."""
-        body = {"owner": owner, "scopes": scopes, **_given(preset=preset, lifetime_s=lifetime_s)}
+        """Return a token that reaches only the photos of *owner*; by default for an hour.
+
+        Its uploads get the *fixed* fields, and its edits cannot change them.
+        """
+        given = _given(preset=preset, lifetime_s=lifetime_s, **fixed)
+        body = {"owner": owner, "scopes": scopes, **given}
         return parse(Token, await self.call("POST", "tokens", body=body))
 
     async def set_owner(self, owner: str, **settings: Unpack[OwnerSettings]) -> Owner:

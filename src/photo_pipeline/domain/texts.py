@@ -3,7 +3,7 @@
 Each source is a layer that maps field names to text. Lists are separated by SEPARATOR.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any, Final
 
 from pydantic import BaseModel, Field
@@ -149,17 +149,23 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         }
         return self.model_copy(update=layers)
 
-    def with_upload(self, upload: Texts, sidecar: Texts | None) -> "TextLayers":
+    def with_upload(
+        self, upload: Texts, sidecar: Texts | None, *, fixed: Collection[str] = ()
+    ) -> "TextLayers":
         """Return these layers after a correction of the upload.
 
-        Fields that *upload* lacks stay, and "" withdraws one. A *sidecar* replaces the earlier one.
+        Fields that *upload* lacks stay, and "" withdraws one. A *sidecar* replaces the earlier one,
+        except for the *fixed* fields.
         """
-        replaced = (sidecar or {}) if self.mixed else {}
+        sent = {name: text for name, text in (sidecar or {}).items() if name not in fixed}
+        kept = {name: text for name, text in self.sidecar.items() if name in fixed}
+        replaced = {*upload, *(sent if self.mixed else ())}
+        # An empty text among these stays: the back end has fixed it, to override the file's.
         texts = {name: text for name, text in self.upload.items() if name not in replaced}
         update = {
-            "upload": {name: text for name, text in {**texts, **upload}.items() if text},
-            "sidecar": self.sidecar if sidecar is None else sidecar,
-            "mixed": self.mixed and not sidecar,
+            "upload": texts | {name: text for name, text in upload.items() if text},
+            "sidecar": self.sidecar if sidecar is None else sent | kept,
+            "mixed": self.mixed and not sent,
         }
         return self.model_copy(update=update)
 

@@ -18,7 +18,17 @@ log = structlog.get_logger()
 PROBLEM_JSON: Final = "application/problem+json"
 CLIENT_GONE: Final = 499
 
+_INTERNAL: Final = (
+    errors.StoreUnavailableError,
+    errors.BlobUnavailableError,
+    errors.MissingBlobError,
+)
+"""Their messages name servers and files, and pictures are public."""
 _MODEL: Final = web.ResponseKey("model", BaseModel)
+ERROR_DETAIL: Final[web.RequestKey[Callable[[errors.PhotoPipelineError], str]]] = web.RequestKey(
+    "error_detail"
+)
+"""Returns the ``detail`` of an error, for a caller who may not see every message."""
 
 Headers = Mapping[str, str] | Mapping[istr, str]
 
@@ -42,18 +52,13 @@ def problem_of(request: web.Request, error: Exception) -> web.Response:
     headers: Headers = {}
     match error:
         case errors.PhotoPipelineError():
-            status, code, detail = error.http_status, error.code, error.message
+            status, code, detail = error.http_status, error.code, _detail(request, error)
             if isinstance(error, errors.RetryableError):
                 headers = {hdrs.RETRY_AFTER: str(error.retry_after_s)}
             if isinstance(error, errors.RangeNotSatisfiableError):
                 headers = {hdrs.CONTENT_RANGE: f"bytes */{error.size}"}
             if isinstance(error, errors.AccessError):
                 headers = {hdrs.WWW_AUTHENTICATE: error.challenge}
-            hidden = isinstance(error, (errors.StoreUnavailableError, errors.BlobUnavailableError))
-            if hidden and not isinstance(error, errors.StorageReserveError):
-                # The message names servers and files, and pictures are public.
-                log.info("http.unavailable", code=code, error=detail)
-                detail = error.meaning()
         case web.HTTPException():
             status, code = error.status, error.reason.lower().replace(" ", "_")
             detail = _explain(request, error)
@@ -73,6 +78,15 @@ def problem_of(request: web.Request, error: Exception) -> web.Response:
     )
     body = _with_line_end(problem.model_dump_json(exclude_none=True)).encode()
     return web.Response(status=status, body=body, content_type=PROBLEM_JSON, headers=headers)
+
+
+def _detail(request: web.Request, error: errors.PhotoPipelineError) -> str:
+    detail = request[ERROR_DETAIL](error) if ERROR_DETAIL in request else error.message
+    if isinstance(error, _INTERNAL) and not isinstance(error, errors.StorageReserveError):
+        detail = error.meaning()
+    if detail != error.message:
+        log.info("http.unavailable", code=error.code, error=error.message)
+    return detail
 
 
 def _explain(request: web.Request, error: web.HTTPException) -> str | None:

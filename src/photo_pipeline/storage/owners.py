@@ -64,7 +64,8 @@ class Token(BaseModel, frozen=True, populate_by_name=True):
     """An owner's token; ``digest`` is its SHA-256, in hex.
 
     ``issuer`` is the name of the key or person that made it, None without access control.
-    ``max_per_day`` is the limit of that key.
+    ``max_per_day`` is the limit of that key. ``fixed`` has the fields of photos that the issuer has
+    set, besides owner and preset.
     """
 
     digest: str = Field(alias="_id")
@@ -75,6 +76,7 @@ class Token(BaseModel, frozen=True, populate_by_name=True):
     issuer: str | None
     by_person: bool
     max_per_day: int | None
+    fixed: Mapping[str, Any] = Field(default_factory=dict)
 
 
 class Tokens(Protocol):

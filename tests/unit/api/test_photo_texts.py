@@ -8,10 +8,11 @@ from zipfile import ZipFile
 import pytest
 from aiohttp import FormData
 
+from photo_pipeline.api.access.end_users import EndUser
+from photo_pipeline.api.access.visible_fields import visible
 from photo_pipeline.domain.changes import metadata_read
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.views.uploader import uploader_document
 from support.api import PHOTO, Client
 from support.pipeline import World, make_photo
 
@@ -127,7 +128,7 @@ async def test_sidecar_updates_texts_that_an_earlier_release_stored(
 def test_watermark_texts_are_hidden_from_uploaders() -> None:
     facts = {"text": "© Ada", "marks": {"640": {"tone": "light", "text": "Ada"}}}
     document = status_document(make_photo()).model_copy(update={"facts": {"watermark": facts}})
-    assert uploader_document(document).facts == {
+    assert visible(document, EndUser(None)).facts == {
         "watermark": {"text": None, "marks": {"640": {"tone": "light", "text": None}}}
     }
 
@@ -139,7 +140,9 @@ async def test_texts_are_hidden_from_uploaders_and_erased_with_the_photo(
     photo_id = (await _upload(client, sidecar=sidecar, copyright="SECRET", taken_at=AUCKLAND))["id"]
     photo = await world.photos.get(photo_id)
     await world.photos.apply(photo_id, 1, metadata_read(photo, {"make": "SECRET"}, at=utc_now()))
-    shown = uploader_document(status_document(await world.photos.get(photo_id))).model_dump_json()
+    shown = visible(
+        status_document(await world.photos.get(photo_id)), EndUser(None)
+    ).model_dump_json()
     world.entomb(photo_id)
     for text in (shown, (await world.photos.get(photo_id)).model_dump_json()):
         assert "SECRET" not in text

@@ -50,7 +50,7 @@ def _rejected_photo() -> Photo:
             "detectors": {"objects": {"status": "missing", "reason": "no unsafe.onnx"}},
             "rules": [{"name": "weapon", "score": 0.9}],
             "flags": [{"kind": "rule", "name": "weapon"}],
-            "labels": [{"label": "beach", "score": 0.9}],
+            "labels": [{"name": "beach", "score": 0.9}],
         },
     )
     queued = TimelineEntry(at=now, type=EventType.PHOTO_QUEUED)
@@ -131,6 +131,6 @@ async def test_token_shows_the_verdict_but_no_internal_details(world: World) -> 
     )
     assert shown.moderation is not None
     assert shown.moderation.verdict is Verdict.REJECTED
-    assert shown.detection == {"labels": [{"label": "beach", "score": 0.9}]}
+    assert shown.detection == {"labels": [{"name": "beach", "score": 0.9}]}
     assert [entry.type for entry in shown.timeline] == [entry.type for entry in photo.timeline]
     assert json.loads(seen[0])["metadata"] == photo.metadata

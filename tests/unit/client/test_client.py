@@ -41,10 +41,19 @@ def test_api_knows_every_keyword_argument() -> None:
         (arguments.Terms, [each["name"] for each in paths["/photos"]["get"]["parameters"]]),
         (arguments.UploadFields, form["properties"]),
         (arguments.UploadUrlFields, schemas["UploadAddressBody"]["properties"]),
+        (arguments.FixedFields, schemas["TokenBody"]["properties"]),
         (arguments.Changes, schemas["Edits"]["properties"]),
         (arguments.OwnerSettings, schemas["OwnerBody"]["properties"]),
     ):
         assert {name.removesuffix("_") for name in keywords.__annotations__} <= set(known)
+
+
+async def test_token_fixes_fields(aiohttp_server) -> None:
+    url = str((await aiohttp_server(api_over(World()))).make_url(""))
+    token = await Client(url).create_token("ada", creator="Ada", metadata={"user": 7})
+    user = Client(url, key=token.token)
+    photo = await user.status((await user.upload(PHOTO, creator="Grace")).id)
+    assert (photo.creator, photo.metadata) == ("Ada", {"user": 7})
 
 
 async def test_upload_sends_python_values(client: Client) -> None:

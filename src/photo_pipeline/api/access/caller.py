@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+from photo_pipeline.api.access.end_users import EndUser
 from photo_pipeline.api.access.key_limits import UNLIMITED, KeyLimits
 from photo_pipeline.text.typed_text import parse_word, split_list
 
@@ -23,14 +24,19 @@ class Caller:
     """Who sent a request, and what it may do.
 
     ``name`` names a key, or a *person* that a proxy has authenticated. Only keys have ``limits``.
-    A token has the name and limits of its issuer, and acts for an ``owner``.
+    A token has the name and limits of its issuer, and acts for an ``end_user``.
     """
 
     name: str | None
     scopes: frozenset[Scope]
     person: bool = False
     limits: KeyLimits = UNLIMITED
-    owner: str | None = None
+    end_user: EndUser | None = None
+
+    @property
+    def owner(self) -> str | None:
+        """The owner of the caller's token, or None."""
+        return self.end_user.owner if self.end_user else None
 
 
 ANYBODY: Final = Caller(None, frozenset(Scope) - {Scope.EDIT})  # which ``operate`` includes

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
@@ -12,6 +12,7 @@ from aiohttp.typedefs import Handler
 
 from photo_pipeline.api.access.browser_sessions import key_of_session
 from photo_pipeline.api.access.caller import ANYBODY, UNKNOWN, Caller, Scope
+from photo_pipeline.api.access.end_users import EndUser
 from photo_pipeline.api.access.keyless import KeylessAccess
 from photo_pipeline.api.access.keys import Keyring, digest_of
 from photo_pipeline.api.access.owner_scope import acting_for, current_owner, shown
@@ -19,7 +20,8 @@ from photo_pipeline.api.access.owner_tokens import TOKEN_PREFIX, TOKENS, token_c
 from photo_pipeline.api.access.proxies import TrustedProxies
 from photo_pipeline.api.access.rules import PUBLIC, READ, Rule, rule_of
 from photo_pipeline.api.access.signatures import seconds_left
-from photo_pipeline.api.access.upload_tokens import TOKEN, may_follow
+from photo_pipeline.api.access.upload_tokens import TOKEN, follower
+from photo_pipeline.api.access.visible_fields import visible_message
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import (
     AccessError,
@@ -29,7 +31,7 @@ from photo_pipeline.errors import (
     SignatureExpiredError,
     StoreUnavailableError,
 )
-from photo_pipeline.http.problems import map_json
+from photo_pipeline.http.problems import ERROR_DETAIL, map_json
 from photo_pipeline.storage.interfaces import Sessions
 from photo_pipeline.urls.signed_urls import SIGNATURE
 
@@ -63,7 +65,6 @@ class AccessControl:
 
 ACCESS: Final = web.AppKey("access", AccessControl)
 _CALLER: Final = web.RequestKey("caller", Caller)
-_BY_TOKEN: Final = web.RequestKey("by_token", bool)
 _RECEIVED_AT: Final = web.RequestKey("received_at", datetime)
 
 
@@ -75,11 +76,6 @@ def caller_of(request: web.Request) -> Caller:
 def received_at(request: web.Request) -> datetime:
     """Return when *request* arrived, which is before its credentials were checked."""
     return request[_RECEIVED_AT]
-
-
-def follows_by_token(request: web.Request) -> bool:
-    """Return whether only the token of an upload URL allows *request*."""
-    return _BY_TOKEN in request
 
 
 async def identify(request: web.Request) -> Caller:
@@ -160,9 +156,7 @@ async def wait_until_refused(request: web.Request) -> bool:
         await asyncio.sleep(TOKEN_RECHECK_INTERVAL_S if owner else RECHECK_INTERVAL_S)
         try:
             caller = await identify(request)
-            if not (
-                (caller.scopes & needed and caller.owner == owner) or await may_follow(request)
-            ):
+            if not ((caller.scopes & needed and caller.owner == owner) or await follower(request)):
                 return False
             if caller.person and not owner and loop.time() > ends_at:
                 return True
@@ -195,16 +189,23 @@ async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> we
     if caller.owner and not rule.for_owners:
         raise MissingScopeError("this endpoint is not made for owners: it needs a key, not a token")
     lacks_scope = bool(needed) and not caller.scopes & needed
-    if (lacks_scope or caller.owner) and await may_follow(request):
-        request[_BY_TOKEN] = True
-        caller = UNKNOWN if caller.owner else caller
+    if (lacks_scope or caller.owner) and (user := await follower(request)):
+        caller = replace(UNKNOWN if caller.owner else caller, end_user=user)
     elif lacks_scope:
         raise refused or _refusal(caller, needed)
     request[_CALLER] = caller
     named = {} if caller.name is None else {"caller": caller.name}
-    with structlog.contextvars.bound_contextvars(**named), acting_for(caller.owner):
-        response = await handler(request)
-        return map_json(response, shown) if caller.owner else response
+    with structlog.contextvars.bound_contextvars(**named):
+        if caller.end_user is None:
+            return await handler(request)
+        return await call_for(caller.end_user, request, handler)
+
+
+async def call_for(user: EndUser, request: web.Request, handler: Handler) -> web.StreamResponse:
+    """Call *handler* for *user*, and reduce its response or its error to what *user* may see."""
+    request[ERROR_DETAIL] = lambda error: visible_message(error, user)
+    with acting_for(user):
+        return map_json(await handler(request), shown)
 
 
 def _refusal(caller: Caller, needed: frozenset[Scope]) -> AccessError:

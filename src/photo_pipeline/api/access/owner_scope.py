@@ -1,7 +1,7 @@
-"""Restrict everything that a token's request reads and returns to the token's owner.
+"""Restrict everything that an end user's request reads and returns.
 
-``authorize`` calls handlers within ``acting_for``, and ``Services.stores`` then are that owner's
-views. Caches and streams that requests share must ask ``current_owner`` themselves.
+``authorize`` calls handlers within ``acting_for``, and ``Services.stores`` then are the views of
+a token's owner. Caches and streams that requests share must ask ``current_owner`` themselves.
 """
 
 from collections.abc import Iterator
@@ -12,34 +12,42 @@ from typing import Final, TypeVar
 
 from pydantic import BaseModel
 
-from photo_pipeline.domain.views.uploader import owner_view
+from photo_pipeline.api.access.end_users import EndUser
+from photo_pipeline.api.access.visible_fields import visible
 from photo_pipeline.storage.owner_views.photos import OwnerPhotos
 from photo_pipeline.storage.owner_views.stores import OwnerBatches, OwnerDownloads
 from photo_pipeline.storage.stores import ScopedStores, Stores
 
-_OWNER: Final = ContextVar[str | None]("owner", default=None)
+_END_USER: Final = ContextVar[EndUser | None]("end_user", default=None)
 
 Model = TypeVar("Model", bound=BaseModel)
 
 
+def current_end_user() -> EndUser | None:
+    """Return the end user who has sent the current request, or None for other callers."""
+    return _END_USER.get()
+
+
 def current_owner() -> str | None:
     """Return the owner to whom the current request is restricted, or None."""
-    return _OWNER.get()
+    user = _END_USER.get()
+    return user.owner if user else None
 
 
 @contextmanager
-def acting_for(owner: str | None) -> Iterator[None]:
-    """Restrict the block, and the tasks that it starts, to *owner*; None lifts the restriction."""
-    previous = _OWNER.set(owner)
+def acting_for(user: EndUser | None) -> Iterator[None]:
+    """Restrict the block, and the tasks that it starts, to *user*; None lifts the restriction."""
+    previous = _END_USER.set(user)
     try:
         yield
     finally:
-        _OWNER.reset(previous)
+        _END_USER.reset(previous)
 
 
 def shown(model: Model) -> Model:
     """Return *model* as the current caller may see it; every response and frame passes here."""
-    view: Model = model if current_owner() is None else owner_view(model)
+    user = _END_USER.get()
+    view: Model = model if user is None else visible(model, user)
     return view
 
 

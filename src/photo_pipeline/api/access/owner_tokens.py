@@ -5,6 +5,7 @@ from typing import Final
 from aiohttp import web
 
 from photo_pipeline.api.access.caller import Caller, Scope
+from photo_pipeline.api.access.end_users import EndUser
 from photo_pipeline.api.access.key_limits import KeyLimits
 from photo_pipeline.api.access.keys import Keyring
 from photo_pipeline.storage.owners import Token, Tokens
@@ -32,4 +33,4 @@ def token_caller(token: Token, keyring: Keyring | None) -> Caller | None:
         if not any(all(may_grant(issuer, scope) for scope in scopes) for issuer in issuers):
             return None
     limits = KeyLimits(token.preset, token.max_per_day)
-    return Caller(token.issuer, scopes, token.by_person, limits, token.owner)
+    return Caller(token.issuer, scopes, token.by_person, limits, EndUser.of_token(token))

@@ -5,6 +5,7 @@ from typing import Final
 
 from aiohttp import web
 
+from photo_pipeline.api.access.end_users import EndUser
 from photo_pipeline.api.access.keys import digest_of
 from photo_pipeline.api.access.rules import rule_of
 from photo_pipeline.errors import UnknownUploadAddressError
@@ -26,11 +27,11 @@ async def upload_url(request: web.Request) -> UploadUrl:
     return url
 
 
-async def may_follow(request: web.Request) -> bool:
-    """Return whether *request* follows a photo with the token of its upload URL."""
+async def follower(request: web.Request) -> EndUser | None:
+    """Return the end user, if *request* follows a photo with the token of its upload URL."""
     if not (rule_of(request).by_token and request.query.get(TOKEN)):
-        return False
+        return None
     try:
-        return bool(await upload_url(request))
+        return EndUser.of_upload_url(await upload_url(request))
     except UnknownUploadAddressError:
-        return False
+        return None

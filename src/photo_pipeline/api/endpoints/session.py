@@ -12,6 +12,7 @@ from photo_pipeline.api.access.control import ACCESS, authenticate, identify, se
 from photo_pipeline.api.access.keys import digest_of
 from photo_pipeline.api.access.owner_tokens import TOKEN_PREFIX
 from photo_pipeline.api.access.rules import PUBLIC
+from photo_pipeline.api.access.visible_fields import visible
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, SESSION, header, json_body
 from photo_pipeline.api.contract.schemas import Json
@@ -109,4 +110,4 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
     scopes = [scope for scope in Scope if scope in caller.scopes]
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
     document = CallerDocument(name=caller.name, scopes=scopes, owner=caller.owner, notice=notice)
-    return json_response(document)
+    return json_response(visible(document, caller.end_user) if caller.end_user else document)

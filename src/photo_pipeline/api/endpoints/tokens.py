@@ -15,6 +15,13 @@ from photo_pipeline.api.access.rules import Rule
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OWNERS, json_body
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.uploading.fields import FIELD_BYTES
+from photo_pipeline.api.uploading.fixed_fields import (
+    FIXED_TEXTS,
+    FixedBatch,
+    FixedMetadata,
+    FixedText,
+)
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.owners import MAX_OWNER_BYTES, OwnerId
 from photo_pipeline.domain.photo import utc_now
@@ -25,7 +32,8 @@ from photo_pipeline.storage.owners import Token
 
 DEFAULT_LIFETIME_S: Final = 3600
 MAX_LIFETIME_S: Final = 86_400
-TOKEN_BODY_BYTES: Final = 6 * MAX_OWNER_BYTES + BODY_BYTES  # JSON may write one byte as six
+TOKEN_BODY_BYTES: Final = 6 * MAX_OWNER_BYTES + 8 * FIELD_BYTES + BODY_BYTES  # with JSON's escapes
+FIXED_FIELDS: Final = {*FIXED_TEXTS, "batch", "metadata"}
 
 
 class TokenBody(BaseModel, frozen=True, extra="forbid"):
@@ -40,6 +48,17 @@ class TokenBody(BaseModel, frozen=True, extra="forbid"):
         max_length=100,
         description="The preset of all its uploads. Without it, an upload may name any preset "
         "that the caller may use.",
+    )
+    creator: FixedText = None
+    credit: FixedText = None
+    copyright: FixedText = None
+    usage_terms: FixedText = None
+    batch: FixedBatch | None = Field(
+        None, description='The batch of all its uploads, or `""` for none.'
+    )
+    metadata: FixedMetadata | None = Field(
+        None,
+        description="The whole `metadata` of its uploads. If it is set, the user cannot change it.",
     )
     lifetime_s: Seconds = Field(
         DEFAULT_LIFETIME_S, ge=1, le=MAX_LIFETIME_S, description="How long the token is valid."
@@ -60,12 +79,15 @@ class TokenDocument(BaseModel):
     "Return a token that a browser or an app sends like a key. Uploads with the token get the "
     "token's owner and preset. Other owners' photos return `404`, and administrative endpoints "
     "return `403`. The caller needs the requested scopes itself; `operate` includes `edit`. The "
-    "limits of the caller's key also apply to the token.",
+    "limits of the caller's key also apply to the token.\n\n"
+    "Uploads also get the `creator`, `credit`, `copyright`, `usage_terms`, `batch` and `metadata` "
+    "that you set here. Other values for these fields are ignored, in uploads and in edits.",
     body=json_body(
         TokenBody,
         TOKEN_BODY_BYTES,
         required=True,
         own_gallery={"owner": "ada", "scopes": ["upload", "read", "edit"]},
+        fixed_fields={"owner": "ada", "scopes": ["upload", "edit"], "creator": "Ada Lovelace"},
         uploads_only={"owner": "ada", "scopes": ["upload"], "preset": "web", "lifetime_s": 900},
     ),
     responses={201: Response("Created.", TokenDocument, NO_STORE)},
@@ -95,6 +117,7 @@ async def create_token(request: web.Request) -> web.Response:
         issuer=caller.name,
         by_person=caller.person,
         max_per_day=caller.limits.max_per_day,
+        fixed={name: value for name, value in body if name in FIXED_FIELDS and value is not None},
     )
     await services.stores.tokens.add(token)
     document = TokenDocument(token=secret, expires_at=token.expires_at)

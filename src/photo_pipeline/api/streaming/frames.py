@@ -11,7 +11,6 @@ from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import StatusEvent
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.views.summary import PhotoSummary
-from photo_pipeline.domain.views.uploader import uploader_document, uploader_event
 from photo_pipeline.urls.public_url import PublicUrl
 
 
@@ -46,17 +45,13 @@ class Frame:
     text: str
 
 
-def change_frame(change: StatusEvent, *, for_uploader: bool = False) -> Frame:
+def change_frame(change: StatusEvent) -> Frame:
     """Return the frame for one change."""
-    if for_uploader:
-        change = uploader_event(change)
     return Frame(change.revision, shown(change).encode().decode())
 
 
-def snapshot_frame(photo: Photo, public_url: PublicUrl, *, for_uploader: bool = False) -> Frame:
+def snapshot_frame(photo: Photo, public_url: PublicUrl) -> Frame:
     """Return the first frame of a stream that does not resume."""
     document = status_document(photo, public_url)
-    if for_uploader:
-        document = uploader_document(document)
     snapshot = Snapshot(photo_id=photo.id, revision=photo.revision, photo=document)
     return Frame(photo.revision, shown(snapshot).model_dump_json())

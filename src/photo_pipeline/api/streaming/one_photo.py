@@ -53,21 +53,19 @@ async def stream_photo(
     closed: Callable[[], bool] = lambda: False,
     *,
     public_url: PublicUrl = UNKNOWN,
-    for_uploader: bool = False,
 ) -> AsyncIterator[Frame]:
     """Yield a snapshot, or the changes after revision *since*, then each further change.
 
-    *for_uploader*: omit what a caller without a key must not see.
     Ends when the run has ended, or when *closed* reports that the client has left or lost its key.
     """
     photo = await photos.get(photo_id)
     if since is None:
-        yield snapshot_frame(photo, public_url, for_uploader=for_uploader)
+        yield snapshot_frame(photo, public_url)
         since = photo.revision
     seen, changes, ended = since, status_events(photo, since), photo.status in TERMINAL
     while True:
         for change in changes:
-            yield change_frame(change, for_uploader=for_uploader)
+            yield change_frame(change)
             seen = change.revision
         if ended or closed():
             return

@@ -23,9 +23,11 @@ import structlog
 from aiohttp import web
 
 from photo_pipeline.api.access.control import received_at
+from photo_pipeline.api.access.owner_scope import current_end_user
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.runs import Ignored, IgnoredField, start_processing
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
+from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
 from photo_pipeline.api.uploading.form import FileLimits, Form, read_form
 from photo_pipeline.api.uploading.idempotency import REPLAYED, fingerprint_of, idempotency_key
 from photo_pipeline.api.uploading.sender import Sender
@@ -37,7 +39,6 @@ from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
 from photo_pipeline.errors import (
-    InvalidRequestError,
     OwnerErasedError,
     PhotoPipelineError,
     QuotaExceededError,
@@ -117,9 +118,8 @@ async def receive(
     ):
         limits = FileLimits(max_bytes, services.refused_formats)
         await read_form(request, body, form, upload, limits)
-        sender.complete(form)
-        if url is not None:
-            _complete(form, url)
+        if user := current_end_user():
+            apply_fixed_fields(form, user)
         written = await upload.written()
         fingerprint = fingerprint_of(form, written.sha256) if key else ""
         # Look for the photo before validation, because presets and limits may have changed since.
@@ -152,23 +152,6 @@ def _scoped_key(request: web.Request, sender: Sender, url: UploadUrl | None) -> 
     key = idempotency_key(request.headers)
     scope = url.photo_id if url else sender.owner and owner_hash(sender.owner)
     return f"{scope}/{key}" if key and scope else key
-
-
-def _complete(form: Form, url: UploadUrl) -> None:
-    """Set the fields that *url* determines."""
-    if form.preset or form.metadata:
-        raise InvalidRequestError("the upload URL decides preset and metadata: omit them")
-    form.preset, form.metadata = url.preset, url.metadata
-    if form.batch and form.batch != url.batch:  # other pages may have a field of this name
-        form.ignore("batch", "the upload URL decides the batch")
-    form.batch = url.batch
-    if form.owner and form.owner != url.owner:
-        form.ignore("owner", "the upload URL decides the owner")
-    form.owner = url.owner
-    for name, text in url.texts.items():
-        if form.texts.get(name, text) != text:
-            form.ignore(name, "the upload URL decides this text")
-        form.texts[name] = text
 
 
 def _as_direct_upload(photo: Photo) -> Photo:

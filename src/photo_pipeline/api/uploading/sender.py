@@ -6,13 +6,11 @@ from typing import Final, Self
 
 from photo_pipeline.api.access.caller import Caller
 from photo_pipeline.api.access.key_limits import UNLIMITED, KeyLimits
-from photo_pipeline.api.uploading.form import Form
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.errors import DailyLimitError, PresetNotAllowedError
 from photo_pipeline.storage.interfaces import UploadCounts, UploadUrl
-from photo_pipeline.text.typed_text import find_word
 
 _PERSON: Final = "person:"
 
@@ -43,18 +41,6 @@ class Sender:
     def shown_name(self) -> str | None:
         """The display name of the key or person, None without access control."""
         return self.name.removeprefix(_PERSON) or None
-
-    def complete(self, form: Form) -> None:
-        """Set the fields that an owner's token determines."""
-        if self.owner is None:
-            return
-        if form.owner not in (None, self.owner):
-            form.ignore("owner", "the token decides the owner")
-        form.owner = self.owner
-        if preset := self.limits.preset:
-            if form.preset and not find_word(form.preset, [preset]):
-                form.ignore("preset", "the token decides the preset")
-            form.preset = preset
 
     def preset(self, plans: Plans, name: str | None) -> Preset:
         """Return the preset *name*, by default the one that the sender may use.

@@ -11,6 +11,8 @@ from pydantic import Field
 from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.end_users import writable_part
+from photo_pipeline.api.access.owner_scope import current_end_user
 from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
@@ -174,6 +176,7 @@ async def edit_photo(request: web.Request) -> web.Response:
     body = await read_body(request, Edits, limit=EDITS_BYTES)
     if "owner" in body.model_fields_set and Scope.OPERATE not in caller_of(request).scopes:
         raise errors.MissingScopeError("changing the owner needs the scope operate")
+    body, _ = writable_part(body, current_end_user())
     merging = request.content_type == MERGE_PATCH
     values = {} if merging else body.values()
     services, by = request.app[SERVICES], caller_of(request).name

@@ -9,7 +9,7 @@ from aiohttp.helpers import ETAG_ANY, ETag
 from pydantic import BaseModel, BeforeValidator, Field
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.control import follows_by_token
+from photo_pipeline.api.access.owner_scope import current_end_user
 from photo_pipeline.api.access.rules import FOLLOW, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import EXAMPLES, ID, NO_CACHE, PHOTOS, header, in_header
@@ -18,7 +18,6 @@ from photo_pipeline.api.streaming.one_photo import next_hint
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import TERMINAL
-from photo_pipeline.domain.views.uploader import uploader_document
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_query
@@ -82,16 +81,14 @@ async def get_status(request: web.Request) -> web.Response:
     wait_s = read_query(request, StatusQuery).wait
     photo = await _wait_for_outcome(request, request.match_info["id"], wait_s)
     current = _etag(photo, request.app[PUBLIC_URL].signer)
-    for_uploader = follows_by_token(request)
-    if for_uploader:
+    if (user := current_end_user()) and user.owner is None:
         current += "-uploader"
     # Weak comparison (RFC 9110, 13.1.2), because a proxy that compresses makes an ETag weak.
     cached = {tag.value for tag in request.if_none_match or ()}
     if cached & {current, ETAG_ANY}:
         response = web.Response(status=304)
     else:
-        document = status_document(photo, request.app[PUBLIC_URL])
-        response = json_response(uploader_document(document) if for_uploader else document)
+        response = json_response(status_document(photo, request.app[PUBLIC_URL]))
     response.etag = ETag(current)
     response.headers[hdrs.CACHE_CONTROL] = "no-cache"
     return response

@@ -8,6 +8,8 @@ from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.end_users import writable_part
+from photo_pipeline.api.access.owner_scope import current_end_user
 from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, json_body
@@ -105,14 +107,21 @@ class UploadTextsResult(BaseModel):
 async def correct_upload(request: web.Request) -> web.Response:
     """Correct the texts of an upload."""
     dry_run = read_query(request, UploadTextsQuery).dry_run
-    texts, sidecar, ignored = (await read_body(request, UploadTexts, limit=BODY_BYTES)).parse()
+    user = current_end_user()
+    body, fixed = writable_part(await read_body(request, UploadTexts, limit=BODY_BYTES), user)
+    texts, sidecar, ignored = body.parse()
+    ignored |= fixed
+    if user and sidecar:
+        ignored |= {
+            f"{SIDECAR}.{name}": user.why_ignored(name) for name in sidecar if name in user.fixed
+        }
     services, by = request.app[SERVICES], caller_of(request).name
     before = after = TextLayers()
 
     async def decide(photo: Photo) -> list[Change]:
         nonlocal before, after
         before = photo.existing().layers
-        after = before.with_upload(texts, sidecar)
+        after = before.with_upload(texts, sidecar, fixed=user.fixed if user else ())
         if dry_run or after == before:
             return []
         return [texts_replaced(photo, after, by=by, at=utc_now())]

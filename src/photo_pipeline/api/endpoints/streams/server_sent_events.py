@@ -12,7 +12,7 @@ from aiohttp import web
 from aiohttp_sse import EventSourceResponse, sse_response
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.control import follows_by_token, wait_until_refused
+from photo_pipeline.api.access.control import wait_until_refused
 from photo_pipeline.api.access.rules import FOLLOW, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, STREAM, in_header
@@ -132,7 +132,6 @@ async def _send(
                 since,
                 ended,
                 public_url=request.app[PUBLIC_URL],
-                for_uploader=follows_by_token(request),
             ):
                 await response.send(frame.text, id=str(frame.revision))
     except (TimeoutError, ConnectionError, errors.UnknownPhotoError) as error:

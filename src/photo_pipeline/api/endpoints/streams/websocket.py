@@ -9,7 +9,7 @@ import structlog
 from aiohttp import WSCloseCode, web
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.control import follows_by_token, wait_until_refused
+from photo_pipeline.api.access.control import wait_until_refused
 from photo_pipeline.api.access.owner_scope import current_owner
 from photo_pipeline.api.access.rules import FOLLOW, READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
@@ -72,7 +72,6 @@ async def stream_status(request: web.Request) -> web.WebSocketResponse:
             photo_id,
             since,
             public_url=request.app[PUBLIC_URL],
-            for_uploader=follows_by_token(request),
         )
         return await _serve(request, frames)
 

@@ -5,16 +5,16 @@ photo, and ids are unique in the store. So at most one photo is created, whichev
 reaches.
 """
 
-import json
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Annotated, Any, Final
+from typing import Annotated, Final
 
 from aiohttp import hdrs, web
-from pydantic import AfterValidator, BaseModel, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.control import call_for, caller_of
+from photo_pipeline.api.access.end_users import EndUser
 from photo_pipeline.api.access.keys import make_token
 from photo_pipeline.api.access.rules import PUBLIC, UPLOAD
 from photo_pipeline.api.access.upload_tokens import TOKEN, upload_url
@@ -38,49 +38,32 @@ from photo_pipeline.api.endpoints.uploads.description import (
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.runs import Ignored
 from photo_pipeline.api.uploading.acceptance import accept
-from photo_pipeline.api.uploading.fields import FIELD_BYTES, check_metadata
+from photo_pipeline.api.uploading.fields import FIELD_BYTES
+from photo_pipeline.api.uploading.fixed_fields import (
+    FIXED_TEXTS,
+    FixedBatch,
+    FixedMetadata,
+    FixedText,
+)
 from photo_pipeline.api.uploading.idempotency import KEY
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
-from photo_pipeline.domain.presets.metadata import MAX_FIELD, SENT
+from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.uploads.batch import MAX_BATCH_LENGTH, parse_batch
+from photo_pipeline.domain.uploads.batch import MAX_BATCH_LENGTH
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.settings.field_types import Bytes, Seconds
 from photo_pipeline.storage.interfaces import FOLLOWED, UploadUrl
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.urls.public_url import PublicUrl
 
-FIXED_TEXTS: Final = ("creator", "credit", "copyright", "usage_terms")
 CREATE_BODY_BYTES: Final = 8 * FIELD_BYTES + BODY_BYTES  # metadata, owner and texts, with escapes
-MAX_METADATA_BYTES: Final = FIELD_BYTES + BODY_BYTES
 DEFAULT_LIFETIME_S: Final = 3600
 MAX_LIFETIME_S: Final = 86_400
 """A page rarely stays open for more than a day."""
-
-
-def _checked(metadata: dict[str, Any]) -> dict[str, Any]:
-    try:
-        check_metadata(metadata)
-    except errors.InvalidRequestError as error:
-        raise ValueError(error.message) from None
-    if (
-        len(json.dumps(metadata, ensure_ascii=False, separators=(",", ":")).encode())
-        > MAX_METADATA_BYTES
-    ):
-        raise ValueError(f"must have at most {MAX_METADATA_BYTES} bytes")
-    return metadata
-
-
-def _fixed_text() -> Any:
-    return Field(None, description="As in `/upload/`. If it is set, the upload cannot change it.")
-
-
-_Text = Annotated[str, Field(max_length=MAX_FIELD), AfterValidator(one_line)]
 
 
 class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
@@ -89,17 +72,17 @@ class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     preset: str | None = Field(
         None, max_length=100, description="Defaults to the preset `default`."
     )
-    metadata: Annotated[dict[str, Any], AfterValidator(_checked)] = Field(
+    metadata: FixedMetadata = Field(
         default_factory=dict, description="Your own data about the photo, as in `/upload/`."
     )
-    batch: Annotated[str | None, AfterValidator(lambda text: parse_batch(text or ""))] = Field(
+    batch: FixedBatch | None = Field(
         None, description=f"As in `/upload/`: at most {MAX_BATCH_LENGTH} characters."
     )
     owner: OwnerId | None = Field(None, description="The user to whom the photo will belong.")
-    creator: _Text | None = _fixed_text()
-    credit: _Text | None = _fixed_text()
-    copyright: _Text | None = _fixed_text()
-    usage_terms: _Text | None = _fixed_text()
+    creator: FixedText = None
+    credit: FixedText = None
+    copyright: FixedText = None
+    usage_terms: FixedText = None
     max_bytes: Annotated[Bytes, Field(ge=1)] | None = Field(
         None, description="The maximum file size. Defaults to the service's upload limit."
     )
@@ -197,7 +180,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
         token=digest,
         preset=preset.name,
         metadata=body.metadata,
-        batch=body.batch,
+        batch=body.batch or None,
         owner=body.owner,
         texts=body.model_dump(include=set(FIXED_TEXTS), exclude_none=True),
         max_bytes=body.max_bytes or largest,
@@ -249,7 +232,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
         *REFUSALS,
     ),
 )
-async def upload_to_address(request: web.Request) -> web.Response:
+async def upload_to_address(request: web.Request) -> web.StreamResponse:
     """Upload a photo to an upload URL.
 
     Only the insert proves that the URL is unused. This early check refuses most other uploads
@@ -261,7 +244,9 @@ async def upload_to_address(request: web.Request) -> web.Response:
             raise errors.UploadAddressUsedError
     elif url.expires_at <= utc_now():
         raise errors.UploadAddressExpiredError(f"the upload URL expired at {url.expires_at:%FT%TZ}")
-    return await accept(request, partial(_accepted, request), Sender.of_upload_url(url), url)
+    respond, sender = partial(_accepted, request), Sender.of_upload_url(url)
+    handler = partial(accept, respond=respond, sender=sender, url=url)
+    return await call_for(EndUser.of_upload_url(url), request, handler)
 
 
 def _accepted(request: web.Request, photo: Photo, ignored: Ignored) -> web.Response:

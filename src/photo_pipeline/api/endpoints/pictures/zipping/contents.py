@@ -18,6 +18,8 @@ from zlib import crc32
 
 import structlog
 
+from photo_pipeline.api.access.owner_scope import current_end_user
+from photo_pipeline.api.access.visible_fields import visible_message
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
 from photo_pipeline.api.endpoints.pictures.zipping.format import ZipWriter
 from photo_pipeline.api.endpoints.pictures.zipping.names import FileNames
@@ -179,7 +181,8 @@ class Zip:
             raise
         except PhotoPipelineError as error:
             log.info("zip.left_out", photo_id=ahead.photo_id, code=error.code, error=error.message)
-            return _Missing(photo.filename if photo else ahead.photo_id, error.message)
+            reason = visible_message(error, current_end_user())
+            return _Missing(photo.filename if photo else ahead.photo_id, reason)
 
     async def _find_and_read(self, photo: Photo, found: StoredFile | None = None) -> _Read:
         try:

@@ -1,0 +1,62 @@
+"""The fields that the back end fixes for an end user, with a token or an upload URL."""
+
+import json
+from dataclasses import fields
+from typing import Annotated, Any, Final
+
+from pydantic import AfterValidator, Field
+
+from photo_pipeline.api.access.end_users import EndUser
+from photo_pipeline.api.uploading.fields import FIELD_BYTES, check_metadata
+from photo_pipeline.api.uploading.form import Form
+from photo_pipeline.domain.presets.metadata import MAX_FIELD, SENT
+from photo_pipeline.domain.uploads.batch import parse_batch
+from photo_pipeline.errors import InvalidRequestError
+from photo_pipeline.http.validation import BODY_BYTES
+from photo_pipeline.imaging.metadata.items import one_line
+from photo_pipeline.text.typed_text import find_word
+
+FIXED_TEXTS: Final = ("creator", "credit", "copyright", "usage_terms")
+MAX_METADATA_BYTES: Final = FIELD_BYTES + BODY_BYTES
+
+_NO_FIELDS: Final = ("texts", "folder_of_file", "received", "used", "ignored")
+_FORM_FIELDS: Final = tuple(each.name for each in fields(Form) if each.name not in _NO_FIELDS)
+
+
+def _checked(metadata: dict[str, Any]) -> dict[str, Any]:
+    try:
+        check_metadata(metadata)
+    except InvalidRequestError as error:
+        raise ValueError(error.message) from None
+    text = json.dumps(metadata, ensure_ascii=False, separators=(",", ":"))
+    if len(text.encode()) > MAX_METADATA_BYTES:
+        raise ValueError(f"must have at most {MAX_METADATA_BYTES} bytes")
+    return metadata
+
+
+FixedMetadata = Annotated[dict[str, Any], AfterValidator(_checked)]
+FixedBatch = Annotated[str, AfterValidator(lambda text: parse_batch(text) or "")]
+FixedText = Annotated[
+    Annotated[str, Field(max_length=MAX_FIELD), AfterValidator(one_line)] | None,
+    Field(description='As in `/upload/`. If it is set, even to `""`, the user cannot change it.'),
+]
+
+
+def apply_fixed_fields(form: Form, user: EndUser) -> None:
+    """Give the fields of *form* that *user* may not write their fixed values, or their defaults."""
+    if user.owner is None and (form.preset or form.metadata):
+        raise InvalidRequestError("the upload URL decides preset and metadata: omit them")
+    empty = Form()
+    if form.preset and (preset := user.fixed.get("preset")):
+        form.preset = find_word(form.preset, [preset]) or form.preset
+    for name in (name for name in _FORM_FIELDS if not user.may_write(name)):
+        fixed = user.fixed.get(name) or getattr(empty, name)
+        if getattr(form, name) not in (fixed, getattr(empty, name)):
+            form.ignore(name, user.why_ignored(name))
+        setattr(form, name, fixed)
+    for name in (name for name in SENT if not user.may_write(name)):
+        fixed = user.fixed.get(name)
+        if form.texts.pop(name, fixed) != fixed:
+            form.ignore(name, user.why_ignored(name))
+        if fixed is not None:  # it overrides the sidecar and the file, even if it is empty
+            form.texts[name] = fixed

@@ -1,0 +1,137 @@
+"""What end users see, and that somebody has decided it for every field."""
+
+import json
+from collections.abc import Iterator
+from typing import Any, get_args
+
+import pytest
+from pydantic import BaseModel
+
+from photo_pipeline import errors
+from photo_pipeline.api.access.end_users import EndUser
+from photo_pipeline.api.access.visible_fields import FACTS, FIELDS, visible, visible_message
+from photo_pipeline.api.contract.parts import EXAMPLES
+from photo_pipeline.api.endpoints import all_endpoints
+from photo_pipeline.api.streaming.frames import Snapshot, SnapshotOfAll
+from photo_pipeline.domain.document import StatusDocument, status_document
+from photo_pipeline.domain.messages import StatusEvent, StatusHint
+from photo_pipeline.domain.photo import StageSlot
+from photo_pipeline.domain.views.detection import Detection
+from support.pipeline import make_photo
+
+OWNER, UPLOADER = EndUser("ada"), EndUser(None, {"preset": "web"})
+
+HIDDEN = {
+    "StatusDocument": "uploaded_by",
+    "StageDocument": "worker",
+    "TimelineDocument": "worker by reason",
+    "StatusEvent": "worker by reason",
+    "StatusHint": "worker by reason earlier",
+    "Moderation": "score band reason by flags version",
+    "PhotoError": "message",
+    "StageError": "message",
+    "BatchDocument": "by",
+    "Counts": "review dead_letters",
+    "CallerDocument": "notice",
+}
+"""Add a new field here, or to ``FIELDS`` if end users may see it."""
+HIDDEN_FACTS = {
+    "detect": "unsafe rules flags detectors extra_tags_missing",
+    "detect.views": "unsafe",
+}
+
+
+def _models_in(annotation: Any) -> Iterator[type[BaseModel]]:
+    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
+        yield annotation
+    for argument in get_args(annotation):
+        yield from _models_in(argument)
+
+
+def _models_for_end_users() -> set[type[BaseModel]]:
+    pending: list[Any] = [Snapshot, SnapshotOfAll, StatusEvent, StatusHint]
+    for endpoint in all_endpoints():
+        if endpoint.access.for_owners or endpoint.path in ("/session", "/uploads/{id}"):
+            pending += [m for r in endpoint.responses.values() for m in _models_in(r.content)]
+    found = set()
+    while pending:
+        found.add(model := pending.pop())
+        for name in FIELDS.get(model.__name__, "").split():
+            pending += _models_in(model.model_fields[name].annotation)
+    return found
+
+
+def test_every_field_is_visible_or_hidden() -> None:
+    models = _models_for_end_users()
+    assert sorted(model.__name__ for model in models) == sorted(FIELDS)
+    for model in models:
+        classified = f"{FIELDS[model.__name__]} {HIDDEN.get(model.__name__, '')}".split()
+        assert sorted(classified) == sorted(model.model_fields), model.__name__
+
+
+def test_every_fact_of_detection_is_visible_or_hidden() -> None:
+    pending: list[tuple[str, type[BaseModel]]] = [("detect", Detection)]
+    for path, model in pending:
+        listed = FACTS[path].split()
+        assert model.model_fields.keys() <= {*listed, *HIDDEN_FACTS.get(path, "").split()}, path
+        for name in model.model_fields.keys() & listed:
+            nested = _models_in(model.model_fields[name].annotation)
+            pending += [(f"{path}.{name}", each) for each in nested]
+
+
+def test_owner_sees_all_other_facts_of_a_real_photo() -> None:
+    document = StatusDocument.model_validate(EXAMPLES["getStatus 200"])
+    seen = visible(document, OWNER)
+    hidden = HIDDEN_FACTS["detect"].split()
+    assert document.detection
+    assert seen.detection == {k: v for k, v in document.detection.items() if k not in hidden}
+    assert (seen.facts, seen.renditions) == (document.facts, document.renditions)
+
+
+@pytest.mark.parametrize("user", [OWNER, UPLOADER])
+def test_scores_and_unlisted_facts_are_hidden_at_any_depth(user: EndUser) -> None:
+    facts: dict[str, Any] = {
+        "resize": {"width": 1, "new": "secret", "notes": [{"code": "c", "new": "secret"}]},
+        "watermark": {"text": "Ada", "marks": {"320": {"text": "Ada", "new": "secret"}}},
+        "detect": {
+            "views": [{"name": "unedited", "unsafe": "secret"}],
+            "faces": [{"box": [0, 0, 1, 1], "score": {"new": "secret"}}],
+            "blurred": {"320": 1},
+        },
+        "of_a_package": {"side": {"long": 2}},
+    }
+    stages = {name: StageSlot(facts=each) for name, each in facts.items()}
+    photo = make_photo().model_copy(update={"pipeline": tuple(stages), "stages": stages})
+    text = visible(status_document(photo), user).model_dump_json()
+    seen = json.loads(text)
+    assert "secret" not in text
+    assert ("Ada" in text) is (user is OWNER)
+    assert seen["detection"]["views"] == [{"name": "unedited"}]
+    assert seen["detection"]["blurred"] == {"320": 1}
+    assert seen["facts"]["of_a_package"] == facts["of_a_package"]
+
+
+def test_unlisted_model_shows_nothing() -> None:
+    class Invoice(BaseModel):
+        lines: list[str]
+        note: str | None = None
+
+    assert visible(Invoice(lines=["a"], note="b"), OWNER) == Invoice(lines=[])
+
+
+@pytest.mark.parametrize(
+    ("error", "seen_by"),
+    [
+        (errors.QuotaExceededError("detail"), [OWNER, UPLOADER]),
+        (errors.OverloadedError("detail"), [OWNER, UPLOADER]),
+        (errors.UnknownPresetError("detail"), [OWNER]),
+        (errors.DetectionUnavailableError("detail"), []),
+        (errors.BlobUnavailableError("detail"), []),
+        (errors.MissingBlobError("detail"), []),
+    ],
+)
+def test_messages_about_the_installation_are_hidden(
+    error: errors.PhotoPipelineError, seen_by: list[EndUser]
+) -> None:
+    users = (None, OWNER, UPLOADER)
+    assert [user for user in users if visible_message(error, user) == "detail"] == [None, *seen_by]
