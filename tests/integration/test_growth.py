@@ -168,6 +168,8 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
         lambda _: (DecisionSelection(verdicts=(Verdict.REJECTED,), before=(EVER, "f")), PAGE),
     ),
     "of an uploader": ("counts.of_uploader", lambda _: ("shop",)),
+    "verdicts of an owner": ("counts.of_owner", lambda _: ("owner-3",)),
+    "decisions about an owner": ("decided", lambda _: (DecisionSelection(owner="owner-3"), PAGE)),
     "begun": ("begun", lambda _: ("resize",)),
     "waiting": ("waiting", lambda _: ("resize", PENDING, EVER)),
     "in the background": ("background", lambda _: (PAGE,)),

@@ -51,7 +51,7 @@ def _kinds(at: datetime) -> Iterator[Mapping[str, Any]]:
         yield {"moderation": Moderation(gate=Gate.HOLD, verdict=verdict).model_dump()}
     for verdict in BY_A_PERSON:
         judged = Moderation(gate=Gate.HOLD, verdict=verdict, by="ada", at=at)
-        yield {"moderation": judged.model_dump(), "uploaded_by": "shop"}
+        yield {"moderation": judged.model_dump(), "uploaded_by": "shop", "owner": "owner-3"}
     for stage in PIPELINE:
         for status in StageStatus:
             ended = status is StageStatus.FAILED

@@ -92,6 +92,7 @@ class DecisionSelection:
     verdicts: tuple[Verdict, ...] = BY_A_PERSON
     by: str | None = None
     before: tuple[datetime, str] | None = None
+    owner: str | None = None
 
 
 MAX_TAGS: Final = 500
@@ -171,6 +172,9 @@ class PhotoCounts(ScopedCounts, Protocol):
 
         At most MAX_COUNTED of each.
         """
+
+    async def of_owner(self, owner: str) -> Mapping[Verdict, int]:
+        """Count the photos of an owner, as ``of_uploader`` counts those of an uploader."""
 
 
 class ScopedPhotos(Protocol):

@@ -272,6 +272,7 @@ class FakePhotos:
             and photo.moderation.verdict in selection.verdicts
             and photo.moderation.by is not None
             and selection.by in (None, photo.moderation.by)
+            and selection.owner in (None, photo.owner)
             and (not selection.before or (photo.moderation.at, photo.id) < selection.before)
         ]
         return [photo for _, _, photo in sorted(found, key=itemgetter(0, 1), reverse=True)][:limit]
@@ -384,6 +385,10 @@ class FakePhotoCounts:
             for photo in await self._photos._all()
             if photo.uploaded_by == name and photo.moderation
         )
+
+    async def of_owner(self, owner: str) -> Mapping[Verdict, int]:
+        photos = await self._of((owner,))
+        return Counter(photo.moderation.verdict for photo in photos if photo.moderation)
 
     async def ended(self, begin: datetime, end: datetime) -> Ended:
         ended = [

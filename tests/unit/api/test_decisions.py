@@ -102,6 +102,22 @@ async def test_review_item_has_texts_labels_and_uploader(client: Client, world: 
     assert (None, None) in others
 
 
+async def test_owners_of_one_key_have_their_own_record(client: Client, world: World) -> None:
+    first = await _held(world, owner="ann")
+    second = await _held(world, owner="ben", uploaded_by=None)
+    rejected = [await _held(world, owner=owner) for owner in ("ben", "ben", "cy")]
+    for photo in rejected:
+        await _decide(client, photo, "reject", "ada")
+    await _held(world, owner="ben")
+
+    items = {each["id"]: each for each in (await _ask(client, "/review"))["items"]}
+    assert items[first.id]["owner"] == "ann"
+    assert items[first.id]["same_uploader"] == {"waiting": 0, "rejected": 0}
+    assert items[second.id]["same_uploader"] == {"waiting": 1, "rejected": 2}
+    decisions = (await _ask(client, "/review/decisions?owner=ben"))["items"]
+    assert {each["photo"]["id"] for each in decisions} == {photo.id for photo in rejected[:2]}
+
+
 def _rendition(name: str, width: int, height: int, **more: Any) -> Rendition:
     file = {"format": "jpeg", "content_type": "image/jpeg", "bytes": 1, "sha256": "0", "key": name}
     return Rendition(name=name, stage=RESIZE, width=width, height=height, **file, **more)

@@ -12,6 +12,7 @@ from photo_pipeline.api.contract.parts import PHOTOS, documented_page
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.review_items import review_items
 from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
+from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.views.review_item import DecisionDocument, ReviewItem
 from photo_pipeline.http.paging import (
@@ -40,6 +41,7 @@ class DecisionQuery(PageQuery):
             "Only decisions of this moderator, with the name that the list shows in `by`."
         ),
     )
+    owner: OwnerId | None = Field(None, description="Only decisions about this owner's photos.")
     cursor: TimeCursor = Field(None, description=CURSOR)
 
 
@@ -70,7 +72,10 @@ async def list_decisions(request: web.Request) -> web.Response:
     """List decisions of moderators."""
     query, services = read_query(request, DecisionQuery), request.app[SERVICES]
     selection = DecisionSelection(
-        verdicts=tuple(map(Verdict, query.verdict)) or BY_A_PERSON, by=query.by, before=query.cursor
+        verdicts=tuple(map(Verdict, query.verdict)) or BY_A_PERSON,
+        by=query.by,
+        before=query.cursor,
+        owner=query.owner,
     )
     read = partial(services.all_stores.photos.decided, selection)
     shown, cursor = await read_page(read, query.limit, _cursor)

@@ -1,24 +1,40 @@
 """Describe photos to moderators."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 
 from aiohttp import web
 
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.views.review_item import ReviewItem, review_item
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 
 
 async def review_items(request: web.Request, photos: Sequence[Photo]) -> list[ReviewItem]:
-    """Return what moderators see of *photos*, and count other photos of their uploaders."""
+    """Return what moderators see of *photos*, and count other photos of their uploaders.
+
+    The uploader of a photo with an owner is that owner, because all owners share a site's key.
+    """
     counts, public_url = request.app[SERVICES].all_stores.photos.counts, request.app[PUBLIC_URL]
-    names = list({photo.uploaded_by for photo in photos if photo.uploaded_by})
-    found = await asyncio.gather(*map(counts.of_uploader, names))
-    of_uploader = dict(zip(names, found, strict=True))
+    owners = {photo.owner for photo in photos if photo.owner}
+    names = {photo.uploaded_by for photo in photos if photo.uploaded_by and not photo.owner}
+    of_owner = await _count_each(counts.of_owner, owners)
+    of_name = await _count_each(counts.of_uploader, names)
     return [
-        review_item(photo, photo.moderation, public_url, of_uploader.get(photo.uploaded_by or ""))
+        review_item(
+            photo,
+            photo.moderation,
+            public_url,
+            of_owner[photo.owner] if photo.owner else of_name.get(photo.uploaded_by or ""),
+        )
         for photo in photos
         if photo.moderation is not None
     ]
+
+
+async def _count_each(
+    count: Callable[[str], Awaitable[Mapping[Verdict, int]]], names: Collection[str]
+) -> dict[str, Mapping[Verdict, int]]:
+    return dict(zip(names, await asyncio.gather(*map(count, names)), strict=True))

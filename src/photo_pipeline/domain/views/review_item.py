@@ -50,7 +50,7 @@ class Code(BaseModel):
 
 
 class OtherPhotos(BaseModel):
-    """How many other photos of the same uploader wait for review or were rejected."""
+    """How many other photos of the same owner or uploader wait for review or were rejected."""
 
     waiting: int
     rejected: int
@@ -95,8 +95,8 @@ class ReviewItem(BaseModel, extra="ignore"):
     uploaded_by: str | None = Field(None, description=UPLOADED_BY_MEANS)
     same_uploader: OtherPhotos | None = Field(
         None,
-        description="How many other photos of this uploader wait or were rejected, each counted "
-        f"up to {MAX_COUNTED}. Null if the uploader is not known.",
+        description="How many other photos of this owner wait or were rejected, each counted up to "
+        f"{MAX_COUNTED}. Without an owner, those of `uploaded_by`. Null if neither is known.",
     )
     folder: str | None = Field(None, description=FOLDER_MEANS)
     metadata: Mapping[str, Any] = Field(

@@ -162,8 +162,14 @@ class MongoPhotoCounts:
         return counts[True]
 
     async def of_uploader(self, name: str) -> Mapping[Verdict, int]:
+        return await self._held({"uploaded_by": name})
+
+    async def of_owner(self, owner: str) -> Mapping[Verdict, int]:
+        return await self._held({"owner": owner})
+
+    async def _held(self, matching: Document) -> Mapping[Verdict, int]:
         verdicts = (*WAITING, Verdict.REJECTED)
-        queries = [{"uploaded_by": name, "moderation.verdict": verdict} for verdict in verdicts]
+        queries = [{**matching, "moderation.verdict": verdict} for verdict in verdicts]
         with mongo_errors():
             counts = [await self._collection.count_documents(q, limit=MAX_COUNTED) for q in queries]
         return dict(zip(verdicts, counts, strict=True))

@@ -105,6 +105,11 @@ INDEXES: Final[Sequence[IndexModel]] = (
         )
         for by in ([], ["moderation.by"])
     ),
+    IndexModel(  # also counts the photos of an owner that wait for a moderator
+        ["owner", *_LATEST_DECISION],
+        name="verdicts_of_owner",
+        partialFilterExpression={**_with("owner"), **_with("moderation.verdict")},
+    ),
     IndexModel(
         ["uploaded_by", "moderation.verdict"],
         partialFilterExpression={"uploaded_by": {"$gt": ""}, **_with("moderation.verdict")},

@@ -373,6 +373,8 @@ class MongoPhotos:
     async def decided(self, selection: DecisionSelection, limit: int) -> list[Photo]:
         matching: Document = {"moderation.verdict": {"$in": list(selection.verdicts)}}
         matching |= {"moderation.by": selection.by} if selection.by else DECIDED
+        if selection.owner is not None:
+            matching["owner"] = selection.owner
         if selection.before is not None:
             at, photo_id = selection.before
             matching["moderation.at"] = {"$lte": at}
