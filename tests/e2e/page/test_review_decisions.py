@@ -127,6 +127,7 @@ async def test_review_reason_is_shown(held: PageService, page: Page) -> None:
         await expect(page.get_by_text(text, exact=True)).to_be_visible()
     for band, reason, text in (
         ("ok", "detection did not check: pages", "could not check all of the file"),
+        ("ok", "edited after its approval", "It was edited after its approval."),
         ("review", "flagged for review by detection (view: hdr)", "one such view (hdr) 0.50"),
     ):
         rated = {"verdict": "review", "score": 0.5, "band": band, "reason": reason, "by": None}

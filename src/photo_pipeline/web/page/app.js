@@ -21,6 +21,7 @@ import { galleryView } from "./views/gallery/gallery.js";
 import { readFilters } from "./views/gallery/terms.js";
 import { operationsView } from "./views/operations/operations.js";
 import { photoView } from "./views/photo/photo.js";
+import { sendingRejections } from "./views/review/rejections.js";
 import { reviewView } from "./views/review/review.js";
 import { sendingVerdicts } from "./views/review/verdicts.js";
 import { signInView } from "./views/sign-in.js";
@@ -137,7 +138,7 @@ async function start() {
     content.focus();
   });
   addEventListener("beforeunload", (event) => {
-    if (sending() || sendingVerdicts()) event.preventDefault();
+    if (sending() || sendingVerdicts() || sendingRejections()) event.preventDefault();
   });
   onKeyNeeded(() => {
     // Several requests may be refused before the view changes.

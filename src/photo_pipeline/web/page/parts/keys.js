@@ -9,12 +9,18 @@ import { button, el, go, isTyping, openDialog } from "./ui.js";
 /** The locale sections with shortcuts: each has a `name`, and `keys` with descriptions. */
 const AREAS = ["frame", "gallery", "search", "photo", "uploads", "review"];
 const ROUTES = { p: "#/photos", u: "#/uploads/latest", o: "#/operations", r: "#/review" };
-/** @type {Record<string, Api.Scope>} The shortcuts that the help lists only with a scope. */
-const SCOPES = { "g o": "operate", "g r": "review", p: "operate", "Ctrl z": "operate" };
+/** @type {Record<string, Api.Scope[]>} The shortcuts that the help lists only with one of these scopes. */
+const SCOPES = {
+  "g o": ["operate"],
+  "g r": ["review"],
+  p: ["operate"],
+  r: ["review"],
+  "Ctrl z": ["operate", "review"],
+};
 const OFF = "single-keys-off";
 
 /** Whether single characters are shortcuts: speech input types them by accident. */
-const singleKeys = () => !rememberedString(OFF);
+export const singleKeys = () => !rememberedString(OFF);
 
 function setSingleKeys(on) {
   remember(OFF, on ? "" : "yes");
@@ -78,7 +84,7 @@ function help() {
     ),
     el("dd", {}, text),
   ];
-  const isAllowed = (keys) => !SCOPES[keys] || may(SCOPES[keys]);
+  const isAllowed = (keys) => SCOPES[keys]?.some(may) ?? true;
   const areas = AREAS.filter((name) => name !== "review" || may("review"))
     .map(textAt)
     .filter((area) => area?.keys);

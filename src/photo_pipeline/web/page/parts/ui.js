@@ -125,7 +125,7 @@ const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 export const listed = (words) => format("ListFormat").format(words);
 
 let hiding;
-/** Show a message for a few seconds, with an optional action. */
+/** Show a message for a few seconds, with an optional action, which may ask for more `ms`. */
 export function toast(text, action) {
   const container = document.getElementById("toast");
   clearTimeout(hiding);
@@ -137,7 +137,7 @@ export function toast(text, action) {
     el("span", {}, text),
     ...(action ? [button(action.text, { kind: "plain", onclick: run })] : []),
   );
-  hiding = setTimeout(() => container.replaceChildren(), 8000);
+  hiding = setTimeout(() => container.replaceChildren(), action?.ms ?? 8000);
 }
 
 /** Copy a text to the clipboard; *what* names it in the message, such as "3 links". */

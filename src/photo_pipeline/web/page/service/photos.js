@@ -45,6 +45,7 @@ export function report(photo) {
 export const inProgress = (photo) => photo.status === "queued" || photo.status === "processing";
 /** Whether a photo is withheld: it waits for detection or for a moderator, or was rejected. */
 export const held = (photo) => Boolean(photo.moderation) && !["passed", "approved"].includes(photo.moderation.verdict);
+export const isRejected = (photo) => photo.moderation?.verdict === "rejected";
 
 /** The rendition to show at a width of so many pixels: the smallest that is large enough. */
 export function rendition(photo, pixels) {

@@ -1,11 +1,13 @@
-// The actions for a photo: edit, reprocess, download the original, delete.
+// The actions for a photo: edit, reprocess, download the original, reject, delete.
 
 import { openPresetDialog } from "../../parts/preset-dialog.js";
 import { t } from "../../parts/text.js";
 import { button, el, linkButton, toast } from "../../parts/ui.js";
 import { apiUrl, post } from "../../service/api.js";
-import { held, inProgress } from "../../service/photos.js";
+import { held, inProgress, isRejected } from "../../service/photos.js";
 import { may, mayEdit } from "../../service/session.js";
+import { openRejectDialog } from "../review/reject-dialog.js";
+import { reject } from "../review/rejections.js";
 import { openEditor } from "./editor/editor.js";
 
 /** @param {Api.StatusDocument} photo */
@@ -22,7 +24,15 @@ export const actions = (photo, remove, edited) =>
       button(t("photo.again"), { "data-name": "again", onclick: () => reprocess(photo) }, "again"),
     photo.links.original &&
       linkButton(t("photo.original"), apiUrl(photo.links.original), { download: photo.filename }, "save"),
+    !isRejected(photo) &&
+      may("review") &&
+      button(t("review.reject"), { "data-name": "reject", onclick: () => askAndReject(photo) }, "hidden"),
     mayEdit() && button(t("photo.delete"), { kind: "risky", "data-name": "delete", onclick: remove }, "trash"),
+  );
+
+const askAndReject = ({ id, filename, revision, moderation }) =>
+  openRejectDialog(t("review.rejection.title", { n: 1, name: filename }), (body) =>
+    reject([{ id, read: revision, moderation }], body),
   );
 
 /** Reprocess the photo; its current preset is preselected. Unchanged stages are skipped. */

@@ -2,6 +2,7 @@
 
 import { go } from "../../parts/ui.js";
 import { mayEdit } from "../../service/session.js";
+import { undoLatestRejection } from "../review/rejections.js";
 import { backUrl } from "./render.js";
 import { NEWER, OLDER } from "./state.js";
 
@@ -22,5 +23,7 @@ export const photoKeys = (state, renderer, { turnTo, remove }) => ({
   t: handled(() => renderer.focus("alt_text")),
   e: handled(() => renderer.control("edit")?.click()),
   p: handled(() => renderer.control("again")?.click()),
+  r: handled(() => renderer.control("reject")?.click()),
+  "ctrl z": undoLatestRejection,
   Delete: () => Boolean(state.document) && mayEdit() && remove(),
 });

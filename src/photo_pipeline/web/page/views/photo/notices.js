@@ -6,6 +6,8 @@ import { button, el, icon, linkButton, toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { letterOf, retryPhoto } from "../../service/failures.js";
 import { may } from "../../service/session.js";
+import { moderatorName } from "../review/facts.js";
+import { undoRejections } from "../review/rejections.js";
 
 /** The dead letter of a failed photo with its traceback, as far as the caller may see it. */
 export async function details(photo) {
@@ -71,11 +73,17 @@ export function waiting(photo) {
     "section",
     { class: "notice" },
     el("h2", {}, icon("hidden"), title),
-    el("p", {}, t(`photo.held.${name}.text`, { by, reason })),
+    el("p", {}, t(`photo.held.${name}.text`, { by: moderatorName(by), reason })),
     ["review", "blocked"].includes(verdict) &&
       may("review") &&
       el("p", { class: "row" }, linkButton(t("photo.review"), `#/review/${photo.id}`)),
+    verdict === "rejected" && may("review") && el("p", { class: "row" }, undoButton(photo)),
   );
+}
+
+function undoButton(photo) {
+  const onclick = ({ detail }) => detail < 2 && undoRejections([photo]); // a double click undoes once
+  return button(t("review.rejection.undo"), { "data-name": "undo", onclick }, "undo");
 }
 
 export function privacy(photo) {

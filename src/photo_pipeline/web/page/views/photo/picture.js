@@ -3,7 +3,7 @@
 import { labelName, t } from "../../parts/text.js";
 import { el, icon, listed } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
-import { held, photos } from "../../service/photos.js";
+import { held, isRejected, photos } from "../../service/photos.js";
 
 export function picture(photo, shown, faces, before) {
   // A failed photo shows its original, as far as the browser can decode it.
@@ -12,7 +12,8 @@ export function picture(photo, shown, faces, before) {
     (shown?.url ?? original) && !held(photo) ? apiUrl(shown?.url ?? original) : photos.get(photo.id)?.preview;
   if (!source || held(photo)) {
     const name = held(photo) ? "hidden" : photo.status === "failed" ? "alert" : "wait";
-    return el("div", { class: "nothing" }, icon(name), el("p", {}, t(`photo.noPicture.${name}`)));
+    const text = t(`photo.noPicture.${isRejected(photo) ? "rejected" : name}`);
+    return el("div", { class: "nothing" }, icon(name), el("p", {}, text));
   }
   const image = el("img", { src: source, alt: described(photo), decoding: "async", draggable: "false" });
   // The previous picture stays as the background until the new one has loaded.

@@ -129,6 +129,8 @@ export class PhotoRenderer {
     const name = focusedIn(this.node)?.dataset.name;
     change();
     if (name && !focusedIn(this.node)) this.focus(name);
+    // A verdict removes the button that gave it. What has changed is at the top.
+    if (["reject", "undo"].includes(name) && !focusedIn(this.node)) this.control("name")?.focus();
   }
 }
 

@@ -4,8 +4,10 @@ import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { button, el, emptyView, linkButton } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
+import { held, isRejected } from "../../service/photos.js";
 import { may, userName } from "../../service/session.js";
-import { decisionText } from "./facts.js";
+import { decisionsUrl, decisionText } from "./facts.js";
+import { undoRejections } from "./rejections.js";
 import { tabs } from "./tabs.js";
 import { ANONYMOUS, allSent, withdraw } from "./verdicts.js";
 import { pictureOf } from "./viewer.js";
@@ -13,14 +15,10 @@ import { pictureOf } from "./viewer.js";
 const VERDICTS = ["approved", "rejected"];
 const PIXELS = 320;
 
-const link = (filters) => {
-  const query = new URLSearchParams(Object.entries(filters).filter(([, value]) => value));
-  return `#/review/decisions${query.size ? `?${query}` : ""}`;
-};
-
 /** @returns {View} */
 export function decisionsView(query) {
-  const [verdict, by] = [query.get("verdict"), query.get("by")];
+  const [verdict, by, owner] = ["verdict", "by", "owner"].map((name) => query.get(name));
+  const link = (filters) => decisionsUrl({ owner, ...filters });
   const list = el("ul", { class: "log" });
   const more = el("p", { class: "row" });
   const body = el("div", {}, list, more);
@@ -43,11 +41,12 @@ export function decisionsView(query) {
       chip(t("review.log.all"), { by }, !verdict),
       VERDICTS.map((one) => chip(t(`review.log.${one}`), { by, verdict: one }, verdict === one)),
       names.map((name) => chip(t("review.log.by", { name }), { verdict, by: by === name ? null : name }, by === name)),
+      owner && chip(t("search.owner", { owner }), { verdict, by, owner: null }, true),
     );
   }
 
   async function read(cursor) {
-    const terms = Object.entries({ verdict, by, cursor }).filter(([, value]) => value);
+    const terms = Object.entries({ verdict, by, owner, cursor }).filter(([, value]) => value);
     try {
       await allSent(); // else the latest ones are missing
       const page = await fetchJson(`/review/decisions?${new URLSearchParams(terms)}`);
@@ -86,10 +85,10 @@ export function decisionsView(query) {
     async function undoDecision() {
       if (asked) return;
       asked = true;
-      asked = await withdraw([photo]);
-      if (!asked) return again(); // the decision may have changed
+      const outcome = await undoneText(photo);
+      if (!outcome) return again(); // the decision may have changed
       const focused = document.activeElement === back;
-      const state = el("p", { class: "soft", tabindex: "-1" }, t("review.log.waitsAgain"));
+      const state = el("p", { class: "soft", tabindex: "-1" }, outcome);
       back.replaceWith(state);
       if (focused) state.focus();
     }
@@ -115,6 +114,13 @@ export function decisionsView(query) {
 
   read();
   return { title: t("review.ways.decisions"), node };
+}
+
+/** Undo the decision about *photo*, and return what has become of it; null if the API has refused. */
+async function undoneText(photo) {
+  if (!isRejected(photo)) return (await withdraw([photo])) ? t("review.log.waitsAgain") : null;
+  const [undone] = await undoRejections([photo]);
+  return undone ? t(held(undone) ? "review.log.waitsAgain" : "review.log.published") : null;
 }
 
 /** A placeholder that loads the picture on click. */

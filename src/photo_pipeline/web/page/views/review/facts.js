@@ -1,17 +1,23 @@
-// Why a photo is waiting for review, who uploaded it, and its metadata.
+// Why a photo is waiting for review, whose it is, and its metadata.
 
 import { format, labelName, t } from "../../parts/text.js";
 import { clock, el, listed, shortDay } from "../../parts/ui.js";
+import { fetchJson } from "../../service/api.js";
+import { galleryUrl } from "../../service/lists.js";
+import { may } from "../../service/session.js";
 import { ANONYMOUS } from "./verdicts.js";
 
 /* The API's prefixes of these reasons. */
 const BLOCKLISTED = "known picture: ";
 const NOT_RUN = "detection did not run: ";
 const UNCHECKED = "detection did not check: ";
+const EDITED = "edited after its approval";
+const NEW_WATERMARK = "its watermark has changed";
 const FLAG_REASONS = /(^|; )(rule|code) (met|found|not checked): .*/s;
 const VIEW = /\(view: (\w+)\)$/;
 
 const MAX_METADATA_LINES = 8; // lines of the client's metadata
+const MAX_REJECTIONS = 3; // of an owner; a link leads to the others
 
 const score = (value) => format("NumberFormat", { minimumFractionDigits: 2, maximumFractionDigits: 2 }).format(value);
 
@@ -76,6 +82,8 @@ function rating(moderation, thresholds) {
 /** The reason, unless it is the score. After an Undo, `reason` is still that of the moderator. */
 function inWords(/** @type {Api.Moderation} */ { score: rated, reason, band, by, verdict }) {
   if (!by && reason?.startsWith(BLOCKLISTED)) return t("review.why.known", { label: reason.slice(BLOCKLISTED.length) });
+  if (!by && reason?.startsWith(EDITED)) return t("review.why.edited");
+  if (!by && reason?.startsWith(NEW_WATERMARK)) return t("review.why.newWatermark");
   if (rated === null && !by && reason?.startsWith(NOT_RUN))
     return t("review.why.notCheckedBecause", { reason: reason.slice(NOT_RUN.length) });
   if (rated === null) return t("review.why.notChecked");
@@ -86,12 +94,13 @@ function inWords(/** @type {Api.Moderation} */ { score: rated, reason, band, by,
 }
 
 /**
- * The uploader, and the metadata from the file and from the client.
+ * The owner, the uploader, and the metadata from the file and from the client.
  * @param {Api.ReviewItem} item
  */
 export function facts(item) {
   const {
     created_at: at,
+    owner,
     uploaded_by: by,
     same_uploader: others,
     origin,
@@ -111,8 +120,9 @@ export function facts(item) {
     el(
       "dl",
       {},
-      known("by", by),
+      owner ? known("owner", ownerOf(item.id, owner)) : known("by", by),
       others && known("others", othersOf(others)),
+      owner && known("by", by),
       known("at", t("review.when", { day: shortDay(at), time: clock(at) })),
       known("folder", item.folder),
       known("labels", shown.length > 0 && listed(shown)),
@@ -123,7 +133,40 @@ export function facts(item) {
       data.length > MAX_METADATA_LINES && row("…", t("review.facts.more", { n: data.length - MAX_METADATA_LINES })),
     ),
     earlier(item.decisions ?? []),
+    owner && others?.rejected > 0 && rejectionsOf(item),
   );
+}
+
+/** A link from which the browser's Back button returns to this photo, not to the first one that waits. */
+const detour = (id, href, text) =>
+  el("a", { href, onclick: () => history.replaceState(null, "", `#/review/${id}`) }, text);
+
+const ownerOf = (id, owner) => [
+  el("bdi", {}, owner),
+  may("read") && [" · ", detour(id, galleryUrl([{ kind: "owner", value: owner }]), t("review.facts.photos"))],
+];
+
+const rejectionNodes = new WeakMap(); // item: its node, because the panel is rendered many times
+
+/** The latest rejections of the owner's photos. Their pictures stay hidden. */
+function rejectionsOf(item) {
+  if (rejectionNodes.has(item)) return rejectionNodes.get(item);
+  const filters = { verdict: "rejected", owner: item.owner };
+  const list = el("ul");
+  const all = detour(item.id, decisionsUrl(filters), t("review.facts.allRejections"));
+  const node = el("div", { class: "rejections" }, el("h2", {}, t("review.facts.rejections")), list, all);
+  rejectionNodes.set(item, node);
+  fetchJson(`/review/decisions?${new URLSearchParams({ ...filters, limit: `${MAX_REJECTIONS}` })}`).then(
+    ({ items }) => list.append(...items.map(decisionLine)),
+    () => rejectionNodes.delete(item), // the link still leads to them
+  );
+  return node;
+}
+
+/** The route of the log of decisions, with those *filters* that have a value. */
+export function decisionsUrl(filters) {
+  const query = new URLSearchParams(Object.entries(filters).filter(([, value]) => value));
+  return `#/review/decisions${query.size ? `?${query}` : ""}`;
 }
 
 const othersOf = ({ waiting, rejected }) =>
@@ -140,19 +183,16 @@ const flat = (value, name = "") =>
     : [[name, String(value)]];
 
 const earlier = (decisions) =>
-  decisions.length > 0 && [
-    el("h2", {}, t("review.facts.earlier")),
-    el(
-      "ul",
-      {},
-      decisions.map((one) => el("li", {}, decisionText(one), one.reason && `: ${one.reason}`)),
-    ),
-  ];
+  decisions.length > 0 && [el("h2", {}, t("review.facts.earlier")), el("ul", {}, decisions.map(decisionLine))];
+
+const decisionLine = (one) => el("li", {}, decisionText(one), one.reason && `: ${one.reason}`);
+
+export const moderatorName = (by) => (by === ANONYMOUS ? t("review.somebody") : by);
 
 /** "Rejected by ada, 24 Dec, 14:05". */
 export const decisionText = ({ verdict, by, at }) =>
   t(`review.told.${verdict}`, {
-    name: by === ANONYMOUS ? t("review.somebody") : by,
+    name: moderatorName(by),
     day: shortDay(at),
     time: clock(at),
   });

@@ -50,7 +50,8 @@ export function withdraw(items) {
   return send(items, { verdict: "undecided" }, false);
 }
 
-function forget({ id }) {
+/** Stop offering to undo the decision about a photo. */
+export function forget({ id }) {
   keep(decided.map((items) => items.filter((item) => item.id !== id)).filter((items) => items.length));
 }
 
@@ -73,15 +74,15 @@ function send(items, body, decides) {
   return last;
 }
 
+/** @returns {Promise<Api.StatusDocument>} The photo after a verdict, which applies only to *revision* if given. */
+export const postVerdict = (id, body, revision) =>
+  // The API records who decides, and knows it if there are keys.
+  fetchJson(`/review/${id}`, { method: "POST", body: { ...body, by: userName() ? undefined : ANONYMOUS }, revision });
+
 /** Send one verdict, unless somebody else has changed the photo. Resolve to the error, if there is one. */
 async function sendOne(item, body, mark) {
   try {
-    const photo = await fetchJson(`/review/${item.id}`, {
-      method: "POST",
-      // The API records who decides, and knows it if there are keys.
-      body: { ...body, by: userName() ? undefined : ANONYMOUS },
-      revision: await seenRevision(item),
-    });
+    const photo = await postVerdict(item.id, body, await seenRevision(item));
     revisions.set(item.id, photo.revision);
     mark.at = performance.now();
     return null;

@@ -10,6 +10,7 @@ import { openLinks } from "../../../sharing/links.js";
 import { focusedPhoto } from "../grid.js";
 import { writeAltTexts } from "./alt-texts.js";
 import { comparePhotos, MAX_COMPARED } from "./compare.js";
+import { rejectChosen } from "./reject.js";
 import { reprocess } from "./reprocess.js";
 
 /**
@@ -22,6 +23,7 @@ export const ACTIONS = {
   compare: { key: "c", icon: "photos", second: true },
   altText: { key: "t", icon: "code", allowed: mayEdit, second: true },
   again: { key: "p", icon: "again", allowed: () => may("operate"), second: true },
+  reject: { key: "r", icon: "hidden", allowed: () => may("review") },
   remove: { key: "Delete", icon: "trash", allowed: mayEdit },
 };
 
@@ -47,6 +49,15 @@ export function actionRunner(controller, grid, hasFocus) {
     again(photos, n) {
       const { version } = selection;
       reprocess(photos, n, (failed, reasonOf) => controller.keep(failed, reasonOf, version));
+    },
+    reject(photos, n) {
+      const { version } = selection;
+      const last = loaded(photos).at(-1);
+      return rejectChosen(photos, n, (errors) => {
+        const focused = hasFocus(); // the bar disappears with the selection
+        controller.keep([...errors.keys()], (photo) => errors.get(photo).message, version);
+        if (focused && last && selection.isEmpty) grid.focus(last);
+      });
     },
     remove(photos, n) {
       const known = loaded(photos);

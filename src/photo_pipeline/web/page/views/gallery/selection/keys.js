@@ -1,5 +1,6 @@
 // The keyboard shortcuts of the selection. Each returns whether it has handled the key.
 
+import { undoLatestRejection } from "../../review/rejections.js";
 import { focusedPhoto, photoAt } from "../grid.js";
 import { ACTIONS, isAllowed } from "./actions.js";
 
@@ -18,6 +19,7 @@ export function selectionKeys(gallery, controller, run) {
   return {
     ...Object.fromEntries(Object.entries(ACTIONS).map(([name, { key }]) => [key, action(name)])),
     Backspace: action("remove"), // labelled "delete" on a Mac
+    "ctrl z": undoLatestRejection,
     x() {
       const photo = focusedPhoto() ?? photoAt(gallery.querySelector("li:hover"));
       if (photo?.id) controller.flip(photo);
