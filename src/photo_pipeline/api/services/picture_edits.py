@@ -4,11 +4,13 @@ from typing import Final
 
 from pydantic import BaseModel, Field
 
+from photo_pipeline.api.access.owner_scope import current_owner
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.runs import current_preset
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.pictures.edit import Fraction, PhotoEdit
+from photo_pipeline.domain.presets.owner_edits import preset_for_owner
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.takedowns import decision_time
@@ -17,7 +19,9 @@ from photo_pipeline.storage.edit_files import edit_files
 
 PICTURE_EDITS_MEAN: Final = (
     "A new `edit` or `focal_point` starts another run, with the current parameters of the photo's "
-    "preset. The photo must be `done` or `failed` for that; otherwise nothing is changed. After a "
+    "preset. With an owner's token, the photo keeps its version of the preset, unless the current "
+    "one is stricter. "
+    "The photo must be `done` or `failed` for that; otherwise nothing is changed. After a "
     "new `edit` the photo has no renditions until the run has made them, and moderation judges it "
     "again. The run ends with an outcome event that has the new URLs."
 )
@@ -53,7 +57,10 @@ async def picture_change(wanted: PictureEdits, photo: Photo, services: Services)
     if (edit, point) == (photo.edit, photo.focal_point):
         return None
     edited = with_edit(photo, edit, point, at=at)
-    preset = services.plans.usable(current_preset(services.plans.presets, photo))
+    preset = current_preset(services.plans.presets, photo)
+    preset = services.plans.usable(
+        preset_for_owner(photo.preset, preset) if current_owner() else preset
+    )
     return run_edited(
         photo,
         edited,

@@ -1,0 +1,62 @@
+"""Choose the preset for the run that an owner's edit starts.
+
+Only the operator may loosen a photo's preset, by reprocessing it. But an edit makes a new picture,
+which should pass today's moderation, and be restricted like today's uploads.
+"""
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.domain.presets.preset import Preset, Serve
+from photo_pipeline.domain.stage import ORIGINAL
+
+_DETECT: Final = "detect"
+_GATES: Final = (Gate.OFF, Gate.HOLD, Gate.BLOCK)  # from the weakest
+_MODERATION: Final = ("detectors", "review", "block", "rules", "min_rule", "review_codes")
+_OF_PICTURES: Final = ("rendition", "blur_faces", "blur_score", "blur_encoding", "unblurred")
+"""The parameters of ``detect`` that depend on the preset's renditions, or restrict them."""
+
+
+def preset_for_owner(own: Preset, current: Preset) -> Preset:
+    """Return the photo's *own* copy of its preset, unless the *current* preset is stricter.
+
+    If that is also looser in another way, the copy gets only its moderation and its signatures.
+    """
+    moderates_anew = current.gate is not Gate.OFF and _moderation(current) != _moderation(own)
+    if not (moderates_anew or any(_stricter(current, own))):
+        return own
+    if not any(_stricter(own, current)):
+        return current
+    fields = own.model_dump() | {
+        "gate": max(own.gate, current.gate, key=_GATES.index),
+        "serve": Serve.SIGNED if current.serve is Serve.SIGNED else own.serve,
+        "on_demand": own.on_demand and current.on_demand,
+    }
+    if current.gate is not Gate.OFF:
+        fields["stages"] = {**own.stages, _DETECT: _detection(own, current)}
+        fields["left_out"] = [name for name in own.left_out if name != _DETECT]
+    return Preset.model_validate(fields)
+
+
+def _stricter(first: Preset, second: Preset) -> Iterator[bool]:
+    yield _GATES.index(first.gate) > _GATES.index(second.gate)
+    yield first.serve is Serve.SIGNED and second.serve is not Serve.SIGNED
+    yield second.on_demand and not first.on_demand
+    yield from (first.restriction(name) > second.restriction(name) for name in first.withheld)
+
+
+def _moderation(preset: Preset) -> list[Any]:
+    return [preset.stages.get(_DETECT, {}).get(name) for name in _MODERATION]
+
+
+def _detection(own: Preset, current: Preset) -> dict[str, Any]:
+    """Return the *current* parameters of ``detect`` for the pictures that *own* makes."""
+    before = own.stages.get(_DETECT, {"rendition": ORIGINAL})
+    parameters = {k: v for k, v in current.stages[_DETECT].items() if k not in _OF_PICTURES}
+    parameters |= {name: before[name] for name in _OF_PICTURES if name in before}
+    if before.get("blur_faces"):  # blurring needs the detector, with a threshold above its own
+        parameters["min_face"] = before["min_face"]
+        if "faces" not in parameters["detectors"]:
+            parameters["detectors"] = [*parameters["detectors"], "faces"]
+    return parameters
