@@ -202,12 +202,25 @@ async def test_planted_words_are_found_nowhere(  # noqa: PLR0915  # one service 
         grace = await api.token("grace")
         single = await service.upload(picture(6), grace, **planted(6))
         await service.is_archived(single)
+        verdict = {"verdict": "reject", "reason": "abuse", "known": "abuse"}
+        await api.json(f"/review/{single}", "POST", json=verdict)
+        job = {"action": "archive", "photos": {"q": WORD}, "state": "paused"}
+        await api.json("/jobs", "POST", 202, json=job)
         assert await grace.status(f"/photos/{edited}?erase=true", "DELETE") == 404
         unclear = await grace.json(f"/photos/{single}?erase=perhaps", "DELETE", 202)
         assert (unclear["ignored"][0]["field"], unclear.get("job")) == ("erase", None)
         assert (await api.json(f"/status/{single}"))["filename"] == f"{WORD}-6.jpg"
         accepted = await grace.json(f"/photos/{single}?erase=true", "DELETE", 202)
-        assert (await service.reaches(f"/jobs/{accepted['job']}", state="done"))["done"] == 1
+        job = await service.reaches(f"/jobs/{accepted['job']}", state="done")
+        assert (job["done"], job["by_owner"]) == (1, True)
+        assert await service.places(WORD) & set(collections) == {"jobs"}
+        assert service.files([single]) == [f for f in service.archived() if single in f.parts] != []
+        timeline = (await api.json(f"/status/{single}"))["timeline"]
+        assert "abuse" in [entry.get("reason") for entry in timeline]
+        assert "abuse" in [entry["label"] for entry in (await api.json("/known"))["items"]]
+
+        await service.erase(f"/photos/{single}?erase=true")
+        assert await service.places("abuse") == set()
         assert await service.places(WORD) == set()
         assert (await grace.json(f"/status/{other}"))["status"] == "done"
 

@@ -10,15 +10,16 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from photo_pipeline.api.services.erasure import start_owner_erasure
+from photo_pipeline.api.services.erasure import start_owner_erasure, start_photo_erasure
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.blocklist import blocklist_entry
+from photo_pipeline.domain.messages import verdict_events
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.runs.editing import run_edited, with_edit
-from photo_pipeline.domain.runs.job import ActivePhoto
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.runs.job import ActivePhoto, Job
+from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.domain.takedowns import decision_time, unblocking_of
 from photo_pipeline.jobs.erasure import Erase
 from photo_pipeline.reconcile import takedowns
@@ -37,6 +38,8 @@ from photo_pipeline.storage.stores import Stores
 from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.tools.verify.run import verify
+from photo_pipeline.urls.public_url import UNKNOWN
+from photo_pipeline.worker.erased_events import WithoutErasedData
 from support.pipeline import World
 from support.stored_photos import finished_photo, small_photo
 
@@ -80,6 +83,33 @@ class Library:
         photo = await self.get(photo_id)
         at = decision_time(photo)
         await self.stores.blocklist.put([blocklist_entry(photo, label="spam", by=None, at=at)])
+
+    async def erase(self, job: Job, photo_id: str) -> None:
+        """Do the work of *job* for one photo."""
+        erase = Erase(
+            stores=self.stores,
+            blobs=self.blobs,
+            publisher=World().publisher,
+            remove_dead_messages=AsyncMock(),
+            had_archive=AsyncMock(return_value=True),
+            has_archive=AsyncMock(return_value=False),
+        )
+        for _ in range(2):
+            ended = await erase(job, ActivePhoto(id=photo_id, run=1), None)
+        assert ended
+
+    async def erase_by_owner(self, photo_id: str) -> None:
+        await self.erase(
+            await start_photo_erasure(photo_id, self.stores, None, by_owner=True), photo_id
+        )
+
+    async def evidence(self, photo_id: str) -> tuple[object, ...]:
+        """Return the owner, moderators and label of an erased photo, and if copies stay."""
+        photo = await self.get(photo_id)
+        assert (photo.filename, photo.sha256, photo.erasure is None) == ("", "", False)
+        moderators = [each.by for each in photo.timeline if each.type is EventType.PHOTO_REJECTED]
+        label = (await self.stores.blocklist.entries([photo_id]))[photo_id].label
+        return photo.owner, moderators, label, not photo.erasure.in_archive
 
     async def reconcile(self) -> int:
         recorder = takedowns.TakedownRecorder(
@@ -252,6 +282,55 @@ async def test_an_erasure_that_had_only_begun_is_finished(library: Library) -> N
             photo.id == spared
         )
     assert await stores.owners.get("ada") is None
+
+
+async def add_rejected(library: Library) -> str:
+    photo_id = await library.add(owner="eve")
+    await library.judge(photo_id, Verdict.REJECTED)
+    await library.block(photo_id)
+    return photo_id
+
+
+async def test_an_erasure_by_the_owner_is_repeated_as_such(library: Library) -> None:
+    early, late = await add_rejected(library), await library.add(owner="eve")
+    async with library.lost_changes():
+        await library.judge(late, Verdict.REJECTED)
+        await library.block(late)
+        await library.erase_by_owner(early)
+        await library.erase_by_owner(late)
+        assert await library.evidence(early) == ("eve", ["ada"], "spam", True)
+    assert await library.evidence(early) == ("eve", ["ada"], "spam", True)
+    assert await library.evidence(late) == ("eve", ["recover"], "restored", True)
+
+    async with library.lost_changes():
+        await start_owner_erasure("eve", library.stores, None)
+    assert (await library.evidence(early))[:3] == (None, [None], "erased")
+
+
+@pytest.mark.parametrize("owner_asks_first", [True, False])
+@pytest.mark.parametrize("owners_job_runs_first", [True, False])
+async def test_a_full_erasure_wins_against_that_by_the_owner(
+    library: Library, owner_asks_first: bool, owners_job_runs_first: bool
+) -> None:
+    photo_id, jobs = await add_rejected(library), {}
+    for by_owner in (owner_asks_first, not owner_asks_first):
+        jobs[by_owner] = await start_photo_erasure(
+            photo_id, library.stores, None, by_owner=by_owner
+        )
+    for by_owner in (owners_job_runs_first, not owners_job_runs_first):
+        await library.erase(jobs[by_owner], photo_id)
+    assert (await library.evidence(photo_id))[1:] == ([None], "erased", False)
+    again = await start_photo_erasure(photo_id, library.stores, None, by_owner=True)
+    assert again.id == jobs[True].id
+
+
+async def test_an_erasure_by_the_owner_does_not_drop_a_waiting_rejection(library: Library) -> None:
+    photo_id, handle = await add_rejected(library), AsyncMock()
+    (event,) = verdict_events(await library.get(photo_id))
+    await library.erase_by_owner(photo_id)
+    await WithoutErasedData(handle, library.stores, UNKNOWN)(event)
+    (sent,) = handle.call_args.args
+    assert (sent.type, sent.owner, sent.photo.filename) == (event.type, "eve", "")
 
 
 async def test_an_owner_who_returns_after_an_erasure_stays(library: Library) -> None:

@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from photo_pipeline.domain.photo import Erasure, Photo, StageSlot, TimelineEntry
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.status import VERDICT_EVENTS
 from photo_pipeline.domain.trace_context import trace_of
 
 ERASED: Final = "erased"
@@ -26,7 +27,8 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
 
     The document itself stays, so that late workers and events see a deleted photo and remove what
     they have written. It is built anew, so that a field added later is erased too. ``owner``
-    stays until the last step.
+    stays until the last step. An erasure by the owner leaves the decisions of moderators, and
+    ``owner`` too, by which a full erasure finds the rest.
     """
     return Photo(
         id=tombstone.id,
@@ -40,7 +42,9 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
         pipeline=tombstone.pipeline,
         stages={name: StageSlot(status=slot.status) for name, slot in tombstone.stages.items()},
         timeline=tuple(
-            TimelineEntry(at=entry.at, type=entry.type, stage=entry.stage)
+            entry
+            if erasure.by_owner and entry.type in VERDICT_EVENTS
+            else TimelineEntry(at=entry.at, type=entry.type, stage=entry.stage)
             for entry in tombstone.timeline
         ),
         traceparent=trace_of({}).traceparent,

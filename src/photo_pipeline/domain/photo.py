@@ -167,10 +167,12 @@ class Erasure(_Facts):
 
     ``in_archive``: the role ``archive`` has yet to erase its copies. ``error`` says what remains.
     ``batch`` is that of the photo, until the last step has removed the batch if it is empty.
+    ``by_owner``: a token has asked for it, so it is limited to what the owner supplied.
     """
 
     job: int
     of_owner: bool = False
+    by_owner: bool = False
     batch: str | None = None
     in_archive: bool = False
     error: str | None = None
@@ -344,6 +346,11 @@ class Photo(_Facts):
     def held(self) -> bool:
         """Whether moderation holds the photo, so that only its status may be served."""
         return self.moderation is not None and not self.moderation.released
+
+    @property
+    def fully_erased(self) -> bool:
+        """Whether an erasure has begun that leaves only the id, unlike one by the owner."""
+        return self.erasure is not None and not self.erasure.by_owner
 
     @property
     def moves(self) -> bool:

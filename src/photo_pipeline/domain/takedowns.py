@@ -23,6 +23,7 @@ class TakedownKind(StrEnum):
 
     DELETED = "deleted"
     ERASED = "erased"
+    ERASED_BY_OWNER = "erased-by-owner"  #: only what the owner supplied
     EDITED = "edited"  #: also an edit that restores the original
     REJECTED = "rejected"
     UNDECIDED = "undecided"  #: a moderator withdrew a rejection or an approval
@@ -33,7 +34,8 @@ class TakedownKind(StrEnum):
     OWNER_ERASED = "owner-erased"
 
 
-REMOVALS: Final = (TakedownKind.DELETED, TakedownKind.ERASED)
+REMOVALS: Final = (TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER, TakedownKind.DELETED)
+"""Each includes those after it."""
 VERDICTS: Final = (TakedownKind.REJECTED, TakedownKind.UNDECIDED, TakedownKind.APPROVED)
 BLOCKINGS: Final = (TakedownKind.BLOCKED, TakedownKind.UNBLOCKED)
 BLOCKLIST_HASHES: Final = {"sha256", "hash", "unedited_hash"}
@@ -78,15 +80,25 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
         hashes = TakedownDetails(**entry.model_dump(include=BLOCKLIST_HASHES))
         yield Takedown(subject=photo.id, kind=TakedownKind.BLOCKED, at=entry.at, details=hashes)
     if photo.status is PhotoStatus.DELETED:
-        yield removal_of(photo, erased=photo.erasure is not None)
+        yield removal_of(photo)
     elif last := photo.last_edit:
         edit = TakedownDetails(edit=photo.edit, original_released=last.original_released)
         yield Takedown(subject=photo.id, kind=TakedownKind.EDITED, at=last.at, details=edit)
 
 
-def removal_of(tombstone: Photo, *, erased: bool) -> Takedown:
-    """Return the record of a deletion, or of an erasure; both have the time of the deletion."""
-    kind = TakedownKind.ERASED if erased else TakedownKind.DELETED
+def removal_kind(*, erased: bool, by_owner: bool) -> TakedownKind:
+    """Return the kind of a deletion, which may be an erasure too."""
+    erasure = TakedownKind.ERASED_BY_OWNER if by_owner else TakedownKind.ERASED
+    return erasure if erased else TakedownKind.DELETED
+
+
+def removal_of(tombstone: Photo, kind: TakedownKind | None = None) -> Takedown:
+    """Return the record of a removal, by default of the one that *tombstone* shows.
+
+    All have the time of the deletion.
+    """
+    erased = tombstone.erasure is not None
+    kind = kind or removal_kind(erased=erased, by_owner=not tombstone.fully_erased)
     return Takedown(subject=tombstone.id, kind=kind, at=tombstone.timeline[-1].at)
 
 
@@ -115,7 +127,7 @@ def lacks_removal(photo: Photo | None, record: Takedown) -> bool:
     """Return whether the database lacks this deletion or erasure; *photo* is None if unknown."""
     if photo is None or photo.status is not PhotoStatus.DELETED:
         return True
-    return record.kind is TakedownKind.ERASED and photo.erasure is None
+    return REMOVALS.index(record.kind) < REMOVALS.index(removal_of(photo).kind)
 
 
 def lacks_change(photo: Photo, record: Takedown) -> bool:

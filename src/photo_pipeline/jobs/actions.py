@@ -125,7 +125,7 @@ def delete_photos(
             return SKIPPED
         if result.applied:
             log.info("photo.deleted", photo_id=active.id, job=job.id)
-        await try_to_record([removal_of(result.photo, erased=False)], blobs)
+        await try_to_record([removal_of(result.photo)], blobs)
         if result.applied:
             await erase_deleted(result.photo, photos, blobs, publisher, dead_letters)
         return DONE

@@ -54,16 +54,20 @@ class Erase:
             spared = Takedown(subject=photo.id, kind=TakedownKind.SPARED, at=job.created_at)
             await record_takedowns([spared], self.blobs)
             return SKIPPED
-        if photo.erasure is None or photo.erasure.job < job.id:  # a later job tries again
+        if job.by_owner and photo.fully_erased:
+            return DONE
+        erasure = photo.erasure
+        # A later job tries again, and a full erasure follows the owner's whichever job is older.
+        if erasure is None or erasure.job < job.id or erasure.by_owner != job.by_owner:
             await self._erase(photo.id, job)
             return None
-        error = photo.erasure.error
-        if photo.erasure.in_archive:
+        error = erasure.error
+        if erasure.in_archive:
             if await self.has_archive():
                 return None
             error = error or NO_ARCHIVE_ROLE
         stores = self.stores
-        await record_takedowns([removal_of(photo, erased=True)], self.blobs)
+        await record_takedowns([removal_of(photo)], self.blobs)
         await erase_dead_letters(
             photo, stores.dead_letters, stores.erasures, self.remove_dead_messages
         )
@@ -85,7 +89,8 @@ class Erase:
             job=job.id,
             of_owner=job.owner_hash is not None,
             batch=photo.erasure.batch if photo.erasure else photo.batch,
-            in_archive=await self.had_archive(),
+            by_owner=job.by_owner,
+            in_archive=not job.by_owner and await self.had_archive(),
             error=kept and f"the photo storage keeps versions: {kept}",
         )
         await stores.erasures.erase_photo(photo, erasure)
@@ -93,7 +98,7 @@ class Erase:
 
 
 def _has_changed_hands(photo: Photo, job: Job) -> bool:
-    if job.owner_hash is None or photo.erasure is not None:
+    if job.owner_hash is None or photo.fully_erased:
         return False
     return photo.owner is None or owner_hash(photo.owner) != job.owner_hash
 

@@ -152,6 +152,9 @@ class Jobs(Protocol):
     async def get(self, job_id: int) -> Job:
         """Return a job or raise UnknownJobError."""
 
+    async def latest_by_owner(self, photos: Mapping[str, Any]) -> Job | None:
+        """Return the latest erasure of these *photos* that their owner has asked for, or None."""
+
     async def page(self, before: int | None, limit: int) -> list[Job]:
         """Return at most *limit* jobs, newest first, that are older than the job *before*."""
 

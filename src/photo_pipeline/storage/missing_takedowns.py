@@ -81,8 +81,12 @@ class MissingTakedowns:
             kind = TakedownKind.UNBLOCKED if blocking.kind in undone else blocking.kind
             blocking = await with_details(blocking, self.blobs)
             missing.append(blocking.model_copy(update={"kind": kind}))
-        removal = latest(records, TakedownKind.ERASED) or latest(records, TakedownKind.DELETED)
-        if removal is not None:
+        removals = filter(None, (latest(records, kind) for kind in takedowns.REMOVALS))
+        if (removal := next(removals, None)) is not None:
+            verdict = latest(records, *takedowns.VERDICTS)
+            keeps_verdict = removal.kind is TakedownKind.ERASED_BY_OWNER
+            if keeps_verdict and verdict and photo and takedowns.lacks_change(photo, verdict):
+                missing.append(await with_details(verdict, self.blobs))
             return [*missing, removal] if takedowns.lacks_removal(photo, removal) else missing
         changes = latest(records, TakedownKind.EDITED), latest(records, *takedowns.VERDICTS)
         lacking = [

@@ -111,7 +111,7 @@ class Archive:
         else:
             log.info("archive.skipped", event_id=event.event_id, reason=reason)
         # The photo may have been deleted or erased while it was copied.
-        if photo.erasure or (self.erases and photo.status is PhotoStatus.DELETED):
+        if photo.fully_erased or (self.erases and photo.status is PhotoStatus.DELETED):
             await self.archive.delete_under(archived_folder(photo))
             log.info("archive.erased", photo_id=photo.id)
 

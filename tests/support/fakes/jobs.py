@@ -1,6 +1,7 @@
 """The jobs in memory."""
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
+from typing import Any
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import Job, JobState
@@ -34,6 +35,10 @@ class FakeJobs:
         if job_id not in self._jobs:
             raise UnknownJobError(f"no job {job_id}")
         return self._jobs[job_id]
+
+    async def latest_by_owner(self, photos: Mapping[str, Any]) -> Job | None:
+        same = (job for job in reversed(self._jobs.values()) if job.photos == photos)
+        return next((job for job in same if job.by_owner), None)
 
     async def page(self, before: int | None, limit: int) -> list[Job]:
         older = [job for job in self._jobs.values() if before is None or job.id < before]

@@ -32,15 +32,23 @@ async def start_owner_erasure(owner: str, stores: ScopedStores, by: str | None) 
             while await stores.owners.busy(owner):  # noqa: ASYNC110  # another process's upload
                 await asyncio.sleep(BUSY_INTERVAL_S)
     selection = Selection(statuses=tuple(PhotoStatus), owners=(owner,))
-    job = await _add_job({"owner": owner}, selection, stores, by, owner_hash(owner))
+    job = await _add_job({"owner": owner}, selection, stores, by, of_owner=owner_hash(owner))
     await stores.erasures.erase_owner(owner, job.id)
     return job
 
 
-async def start_photo_erasure(photo_id: str, stores: ScopedStores, by: str | None) -> Job:
-    """Return a new job that erases one photo."""
+async def start_photo_erasure(
+    photo_id: str, stores: ScopedStores, by: str | None, *, by_owner: bool = False
+) -> Job:
+    """Return the job that erases one photo, or *by_owner* only what its owner supplied.
+
+    An owner who repeats the request gets the same job, unless that has failed.
+    """
+    terms = {"ids": [photo_id]}
+    if by_owner and (earlier := await stores.jobs.latest_by_owner(terms)) and not earlier.failed:
+        return earlier
     selection = Selection(statuses=tuple(PhotoStatus), ids=(photo_id,))
-    return await _add_job({"ids": [photo_id]}, selection, stores, by, None)
+    return await _add_job(terms, selection, stores, by, by_owner=by_owner)
 
 
 async def _add_job(
@@ -48,11 +56,14 @@ async def _add_job(
     selection: Selection,
     stores: ScopedStores,
     by: str | None,
-    of_owner: str | None,
+    *,
+    of_owner: str | None = None,
+    by_owner: bool = False,
 ) -> Job:
     async def photo_ids() -> AsyncIterator[Sequence[str]]:
         async for some in stores.photos.ids(selection):
-            await stores.erasures.erase_job_terms(some)
+            if not by_owner:
+                await stores.erasures.erase_job_terms(some)
             yield some
 
     now = utc_now()
@@ -61,6 +72,7 @@ async def _add_job(
         action=JobAction.ERASE,
         photos=terms,
         owner_hash=of_owner,
+        by_owner=by_owner,
         total=0,
         created_at=now,
         measured_at=now,

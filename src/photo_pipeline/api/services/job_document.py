@@ -36,6 +36,11 @@ class JobDocument(BaseModel):
     )
     finished_at: datetime | None
     by: str | None = Field(description="The key or user that created the job.")
+    by_owner: bool = Field(
+        default=False,
+        exclude_if=lambda by_owner: not by_owner,
+        description="True for an erasure with an owner's token, which is limited. Else missing.",
+    )
     ends_at: datetime | None = Field(description="An estimate.")
     reason: str | None = Field(description="Why the job has stopped by itself.")
     last_error: str | None = Field(description="Why the latest photo failed.")

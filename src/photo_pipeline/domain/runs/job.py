@@ -82,6 +82,7 @@ class Job(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     action: JobAction
     photos: Mapping[str, Any]
     owner_hash: str | None = None  # of the owner whom it erases
+    by_owner: bool = False  # a token has asked for this erasure of one photo
     to: str | None = None
     from_stage: str | None = None
     state: JobState = JobState.RUNNING

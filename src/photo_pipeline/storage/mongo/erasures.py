@@ -30,6 +30,7 @@ from photo_pipeline.storage.mongo.photo_changes import search_fields
 from photo_pipeline.storage.mongo.purges import new_purge
 
 _IN_ARCHIVE: Final[Document] = {"erasure.in_archive": True}
+_BY_OWNER: Final[Document] = {"erasure.by_owner": True}
 
 _EMPTY_OWNER: Final[Document] = {
     **dict.fromkeys(("name", "logo", "max_photos", "max_bytes")),
@@ -92,7 +93,10 @@ class MongoErasures:
         document = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
         document["preset"] = photo.preset.document()
         only_hashes = {"$set": {"label": ERASED, "by": None, "photo_id": None}}
-        not_yet = {"erasure.job": {"$not": {"$gte": erasure.job}}}  # two processes may lead
+        older = {"erasure.job": {"$not": {"$gte": erasure.job}}}  # two processes may lead
+        not_yet: Document = {"$or": [older, _BY_OWNER]}
+        if erasure.by_owner:  # it must not replace a full erasure
+            not_yet = {"$or": [{"erasure": None}, older | _BY_OWNER]}
         # If an earlier release deleted the photo, nothing shows that its purge succeeded.
         unknown_purge = {"$literal": new_purge(photo.updated_at, PurgeCause.TAKEDOWN)}
         owed = {"owed_since": "$owed_since", "purge": {"$ifNull": ["$purge", unknown_purge]}}
@@ -101,7 +105,8 @@ class MongoErasures:
         with mongo_errors():
             await self._database["idempotency_keys"].delete_many({"photo_id": photo.id})
             await self._database["upload_addresses"].delete_one(own)
-            await self._database["known_pictures"].update_one(own, only_hashes)
+            if not erasure.by_owner:
+                await self._database["known_pictures"].update_one(own, only_hashes)
             await self._photos.update_one(own | not_yet, [replacement])
 
     async def state_of(self, photo_id: str) -> tuple[Erasure | None, str | None]:
@@ -129,7 +134,7 @@ class MongoErasures:
 
     async def finish(self, photo: Photo, *, complete: bool) -> None:
         batch = photo.erasure and photo.erasure.batch
-        unset = {"erasure.batch": "", **({"owner": ""} if complete else {})}
+        unset = {"erasure.batch": "", **({"owner": ""} if complete and photo.fully_erased else {})}
         with mongo_errors():
             if batch and not await self._photos.find_one({"batch": batch}, ["_id"]):
                 await self._database["batches"].delete_one({"_id": batch})

@@ -1,9 +1,9 @@
 """Store jobs in MongoDB."""
 
 import json
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import timedelta
-from typing import Final
+from typing import Any, Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel
 from pymongo.errors import DuplicateKeyError
@@ -36,6 +36,9 @@ without ids they cannot begin one too early, even after their API has paused and
 _INDEXES: Final = (
     IndexModel("needs_work", partialFilterExpression={"needs_work": True}),
     IndexModel("begins_at", partialFilterExpression={"waiting": True}),
+    IndexModel(
+        [("photos", ASCENDING), ("_id", DESCENDING)], partialFilterExpression={"by_owner": True}
+    ),
     IndexModel("finished_at", expireAfterSeconds=int(JOBS_KEPT.total_seconds())),
 )
 _WITHOUT_PLAN: Final = {"plan": False}
@@ -107,6 +110,12 @@ class MongoJobs:
         if document is None:
             raise UnknownJobError(f"no job {job_id}")
         return _job(document)
+
+    async def latest_by_owner(self, photos: Mapping[str, Any]) -> Job | None:
+        same = {"by_owner": True, "photos": json.dumps(photos)}
+        with mongo_errors():
+            document = await self._jobs.find_one(same, _WITHOUT_PLAN, sort=[("_id", DESCENDING)])
+        return _job(document) if document else None
 
     async def page(self, before: int | None, limit: int) -> list[Job]:
         older = {} if before is None else {"_id": {"$lt": before}}

@@ -20,11 +20,14 @@ from photo_pipeline.api.uploading.fixed_fields import _FORM_FIELDS
 from photo_pipeline.domain.changes import metadata_read
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.metadata import SENT
-from photo_pipeline.domain.presets.preset import Presets
+from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.presets.preset import Presets, make_presets
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.stages import load_all
 from photo_pipeline.storage.owners import Token
 from support.api import PHOTO, api_over
 from support.owners import Caller
-from support.pipeline import World
+from support.pipeline import World, make_photo
 
 TEXTS = {"creator": "Eve", "credit": "Site", "copyright": "© Eve", "usage_terms": "CC BY"}
 FIXED = {**TEXTS, "batch": "order-1", "metadata": {"user": "eve"}}
@@ -161,3 +164,25 @@ async def test_zip_names_no_files_of_the_storage(back_end: Caller, world: World)
             with zipfile.ZipFile(io.BytesIO(await response.read())) as archive:
                 remarks = archive.read("missing photos.txt").decode()
         assert (key in remarks) is (caller is not token)
+
+
+async def test_repeated_erasure_starts_one_job(back_end: Caller) -> None:
+    token = await back_end.token("eve")
+    path = f"{await upload(token)}?erase=true"
+    jobs = [(await each.json(path, "DELETE", 202))["job"] for each in (token, token, back_end)]
+    assert jobs == ["1", "1", "2"]
+    assert [job.get("by_owner") for job in (await back_end.json("/jobs"))["items"]] == [None, True]
+
+
+async def test_only_the_back_end_edits_with_a_looser_preset(world: World) -> None:
+    stages = load_all()
+    own = make_presets({"default": {"watermark": {"unmarked": "withheld"}}}, stages).named(None)
+    plans = Plans(make_presets({"default": {"watermark": False}}, stages), stages)
+    async with TestServer(api_over(world, plans=plans)) as server, aiohttp.ClientSession() as http:
+        back_end = Caller(http, str(server.make_url("")))
+        for caller, withheld in ((await back_end.token("eve"), True), (back_end, False)):
+            photo = make_photo(owner="eve", status=PhotoStatus.DONE, preset=own)
+            await world.photos.insert(photo)
+            await caller.json(f"/photos/{photo.id}", "PATCH", json={"focal_point": [0.1, 0.1]})
+            edited = await world.photos.get(photo.id)
+            assert (edited.withholds("1280"), "watermark" in edited.pipeline) == (withheld,) * 2

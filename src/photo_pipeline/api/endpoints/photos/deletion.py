@@ -15,7 +15,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.erasure import start_photo_erasure
 from photo_pipeline.api.services.runs import Ignored, IgnoredField
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.takedowns import removal_of
+from photo_pipeline.domain.takedowns import removal_kind, removal_of
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import parse_query
@@ -31,7 +31,9 @@ ERASE: Final[Json] = {
     "in": "query",
     "description": (
         "`true`: a job also erases the archived copies and all data except the id, including the "
-        "file name and the checksum."
+        "file name and the checksum. With an owner's token, it erases only what the owner "
+        "supplied: moderators' decisions, the blocklist entry and jobs stay, and the archive "
+        "follows `PHOTO_ARCHIVE_ERASE`."
     ),
     "schema": {"type": "boolean"},
 }
@@ -78,11 +80,13 @@ async def delete_photo(request: web.Request) -> web.Response:
         )
         services.background.spawn(f"erase {photo.id}", erasing)
     erase, ignored = _wants_erasure(request)
-    job_id = None
+    job_id, caller = None, caller_of(request)
+    by_owner = caller.end_user is not None
     if erase:
-        job = await start_photo_erasure(photo.id, services.stores, caller_of(request).name)
+        job = await start_photo_erasure(photo.id, services.stores, caller.name, by_owner=by_owner)
         job_id = str(job.id)
-    await try_to_record([removal_of(photo, erased=erase)], services.blobs)
+    kind = removal_kind(erased=erase, by_owner=by_owner)
+    await try_to_record([removal_of(photo, kind)], services.blobs)
     deleted = Deleted(id=photo.id, status=photo.status, job=job_id, ignored=ignored)
     return json_response(deleted, status=202)
 
