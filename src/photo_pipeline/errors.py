@@ -8,7 +8,8 @@ import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import ClassVar
+from datetime import UTC, datetime, time, timedelta
+from typing import ClassVar, Self
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,9 +85,10 @@ class StoreUnavailableError(RetryableError):
 
 
 class OverloadedError(RetryableError):
-    """There are too many concurrent uploads or streams.
+    """There are too many concurrent uploads, streams or searches.
 
-    Remedy: Retry after `Retry-After`, or raise `PHOTO_MAX_UPLOADS`.
+    Remedy: Retry after `Retry-After`, and close unused streams. For uploads, raise
+    `PHOTO_MAX_UPLOADS`.
     """
 
     retry_after_s = 2  # most uploads take a second or two
@@ -109,16 +111,24 @@ class UploadInProgressError(RetryableError, http_status=409):
 
 
 class DailyLimitError(RetryableError, http_status=429):
-    """The key has reached its daily upload limit.
+    """The key or the owner has reached its daily limit.
 
     ``retry_after_s`` is the time until the next day.
 
-    Remedy: Retry after `Retry-After`, or use a key with a higher limit.
+    Remedy: Retry after `Retry-After`, or raise the `max_per_day` of the key or the owner.
     """
 
     def __init__(self, message: str = "", retry_after_s: int = 3600) -> None:
         super().__init__(message)
         self.retry_after_s = retry_after_s
+
+    @classmethod
+    def until_midnight(cls, limit: str) -> Self:
+        """Return the error that *limit* is reached for the rest of today."""
+        now = datetime.now(UTC)
+        tomorrow = datetime.combine(now.date() + timedelta(days=1), time(), UTC)
+        message = f"{limit} a day is reached; the next day begins at 00:00 UTC"
+        return cls(message, int((tomorrow - now).total_seconds()) + 1)
 
 
 class DetectionUnavailableError(RetryableError):
@@ -323,6 +333,13 @@ class QuotaExceededError(PermanentError, http_status=403):
     """The photo would exceed its owner's quota of photos or bytes.
 
     Remedy: Delete photos, or raise the quota with `PUT /owners/{owner}`.
+    """
+
+
+class EditLimitError(PermanentError, http_status=403):
+    """The owner has changed this photo as often as a token may.
+
+    Remedy: Upload the photo again, or change it with a key.
     """
 
 

@@ -27,9 +27,10 @@ async def test_life_of_an_owner(fleet: Fleet, tmp_path: Path) -> None:
     assert [each.id async for each in client.photos(owner="ada", metadata=album)] == [turned]
 
     logo = (SAMPLES / "fig-cutout-alpha.png").read_bytes()
-    await client.set_owner("ada", name="Ada", logo=logo, max_photos=1)
+    await client.set_owner("ada", name="Ada", logo=logo, max_photos=1, max_per_day=50)
     ada = await client.set_owner("ada", max_photos=None)
     assert (ada.name, ada.logo, ada.max_photos, ada.photos) == ("Ada", True, None, 1)
+    assert ada.max_per_day == 50
     assert [each async for each in client.owners()] == [await client.owner("ada")] == [ada]
     assert (await client.create_upload_url(owner="ada", max_bytes=5)).max_bytes == 5
 

@@ -104,6 +104,13 @@ async def test_reading_a_missing_blob_fails(blobs: Blobs) -> None:
         await blobs.read(KEY)
 
 
+async def test_keys_under_includes_subfolders(blobs: Blobs) -> None:
+    for key in ("ids/a.txt", "ids/sub/b.txt", "ids-2/c.txt"):
+        await blobs.write(key, b"abc")
+    assert await blobs.keys_under("ids") == ["ids/a.txt", "ids/sub/b.txt"]
+    assert await blobs.keys_under("none") == []
+
+
 async def test_names_lists_only_one_folder(blobs: Blobs) -> None:
     await blobs.write_all(dict.fromkeys(("ids/a.txt", "ids/b.txt", "ids-2/c.txt"), b"abc"))
     assert sorted(await blobs.names("ids")) == ["a.txt", "b.txt"]

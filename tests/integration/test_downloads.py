@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
-from photo_pipeline.storage.interfaces import Download, Downloads
+from photo_pipeline.storage.interfaces import MAX_DOWNLOADS_PER_OWNER, Download, Downloads
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.downloads import MongoDownloads
 from support.fakes.stores import FakeDownloads
@@ -31,3 +31,13 @@ async def test_a_download_is_found_until_it_expires(store: Downloads) -> None:
         await store.add(download)
     assert await store.find("known") == known
     assert await store.find("old") is None
+
+
+async def test_owner_keeps_only_the_newest_downloads(store: Downloads) -> None:
+    owners = [None, "grace", *["ada"] * (MAX_DOWNLOADS_PER_OWNER + 1)]
+    for number, owner in enumerate(owners):
+        at = utc_now() + timedelta(hours=1, seconds=number)
+        await store.add(
+            Download(id=str(number), photos=(), picture="w1280", expires_at=at, owner_hash=owner)
+        )
+    assert [number for number in range(len(owners)) if not await store.find(str(number))] == [2]

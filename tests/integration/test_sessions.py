@@ -4,7 +4,7 @@ import pytest
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.interfaces import SESSION_LIFETIME, Sessions
+from photo_pipeline.storage.interfaces import MAX_SESSIONS_PER_TOKEN, SESSION_LIFETIME, Sessions
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.sessions import MongoSessions
 from support.fakes.stores import FakeSessions
@@ -53,3 +53,14 @@ async def test_an_unreachable_server_raises_an_error(monkeypatch: pytest.MonkeyP
         for call in calls:
             with pytest.raises(StoreUnavailableError):
                 await call
+
+
+async def test_trim_ends_the_oldest_sessions_of_one_token(sessions: Sessions) -> None:
+    names = [str(number) for number in range(MAX_SESSIONS_PER_TOKEN + 2)]
+    await sessions.begin("other", "another token")
+    for name in names:
+        await sessions.begin(name, "token")
+    await sessions.trim("token")
+    kept = [name for name in ("other", *names) if await sessions.key_of(name)]
+    assert len(kept) == MAX_SESSIONS_PER_TOKEN + 1
+    assert {"other", names[-1]} <= set(kept)

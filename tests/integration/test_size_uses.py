@@ -18,3 +18,5 @@ async def test_use_is_known_until_it_expires_and_can_be_renewed(
         await store.record(["expired", "renewed"])
     await store.record(["renewed", "new", "other"])
     assert await store.used(["expired", "renewed", "new", "never"]) == {"renewed", "new"}
+    await store.forget(["new", "never"])
+    assert await store.used(["renewed", "new"]) == {"renewed"}

@@ -5,9 +5,11 @@ from datetime import timedelta
 
 import pytest
 
+from photo_pipeline.domain.owners import daily_counter
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.interfaces import UploadCounts
 from photo_pipeline.storage.mongo.client import Database
+from photo_pipeline.storage.mongo.erasures import MongoErasures
 from photo_pipeline.storage.mongo.upload_counts import MongoUploadCounts
 from support.fakes.stores import FakeUploadCounts
 
@@ -35,3 +37,17 @@ async def test_daily_count_resets_at_midnight(
     tomorrow = utc_now() + timedelta(days=1)
     monkeypatch.setattr("photo_pipeline.storage.mongo.upload_counts.utc_now", lambda: tomorrow)
     assert await counts.add("guests", 1)
+
+
+async def test_erasure_removes_the_owners_counts_of_all_days(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    counts, yesterday = MongoUploadCounts(database), utc_now() - timedelta(days=1)
+    with monkeypatch.context() as patch:
+        patch.setattr("photo_pipeline.storage.mongo.upload_counts.utc_now", lambda: yesterday)
+        await counts.add(daily_counter("ada"), 5)
+    for owner in ("ada", "grace"):
+        await counts.add(daily_counter(owner), 5)
+    await MongoErasures(database).erase_owner("ada", 1)
+    assert await database["upload_counts"].count_documents({}) == 1
+    assert await counts.today(daily_counter("grace")) == 1

@@ -110,6 +110,7 @@ class OwnerSettings(TypedDict, total=False):
     logo: bytes | None
     max_photos: int | None
     max_bytes: int | None
+    max_per_day: int | None
 
 
 def query_of(terms: Mapping[str, object], prefix: str = "") -> Iterator[tuple[str, str]]:

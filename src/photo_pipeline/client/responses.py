@@ -64,6 +64,7 @@ class Owner(BaseModel, frozen=True):
     logo: bool = False
     max_photos: int | None = None
     max_bytes: int | None = None
+    max_per_day: int | None = None
     photos: int
     bytes: int
 

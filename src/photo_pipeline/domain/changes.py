@@ -4,6 +4,7 @@ The store applies each change as one conditional update. So the rules of the sta
 out of the store and its fakes.
 """
 
+import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -476,10 +477,21 @@ def photo_edited(
 
     *edits* are new values of ``metadata`` and EDITABLE; renditions get these in the next run.
     """
+    return _edited(photo, {**edits, **_edited_layers(photo, edits).stored}, by=by, at=at)
+
+
+def has_edits(photo: Photo, edits: Mapping[str, Any]) -> bool:
+    """Return whether ``photo_edited`` would change nothing."""
+    current = {name: getattr(photo, name) for name in edits}
+    same_values = json.dumps(current) == json.dumps(edits)  # in Python, 1 equals True
+    return same_values and _edited_layers(photo, edits) == photo.layers
+
+
+def _edited_layers(photo: Photo, edits: Mapping[str, Any]) -> TextLayers:
     texts = {name: edits[name] or "" for name in EDITABLE if name in edits}
     if KEYWORDS in texts:
         texts[KEYWORDS] = SEPARATOR.join(texts[KEYWORDS])
-    return _edited(photo, {**edits, **photo.layers.adding(edits=texts).stored}, by=by, at=at)
+    return photo.layers.adding(edits=texts)
 
 
 def texts_replaced(photo: Photo, layers: TextLayers, *, by: str | None, at: datetime) -> Change:

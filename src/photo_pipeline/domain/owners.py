@@ -33,6 +33,11 @@ def owner_hash(owner: str) -> str:
     return sha256(owner.encode()).hexdigest()
 
 
+def daily_counter(owner: str) -> str:
+    """Return the name under which ``UploadCounts`` counts the runs that *owner* starts."""
+    return f"owner {owner_hash(owner)}"  # the name of a key has no space
+
+
 @dataclass(frozen=True, slots=True)
 class Usage:
     """A number of photos and the size of their originals; negative in a decrease."""
@@ -55,6 +60,7 @@ class Owner(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     logo: bytes | None = Field(None, repr=False)
     max_photos: int | None = None
     max_bytes: int | None = None
+    max_per_day: int | None = None
     usage: Usage = Usage()
 
     def refusal(self, size: int, pending: Usage | None = None) -> QuotaExceededError | None:

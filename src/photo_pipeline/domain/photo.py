@@ -186,7 +186,8 @@ class Photo(_Facts):
     of a key or a person, None without access control. Photos with the same ``batch`` were uploaded
     together. ``found`` holds search terms for indexes. ``owed_since`` is the time of the oldest
     change whose message or deletion is still pending in the outbox; only the store sets it.
-    A tombstone keeps its ``owner``, for the event and for erasure.
+    A tombstone keeps its ``owner``, for the event and for erasure. ``user_changes`` counts the
+    changes that tokens have made, and ``user_runs`` those of them that started a run.
 
     The fields from ``alt_text`` to ``data_mining`` are derived from ``layers``, which are stored in
     ``embedded`` (None until the file is read), ``text_layers`` and, for earlier releases,
@@ -199,6 +200,8 @@ class Photo(_Facts):
     background: bool = Field(default=False, exclude_if=lambda waits: not waits)
     revision: int = 1
     run: int = 1
+    user_changes: int = Field(0, exclude_if=lambda count: not count)
+    user_runs: int = Field(0, exclude_if=lambda count: not count)
     filename: str
     folder: str | None = None
     uploaded_by: str | None = None

@@ -86,7 +86,8 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             )
             await stack.enter_async_context(consuming_stage)
         if RESIZE in stages:
-            sizes = Sizes(photos=resources.stores.photos, blobs=resources.blobs, executor=executor)
+            photos, uses = resources.stores.photos, resources.stores.size_uses
+            sizes = Sizes(photos=photos, blobs=resources.blobs, executor=executor, uses=uses)
             await stack.enter_async_context(
                 consuming_queue(resources, SIZES, resources.names.sizes, sizes, prefetch=1)
             )

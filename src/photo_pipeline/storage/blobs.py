@@ -118,6 +118,9 @@ class Blobs(Protocol):
     async def names(self, folder: str) -> list[str]:
         """Return the names of the blobs in *folder*, without subfolders."""
 
+    async def keys_under(self, prefix: str) -> list[str]:
+        """Return the keys in the folder *prefix* and its subfolders, oldest blob first."""
+
     def aged(
         self, shard: str, before: datetime, after: str = ""
     ) -> AsyncGenerator[tuple[str, list[str]], None]:

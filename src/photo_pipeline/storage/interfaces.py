@@ -14,6 +14,8 @@ from photo_pipeline.domain.runs.reprocessing import RerunPlan
 from photo_pipeline.domain.uploads.batch import Batch
 
 SESSION_LIFETIME: Final = timedelta(hours=12)  # a working day
+MAX_SESSIONS_PER_TOKEN: Final = 100
+MAX_DOWNLOADS_PER_OWNER: Final = 100
 
 KEY_LIFETIME: Final = timedelta(hours=24)
 """How long an idempotency key is remembered. A client that still retries after a day was restarted
@@ -33,6 +35,9 @@ class Sessions(Protocol):
 
     async def begin(self, session: str, key: str) -> None:
         """Begin a session for *key*, or renew it."""
+
+    async def trim(self, key: str) -> None:
+        """End the sessions of the token *key*, except the newest MAX_SESSIONS_PER_TOKEN."""
 
     async def key_of(self, session: str) -> str | None:
         """Return the key of a session, or None if it has ended."""
@@ -107,7 +112,7 @@ class Downloads(Protocol):
     """The downloads that browsers have prepared."""
 
     async def add(self, download: Download) -> None:
-        """Store a new download."""
+        """Store a new download; an owner keeps only the newest MAX_DOWNLOADS_PER_OWNER."""
 
     async def find(self, download_id: str) -> Download | None:
         """Return a download, or None if there is none (any more)."""

@@ -36,6 +36,9 @@ class Owners(Protocol):
     async def put(self, owner: str, fields: Mapping[str, Any]) -> None:
         """Set these *fields* of an owner, and keep the others."""
 
+    async def max_per_day(self, owner: str) -> int | None:
+        """Return the daily limit that was set for *owner*, or None."""
+
     async def check_quota(self, owner: str, size: int) -> None:
         """Raise QuotaExceededError if the owner has no room for a photo of *size* bytes."""
 

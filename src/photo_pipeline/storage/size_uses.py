@@ -19,3 +19,6 @@ class SizeUses(Protocol):
 
     async def used(self, keys: Collection[str]) -> set[str]:
         """Return those of *keys* that were recorded within KEPT_FOR."""
+
+    async def forget(self, keys: Collection[str]) -> None:
+        """Remove the records of sizes that were deleted."""

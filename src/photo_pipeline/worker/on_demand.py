@@ -18,6 +18,8 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.storage.blobs import Blobs, size_key
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.size_uses import SizeUses
+from photo_pipeline.storage.sizes import trim_sizes
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 
 log = structlog.get_logger()
@@ -37,6 +39,7 @@ class Sizes:
     photos: Photos
     blobs: Blobs
     executor: Sandbox
+    uses: SizeUses | None = None
 
     async def __call__(self, delivery: Delivery) -> Settlement:
         """Handle one delivery; it is always acknowledged."""
@@ -61,9 +64,17 @@ class Sizes:
         inputs, step = {ORIGINAL: data}, Step(RESIZE, source.parameters)
         async with aclosing(self.executor.run_all(inputs, [step], upload=False)) as outputs:
             (made,) = (await anext(outputs)).pictures
+        await self._make_room(picture)
         await self.blobs.write(key, made.data)
-        if (await self.photos.get(photo.id)).status is PhotoStatus.DELETED:
-            await self.blobs.delete(key)  # the deletion may have erased the others before
+        current = await self.photos.get(photo.id)
+        if current.status is PhotoStatus.DELETED or current.last_edit != photo.last_edit:
+            await self.blobs.delete(key)  # the deletion or edit may have removed the others before
+        else:
+            await self._make_room(picture)  # another worker may have taken the same room
+
+    async def _make_room(self, picture: SizedPicture) -> None:
+        if picture.size.is_custom(picture.photo):
+            await trim_sizes(picture.photo, size_key(picture), self.blobs, self.uses)
 
     async def _read(self, picture: SizedPicture) -> tuple[Source, bytes]:
         *better, last = sources(picture)

@@ -96,6 +96,10 @@ class FakeBlobs:
     async def names(self, folder: str) -> list[str]:
         return [Path(key).name for key in self.data if key.startswith(f"{folder}/")]
 
+    async def keys_under(self, prefix: str) -> list[str]:
+        keys = (key for key in self.data if key.startswith(f"{prefix}/"))
+        return sorted(keys, key=self.written_at.__getitem__)
+
     async def aged(
         self, shard: str, before: datetime, after: str = ""
     ) -> AsyncGenerator[tuple[str, list[str]], None]:

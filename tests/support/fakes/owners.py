@@ -40,6 +40,9 @@ class FakeOwners:
     async def put(self, owner: str, fields: Mapping[str, Any]) -> None:
         self.owners[owner] = self.owners.get(owner, Owner(id=owner)).model_copy(update=fields)
 
+    async def max_per_day(self, owner: str) -> int | None:
+        return self.owners.get(owner, Owner(id=owner)).max_per_day
+
     async def check_quota(self, owner: str, size: int) -> None:
         if (found := await self.describe(owner)) and (refusal := found.refusal(size)):
             raise refusal

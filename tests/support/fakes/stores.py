@@ -7,7 +7,13 @@ from photo_pipeline.domain.blocklist import BlocklistEntry, Likeness
 from photo_pipeline.domain.photo import new_photo_id, utc_now
 from photo_pipeline.domain.uploads.batch import Batch
 from photo_pipeline.errors import KeyReusedError
-from photo_pipeline.storage.interfaces import FOLLOWED, Download, UploadUrl
+from photo_pipeline.storage.interfaces import (
+    FOLLOWED,
+    MAX_DOWNLOADS_PER_OWNER,
+    MAX_SESSIONS_PER_TOKEN,
+    Download,
+    UploadUrl,
+)
 from support.fakes.faults import FaultInjector
 
 
@@ -50,6 +56,11 @@ class FakeSessions:
     async def begin(self, session: str, key: str) -> None:
         self.keys[session] = key
 
+    async def trim(self, key: str) -> None:
+        own = [session for session, its_key in self.keys.items() if its_key == key]
+        for session in own[:-MAX_SESSIONS_PER_TOKEN]:
+            del self.keys[session]
+
     async def key_of(self, session: str) -> str | None:
         return self.keys.get(session)
 
@@ -85,6 +96,10 @@ class FakeDownloads:
 
     async def add(self, download: Download) -> None:
         self.downloads[download.id] = download
+        if owner := download.owner_hash:
+            own = [each.id for each in self.downloads.values() if each.owner_hash == owner]
+            for download_id in own[:-MAX_DOWNLOADS_PER_OWNER]:
+                del self.downloads[download_id]
 
     async def find(self, download_id: str) -> Download | None:
         download = self.downloads.get(download_id)
@@ -229,6 +244,9 @@ class FakeSizeUses:
 
     async def record(self, keys: Collection[str]) -> None:
         self.writes.append(set(keys))
+
+    async def forget(self, keys: Collection[str]) -> None:
+        self.writes = [written - {*keys} for written in self.writes]
 
     async def used(self, keys: Collection[str]) -> set[str]:
         return set().union(*self.writes).intersection(keys)

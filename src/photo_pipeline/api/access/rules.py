@@ -44,8 +44,12 @@ RULES: Final[web.AppKey[Mapping[str, Rule]]] = web.AppKey("rules")
 
 def rule_of(request: web.Request) -> Rule:
     """Return the rule of the endpoint; raise KeyError for a route without one."""
+    call = call_of(request)  # without an endpoint, the handler returns 404 or 405
+    return request.app[RULES][call] if call else PUBLIC
+
+
+def call_of(request: web.Request) -> str:
+    """Return the endpoint's key in RULES, or "" if there is no such endpoint."""
     resource = request.match_info.route.resource
-    if resource is None:  # there is no such endpoint: the handler returns 404 or 405
-        return PUBLIC
     method = hdrs.METH_GET if request.method == hdrs.METH_HEAD else request.method
-    return request.app[RULES][f"{method} {resource.canonical}".rstrip("/")]
+    return "" if resource is None else f"{method} {resource.canonical}".rstrip("/")

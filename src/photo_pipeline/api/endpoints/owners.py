@@ -76,6 +76,13 @@ class OwnerBody(BaseModel, frozen=True, extra="forbid"):
     max_bytes: Annotated[Bytes, Field(ge=0, le=MAX_QUOTA)] | None = Field(
         None, description="The quota for the total size of the originals."
     )
+    max_per_day: int | None = Field(
+        None,
+        ge=0,
+        le=MAX_QUOTA,
+        description="The daily limit for uploads, and for edits that start a run, with the "
+        "owner's tokens and upload URLs. Without it, `PHOTO_OWNER_MAX_PER_DAY` applies.",
+    )
 
 
 class OwnerDocument(BaseModel):
@@ -86,6 +93,7 @@ class OwnerDocument(BaseModel):
     logo: bool = Field(description="Whether the owner has a logo.")
     max_photos: int | None
     max_bytes: int | None
+    max_per_day: int | None = Field(description="Null if the default applies.")
     photos: int
     bytes: int = Field(description="The total size of the originals.")
 

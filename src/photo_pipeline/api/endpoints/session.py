@@ -88,6 +88,8 @@ async def begin_session(request: web.Request) -> web.Response:
         return _response(request, await identify(request))
     response = _response(request, await authenticate(request, sent))
     await browser_sessions.begin_session(request, response, access.sessions, digest_of(sent))
+    if sent.startswith(TOKEN_PREFIX):
+        await access.sessions.trim(digest_of(sent).hex())
     return response
 
 

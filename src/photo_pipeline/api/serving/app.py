@@ -10,6 +10,7 @@ import structlog
 from aiohttp import web
 
 from photo_pipeline.api.access.control import ACCESS, AccessControl, authorize
+from photo_pipeline.api.access.owner_slots import OWNER_SLOTS, OwnerSlots, limit_end_users
 from photo_pipeline.api.access.owner_tokens import TOKENS
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.access.upload_tokens import UPLOAD_URLS
@@ -50,7 +51,14 @@ def make_app(
     origins = CrossOriginRules(allowed_origins, public_url.origin)
     app = web.Application(
         # Preflights have no key, so they are handled before keys are checked.
-        middlewares=[observe, origins.check, prefer_renditions, bypass_lookups, authorize],
+        middlewares=[
+            observe,
+            origins.check,
+            prefer_renditions,
+            bypass_lookups,
+            authorize,
+            limit_end_users,
+        ],
         client_max_size=services.settings.http.max_upload_bytes,
     )
     app[PUBLIC_URL] = public_url
@@ -60,6 +68,7 @@ def make_app(
     app[SERVICES] = services
     services.all_stores.photos.on_change(services.served.note_change)  # also without RabbitMQ
     app[UPLOAD_LIMITER] = UploadLimiter(services.settings.http, services.blobs)
+    app[OWNER_SLOTS] = OwnerSlots()
     app[HEALTH] = services.health
     app[METRICS] = services.metrics
     endpoints = all_endpoints()

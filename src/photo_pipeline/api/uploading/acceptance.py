@@ -25,6 +25,7 @@ from aiohttp import web
 from photo_pipeline.api.access.control import received_at
 from photo_pipeline.api.access.owner_scope import current_end_user
 from photo_pipeline.api.services import SERVICES, Services
+from photo_pipeline.api.services.owner_limits import DailyRun
 from photo_pipeline.api.services.runs import Ignored, IgnoredField, start_processing
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
@@ -39,6 +40,7 @@ from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
 from photo_pipeline.errors import (
+    DailyLimitError,
     OwnerErasedError,
     PhotoPipelineError,
     QuotaExceededError,
@@ -103,11 +105,11 @@ async def receive(
     max_bytes = settings.http.max_upload_bytes
     max_bytes = min(max_bytes, url.max_bytes) if url else max_bytes
     key = _scoped_key(request, sender, url)
+    run = DailyRun(services, url.owner if url else sender.owner)
     if not key:  # otherwise it may be a retry of an upload that was accepted
-        await sender.check_daily_limit(stores.upload_counts)
-        if owner := url.owner if url else sender.owner:  # a full quota needs no body to refuse it
-            await stores.owners.check_quota(owner, 1)
+        await _check_limits(sender, run, run.owner, 1)  # a full quota needs no body to refuse it
     async with (
+        run,
         request.app[UPLOAD_LIMITER].admit(
             request.content,
             request.content_length,
@@ -133,18 +135,28 @@ async def receive(
         photo_id = new_photo_id() if url is None else url.photo_id
         try:
             if key:  # after validation, so that a refused upload leaves its key free
-                if form.owner:
-                    await stores.owners.check_quota(form.owner, written.size)
+                await _check_limits(sender, run, form.owner, written.size)
                 photo_id = await stores.idempotency.claim(key, fingerprint, photo_id, sender.name)
             photo = await _new_photo(request, photo_id, form, written, probed, preset, sender)
             photo = photo if url is None else _as_direct_upload(photo)
+            await run.count()
             if await _store(request, photo, upload, sender, repeatable=bool(key or url)):
+                run.started = True
                 return photo
-        except QuotaExceededError:  # a concurrent repeat of this upload may have filled the quota
+        except (QuotaExceededError, DailyLimitError):  # a concurrent repeat may have used them up
             if key and (accepted := await _find_accepted(services, key, fingerprint, sender)):
                 return AlreadyAccepted(accepted)
             raise
     return await _created_before(services, photo, repeatable=bool(key))
+
+
+async def _check_limits(sender: Sender, run: DailyRun, owner: str | None, size: int) -> None:
+    """Raise DailyLimitError or QuotaExceededError if there is no room for *size* bytes."""
+    stores = run.services.stores
+    await sender.check_daily_limit(stores.upload_counts)
+    await run.check()
+    if owner:
+        await stores.owners.check_quota(owner, size)
 
 
 def _scoped_key(request: web.Request, sender: Sender, url: UploadUrl | None) -> str | None:

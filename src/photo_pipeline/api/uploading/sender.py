@@ -1,12 +1,10 @@
 """Identify the sender of an upload, and apply its limits."""
 
 from dataclasses import dataclass
-from datetime import datetime, time, timedelta
 from typing import Final, Self
 
 from photo_pipeline.api.access.caller import Caller
 from photo_pipeline.api.access.key_limits import UNLIMITED, KeyLimits
-from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.errors import DailyLimitError, PresetNotAllowedError
@@ -67,10 +65,4 @@ class Sender:
             raise self._daily_limit_reached()
 
     def _daily_limit_reached(self) -> DailyLimitError:
-        now = utc_now()
-        tomorrow = datetime.combine(now.date() + timedelta(days=1), time(), now.tzinfo)
-        return DailyLimitError(
-            f"the limit of {self.limits.max_per_day} photos a day is reached; "
-            "the next day begins at 00:00 UTC",
-            retry_after_s=int((tomorrow - now).total_seconds()) + 1,
-        )
+        return DailyLimitError.until_midnight(f"the limit of {self.limits.max_per_day} photos")

@@ -71,6 +71,11 @@ class Size:
             return None
         return next(width for width in WIDTHS if width >= self.width)
 
+    def is_custom(self, photo: Photo) -> bool:
+        """Return whether no unsigned URL gives this size; those end at the widest rendition."""
+        widths = (*WIDTHS, *(rendition.width for rendition in photo.renditions))
+        return self.height is not None or self.width not in widths
+
 
 @dataclass(frozen=True, kw_only=True)
 class SizedPicture:

@@ -123,6 +123,10 @@ class ConfirmedBlobs:
         await self._identity.require()
         return await self._blobs.names(folder)
 
+    async def keys_under(self, prefix: str) -> list[str]:
+        await self._identity.require()
+        return await self._blobs.keys_under(prefix)
+
     async def aged(
         self, shard: str, before: datetime, after: str = ""
     ) -> AsyncGenerator[tuple[str, list[str]], None]:

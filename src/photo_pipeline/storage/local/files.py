@@ -128,6 +128,11 @@ class FileBlobs:
             return await aiofiles.os.listdir(self._path(folder))
         return []
 
+    async def keys_under(self, prefix: str) -> list[str]:
+        with os_errors(prefix):
+            found = await asyncio.to_thread(sorted, _written(self._root, self._path(prefix)))
+        return [key for _, key in found]
+
     async def aged(
         self, shard: str, before: datetime, after: str = ""
     ) -> AsyncGenerator[tuple[str, list[str]], None]:
@@ -235,12 +240,18 @@ def _aged(
 ) -> list[tuple[str, list[str]]]:
     found: dict[str, list[str]] = {}
     for photo_id, shard in product(photo_ids, folders):
-        for folder, _, names in os.walk(shard / photo_id):
-            for path in (Path(folder, name) for name in names):
-                with suppress(FileNotFoundError):  # deleted since it was listed
-                    if path.stat().st_mtime < before.timestamp():
-                        found.setdefault(photo_id, []).append(path.relative_to(root).as_posix())
+        for written_at, key in _written(root, shard / photo_id):
+            if written_at < before.timestamp():
+                found.setdefault(photo_id, []).append(key)
     return list(found.items())
+
+
+def _written(root: Path, top: Path) -> Iterator[tuple[float, str]]:
+    """Yield the modification time and the key of each file below *top*."""
+    for folder, _, names in os.walk(top):
+        for path in (Path(folder, name) for name in names):
+            with suppress(FileNotFoundError):  # deleted since it was listed
+                yield path.stat().st_mtime, path.relative_to(root).as_posix()
 
 
 def _drop_stale(folder: Path, before: datetime) -> int:

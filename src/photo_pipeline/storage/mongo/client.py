@@ -116,6 +116,14 @@ async def upsert(collection: Collection, id_: str, update: Document | list[Docum
         )
 
 
+async def keep_newest(collection: Collection, matching: Document, field: str, count: int) -> None:
+    """Delete the *matching* documents, except the *count* with the latest time in *field*."""
+    with mongo_errors():
+        older = collection.find(matching, ["_id"]).sort(field, -1).skip(count)
+        if ids := [each["_id"] async for each in older]:
+            await collection.delete_many({"_id": {"$in": ids}})
+
+
 async def create_indexes(collection: Collection, indexes: Sequence[IndexModel]) -> None:
     """Create missing *indexes*, with a time limit of INDEXING_S.
 

@@ -15,7 +15,7 @@ from pymongo import IndexModel
 from photo_pipeline.domain.changes import PurgeCause
 from photo_pipeline.domain.dead_letters.replay import deletion_message_ids
 from photo_pipeline.domain.erasure import ERASED, erased_photo, erased_terms, mentions
-from photo_pipeline.domain.owners import owner_hash
+from photo_pipeline.domain.owners import daily_counter, owner_hash
 from photo_pipeline.domain.photo import Erasure, Photo
 from photo_pipeline.storage.mongo.client import (
     Database,
@@ -28,12 +28,13 @@ from photo_pipeline.storage.mongo.installation import MongoStorageRecords
 from photo_pipeline.storage.mongo.jobs import listing_any
 from photo_pipeline.storage.mongo.photo_changes import search_fields
 from photo_pipeline.storage.mongo.purges import new_purge
+from photo_pipeline.storage.mongo.upload_counts import MongoUploadCounts
 
 _IN_ARCHIVE: Final[Document] = {"erasure.in_archive": True}
 _BY_OWNER: Final[Document] = {"erasure.by_owner": True}
 
 _EMPTY_OWNER: Final[Document] = {
-    **dict.fromkeys(("name", "logo", "max_photos", "max_bytes")),
+    **dict.fromkeys(("name", "logo", "max_photos", "max_bytes", "max_per_day")),
     "usage.photos": 0,
     "pending": [],
 }
@@ -59,6 +60,7 @@ class MongoErasures:
         with mongo_errors():
             await self._database["owners"].delete_one({"_id": owner})
             await self._database["downloads"].delete_many({"owner_hash": owner_hash(owner)})
+            await MongoUploadCounts(self._database).erase(daily_counter(owner))
             async for job in self._jobs.find({"_id": {"$lt": job_id}}, ["photos"]):
                 if mentions(json.loads(job["photos"]), owner):
                     await self._erase_terms(job)

@@ -33,7 +33,7 @@ That is skipped for owners with more than EXACT_UP_TO photos, where it would tak
 RECOUNT_TIMEOUT_S: Final = 60.0  # for an owner with millions of photos
 
 WITHOUT_LOGO: Final[Document] = {
-    **dict.fromkeys(("name", "max_photos", "max_bytes", "usage"), True),
+    **dict.fromkeys(("name", "max_photos", "max_bytes", "max_per_day", "usage"), True),
     **dict.fromkeys(("pending", "version", "counted_at"), True),
     "logo": {"$cond": [{"$ifNull": ["$logo", False]}, b"", None]},
 }

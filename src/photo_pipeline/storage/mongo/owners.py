@@ -48,6 +48,9 @@ class MongoOwners:
             with mongo_errors():
                 await self._collection.update_one({"_id": owner}, {"$set": dict(fields)})
 
+    async def max_per_day(self, owner: str) -> int | None:
+        return (await self._usage.read(owner) or {}).get("max_per_day")
+
     async def check_quota(self, owner: str, size: int) -> None:
         if found := await self._usage.read(owner):
             await self._usage.check(found, size)

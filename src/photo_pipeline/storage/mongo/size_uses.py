@@ -32,6 +32,10 @@ class MongoSizeUses:
         with mongo_errors():
             return {by_hash[each] for each in await self._collection.distinct("_id", unexpired)}
 
+    async def forget(self, keys: Collection[str]) -> None:
+        with mongo_errors():
+            await self._collection.delete_many({"_id": {"$in": list(map(_hash, keys))}})
+
 
 def _hash(key: str) -> bytes:
     return blake2b(key.encode(), digest_size=12).digest()

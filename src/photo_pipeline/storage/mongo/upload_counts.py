@@ -48,6 +48,12 @@ class MongoUploadCounts:
                 {"_id": _id(sender), "photos": {"$gt": 0}}, {"$inc": {"photos": -1}}
             )
 
+    async def erase(self, sender: str) -> None:
+        """Remove the counts of *sender*, of all days that have not expired."""
+        ids = [_id(sender, days_ago) for days_ago in range(KEPT.days + 2)]
+        with mongo_errors():
+            await self._collection.delete_many({"_id": {"$in": ids}})
 
-def _id(sender: str) -> str:
-    return f"{utc_now():%Y-%m-%d} {sender}"
+
+def _id(sender: str, days_ago: int = 0) -> str:
+    return f"{utc_now() - timedelta(days_ago):%Y-%m-%d} {sender}"

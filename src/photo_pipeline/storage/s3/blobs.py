@@ -249,6 +249,12 @@ class S3Blobs:
             pages = obstore.list(self._store, checked_key(folder), chunk_size=PAGE)
             return [found["path"].rpartition("/")[2] async for page in pages for found in page]
 
+    async def keys_under(self, prefix: str) -> list[str]:
+        with s3_errors(prefix):
+            pages = obstore.list(self._store, checked_key(prefix), chunk_size=PAGE)
+            found = [(each["last_modified"], each["path"]) async for page in pages for each in page]
+        return [key for _, key in sorted(found)]
+
     async def aged(
         self, shard: str, before: datetime, after: str = ""
     ) -> AsyncGenerator[tuple[str, list[str]], None]:

@@ -10,6 +10,7 @@ from pydantic import BaseModel
 from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import KEY_HEADER
+from photo_pipeline.api.access.owner_slots import LIMITS
 from photo_pipeline.api.access.upload_tokens import TOKEN
 from photo_pipeline.api.contract.endpoint import SWITCHING_PROTOCOLS, Endpoint, Response
 from photo_pipeline.api.contract.openapi.json_schema import DEFAULT, QuerySchema
@@ -148,6 +149,7 @@ def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
         # An API without keys checks owners' tokens too.
         errors.NotAuthenticatedError: needs_scope or endpoint.access.for_owners,
         errors.MissingScopeError: needs_scope,
+        errors.OverloadedError: endpoint.call in LIMITS,
         errors.ForeignHostError: checks_key and not with_keys,
         # Pages of other origins may not change anything, nor open a WebSocket.
         errors.ForeignOriginError: endpoint.method != "GET" or upgrades,

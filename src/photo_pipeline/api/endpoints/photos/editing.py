@@ -17,6 +17,7 @@ from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
 from photo_pipeline.api.services import SERVICES, Services
+from photo_pipeline.api.services.owner_limits import update_within_limits
 from photo_pipeline.api.services.picture_edits import (
     PICTURE_EDITS_MEAN,
     PictureEdits,
@@ -32,7 +33,7 @@ from photo_pipeline.api.uploading.fields import (
     parse_alt_text,
     parse_text,
 )
-from photo_pipeline.domain.changes import Change, photo_edited
+from photo_pipeline.domain.changes import Change, has_edits, photo_edited
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.owners import OwnerId
@@ -44,7 +45,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.imaging.metadata.items import unique_keywords
-from photo_pipeline.storage.photos import update_photo
+from photo_pipeline.storage.sizes import remove_sizes
 from photo_pipeline.takedowns import try_to_record
 
 log = structlog.get_logger()
@@ -157,7 +158,8 @@ _MERGING: Final = json_body(
     "instead (RFC 7396): other keys stay, and `null` removes a key.\n\n"
     f"{PICTURE_EDITS_MEAN}\n\n"
     "Status streams send `photo.edited`; without a run, no outcome is published. A request is "
-    "applied completely or not at all. With `If-Match`, the photo "
+    "applied completely or not at all, and one that changes nothing keeps the revision. With "
+    "`If-Match`, the photo "
     "is only changed if it still has that revision.",
     parameters=(ID, IF_MATCH),
     body=_REPLACING | {"content": _REPLACING["content"] | {MERGE_PATCH: _MERGING["content"][JSON]}},
@@ -166,6 +168,8 @@ _MERGING: Final = json_body(
         errors.PhotoDeletedError,
         errors.FieldTooLargeError,
         errors.QuotaExceededError,
+        errors.EditLimitError,
+        errors.DailyLimitError,
         errors.PreconditionFailedError,
         errors.NotFinishedError,
         errors.DetectionUnavailableError,
@@ -189,11 +193,11 @@ async def edit_photo(request: web.Request) -> web.Response:
         run = await picture_change(body, photo, services)
         if run is None and "owner" in edits:
             run = await owner_change(body.owner, photo, services)
-        if not edits and run is None:
+        if run is None and has_edits(photo, edits):
             return []
         return [photo_edited(photo, edits, by=by, at=utc_now()), *filter(None, [run])]
 
-    result = await update_photo(services.stores.photos, request.match_info["id"], decide)
+    result = await update_within_limits(services, request.match_info["id"], decide)
     photo = result.photo
     if result.applied:
         log.info("photo.edited", photo_id=photo.id, fields=sorted(body.model_fields_set))
@@ -208,6 +212,8 @@ async def edit_photo(request: web.Request) -> web.Response:
 
 def _publish(services: Services, photo: Photo, *, starts_run: bool) -> None:
     if starts_run:
+        removal = remove_sizes(photo.id, services.blobs, services.stores.size_uses)
+        services.background.spawn(f"remove sizes {photo.id}", removal)  # else the sweep does
         start_processing(services, photo)
     else:
         hint = services.publisher.status(latest_event(photo), trace=photo.trace)

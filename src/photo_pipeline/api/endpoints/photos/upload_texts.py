@@ -14,6 +14,7 @@ from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, json_body
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.owner_limits import update_within_limits
 from photo_pipeline.api.services.runs import Ignored, IgnoredField
 from photo_pipeline.api.uploading.fields import parse_alt_text, parse_text
 from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, parse_sidecar
@@ -26,7 +27,6 @@ from photo_pipeline.domain.stage import ALT_TEXT
 from photo_pipeline.domain.texts import GROUPS, TOLD_BY, TextLayers, Texts
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body, read_query
-from photo_pipeline.storage.photos import update_photo
 
 log = structlog.get_logger()
 
@@ -102,7 +102,7 @@ class UploadTextsResult(BaseModel):
         texts={"caption": "Tall ships", "sidecar": {"title": "Harbour", "keywords": ["sails"]}},
     ),
     responses={200: Response("What has changed.", UploadTextsResult, NO_CACHE)},
-    errors=(errors.PhotoDeletedError,),
+    errors=(errors.PhotoDeletedError, errors.EditLimitError),
 )
 async def correct_upload(request: web.Request) -> web.Response:
     """Correct the texts of an upload."""
@@ -126,7 +126,7 @@ async def correct_upload(request: web.Request) -> web.Response:
             return []
         return [texts_replaced(photo, after, by=by, at=utc_now())]
 
-    result = await update_photo(services.stores.photos, request.match_info["id"], decide)
+    result = await update_within_limits(services, request.match_info["id"], decide)
     photo, changed = result.photo, _differences(before, after)
     if result.applied:
         log.info("photo.edited", photo_id=photo.id, fields=changed)

@@ -10,6 +10,7 @@ import structlog
 from aiohttp import web
 
 from photo_pipeline import errors
+from photo_pipeline.api.access.owner_slots import OWNER_SLOTS, SIZES
 from photo_pipeline.api.endpoints.pictures.caching import substitute_cache
 from photo_pipeline.api.endpoints.pictures.stored_file import (
     UNKNOWN_SIZE,
@@ -32,6 +33,11 @@ log = structlog.get_logger()
 
 _FIRST_POLL_S: Final = 0.03
 _POLL_BACKOFF: Final = 1.4
+_NOT_SENT: Final = (
+    errors.BrokerUnavailableError,
+    errors.UnroutableError,
+    errors.OverloadedError,
+)
 
 
 class Lookup(Enum):
@@ -108,14 +114,16 @@ async def _wait_for(picture: SizedPicture, app: web.Application) -> int | None:
     except errors.StorageFullError:  # the reserve is for the renditions of accepted uploads
         return None
     request = SizeMessage(photo_id=picture.photo.id, size=picture.size.name, format=picture.format)
+    # Owners take turns, so that one of them cannot fill the queue with boxes.
+    owner = picture.photo.owner if picture.size.is_custom(picture.photo) else None
     try:
-        async with asyncio.timeout(SIZE_TIMEOUT_S):
+        async with asyncio.timeout(SIZE_TIMEOUT_S), app[OWNER_SLOTS].hold(SIZES, owner):
             await services.publisher.size(request, trace=picture.photo.trace)
             pause_s = _FIRST_POLL_S
             while found is None:
                 await asyncio.sleep(pause_s)
                 pause_s *= _POLL_BACKOFF
                 found = await stored_size(services.blobs, key)
-    except (TimeoutError, errors.BrokerUnavailableError, errors.UnroutableError) as error:
+    except (TimeoutError, *_NOT_SENT) as error:
         log.info("size.late", photo_id=picture.photo.id, size=picture.size.name, error=str(error))
     return found

@@ -1,0 +1,101 @@
+"""Limit the runs that end users start each day, and the changes that they make to a photo.
+
+Requests with a key neither count nor are refused, so no user can lock out the back end.
+"""
+
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from typing import Final, Self
+
+from photo_pipeline.api.access.owner_scope import current_owner
+from photo_pipeline.api.services import Services
+from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.owners import daily_counter
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.errors import DailyLimitError, EditLimitError, StoreUnavailableError
+from photo_pipeline.storage.photos import Applied, update_photo
+
+MAX_CHANGES_PER_PHOTO: Final = 500
+"""Each change adds a timeline entry. The timeline cannot be cut: revisions are its indexes."""
+MAX_RUNS_PER_PHOTO: Final = 50  # each also adds an archived copy, a takedown record and a purge
+
+
+@dataclass(slots=True)
+class DailyRun:
+    """A run that counts against the ``max_per_day`` of *owner*, if there is one.
+
+    Leaving the block undoes ``count``, unless ``started`` was set.
+    """
+
+    services: Services
+    owner: str | None
+    started: bool = False
+    _counted: bool = False
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        if self._counted and not self.started:
+            with suppress(StoreUnavailableError):
+                await self.services.stores.upload_counts.undo_add(self._counter)
+
+    async def check(self) -> None:
+        """Raise DailyLimitError if the owner has used up today's runs."""
+        counts, limit = self.services.stores.upload_counts, await self._limit()
+        if limit is not None and await counts.today(self._counter) >= limit:
+            raise _used_up(limit)
+
+    async def count(self) -> None:
+        """Count the run, once however often this is called, or raise DailyLimitError."""
+        if not self._counted and (limit := await self._limit()) is not None:
+            if not (limit and await self.services.stores.upload_counts.add(self._counter, limit)):
+                raise _used_up(limit)
+            self._counted = True
+
+    @property
+    def _counter(self) -> str:
+        return daily_counter(self.owner or "")
+
+    async def _limit(self) -> int | None:
+        if self.owner is None:
+            return None
+        own = await self.services.stores.owners.max_per_day(self.owner)
+        return self.services.settings.http.owner_max_per_day if own is None else own
+
+
+def _used_up(limit: int) -> DailyLimitError:
+    return DailyLimitError.until_midnight(f"the owner's limit of {limit} uploads and edits")
+
+
+async def update_within_limits(
+    services: Services, photo_id: str, decide: Callable[[Photo], Awaitable[Sequence[Change]]]
+) -> Applied:
+    """Call ``update_photo``; for a token, count the changes or refuse them.
+
+    Also raises EditLimitError and DailyLimitError.
+    """
+    run, starts_run = DailyRun(services, current_owner()), False
+
+    async def decide_and_count(photo: Photo) -> Sequence[Change]:
+        nonlocal starts_run
+        changes = await decide(photo)
+        if run.owner is None or not changes:
+            return changes
+        starts_run = any("run" in change.increments for change in changes)
+        if photo.user_changes >= MAX_CHANGES_PER_PHOTO:
+            raise EditLimitError(f"its owner can change a photo {MAX_CHANGES_PER_PHOTO} times")
+        if starts_run:
+            if photo.user_runs >= MAX_RUNS_PER_PHOTO:
+                raise EditLimitError(f"its owner can edit a picture {MAX_RUNS_PER_PHOTO} times")
+            await run.count()
+        first, *others = changes
+        counts = {"user_changes": photo.user_changes + 1, "user_runs": photo.user_runs + starts_run}
+        expects = {**first.expects, "revision": photo.revision}
+        return [replace(first, sets={**first.sets, **counts}, expects=expects), *others]
+
+    async with run:
+        result = await update_photo(services.stores.photos, photo_id, decide_and_count)
+        run.started = result.applied and starts_run
+    return result
