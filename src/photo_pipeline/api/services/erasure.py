@@ -7,10 +7,8 @@ from typing import Any, Final
 
 import structlog
 
-from photo_pipeline.api.access.caller import Caller
-from photo_pipeline.api.services import Services
 from photo_pipeline.domain.owners import owner_hash
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import Job, JobAction
 from photo_pipeline.domain.runs.reprocessing import RerunPlan
 from photo_pipeline.domain.status import PhotoStatus
@@ -51,22 +49,6 @@ async def start_photo_erasure(
         return earlier
     selection = Selection(statuses=tuple(PhotoStatus), ids=(photo_id,))
     return await _add_job(terms, selection, stores, by, by_owner=by_owner)
-
-
-async def erasure_job_id(photo: Photo, services: Services, caller: Caller) -> int:
-    """Start the erasure of *photo*. A token's repeated request gets the job of its first one."""
-    stores, by_owner = services.stores, caller.end_user is not None
-
-    async def find_or_start() -> int:
-        if by_owner:
-            if photo.erasure:
-                return photo.erasure.job
-            for job in await stores.jobs.to_do():
-                if job.action is JobAction.ERASE and job.photos == {"ids": [photo.id]}:
-                    return job.id
-        return (await start_photo_erasure(photo.id, stores, caller.name, by_owner=by_owner)).id
-
-    return await services.recent.share(("erase", photo.id), find_or_start)  # one at a time
 
 
 async def _add_job(

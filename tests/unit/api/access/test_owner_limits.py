@@ -230,13 +230,6 @@ async def test_further_session_ends_the_oldest_of_the_token(site: Site) -> None:
     assert (await oldest.status("/photos"), await second.status("/photos")) == (401, 200)
 
 
-async def test_repeated_erasure_by_a_token_adds_no_job(site: Site) -> None:
-    path = f"/photos/{site.photo_id}?erase=true"
-    responses = await asyncio.gather(*(site.ada.json(path, "DELETE", 202) for _ in range(5)))
-    assert len({response["job"] for response in responses}) == 1
-    assert (await site.back_end.json(path, "DELETE", 202))["job"] != responses[0]["job"]
-
-
 async def test_streams_of_an_upload_url_are_limited(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:

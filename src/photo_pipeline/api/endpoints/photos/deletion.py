@@ -12,7 +12,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, PHOTOS
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.erasure import erasure_job_id
+from photo_pipeline.api.services.erasure import start_photo_erasure
 from photo_pipeline.api.services.runs import Ignored, IgnoredField
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.takedowns import removal_kind, removal_of
@@ -80,9 +80,12 @@ async def delete_photo(request: web.Request) -> web.Response:
         )
         services.background.spawn(f"erase {photo.id}", erasing)
     erase, ignored = _wants_erasure(request)
-    caller = caller_of(request)
-    job_id = str(await erasure_job_id(photo, services, caller)) if erase else None
-    kind = removal_kind(erased=erase, by_owner=caller.end_user is not None)
+    job_id, caller = None, caller_of(request)
+    by_owner = caller.end_user is not None
+    if erase:
+        job = await start_photo_erasure(photo.id, services.stores, caller.name, by_owner=by_owner)
+        job_id = str(job.id)
+    kind = removal_kind(erased=erase, by_owner=by_owner)
     await try_to_record([removal_of(photo, kind)], services.blobs)
     deleted = Deleted(id=photo.id, status=photo.status, job=job_id, ignored=ignored)
     return json_response(deleted, status=202)
