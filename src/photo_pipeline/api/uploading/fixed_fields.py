@@ -20,7 +20,7 @@ FIXED_TEXTS: Final = ("creator", "credit", "copyright", "usage_terms")
 MAX_METADATA_BYTES: Final = FIELD_BYTES + BODY_BYTES
 
 _NO_FIELDS: Final = ("texts", "folder_of_file", "received", "used", "ignored")
-_FORM_FIELDS: Final = tuple(each.name for each in fields(Form) if each.name not in _NO_FIELDS)
+_FORM_FIELDS: Final = sorted(each.name for each in fields(Form) if each.name not in _NO_FIELDS)
 
 
 def _checked(metadata: dict[str, Any]) -> dict[str, Any]:
