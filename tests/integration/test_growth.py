@@ -230,7 +230,7 @@ def test_every_query_is_covered() -> None:
     public = (method for name, method in vars(MongoPhotos).items() if not name.startswith("_"))
     methods = {method.__name__ for method in public}  # a former name counts as the present one
     methods |= {f"counts.{name}" for name in vars(MongoPhotoCounts) if not name.startswith("_")}
-    others = {"ensure_indexes", "horizon"}  # test_large_library.py has the latter
+    others = {"ensure_indexes", "on_change", "horizon"}  # test_large_library.py has the last
     assert methods == {method for method, _ in QUESTIONS.values()} | others
 
 

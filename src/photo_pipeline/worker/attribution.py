@@ -1,7 +1,6 @@
 """Collect who made and owns a photo, for the stages that ask for it."""
 
 from base64 import b64encode
-from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -10,12 +9,11 @@ from photo_pipeline.domain.pictures.personal_watermark import (
     OWNER_LOGO,
     WATERMARK,
     DrawnLogo,
-    drawn_texts,
     logo_digest,
+    logo_rendition,
 )
 from photo_pipeline.domain.stage import Attribution, Parameters, Stage, Subject
 from photo_pipeline.domain.texts import CREATOR, TAKEN_AT
-from photo_pipeline.imaging.watermark.style import marked_name
 from photo_pipeline.storage.owners import Owners
 
 
@@ -27,13 +25,17 @@ async def subject_for(
     The owner is read for each run and never copied to the photo, so a new name or logo applies to
     the next run.
     """
-    is_needed, watermark = stage.needs_attribution(parameters), photo.facts(WATERMARK)
-    if not is_needed and OWNER_LOGO not in watermark:
+    is_needed, with_logo = (
+        stage.needs_attribution(parameters),
+        logo_rendition(photo.facts(WATERMARK)),
+    )
+    if not is_needed and not with_logo:
         return photo.subject
     owner = await owners.get(photo.owner) if owners and photo.owner is not None else None
     logo = b64encode(owner.logo).decode() if owner and owner.logo else None
-    if not is_needed:
-        return replace(photo.subject, drawn_logo=_drawn_logo(watermark, logo))
+    if with_logo and not is_needed:
+        is_drawn = logo is not None and logo_digest(logo) == photo.facts(WATERMARK)[OWNER_LOGO]
+        return replace(photo.subject, drawn_logo=DrawnLogo(with_logo, logo if is_drawn else None))
     layers = photo.layers
     texts = layers.resolved
     attribution = Attribution(
@@ -47,9 +49,3 @@ async def subject_for(
         owner_logo=logo,
     )
     return replace(photo.subject, attribution=attribution)
-
-
-def _drawn_logo(watermark: Mapping[str, Any], logo: str | None) -> DrawnLogo | None:
-    source = next((name for name, text in drawn_texts(watermark).items() if text is None), None)
-    is_drawn = logo is not None and logo_digest(logo) == watermark[OWNER_LOGO]
-    return DrawnLogo(marked_name(source), logo if is_drawn else None) if source else None

@@ -197,3 +197,11 @@ async def test_review_shows_the_owner_and_earlier_rejections(
     await expect(page.locator(".log li")).to_contain_text("Published again")
     assert await site.states(old) == ["approved"]
     assert seen.complaints == []
+
+
+async def test_review_shows_a_users_watermark_text_as_text(site: Site) -> None:
+    photo_id = await site.add("signed.jpg")
+    slot = StageSlot(facts={"user_texts": ["<b>Cheap pills</b>"]}).model_dump(mode="python")
+    site.world.photos._documents[photo_id]["stages"]["watermark"] = slot
+    await site.open("review")
+    await expect(site.page.locator(".why .code-text")).to_have_text("<b>Cheap pills</b>")

@@ -33,7 +33,8 @@ REAL = {name: load(name) for name in ("resize", "watermark", "detect")}
 
 def _find_nothing(_: Mapping[str, bytes], __: object) -> Output:
     unsafe = {"score": 0.0, "band": "ok"}
-    return Output(facts={"unsafe": unsafe, "detectors": {"unsafe": {"status": "run"}}})
+    report = {"status": "run", "thresholds": {"review": 1, "block": 1}}
+    return Output(facts={"unsafe": unsafe, "detectors": {"unsafe": report}})
 
 
 WITHOUT_MODELS = REAL | {"detect": replace(REAL["detect"], transform=_find_nothing, missing=dict)}
@@ -144,6 +145,8 @@ async def test_another_drawn_text_ends_an_approval(site: Site) -> None:
     await site.change(photo_id, focal_point=[0.2, 0.2])
     assert await site.verdict(photo_id) == "review"
     assert (await site.get(photo_id)).version != approved.version
+    (item,) = (await (await site.client.get("/review")).json())["items"]
+    assert (item["watermark_texts"], item["logo_picture"]) == (["Cheap pills"], None)
     assert (await site.client.get(f"/photos/{photo_id}/320-watermarked")).status == 403
 
 
@@ -249,6 +252,8 @@ class TestWithDetectors:
         await site.set_logo(code("https://pills.example"))
         await site.reprocess(photo_id)
         assert (await site.get(photo_id)).moderation.reason == "code found: qr_code"
+        (item,) = (await (await site.client.get("/review")).json())["items"]
+        assert (await site.client.get(item["pictures"][item["logo_picture"]])).status == 200
 
     async def test_a_replaced_logo_is_judged_as_it_was_drawn(self, site: Site) -> None:
         await site.set_logo(_logo(1))

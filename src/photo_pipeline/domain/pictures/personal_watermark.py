@@ -38,10 +38,17 @@ def is_personal(facts: Facts) -> bool:
     return USER_TEXTS in facts or OWNER_LOGO in facts
 
 
-def drawn_texts(facts: Facts) -> dict[str, str | None]:
+def _drawn_texts(facts: Facts) -> dict[str, str | None]:
     """Return what each rendition's watermark says, by the name of its source; None for a logo."""
     marks = facts.get("marks", {})
     return {name: mark.get("text", facts.get("text")) for name, mark in marks.items()}
+
+
+def logo_rendition(facts: Facts) -> str | None:
+    """Return the name of a rendition that shows the owner's logo, or None."""
+    sources = (name for name, text in _drawn_texts(facts).items() if text is None)
+    source = next(sources, None) if OWNER_LOGO in facts else None
+    return source and f"{source}-watermarked"
 
 
 def shows_more(before: Facts, after: Facts, *, trusts_logo: bool) -> bool:
@@ -54,6 +61,6 @@ def shows_more(before: Facts, after: Facts, *, trusts_logo: bool) -> bool:
     if is_personal(before):
         same_logo = logo in (None, before.get(OWNER_LOGO))
         return not (same_logo and set(texts) <= set(before.get(USER_TEXTS, ())))
-    drawn = drawn_texts(before).values()
+    drawn = _drawn_texts(before).values()
     same_logo = logo is None or (trusts_logo and None in drawn)
     return not (same_logo and all(any(text in (old or "") for old in drawn) for text in texts))

@@ -16,6 +16,7 @@ from photo_pipeline.domain.document import (
 from photo_pipeline.domain.moderation import CODES, RULES, UNSAFE, WAITING, Moderation, Verdict
 from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, TimelineEntry
+from photo_pipeline.domain.pictures.personal_watermark import USER_TEXTS, WATERMARK, logo_rendition
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import VERDICT_EVENTS
@@ -117,6 +118,12 @@ class ReviewItem(BaseModel, extra="ignore"):
         description="The rules that match. `moderation.flags` also lists unchecked rules.",
     )
     codes: list[Code] = Field(default_factory=list, description="Empty if faces are blurred.")
+    watermark_texts: list[str] = Field(
+        default_factory=list, description="The texts that users have put into the watermark."
+    )
+    logo_picture: str | None = Field(
+        None, description="The key in `pictures` of one that shows the owner's logo, or null."
+    )
     decisions: list[DecisionDocument] = Field(
         default_factory=list,
         description=f"The latest {MAX_DECISIONS} decisions about the photo, oldest first.",
@@ -146,6 +153,8 @@ def review_item(
         "tags": [tag["name"] for tag in detection.get("tags", ())],
         "rules": detection.get(RULES, ()),
         "codes": detection.get(CODES, ()),
+        "watermark_texts": photo.facts(WATERMARK).get(USER_TEXTS, ()),
+        "logo_picture": logo_rendition(photo.facts(WATERMARK)),
         "decisions": [DecisionDocument.of_entry(entry) for entry in decisions[-MAX_DECISIONS:]],
     }
     return ReviewItem(**fields)

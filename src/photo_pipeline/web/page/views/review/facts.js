@@ -12,7 +12,7 @@ const BLOCKLISTED = "known picture: ";
 const NOT_RUN = "detection did not run: ";
 const UNCHECKED = "detection did not check: ";
 const EDITED = "edited after its approval";
-const NEW_WATERMARK = "its watermark has changed";
+export const NEW_WATERMARK = "its watermark has changed";
 const FLAG_REASONS = /(^|; )(rule|code) (met|found|not checked): .*/s;
 const VIEW = /\(view: (\w+)\)$/;
 
@@ -36,6 +36,7 @@ export function why(item) {
     el("h2", {}, t("review.why.title")),
     !onlyFlags && rating({ ...moderation, reason }, item.thresholds),
     flags.map((flag) => flagged(flag, item)),
+    watermark(item),
     moderation.verdict === "blocked" && el("p", {}, t("review.why.blocked")),
   );
 }
@@ -55,6 +56,16 @@ function flagged({ kind, name, checked }, { rules = [], codes = [] }) {
   const met = rules.find((rule) => rule.name === name);
   return el("p", {}, t("review.why.rule", { name }), met && ` ${t("review.why.match", { score: score(met.score) })}`);
 }
+
+/**
+ * What users have put into the watermark. An approval publishes it, but the viewer shows a clean picture.
+ * @param {Api.ReviewItem} item
+ */
+const watermark = ({ watermark_texts: texts = [], logo_picture: logo, pictures }) => [
+  texts.length > 0 && el("p", {}, t("review.why.watermarkText")),
+  texts.map((text) => el("p", { class: "code-text" }, text)),
+  logo && el("p", {}, el("a", { href: pictures[logo], target: "_blank" }, t("review.why.watermarkLogo"))),
+];
 
 /** The detection score on its scale, or a sentence. */
 function rating(moderation, thresholds) {

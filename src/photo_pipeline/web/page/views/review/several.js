@@ -4,6 +4,7 @@ import { pressedAt } from "../../parts/press.js";
 import { problemNode } from "../../parts/problem.js";
 import { keyName, t } from "../../parts/text.js";
 import { button, el, emptyView, icon, linkButton, renew, update } from "../../parts/ui.js";
+import { NEW_WATERMARK } from "./facts.js";
 import { isOnScreen, LOOK_MS } from "./onscreen.js";
 import { tabs, undoText } from "./tabs.js";
 import { isOpen, open } from "./veil.js";
@@ -17,9 +18,9 @@ const PIXELS = 640;
 const EDGES = [0.05, 0.95];
 const RETRY_MS = 1000; // a message above a photo may have gone
 
-/** Unsafe, blocklisted, animated and unchecked photos must be reviewed one by one. */
-const harmless = ({ moderation: { verdict, band, score } }) =>
-  verdict === "review" && score !== null && !["block", "ok"].includes(band);
+/** Unsafe, blocklisted, animated and unchecked photos, and new watermarks, must be reviewed one by one. */
+const harmless = ({ moderation: { verdict, band, score, reason } }) =>
+  verdict === "review" && score !== null && !["block", "ok"].includes(band) && !reason?.startsWith(NEW_WATERMARK);
 
 const takenOut = new Set(); // ids, for this visit
 
