@@ -72,7 +72,7 @@ async def sign_up(request: Request, name: Text, email: Text, password: Text) -> 
 async def sign_in(request: Request, email: Text, password: Text) -> Response:
     """Start a session, and keep the name for the watermark and the quota up to date."""
     user = await run_in_threadpool(accounts.authenticate, email, password)
-    await photos.set_owner(user.id, name=user.name, max_photos=1000)
+    await photos.set_owner(user.id, name=user.name, max_photos=1000, max_per_day=200)
     session = await run_in_threadpool(accounts.start_session, user)
     response = RedirectResponse("/", status_code=303)
     response.set_cookie("session", session, httponly=True, secure=request.url.scheme == "https")

@@ -239,7 +239,8 @@ async def test_repeated_requests_stay_within_the_limits(space: Space, tmp_path: 
             assert entries == document["revision"]
             assert entries <= MAX_CHANGES_PER_PHOTO + (runs + 1) * ENTRIES_PER_RUN
             assert sizes == (0 if runs else MAX_CUSTOM_SIZES)
-            assert len(stored) - sizes <= 4 + runs  # original, renditions, edit; takedown records
+            assert len(stored) - sizes <= 4  # the original, two renditions and the edit
+            assert sum(photo_id in file.name for file in space.takedowns()) == runs
             assert 1 <= outcomes <= runs + 1
         print("storage", _bytes(space.files()), "archive", _bytes(files_in(archive)))
 
