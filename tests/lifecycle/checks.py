@@ -6,7 +6,9 @@ from typing import Any
 from lifecycle.model import (
     BACK_END,
     CLEAN,
+    CREATORS,
     EDITS,
+    FIXED_CREATOR,
     MODERATOR,
     OPERATOR,
     ORIGINAL,
@@ -74,11 +76,14 @@ class Checks:
         status = "deleted" if photo.deleted else "done"
         assert document["status"] == status, f"{photo.word} is not {status}: {document}"
         photo.observe(caption=document["caption"])
+        photo.revision = document["revision"]
         if not photo.erased:
             photo.observe(owner=document["owner"])
         if not photo.deleted:
             photo.observe(
                 preset=document["preset"],
+                creator=document["creator"],
+                drawn=_drawn_creator(document),
                 edit=_name_edit(document["edit"]),
                 verdict=(document["moderation"] or {}).get("verdict"),
             )
@@ -184,6 +189,7 @@ class Checks:
         self.library.restore()
         for photo in self.library.photos:
             self._observe(photo)
+            photo.seen = photo.revision
         self.excused |= {
             url: photo.takedowns for url, photo in self.stale().items() if url not in owed
         }
@@ -225,6 +231,11 @@ def _find_fault_in_texts(photo: Photo, caller: str, response: Response) -> str |
     if not has_caption and not photo.deleted:
         return f"it lacks the caption: {response.body!r}"
     return None
+
+
+def _drawn_creator(document: dict[str, Any]) -> str | None:
+    text = document["facts"].get("watermark", {}).get("text")
+    return text if text in (*CREATORS, FIXED_CREATOR) else None
 
 
 def _name_edit(edit: dict[str, Any] | None) -> str:

@@ -18,7 +18,9 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, pr
 from lifecycle.checks import REASON, Checks
 from lifecycle.model import (
     BACK_END,
+    CREATORS,
     EDITS,
+    FIXED_CREATOR,
     MAX_PHOTOS,
     MODERATOR,
     OPERATOR,
@@ -36,6 +38,7 @@ photos = st.sampled_from(range(6))  # see ``pick``
 owners = st.sampled_from((0, 1))
 callers = st.sampled_from(("owner", "owner", BACK_END, "stranger"))
 presets = st.sampled_from([name for name in PRESETS if name != STRICTEST])
+creators = st.sampled_from(CREATORS)
 
 has_photos = precondition(lambda self: self.library.living)
 
@@ -72,6 +75,7 @@ class PhotoLife(RuleBasedStateMachine):
         self.owners = [new_word("ada"), new_word("bob")]
         self.check = Checks(service, self.library, self.owners)
         self.erasing: set[str] = set()  # the words of unfinished erasures
+        self.fixed: set[str] = set()  # the owners whose tokens fix the creator
         self.steps, self.finished = 0, False
         self.next_steps: dict[object, int] = {}  # see ``at_most_every``
         for owner in self.owners:
@@ -89,10 +93,22 @@ class PhotoLife(RuleBasedStateMachine):
         return photo.owner if caller == "owner" and photo.owner in self.owners else BACK_END
 
     def send(
-        self, caller: str, method: str, url: str, photo: Photo, refusal: int = 0, **body: Any
+        self,
+        caller: str,
+        method: str,
+        url: str,
+        photo: Photo,
+        *outcomes: int,
+        revision: int = 0,
+        **body: Any,
     ) -> bool:
-        """Send a request about *photo*; return whether the model expects it to succeed."""
-        response = self.service.request(caller, method, url.format(photo.id), json=body or None)
+        """Send a request about *photo*; return whether it has succeeded.
+
+        *outcomes* are the statuses that its owner may get, by default only those of a success.
+        """
+        headers = {"If-Match": f'"{revision}"'} if revision else {}
+        url = url.format(photo.id)
+        response = self.service.request(caller, method, url, json=body or None, headers=headers)
         if caller in self.owners and caller != photo.owner:
             expected = {404}
         elif photo.erased and caller in self.owners:
@@ -100,7 +116,7 @@ class PhotoLife(RuleBasedStateMachine):
         elif photo.deleted:
             expected = {202} if method == "DELETE" else {410}
         else:
-            expected = {refusal} if refusal else {200, 202}
+            expected = set(outcomes) or {200, 202}
         assert response.status in expected, f"{caller}: {method} {url}: {response}; {photo}"
         return response.status < 300
 
@@ -118,25 +134,33 @@ class PhotoLife(RuleBasedStateMachine):
 
     # The back end and the owners
 
-    def sign_in(self, owner: str) -> None:
+    def sign_in(self, owner: str, **fixed: str) -> None:
         quota = {"max_photos": MAX_PHOTOS}
         self.service.call(OPERATOR, "PUT", f"/owners/{owner}", json=quota)
-        wanted = {"owner": owner, "scopes": ["upload", "read", "edit"]}
+        wanted = {"owner": owner, "scopes": ["upload", "read", "edit"], **fixed}
         created = self.service.call(BACK_END, "POST", "/tokens", json=wanted)
         self.service.keys[owner] = created["token"]
+        self.fixed = self.fixed | {owner} if fixed else self.fixed - {owner}
+
+    @rule(owner=owners)
+    @at_most_every(20)
+    def fix_creator(self, owner: int) -> None:
+        self.sign_in(self.owners[owner], creator=FIXED_CREATOR)
 
     @rule(owner=owners, with_token=st.booleans(), preset=presets)
     def upload(self, owner: int, with_token: bool, preset: str) -> None:
         word, data = new_word("photo"), make_picture(len(self.library.photos))
         fields = {"owner": self.owners[owner], "preset": preset, "caption": f"{word} as uploaded"}
-        form = aiohttp.FormData(fields)
+        form = aiohttp.FormData(fields | {"creator": CREATORS[0]})
         form.add_field("file", data, filename=f"{word}.png")
         caller = fields["owner"] if with_token else BACK_END
         response = self.service.request(caller, "POST", "/upload/", data=form)
         assert response.status == (202 if self.library.has_room(fields["owner"]) else 403), response
         if response.status == 202:
+            fields["creator"] = FIXED_CREATOR if caller in self.fixed else CREATORS[0]
             photo = self.library.add(id=response.json()["id"], word=word, size=len(data), **fields)
             self.check.photo(photo)
+            photo.seen = photo.revision
         self.check.accounts()
 
     @has_photos
@@ -159,6 +183,41 @@ class PhotoLife(RuleBasedStateMachine):
         self.check.photo(photo)
 
     @has_photos
+    @rule(number=photos, caller=callers, creator=creators, moves_focus=st.booleans())
+    def sign(self, number: int, caller: str, creator: str, moves_focus: bool) -> None:
+        """Change the creator. A new focal point starts a run, which may draw the name."""
+        photo = self.pick(number)
+        caller = self.name_caller(caller, photo)
+        focus = {"focal_point": [0.25, next(_serial) % 997 / 1000]} if moves_focus else {}
+        if self.send(caller, "PATCH", "/photos/{}", photo, creator=creator, **focus):
+            if caller not in self.fixed:
+                photo.creator = creator
+            if moves_focus:
+                photo.run()
+        self.check.photo(photo)
+
+    @has_photos
+    @rule(number=photos)
+    @at_most_every(10)
+    def erase_with_token(self, number: int) -> None:
+        """Erase what the owner supplied. The moderator's records and the archive stay."""
+        photo = self.pick(number)
+        if photo.owner not in self.owners or photo.erased:
+            return
+
+        def has_reason() -> bool:
+            return REASON in str(self.service.call(BACK_END, "GET", f"/status/{photo.id}"))
+
+        had_reason = has_reason()
+        deleted = self.service.call(photo.owner, "DELETE", f"/photos/{photo.id}?erase=true")
+        self.expect_deletions([photo])
+        photo.delete()
+        self.follow_erasure(deleted["job"], [])
+        self.check.photo(photo)
+        self.check.blocklist()
+        assert has_reason() == had_reason, "the owner has erased the moderator's reason"
+
+    @has_photos
     @rule(number=photos, caller=callers)
     @at_most_every(5)
     def delete(self, number: int, caller: str) -> None:
@@ -171,28 +230,37 @@ class PhotoLife(RuleBasedStateMachine):
 
     # The moderator
 
-    def judge(self, photo: Photo, verdict: str, **more: Any) -> bool:
-        refusal = 409 if photo.verdict is None and verdict != "reject" else 0
+    def judge(self, photo: Photo, verdict: str, *outcomes: int, **more: Any) -> bool:
+        if photo.verdict is None and verdict != "reject":
+            outcomes, more = (409,), {}
         body = {"verdict": verdict, "reason": REASON, **more}
-        return self.send(MODERATOR, "POST", "/review/{}", photo, refusal, **body)
+        return self.send(MODERATOR, "POST", "/review/{}", photo, *outcomes, **body)
 
-    @has_photos
-    @rule(number=photos)
-    def approve(self, number: int) -> None:
-        photo = self.pick(number)
-        if self.judge(photo, "approve"):
-            photo.approve()
+    def look(self, photo: Photo) -> None:
+        """Check *photo* after a decision. The moderator has then seen its current revision."""
         self.check.photo(photo)
         self.check.blocklist()
+        photo.seen = photo.revision
+
+    @has_photos
+    @rule(number=photos, sends=st.sampled_from(("no revision", "seen", "current")))
+    def approve(self, number: int, sends: str = "no revision") -> None:
+        photo = self.pick(number)
+        revision = {"seen": photo.seen, "current": photo.revision}.get(sends, 0)
+        succeeds = revision == photo.revision if revision else photo.may_approve_blindly
+        outcomes = {True: (200,), False: (412,), None: (200, 412)}[succeeds]
+        if self.judge(photo, "approve", *outcomes, revision=revision):
+            photo.approve()
+        self.look(photo)
 
     @has_photos
     @rule(number=photos, blocklist=st.booleans())
     def reject(self, number: int, blocklist: bool) -> None:
+        """Reject the revision that the moderator saw last, whatever has changed since."""
         photo = self.pick(number)
-        if self.judge(photo, "reject", known="spam" if blocklist else None):
+        if self.judge(photo, "reject", revision=photo.seen, known="spam" if blocklist else None):
             photo.reject(blocklist=blocklist)
-        self.check.photo(photo)
-        self.check.blocklist()
+        self.look(photo)
 
     @has_photos
     @rule(number=photos)
@@ -200,8 +268,7 @@ class PhotoLife(RuleBasedStateMachine):
         photo = self.pick(number)
         if self.judge(photo, "undecided"):
             photo.undo()
-        self.check.photo(photo)
-        self.check.blocklist()
+        self.look(photo)
 
     # The operator
 
@@ -218,13 +285,12 @@ class PhotoLife(RuleBasedStateMachine):
     def transfer(self, number: int) -> None:
         photo = self.pick(number)
         owner = self.name_caller("stranger", photo)
-        refusal = 0 if self.library.has_room(owner) else 403
-        if self.send(OPERATOR, "PATCH", "/photos/{}", photo, refusal, owner=owner):
+        outcome = 200 if self.library.has_room(owner) else 403
+        if self.send(OPERATOR, "PATCH", "/photos/{}", photo, outcome, owner=owner):
             photo.transfer(owner)
         self.check.photo(photo)
         self.check.accounts()
 
-    # Gap: an owner's token can erase too, which also removes the moderator's records.
     @rule(number=photos)
     @at_most_every(10)
     def erase_photo(self, number: int) -> None:

@@ -16,12 +16,15 @@ VISITOR, BACK_END, MODERATOR, OPERATOR = "visitor", "back-end", "moderator", "op
 ORIGINAL, CLEAN, WATERMARKED, SIZE = "original", "clean", "clean-watermarked", "w16"
 MAX_PHOTOS = 3  # the quota of each owner
 RELEASED = frozenset({None, "passed", "approved"})
+CREATORS = ("X", "Y")  # short enough for the watermark of a tiny picture
+FIXED_CREATOR = "Z"
 
 
 class Preset(NamedTuple):
     detected: str | None = None  # the verdict of its gate
     signed: bool = False
     watermarked: bool = False  # and the pictures without a watermark are withheld
+    credited: bool = False  # the watermark shows the creator
 
 
 STRICTEST = "strictest"
@@ -31,6 +34,7 @@ PRESETS = {
     "proofs": Preset(watermarked=True),
     "screened": Preset(detected="passed"),
     "moderated": Preset(detected="review"),
+    "credited": Preset(detected="review", watermarked=True, credited=True),
     STRICTEST: Preset(detected="review", signed=True, watermarked=True),
 }
 
@@ -59,6 +63,8 @@ class Photo:
     owner: str | None
     preset: str
     caption: str | None
+    creator: str | None
+    drawn: str | None = None  # the creator that the watermark shows
     edit: str = "none"
     verdict: str | None = None
     blocklisted: bool = False
@@ -69,6 +75,10 @@ class Photo:
     former_owners: frozenset[str | None] = frozenset()  # its earlier events name them
     reprocessings: int = 0
     restored: bool = field(default=False, compare=False)
+    gated: bool = False  # it had a gate at some time
+    swapped: bool | None = field(default=False, compare=False)  # see ``may_approve_blindly``
+    revision: int = field(default=0, compare=False)
+    seen: int = field(default=0, compare=False)  # the revision that the moderator saw last
     allowed: dict[str, set[Any]] = field(default_factory=dict)
 
     def allow(self, **values: set[Any]) -> None:
@@ -83,6 +93,7 @@ class Photo:
             setattr(self, name, value)
         if "verdict" not in values:
             return
+        self.gated |= self.rules.detected is not None
         self.moderated |= self.verdict not in (None, "passed")
         self.released_whole |= self.verdict in (None, "passed") or (
             self.verdict == "approved" and not self.cropped
@@ -130,31 +141,60 @@ class Photo:
         # An owner's token finds only that owner's photos, but the pictures are public anyway.
         return True if has_key or caller == VISITOR else None
 
+    @property
+    def may_approve_blindly(self) -> bool | None:
+        """Whether an approval without a revision succeeds; None if a restore has left it open.
+
+        It does not if the held photo got a picture that shows something new since its approval.
+        """
+        if self.verdict in RELEASED:
+            return True
+        return None if self.swapped is None else not self.swapped
+
     # Actions
+
+    def run(self) -> None:
+        """Make the pictures again. No approval covers a new text in the watermark."""
+        before, self.drawn = self.drawn, self.creator if self.rules.credited else None
+        if self.drawn not in (None, before):
+            self._swap()
+            if self.verdict == "approved":
+                self.verdict = "review"
+        if self.rules.detected is None and self.verdict in RELEASED:
+            self.allow(verdict={self.verdict, None})  # without a gate, a run may drop the verdict
+
+    def _swap(self) -> None:
+        if self.verdict not in RELEASED:
+            self.swapped = True
 
     def change_edit(self, edit: str) -> None:
         if edit == self.edit:
             return
+        if not set(EDITS[edit].quadrants) <= set(EDITS[self.edit].quadrants):
+            self._swap()
         self.edit = edit
         if self.verdict == "approved":
             self.verdict = "review"
         elif self.verdict in RELEASED:
             self.verdict = self.rules.detected
+        self.run()
 
     def reprocess(self, preset: str) -> None:
         self.preset = preset
         self.reprocessings += 1
         if self.verdict in (None, "passed"):
             self.verdict = self.rules.detected
-        elif self.verdict == "approved" and self.rules.detected is None:
-            self.allow(verdict={"approved", None})
+        self.run()
 
     def transfer(self, owner: str) -> None:
         self.former_owners |= {self.owner}
         self.owner = owner
+        if self.rules.credited:  # the watermark may show the owner's name
+            self.run()
 
     def approve(self) -> None:
         self.verdict, self.blocklisted = "approved", False
+        self.swapped = False
 
     def reject(self, *, blocklist: bool) -> None:
         self.verdict = "rejected"
@@ -164,10 +204,8 @@ class Photo:
         self.blocklisted = False
         if self.verdict not in ("approved", "rejected"):
             return
-        # Gap: without a gate, the photo stays held. With one, an earlier run may have held it.
-        self.allow(verdict={self.rules.detected, "review"})
-        if self.rules.detected is None:
-            self.allowed["verdict"].add("passed")
+        # The gate of an earlier run may have held it.
+        self.allow(verdict={self.rules.detected or "passed", *(["review"] if self.gated else [])})
 
     def delete(self, *, erase: bool = False) -> None:
         self.deleted, self.caption = True, None
@@ -175,7 +213,7 @@ class Photo:
 
     def restore(self, saved: "Photo | None", erased_since: set[str]) -> None:
         """Keep every takedown. Other changes since the backup, which has *saved*, may be lost."""
-        self.restored = True
+        self.restored, self.swapped = True, None
         if saved == self or self.erased:
             return
         self.former_owners |= {self.owner}
@@ -183,6 +221,8 @@ class Photo:
         self.allow(owner={saved_owner, self.owner})
         if self.deleted:
             return
+        creators = {saved and saved.creator, self.creator}
+        self.allow(creator=creators, drawn={None, saved and saved.drawn, *creators})
         if saved is None:  # ``recover`` creates a document from the files
             self.caption, self.preset = None, STRICTEST
             self.reprocessings += 1
@@ -228,6 +268,7 @@ class Library:
 
     def add(self, **fields: Any) -> Photo:
         photo = Photo(**fields)
+        photo.run()
         photo.verdict = photo.rules.detected
         self.photos.append(photo)
         return photo

@@ -140,6 +140,7 @@ class Service:
 
     async def _request(self, caller: str, method: str, url: str, **options: Any) -> Response:
         headers = {} if caller == VISITOR else {"Authorization": f"Bearer {self.keys[caller]}"}
+        headers |= options.pop("headers", {})
         async with self._http.request(method, self._url + url, headers=headers, **options) as sent:
             response = Response(sent.status, sent.headers, await sent.read())
         assert response.status < 500, f"{caller}: {method} {url}: {response.body!r}"

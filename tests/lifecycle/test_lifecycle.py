@@ -116,3 +116,37 @@ def test_restore_keeps_the_purge_of_a_photo_that_the_backup_lacks(life):
     life.edit(number=2, caller="owner", edit="left half")
     life.restore()
     life.finish()
+
+
+def test_a_new_text_in_the_watermark_needs_another_approval(life):
+    life.upload(owner=0, with_token=True, preset="credited")
+    life.approve(number=2)
+    life.sign(number=2, caller="owner", creator="Y", moves_focus=True)
+    assert life.pick(2).verdict == "review"
+
+
+def test_an_owner_cannot_swap_the_picture_before_its_approval(life):
+    life.upload(owner=0, with_token=True, preset="moderated")
+    life.edit(number=2, caller="owner", edit="left half")
+    life.edit(number=2, caller="owner", edit="none")
+    life.approve(number=2)
+    assert life.pick(2).verdict == "review"
+
+
+def test_an_owner_cannot_prevent_a_rejection_by_typing(life):
+    life.change_texts(number=0, caller="owner", remove=False)
+    life.reject(number=0, blocklist=False)
+    assert life.pick(0).verdict == "rejected"
+
+
+def test_a_token_keeps_the_creator_that_the_back_end_has_fixed(life):
+    life.fix_creator(owner=0)
+    life.upload(owner=0, with_token=True, preset="credited")
+    life.sign(number=2, caller="owner", creator="Y", moves_focus=True)
+    assert life.pick(2).drawn == "Z"
+
+
+def test_an_owner_cannot_erase_the_moderators_records(life):
+    life.reject(number=0, blocklist=True)
+    life.erase_with_token(number=0)
+    life.finish()
