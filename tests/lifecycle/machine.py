@@ -177,10 +177,13 @@ class PhotoLife(RuleBasedStateMachine):
     def change_texts(self, number: int, caller: str, remove: bool) -> None:
         photo = self.pick(number)
         caption = None if remove else f"{photo.word} {new_word('text')}"
-        caller = self.name_caller(caller, photo)
-        if self.send(caller, "PATCH", "/photos/{}", photo, caption=caption):
+        caller, revision = self.name_caller(caller, photo), photo.revision
+        accepted = self.send(caller, "PATCH", "/photos/{}", photo, caption=caption)
+        if accepted:
+            self.send(caller, "PATCH", "/photos/{}", photo, caption=caption)  # an impatient user
             photo.caption = caption
         self.check.photo(photo)
+        assert not accepted or photo.revision <= revision + 1, "a repeated change was recorded"
 
     @has_photos
     @rule(number=photos, caller=callers, creator=creators, moves_focus=st.booleans())

@@ -27,7 +27,7 @@ class JobDocument(BaseModel):
     skipped: int = Field(description="Photos that needed no action, such as deleted ones.")
     left: int
     purges_owed: int = Field(
-        description="The erased photos that a cache has yet to purge, counted once none is `left`. "
+        description="The erased photos that a cache has yet to purge; exact once none is `left`. "
         "An erasure keeps running until this is 0. `GET /queues` says why a purge fails."
     )
     created_at: datetime
