@@ -15,7 +15,7 @@ from photo_pipeline.domain import changes
 from photo_pipeline.domain.blocklist import blocklist_entry
 from photo_pipeline.domain.messages import verdict_events
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import Erasure, Photo, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.runs.editing import run_edited, with_edit
 from photo_pipeline.domain.runs.job import ActivePhoto, Job
@@ -240,6 +240,15 @@ async def test_a_photo_uploaded_just_now_is_recovered_and_owes_a_purge(
     assert (await library.get(photo_id)).status is PhotoStatus.QUEUED
     await library.stores.purges.lead("notify", 1, {})
     assert (await library.stores.purges.backlog()).owed == 1
+
+
+async def test_an_owner_cannot_lower_the_count_of_their_rejections(library: Library) -> None:
+    stores, photo_id = library.stores, await library.add(owner="ada")
+    await library.judge(photo_id, Verdict.REJECTED)
+    tombstone = (await mark_deleted(stores.photos, photo_id)).photo
+    for erasure, count in ((Erasure(job=1, by_owner=True), 1), (Erasure(job=2), 0)):
+        await stores.erasures.erase_photo(tombstone, erasure)
+        assert (await stores.photos.counts.of_owner("ada"))[Verdict.REJECTED] == count
 
 
 async def test_a_decision_follows_one_from_a_clock_that_is_ahead(library: Library) -> None:

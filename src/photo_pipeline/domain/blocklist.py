@@ -122,17 +122,26 @@ class BlocklistEntry(BaseModel, frozen=True, extra="ignore", populate_by_name=Tr
         return Likeness(self.sha256, self.hash)
 
 
+def picture_hashes(photo: Photo) -> tuple[str | None, str | None]:
+    """Return the perceptual hashes of the picture that detection saw last, and of the original."""
+    facts = photo.facts(DETECT)
+    if not facts and photo.last_edit:  # an edit must not weaken a rejection during its run
+        return photo.last_edit.earlier_hash, photo.last_edit.unedited_hash
+    own = Likeness.of(photo).hash
+    views = {view["name"]: view["dct_hash"] for view in facts.get("views", ())}
+    unedited = Likeness(None, views.get(UNEDITED_VIEW) if photo.edit else own)
+    return own, unedited.hash if unedited.is_distinct else None
+
+
 def blocklist_entry(photo: Photo, *, label: str, by: str | None, at: datetime) -> BlocklistEntry:
     """Return the entry that blocks the picture of *photo*."""
-    sha256, hash_ = Likeness.of(photo)
-    views = {view["name"]: view["dct_hash"] for view in photo.facts(DETECT).get("views", ())}
-    unedited = Likeness(None, views.get(UNEDITED_VIEW))
+    hash_, unedited_hash = picture_hashes(photo)
     return BlocklistEntry(
         id=photo.id,
         label=label,
-        sha256=sha256,
+        sha256=photo.sha256,
         hash=hash_,
-        unedited_hash=unedited.hash if unedited.is_distinct else None,
+        unedited_hash=None if unedited_hash == hash_ else unedited_hash,
         photo_id=photo.id,
         by=by,
         at=at,

@@ -385,7 +385,8 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
     Metadata, renditions and facts are removed. A new run number makes later updates of workers
     fail.
     """
-    cleared: dict[str, Any] = {}
+    is_rejected = photo.moderation is not None and photo.moderation.verdict is Verdict.REJECTED
+    cleared: dict[str, Any] = {"was_rejected": True} if is_rejected else {}
     for stage in photo.pipeline:
         cleared |= _slot(stage, recipe=None, renditions=[], facts={})
     return Change(

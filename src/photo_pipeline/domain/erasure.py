@@ -37,6 +37,7 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
         run=tombstone.run,
         erasure=erasure,
         owner=tombstone.owner,
+        was_rejected=tombstone.was_rejected and erasure.by_owner,
         **NO_FILE,
         preset=Preset(name=ERASED, stages={}),
         pipeline=tombstone.pipeline,

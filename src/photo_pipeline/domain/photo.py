@@ -245,6 +245,8 @@ class Photo(_Facts):
     moderation: Moderation | None = None
     swapped_after: int | None = Field(None, exclude_if=lambda revision: revision is None)
     """The revision after which the held photo last got a picture that shows something new."""
+    was_rejected: bool = Field(default=False, exclude_if=lambda rejected: not rejected)
+    """Whether a deleted photo was rejected, so that its owner cannot lower the count of those."""
     found: SearchTerms | None = None
     stages: Mapping[str, StageSlot]
     timeline: tuple[TimelineEntry, ...]

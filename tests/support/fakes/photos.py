@@ -387,8 +387,9 @@ class FakePhotoCounts:
         )
 
     async def of_owner(self, owner: str) -> Mapping[Verdict, int]:
-        photos = await self._of((owner,))
-        return Counter(photo.moderation.verdict for photo in photos if photo.moderation)
+        photos = [photo for photo in await self._photos._all() if photo.owner == owner]
+        deleted = Counter(Verdict.REJECTED for photo in photos if photo.was_rejected)
+        return deleted + Counter(photo.moderation.verdict for photo in photos if photo.moderation)
 
     async def ended(self, begin: datetime, end: datetime) -> Ended:
         ended = [

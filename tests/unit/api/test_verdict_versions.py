@@ -278,6 +278,14 @@ class TestWithDetectors:
         for copy in (PICTURE.resize((300, 225)), PICTURE.rotate(-90, expand=True)):
             assert await site.verdict(await site.upload("open", copy)) == "blocked"
 
+    async def test_an_edit_during_a_rejection_does_not_weaken_its_entry(self, site: Site) -> None:
+        photo_id = await site.upload("open")
+        await site.call("PATCH", f"/photos/{photo_id}", {"edit": {"rotate": 180}}, run=False)
+        await site.judge(photo_id, "reject", known="spam")
+        assert (
+            await site.verdict(await site.upload("open", PICTURE.resize((300, 225)))) == "blocked"
+        )
+
     @pytest.mark.parametrize("format_", ["QRCode", "DataMatrix"])
     async def test_a_code_that_only_large_pictures_show_holds_the_photo(
         self, site: Site, format_: str

@@ -85,10 +85,14 @@ async def update_within_limits(
             return changes
         starts_run = any("run" in change.increments for change in changes)
         if photo.user_changes >= MAX_CHANGES_PER_PHOTO:
-            raise EditLimitError(f"its owner can change a photo {MAX_CHANGES_PER_PHOTO} times")
+            raise EditLimitError(
+                f"the limit of {MAX_CHANGES_PER_PHOTO} changes of this photo is reached"
+            )
         if starts_run:
             if photo.user_runs >= MAX_RUNS_PER_PHOTO:
-                raise EditLimitError(f"its owner can edit a picture {MAX_RUNS_PER_PHOTO} times")
+                raise EditLimitError(
+                    f"the limit of {MAX_RUNS_PER_PHOTO} edits of this picture is reached"
+                )
             await run.count()
         first, *others = changes
         counts = {"user_changes": photo.user_changes + 1, "user_runs": photo.user_runs + starts_run}

@@ -118,10 +118,13 @@ class LastEdit(BaseModel, frozen=True, extra="ignore"):
     """What a status document records of its latest edit, even of one that restored the original.
 
     ``revision`` is the last one before the edit. ``original_released``: moderation had released the
-    uncropped picture by then.
+    uncropped picture by then. The perceptual hashes are those of the picture before the edit and of
+    the original. The blocklist uses them until detection has run again.
     """
 
     at: datetime
     revision: int
     original_size: Size
     original_released: bool = False
+    earlier_hash: str | None = None
+    unedited_hash: str | None = None

@@ -9,6 +9,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
+from photo_pipeline.domain.blocklist import picture_hashes
 from photo_pipeline.domain.changes import Change, PurgeCause, same_verdict, swapped
 from photo_pipeline.domain.moderation import after_edit
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, StageSlot
@@ -52,11 +53,14 @@ def with_new_picture(
 ) -> Photo:
     """Return *photo* after an edit at *at* that outdates its picture and its verdict."""
     width, height = (edit or UNEDITED).size(photo.original_size)
+    earlier_hash, unedited_hash = picture_hashes(photo)
     last_edit = LastEdit(
         at=at,
         revision=photo.revision,
         original_size=photo.original_size,
         original_released=original_released,
+        earlier_hash=earlier_hash,
+        unedited_hash=unedited_hash,
     )
     return photo.model_copy(
         update={

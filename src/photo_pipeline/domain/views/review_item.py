@@ -97,7 +97,8 @@ class ReviewItem(BaseModel, extra="ignore"):
     same_uploader: OtherPhotos | None = Field(
         None,
         description="How many other photos of this owner wait or were rejected, each counted up to "
-        f"{MAX_COUNTED}. Without an owner, those of `uploaded_by`. Null if neither is known.",
+        f"{MAX_COUNTED}. Rejected photos also count after the owner has deleted them. Without an "
+        "owner, the counts are those of `uploaded_by`. Null if neither is known.",
     )
     folder: str | None = Field(None, description=FOLDER_MEANS)
     metadata: Mapping[str, Any] = Field(

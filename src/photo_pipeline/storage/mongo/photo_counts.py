@@ -20,7 +20,7 @@ from photo_pipeline.storage.estimates import Estimate
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.library import Library
-from photo_pipeline.storage.mongo.photo_indexes import BAD_HINT, BY_END
+from photo_pipeline.storage.mongo.photo_indexes import BAD_HINT, BY_END, WAS_REJECTED
 from photo_pipeline.storage.mongo.photo_selection import (
     TAGS,
     owned_by,
@@ -165,7 +165,10 @@ class MongoPhotoCounts:
         return await self._held({"uploaded_by": name})
 
     async def of_owner(self, owner: str) -> Mapping[Verdict, int]:
-        return await self._held({"owner": owner})
+        counts, deleted = await self._held({"owner": owner}), {"owner": owner, **WAS_REJECTED}
+        with mongo_errors():
+            gone = await self._collection.count_documents(deleted, limit=MAX_COUNTED)
+        return {**counts, Verdict.REJECTED: min(counts[Verdict.REJECTED] + gone, MAX_COUNTED)}
 
     async def _held(self, matching: Document) -> Mapping[Verdict, int]:
         verdicts = (*WAITING, Verdict.REJECTED)

@@ -13,6 +13,7 @@ from photo_pipeline.storage.mongo.client import Document
 _AT_A_STAGE: Final[Document] = {"position.stage": {"$exists": True}}
 
 MADE_WITH_AI: Final[Document] = {"origin.ai": True}
+WAS_REJECTED: Final[Document] = {"was_rejected": True}
 WITHOUT_ALT_TEXT: Final[Document] = {"alt_text": None}  # or without the field
 
 KEYS: Final = "found_by.keys"
@@ -105,6 +106,7 @@ INDEXES: Final[Sequence[IndexModel]] = (
         )
         for by in ([], ["moderation.by"])
     ),
+    IndexModel(["owner", "was_rejected"], partialFilterExpression=WAS_REJECTED),
     IndexModel(  # also counts the photos of an owner that wait for a moderator
         ["owner", *_LATEST_DECISION],
         name="verdicts_of_owner",
