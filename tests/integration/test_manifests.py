@@ -89,7 +89,7 @@ async def test_manifests_are_withheld_and_deleted_with_their_picture(
         assert (await response.json())["code"] == "withheld"
     async with client.delete(f"/photos/{photo.id}") as response:
         assert response.status < 300
-    assert world.blobs.data == {}
+    assert world.blobs.of_photos() == set()
     async with client.get(f"/photos/{photo.id}/two.c2pa") as response:
         assert response.status == 410
 

@@ -230,7 +230,7 @@ async def test_a_repeated_erasure_waits_for_the_purges_of_the_first(stores: Stor
     await deleted(stores, owner="grace")
     first = await start_owner_erasure("ada", stores, None)
     await stores.erasures.erase_photo(photo, Erasure(job=first.id))
-    await stores.erasures.finish(photo, complete=True)
+    await stores.erasures.finish(await stores.photos.get(photo.id), complete=True)
     second = await start_owner_erasure("ada", stores, None)
     assert (second.total, second.purges_owed, second.finished_at) == (0, 1, None)
     await Cache(stores).drain()

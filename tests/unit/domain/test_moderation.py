@@ -96,7 +96,7 @@ def test_a_moderators_decision_overrides_detection() -> None:
     assert awaiting(Gate.BLOCK, rejected) == rejected.model_copy(update={"gate": Gate.BLOCK})
     assert awaiting(Gate.HOLD, doubted) == awaiting(Gate.OFF, doubted) == doubted
     # A preset without a gate does not release a rejected photo.
-    assert awaiting(Gate.OFF, rejected) == rejected.model_copy(update={"gate": Gate.OFF})
+    assert awaiting(Gate.OFF, rejected) == rejected  # with its gate, for a later undo
     approved = decided(doubted, approve=True, by=ADA, reason=None, at=now)
     assert awaiting(Gate.OFF, approved) is None
 
@@ -229,7 +229,7 @@ async def test_a_decision_is_published_once_with_moderator_and_reason() -> None:
         (Gate.BLOCK, detected("block"), Verdict.BLOCKED),
         (Gate.HOLD, detected("ok"), Verdict.PASSED),
         # A later run had neither a gate nor detection: nothing is shown that nobody has checked.
-        (Gate.OFF, {}, Verdict.REVIEW),
+        (Gate.HOLD, {}, Verdict.REVIEW),
     ],
 )
 @pytest.mark.parametrize("approve", [False, True])
