@@ -129,7 +129,7 @@ def test_name_that_is_too_long_for_the_picture_gets_the_fallback() -> None:
 @pytest.mark.parametrize("word", ["Ann Lee ", "W", "山田", noto.URDU, noto.HINDI, noto.THAI])
 def test_long_name_is_legible_and_inside_the_picture(word: str, size: tuple[int, int]) -> None:
     name = (word * 200)[:200].strip()
-    style, text, _ = personal.choose(WatermarkStyle(text="© {owner}"), size, {"owner": name}, None)
+    style, text, *_ = personal.choose(WatermarkStyle(text="© {owner}"), size, {"owner": name}, None)
     assert text == f"© {name}"
     shape, ((x, y),) = arrange(size, style)
     assert 0 <= x <= size[0] - shape.size[0]
