@@ -182,9 +182,12 @@ class Photo:
     def reprocess(self, preset: str) -> None:
         self.preset = preset
         self.reprocessings += 1
-        if self.verdict in (None, "passed"):
-            self.verdict = self.rules.detected
+        if self.verdict not in (None, "passed"):
+            self.run()
+            return
+        self.verdict, swapped = self.rules.detected, self.swapped
         self.run()
+        self.swapped = swapped  # it enters the review queue with its new pictures
 
     def transfer(self, owner: str) -> None:
         self.former_owners |= {self.owner}

@@ -133,6 +133,14 @@ def test_an_owner_cannot_swap_the_picture_before_its_approval(life):
     assert life.pick(2).verdict == "review"
 
 
+@pytest.mark.parametrize("preset", ["public", "screened"])
+def test_a_watermark_that_is_older_than_the_review_is_no_swap(life, preset):
+    life.upload(owner=0, with_token=True, preset=preset)
+    life.reprocess(number=2, preset="credited")
+    life.approve(number=2)
+    assert life.pick(2).verdict == "approved"
+
+
 def test_an_owner_cannot_prevent_a_rejection_by_typing(life):
     life.change_texts(number=0, caller="owner", remove=False)
     life.reject(number=0, blocklist=False)
