@@ -109,16 +109,23 @@ async def test_a_bucket_with_object_lock_gets_checksums(serve: Serve) -> None:
     assert refused == 0
 
 
-async def test_versions_that_may_not_be_deleted_are_reported(serve: Serve, space: Space) -> None:
+def _refusing_versions(status: int, code: str):
+    """Return the handler of an empty bucket that refuses to list versions."""
+
     async def response(request: web.Request) -> web.Response:
         if "versions" in request.query:
-            return _error(403, "AccessDenied")
+            return _error(status, code)
         if request.method == "GET":
             return web.Response(text="<ListBucketResult></ListBucketResult>")
         if request.method == "HEAD":
             return web.Response(status=404)
         return web.Response(headers={"ETag": "1", "x-amz-version-id": "2"})
 
+    return response
+
+
+async def test_versions_that_may_not_be_deleted_are_reported(serve: Serve, space: Space) -> None:
+    response = _refusing_versions(403, "AccessDenied")
     url = f"s3://photos?endpoint={await serve(response)}"
     with structlog.testing.capture_logs() as lines:
         kept = await open_blobs(url).delete_under("originals/ab/photo-1")
@@ -137,16 +144,7 @@ async def test_versions_that_may_not_be_deleted_are_reported(serve: Serve, space
 
 async def test_server_that_cannot_list_versions_keeps_none(serve: Serve, space: Space) -> None:
     """Cloudflare R2 responds like this."""
-
-    async def response(request: web.Request) -> web.Response:
-        if "versions" in request.query:
-            return _error(501, "NotImplemented")
-        if request.method == "GET":
-            return web.Response(text="<ListBucketResult></ListBucketResult>")
-        if request.method == "HEAD":
-            return web.Response(status=404)
-        return web.Response(headers={"ETag": "1", "x-amz-version-id": "2"})
-
+    response = _refusing_versions(501, "NotImplemented")
     url = f"s3://photos?endpoint={await serve(response)}"
     with structlog.testing.capture_logs() as lines:
         assert await open_blobs(url).delete_under("originals/ab/photo-1") is None
