@@ -157,18 +157,18 @@ def checked_key(key: str) -> str:
 
 def photo_prefixes(photo_id: str) -> tuple[str, ...]:
     """Return the folders that hold all blobs of a photo."""
-    return tuple(f"{kind}/{_shard(photo_id)}/{photo_id}" for kind in (ORIGINALS, RENDITIONS))
+    return tuple(f"{kind}/{shard_of(photo_id)}/{photo_id}" for kind in (ORIGINALS, RENDITIONS))
 
 
 def original_key(photo_id: str, filename: str, format_: str | None = None) -> str:
     """Return the key of an original, with an extension of its format, if that is known."""
     name = safe_name(filename) if format_ is None else _stored_name(filename, format_)
-    return f"{ORIGINALS}/{_shard(photo_id)}/{photo_id}/{name}"
+    return f"{ORIGINALS}/{shard_of(photo_id)}/{photo_id}/{name}"
 
 
 def rendition_key(photo_id: str, recipe: str, name: str, extension: str) -> str:
     """Return the key of a rendition; *recipe* is its recipe hash."""
-    return f"{RENDITIONS}/{_shard(photo_id)}/{photo_id}/{recipe}/{name}.{extension}"
+    return f"{RENDITIONS}/{shard_of(photo_id)}/{photo_id}/{recipe}/{name}.{extension}"
 
 
 def size_key(picture: SizedPicture) -> str:
@@ -199,7 +199,8 @@ def _stored_name(filename: str, format_: str) -> str:
     return _MISREAD.sub("_", safe_name(with_extension(filename, format_)))
 
 
-def _shard(photo_id: str) -> str:
+def shard_of(photo_id: str) -> str:
+    """Return which of the SHARDS has the files and the takedown records of a photo."""
     # The last two hex digits are random. The first ones of a UUIDv7 are the time, so that all new
     # photos would share one folder.
     return photo_id[-2:]

@@ -11,10 +11,10 @@ from photo_pipeline.domain import takedowns
 from photo_pipeline.domain.blocklist import BlocklistEntry
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.takedowns import Takedown, TakedownKind, latest
-from photo_pipeline.storage.blobs import SHARDS, Blobs
+from photo_pipeline.storage.blobs import SHARDS, Blobs, shard_of
 from photo_pipeline.storage.inventory import PAGE
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.storage.takedown_files import OWNERS, list_takedowns, shard_of, with_details
+from photo_pipeline.storage.takedown_files import OWNERS, list_takedowns, with_details
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,7 @@ from typing import Final
 
 from photo_pipeline.domain.takedowns import Takedown, TakedownDetails, TakedownKind
 from photo_pipeline.errors import UnreadableImageError
-from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs
+from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs, shard_of
 
 OWNERS: Final = "owners"
 """The shard with the erasures of owners. The others are the SHARDS of the photos."""
@@ -19,11 +19,6 @@ OWNERS: Final = "owners"
 _NAME: Final = re.compile(rf"([0-9a-f-]+)\.(\d{{13}})\.({'|'.join(TakedownKind)})\.json")
 _EPOCH: Final = datetime.fromtimestamp(0, UTC)
 _MILLISECOND: Final = timedelta(milliseconds=1)
-
-
-def shard_of(photo_id: str) -> str:
-    """Return the shard with the records of a photo."""
-    return photo_id[-2:]
 
 
 def _key(record: Takedown) -> str:

@@ -20,14 +20,14 @@ from photo_pipeline.domain.runs.restoring import placeholder, repeated_edit, rep
 from photo_pipeline.domain.status import NOT_DELETED, TERMINAL, PhotoStatus
 from photo_pipeline.domain.takedowns import Takedown, TakedownKind
 from photo_pipeline.outbox import erase_bytes
-from photo_pipeline.storage.blobs import SHARDS, Blobs
+from photo_pipeline.storage.blobs import SHARDS, Blobs, shard_of
 from photo_pipeline.storage.blocklist import find_label, label_to_hold
 from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Photos, Selection, mark_deleted, update_photo
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.storage.takedown_files import list_takedowns, shard_of
+from photo_pipeline.storage.takedown_files import list_takedowns
 
 LABEL: Final = "restored"  # of a blocklist entry, because a record has no text
 NO_JOB: Final = 0  # lower than the id of any job, so that a later erasure looks at the photo again
