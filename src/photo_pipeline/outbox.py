@@ -16,8 +16,8 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import UNFINISHED
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
-from photo_pipeline.storage.interfaces.dead_letters import CaseSelection, DeadLetters
-from photo_pipeline.storage.interfaces.erasures import Erasures
+from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
+from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
@@ -64,7 +64,7 @@ async def start_background(photo: Photo, photos: Photos, publisher: Publisher) -
 
 
 async def erase_deleted(
-    photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: DeadLetters
+    photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: MongoDeadLetters
 ) -> str | None:
     """Publish that *photo* was marked as deleted, then ``erase`` it."""
     await publisher.status(messages.latest_event(photo), trace=photo.trace)
@@ -72,7 +72,7 @@ async def erase_deleted(
 
 
 async def erase(
-    photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: DeadLetters
+    photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: MongoDeadLetters
 ) -> str | None:
     """Erase the dead letters, vector and blobs of a deleted photo, and publish the deletion.
 
@@ -95,7 +95,10 @@ async def erase_bytes(photo_id: str, blobs: Blobs) -> str | None:
 
 
 async def erase_dead_letters(
-    photo: Photo, dead_letters: DeadLetters, erasures: Erasures, remove: RemoveDeadMessages
+    photo: Photo,
+    dead_letters: MongoDeadLetters,
+    erasures: MongoErasures,
+    remove: RemoveDeadMessages,
 ) -> None:
     """Remove the dead letters of an erased photo from RabbitMQ, then their records in MongoDB."""
     selection = CaseSelection(state=CaseState.OPEN, photo_id=photo.id)

@@ -19,7 +19,7 @@ import structlog
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError, WebhookFailedError, WebhookRefusedError
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
-from photo_pipeline.storage.interfaces.purges import OwedPurge, Purges
+from photo_pipeline.storage.mongo.events.purges import MongoPurges, OwedPurge
 from photo_pipeline.webhooks import purge
 from photo_pipeline.webhooks.purge import Purge
 
@@ -48,7 +48,7 @@ class CachePurger:
 
     cache: str
     purge: Purge
-    store: Purges
+    store: MongoPurges
     retry_delays_s: Sequence[float]
     error: str | None = None
     _failures: int = 0
@@ -105,7 +105,7 @@ class CachePurger:
 
 @dataclass(slots=True)
 class _Leader:
-    store: Purges
+    store: MongoPurges
     purgers: Sequence[CachePurger]
     process: str = field(default_factory=lambda: uuid4().hex)
     renew_at: float = 0.0
@@ -132,7 +132,7 @@ class _Leader:
         return 0
 
 
-async def send_purges(store: Purges, purgers: Sequence[CachePurger]) -> None:
+async def send_purges(store: MongoPurges, purgers: Sequence[CachePurger]) -> None:
     """Send purges until this is cancelled; an interrupted request is repeated later."""
     leader = _Leader(store, purgers)
     periodic = partial(PeriodicTask, "purges", POLL_INTERVAL_S)
@@ -147,7 +147,7 @@ async def send_purges(store: Purges, purgers: Sequence[CachePurger]) -> None:
                     await store.lead(leader.process, 0, leader.reported)  # a lease of 0 s
 
 
-async def retire_purges(store: Purges) -> None:
+async def retire_purges(store: MongoPurges) -> None:
     """Stop counting purges as owed once no process has a purge URL; run until cancelled.
 
     The purges themselves stay, in case the setting was only forgotten.

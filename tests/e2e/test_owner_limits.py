@@ -26,7 +26,7 @@ from photo_pipeline.api.access.end_users.owner_slots import FEEDS
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.services.owner_limits import MAX_CHANGES_PER_PHOTO, MAX_RUNS_PER_PHOTO
 from photo_pipeline.storage.blobs import is_size
-from photo_pipeline.storage.interfaces.small_stores import (
+from photo_pipeline.storage.mongo.access.credentials import (
     MAX_DOWNLOADS_PER_OWNER,
     MAX_SESSIONS_PER_TOKEN,
 )

@@ -9,10 +9,10 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.search.index_keys import batch_key
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.uploads.batch import Batch
-from photo_pipeline.storage.interfaces.small_stores import Batches
 from photo_pipeline.storage.mongo.batches import MongoBatches
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.owner_views.stores import Batches
 from photo_pipeline.storage.photos import Photos, Selection
 from support.fakes.stores import FakeBatches
 from support.pipeline import make_photo

@@ -8,7 +8,6 @@ import pytest
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
 from photo_pipeline.domain.search.terms import HASH_BITS, NEAR
-from photo_pipeline.storage.interfaces.blocklist import Blocklist
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.client import Database
 from support.fakes.stores import FakeBlocklist
@@ -17,7 +16,7 @@ NOW = utc_now()
 
 
 @pytest.fixture(params=["fake", "mongo"])
-async def blocklist(request: pytest.FixtureRequest, database: Database) -> Blocklist:
+async def blocklist(request: pytest.FixtureRequest, database: Database) -> MongoBlocklist:
     if request.param == "fake":
         return FakeBlocklist()
     store = MongoBlocklist(database)
@@ -30,7 +29,7 @@ def _picture(number: int, **fields: str) -> BlocklistEntry:
     return BlocklistEntry(**{**made, **fields}, at=NOW + timedelta(seconds=number // 2))
 
 
-async def test_ignored_picture_does_not_count(blocklist: Blocklist) -> None:
+async def test_ignored_picture_does_not_count(blocklist: MongoBlocklist) -> None:
     own, other = _picture(1), _picture(2, sha256=f"{1:064x}")
     await blocklist.put([own])
     assert await blocklist.label_of(own.likeness, ignore=own.id) is None
@@ -39,7 +38,7 @@ async def test_ignored_picture_does_not_count(blocklist: Blocklist) -> None:
 
 
 async def test_pictures_are_listed_newest_first_until_they_are_removed(
-    blocklist: Blocklist,
+    blocklist: MongoBlocklist,
 ) -> None:
     pictures = [_picture(number) for number in range(5)]
     assert await blocklist.put(pictures[:3]) == 3
@@ -59,7 +58,7 @@ async def test_pictures_are_listed_newest_first_until_they_are_removed(
     assert await blocklist.count() == 2
 
 
-async def test_every_hash_that_differs_in_few_bits_is_found(blocklist: Blocklist) -> None:
+async def test_every_hash_that_differs_in_few_bits_is_found(blocklist: MongoBlocklist) -> None:
     """Whichever bits differ, at least one of the indexed keys is the same."""
     chance = random.Random(1)  # noqa: S311  # repeatable
     phash = chance.getrandbits(HASH_BITS)
@@ -76,7 +75,7 @@ async def test_every_hash_that_differs_in_few_bits_is_found(blocklist: Blocklist
     assert await blocklist.label_of(Likeness(f"{2:064x}", f"{phash:016x}")) == "list 2"
 
 
-async def test_an_entry_also_blocks_the_unedited_picture(blocklist: Blocklist) -> None:
+async def test_an_entry_also_blocks_the_unedited_picture(blocklist: MongoBlocklist) -> None:
     entry = _picture(1, hash="9c3a5f1e07d2b648", unedited_hash="63c5a0e1f82d49b7")
     await blocklist.put([entry])
     similar, other = Likeness(None, "63c5a0e1f82d49b4"), Likeness(None, "63c55f1e07d2b648")

@@ -10,9 +10,8 @@ from photo_pipeline.domain.dead_letters.case_file import ERASED, CaseEntry, Case
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError, UnknownDeadLetterError
 from photo_pipeline.storage import estimates
-from photo_pipeline.storage.interfaces.dead_letters import KEPT, CaseSelection, DeadLetters
 from photo_pipeline.storage.mongo.client import Database, open_database
-from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
+from photo_pipeline.storage.mongo.events.dead_letters import KEPT, CaseSelection, MongoDeadLetters
 from support.fakes.dead_letters import FakeDeadLetters, died, make_case
 from support.pipeline import make_photo
 
@@ -22,7 +21,7 @@ OPEN = CaseSelection(state=CaseState.OPEN)
 
 
 @pytest.fixture(params=["fake", "mongo"])
-async def store(request: pytest.FixtureRequest, database: Database) -> DeadLetters:
+async def store(request: pytest.FixtureRequest, database: Database) -> MongoDeadLetters:
     if request.param == "fake":
         return FakeDeadLetters()
     real = MongoDeadLetters(database)
@@ -44,7 +43,7 @@ def _case(
     return make_case(photo, stage=stage, headers=died(code), at=at)
 
 
-async def test_erased_case_loses_only_its_texts(store: DeadLetters) -> None:
+async def test_erased_case_loses_only_its_texts(store: MongoDeadLetters) -> None:
     case, other = _case(0, uploaded_by="ada"), _case(2, uploaded_by="bob")
     without_photo = make_case(body=b'{"photo_id": "gone"}')
     await _filed(store, case, other, without_photo, make_case(body=b"junk"))
@@ -62,13 +61,13 @@ async def test_erased_case_loses_only_its_texts(store: DeadLetters) -> None:
         assert len(await store.page(CaseSelection(erased_since=since), 9)) == count
 
 
-async def _filed(store: DeadLetters, *cases: CaseFile) -> list[CaseFile]:
+async def _filed(store: MongoDeadLetters, *cases: CaseFile) -> list[CaseFile]:
     for case in cases:
         assert await store.file(case)
     return sorted(cases, key=lambda case: (case.filed_at, case.id), reverse=True)
 
 
-async def test_filed_case_is_returned_unchanged(store: DeadLetters) -> None:
+async def test_filed_case_is_returned_unchanged(store: MongoDeadLetters) -> None:
     odd = {"x.y": 1, "$set": {"a": [None, 2**70]}, "x-death": [{"time": BEGIN, "count": 1}]}
     case = make_case(stage="first", body=b"\xff\x00", headers=odd, message_id=None)
     await _filed(store, case)
@@ -78,7 +77,7 @@ async def test_filed_case_is_returned_unchanged(store: DeadLetters) -> None:
         await store.get("nothing")
 
 
-async def test_filing_is_idempotent(store: DeadLetters) -> None:
+async def test_filing_is_idempotent(store: MongoDeadLetters) -> None:
     case = _case(1)
     filed = await asyncio.gather(*(store.file(case) for _ in range(10)))
     assert sorted(filed) == [*[False] * 9, True]
@@ -87,7 +86,7 @@ async def test_filing_is_idempotent(store: DeadLetters) -> None:
     assert await store.get(case.id) == closed
 
 
-async def test_pages_have_no_gap_or_repeat(store: DeadLetters) -> None:
+async def test_pages_have_no_gap_or_repeat(store: MongoDeadLetters) -> None:
     cases = await _filed(store, *(_case(number) for number in range(9)))
     found: list[CaseFile] = []
     before: tuple[datetime, str] | None = None
@@ -98,7 +97,7 @@ async def test_pages_have_no_gap_or_repeat(store: DeadLetters) -> None:
     assert [case async for case in store.oldest(ALL)] == cases[::-1]
 
 
-async def test_cases_are_selected_by_state_stage_and_fingerprint(store: DeadLetters) -> None:
+async def test_cases_are_selected_by_state_stage_and_fingerprint(store: MongoDeadLetters) -> None:
     one, two = _case(1), _case(2, stage="second")
     other = _case(3, code="bad")
     await _filed(store, one, two, other)
@@ -153,7 +152,9 @@ async def test_cases_of_a_photo_are_found_by_an_index(database: Database) -> Non
     assert [plan["docsExamined"] for plan in plans] == [1] * 4, plans
 
 
-async def test_similar_cases_are_grouped_with_the_latest_as_example(store: DeadLetters) -> None:
+async def test_similar_cases_are_grouped_with_the_latest_as_example(
+    store: MongoDeadLetters,
+) -> None:
     alike = [_case(number, uploaded_by=by) for number, by in ((0, "ada"), (2, None), (4, "ada"))]
     other = _case(6, code="bad")
     newest = (await _filed(store, *alike, other))[1]
@@ -168,7 +169,7 @@ async def test_similar_cases_are_grouped_with_the_latest_as_example(store: DeadL
     assert [group.fingerprint for group in await store.groups(OPEN)] == [other.fingerprint]
 
 
-async def test_a_case_is_closed_once(store: DeadLetters) -> None:
+async def test_a_case_is_closed_once(store: MongoDeadLetters) -> None:
     (case,) = await _filed(store, _case(1))
     entries = [CaseEntry(at=utc_now(), action=CaseState.REPLAYED, run=run) for run in (2, 3)]
     first, second = [await store.close(case.id, entry) for entry in entries]
@@ -178,7 +179,7 @@ async def test_a_case_is_closed_once(store: DeadLetters) -> None:
         await store.close("nothing", entries[0])
 
 
-async def test_several_cases_are_closed_at_once(store: DeadLetters) -> None:
+async def test_several_cases_are_closed_at_once(store: MongoDeadLetters) -> None:
     first, second, other, replayed = [_case(number) for number in range(4)]
     await _filed(store, first, second, other, replayed)
     await store.close(replayed.id, CaseEntry(at=utc_now(), action=CaseState.REPLAYED, run=2))

@@ -5,13 +5,13 @@ from datetime import timedelta
 import pytest
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
-from photo_pipeline.storage.interfaces.small_stores import (
+from photo_pipeline.storage.mongo.access.credentials import (
     MAX_DOWNLOADS_PER_OWNER,
     Download,
-    Downloads,
+    MongoDownloads,
 )
-from photo_pipeline.storage.mongo.access.credentials import MongoDownloads
 from photo_pipeline.storage.mongo.client import Database
+from photo_pipeline.storage.owner_views.stores import Downloads
 from support.fakes.stores import FakeDownloads
 
 

@@ -8,8 +8,7 @@ import pytest
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import KeyReusedError, StoreUnavailableError
-from photo_pipeline.storage.interfaces.small_stores import KEY_LIFETIME, IdempotencyKeys
-from photo_pipeline.storage.mongo.access.idempotency import MongoIdempotencyKeys
+from photo_pipeline.storage.mongo.access.idempotency import KEY_LIFETIME, MongoIdempotencyKeys
 from photo_pipeline.storage.mongo.client import Database, open_database
 from support.fakes.stores import FakeIdempotencyKeys
 
@@ -17,12 +16,14 @@ ODD_KEY = '$ "odd\\ key.with.dots'
 
 
 @pytest.fixture(params=["fake", "mongo"])
-async def keys(request: pytest.FixtureRequest, database: Database) -> IdempotencyKeys:
+async def keys(request: pytest.FixtureRequest, database: Database) -> MongoIdempotencyKeys:
     return FakeIdempotencyKeys() if request.param == "fake" else MongoIdempotencyKeys(database)
 
 
 @pytest.mark.parametrize("key", ["k", ODD_KEY, "x" * 255])
-async def test_the_first_claim_binds_the_key_to_its_photo(keys: IdempotencyKeys, key: str) -> None:
+async def test_the_first_claim_binds_the_key_to_its_photo(
+    keys: MongoIdempotencyKeys, key: str
+) -> None:
     assert await keys.find(key, "f") is None
     assert await keys.claim(key, "f", "one") == "one"
     assert await keys.claim(key, "f", "two") == "one"
@@ -30,18 +31,18 @@ async def test_the_first_claim_binds_the_key_to_its_photo(keys: IdempotencyKeys,
     assert await keys.claim("another", "f", "two") == "two"
 
 
-async def test_concurrent_claims_get_one_photo(keys: IdempotencyKeys) -> None:
+async def test_concurrent_claims_get_one_photo(keys: MongoIdempotencyKeys) -> None:
     ids = await asyncio.gather(*(keys.claim("k", "f", f"{n}") for n in range(20)))
     assert len(set(ids)) == 1
 
 
-async def test_one_of_several_concurrent_uploads_gets_the_key(keys: IdempotencyKeys) -> None:
+async def test_one_of_several_concurrent_uploads_gets_the_key(keys: MongoIdempotencyKeys) -> None:
     claims = (keys.claim("k", f"{n}", f"{n}") for n in range(20))
     results = await asyncio.gather(*claims, return_exceptions=True)
     assert sum(isinstance(result, KeyReusedError) for result in results) == 19
 
 
-async def test_another_upload_under_the_key_is_refused(keys: IdempotencyKeys) -> None:
+async def test_another_upload_under_the_key_is_refused(keys: MongoIdempotencyKeys) -> None:
     await keys.claim("k", "f", "one")
     for call in (keys.find("k", "g"), keys.claim("k", "g", "two")):
         with pytest.raises(KeyReusedError):
@@ -49,7 +50,7 @@ async def test_another_upload_under_the_key_is_refused(keys: IdempotencyKeys) ->
     assert await keys.claim("k", "f", "three") == "one"
 
 
-async def test_each_sender_has_keys_of_its_own(keys: IdempotencyKeys) -> None:
+async def test_each_sender_has_keys_of_its_own(keys: MongoIdempotencyKeys) -> None:
     for n, sender in enumerate(("shop", "person:shop", "website")):
         assert await keys.find("order-1", f"{n}", sender) is None
         assert await keys.claim("order-1", f"{n}", f"photo {n}", sender) == f"photo {n}"

@@ -18,7 +18,6 @@ from photo_pipeline.domain.runs.job import (
 )
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.errors import UnknownJobError
-from photo_pipeline.storage.interfaces.small_stores import Jobs
 from photo_pipeline.storage.mongo import jobs as mongo_jobs
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.jobs import MongoJobs
@@ -32,7 +31,7 @@ IDS = [f"photo-{n}" for n in range(7)]
 @pytest.fixture(params=["fake", "mongo"])
 async def jobs(
     request: pytest.FixtureRequest, database: Database, monkeypatch: pytest.MonkeyPatch
-) -> Jobs:
+) -> MongoJobs:
     if request.param == "fake":
         return FakeJobs()
     monkeypatch.setattr(mongo_jobs, "PHOTOS_PER_LIST", 3)
@@ -42,7 +41,10 @@ async def jobs(
 
 
 async def _add(
-    jobs: Jobs, ids: Sequence[str] = IDS, plan: RerunPlan | None = None, in_s: float | None = None
+    jobs: MongoJobs,
+    ids: Sequence[str] = IDS,
+    plan: RerunPlan | None = None,
+    in_s: float | None = None,
 ) -> StoredJob:
     async def some() -> AsyncIterator[Sequence[str]]:
         yield ids[:4]
@@ -62,7 +64,7 @@ async def _add(
     return await jobs.add(job, some(), plan or RerunPlan())
 
 
-async def test_the_photos_of_a_job_come_in_order_and_once(jobs: Jobs) -> None:
+async def test_the_photos_of_a_job_come_in_order_and_once(jobs: MongoJobs) -> None:
     job, seen = await _add(jobs), list[str]()
     assert (job.total, await jobs.get(job.id)) == (7, job)
     while job.begun < job.total:
@@ -79,7 +81,7 @@ async def test_the_photos_of_a_job_come_in_order_and_once(jobs: Jobs) -> None:
     assert (await jobs.get(job.id)).state is JobState.DONE
 
 
-async def test_a_job_that_has_changed_is_not_saved(jobs: Jobs) -> None:
+async def test_a_job_that_has_changed_is_not_saved(jobs: MongoJobs) -> None:
     job = await _add(jobs)
     assert await jobs.save(job.change_state(JobState.PAUSED, utc_now()))
     assert await jobs.save(job.begin((ActivePhoto(id=IDS[0], run=1),))) is None
@@ -87,7 +89,7 @@ async def test_a_job_that_has_changed_is_not_saved(jobs: Jobs) -> None:
     assert await jobs.to_do() == []
 
 
-async def test_scheduled_job_starts_when_due(jobs: Jobs) -> None:
+async def test_scheduled_job_starts_when_due(jobs: MongoJobs) -> None:
     due, later, paused, stopped = [await _add(jobs, in_s=in_s) for in_s in (0, 60, 0, 0)]
     for job, state in ((paused, JobState.PAUSED), (stopped, JobState.STOPPED)):
         assert await jobs.save(job.change_state(state, utc_now()))
@@ -116,7 +118,7 @@ async def test_an_earlier_version_cannot_begin_a_waiting_job(database: Database)
     assert lists == []
 
 
-async def test_jobs_are_listed_newest_first_and_an_empty_one_is_done(jobs: Jobs) -> None:
+async def test_jobs_are_listed_newest_first_and_an_empty_one_is_done(jobs: MongoJobs) -> None:
     first, second, third = [await _add(jobs, ids) for ids in (IDS, IDS[:1], [])]
     assert await jobs.page(None, 2) == [third, second]
     assert await jobs.page(second.id, 2) == [first]
@@ -125,7 +127,7 @@ async def test_jobs_are_listed_newest_first_and_an_empty_one_is_done(jobs: Jobs)
         await jobs.get(99)
 
 
-async def test_a_job_keeps_its_presets_whole(jobs: Jobs) -> None:
+async def test_a_job_keeps_its_presets_whole(jobs: MongoJobs) -> None:
     preset = Preset(name="web", stages={"watermark": {"logo": LOGO}})
     plan = RerunPlan(presets={"web": PlannedPreset(preset=preset, pipeline=("watermark",))})
     job = await _add(jobs, plan=plan)

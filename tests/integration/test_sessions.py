@@ -4,22 +4,21 @@ import pytest
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.interfaces.small_stores import (
+from photo_pipeline.storage.mongo.access.credentials import (
     MAX_SESSIONS_PER_TOKEN,
     SESSION_LIFETIME,
-    Sessions,
+    MongoSessions,
 )
-from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 from photo_pipeline.storage.mongo.client import Database, open_database
 from support.fakes.stores import FakeSessions
 
 
 @pytest.fixture(params=["fake", "mongo"])
-async def sessions(request: pytest.FixtureRequest, database: Database) -> Sessions:
+async def sessions(request: pytest.FixtureRequest, database: Database) -> MongoSessions:
     return FakeSessions() if request.param == "fake" else MongoSessions(database)
 
 
-async def test_a_session_is_found_until_it_ends(sessions: Sessions) -> None:
+async def test_a_session_is_found_until_it_ends(sessions: MongoSessions) -> None:
     assert await sessions.key_of("s") is None
     await sessions.begin("s", "key")
     await sessions.begin("other", "key")
@@ -59,7 +58,7 @@ async def test_an_unreachable_server_raises_an_error(monkeypatch: pytest.MonkeyP
                 await call
 
 
-async def test_trim_ends_the_oldest_sessions_of_one_token(sessions: Sessions) -> None:
+async def test_trim_ends_the_oldest_sessions_of_one_token(sessions: MongoSessions) -> None:
     names = [str(number) for number in range(MAX_SESSIONS_PER_TOKEN + 2)]
     await sessions.begin("other", "another token")
     for name in names:

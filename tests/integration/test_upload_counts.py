@@ -7,7 +7,6 @@ import pytest
 
 from photo_pipeline.domain.owners import daily_counter
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.interfaces.small_stores import UploadCounts
 from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
@@ -15,11 +14,11 @@ from support.fakes.stores import FakeUploadCounts
 
 
 @pytest.fixture(params=["fake", "mongo"])
-async def counts(request: pytest.FixtureRequest, database: Database) -> UploadCounts:
+async def counts(request: pytest.FixtureRequest, database: Database) -> MongoUploadCounts:
     return FakeUploadCounts() if request.param == "fake" else MongoUploadCounts(database)
 
 
-async def test_concurrent_uploads_never_pass_the_limit(counts: UploadCounts) -> None:
+async def test_concurrent_uploads_never_pass_the_limit(counts: MongoUploadCounts) -> None:
     added = await asyncio.gather(*(counts.add("guests", 5) for _ in range(20)))
     assert added.count(True) == 5
     assert await counts.today("guests") == 5

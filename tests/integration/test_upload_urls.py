@@ -5,14 +5,17 @@ from datetime import timedelta
 import pytest
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
-from photo_pipeline.storage.interfaces.small_stores import FOLLOWED, StoredUploadUrl, UploadUrls
-from photo_pipeline.storage.mongo.access.credentials import MongoUploadUrls
+from photo_pipeline.storage.mongo.access.credentials import (
+    FOLLOWED,
+    MongoUploadUrls,
+    StoredUploadUrl,
+)
 from photo_pipeline.storage.mongo.client import Database
 from support.fakes.stores import FakeUploadUrls
 
 
 @pytest.fixture(params=["fake", "mongo"])
-async def store(request: pytest.FixtureRequest, database: Database) -> UploadUrls:
+async def store(request: pytest.FixtureRequest, database: Database) -> MongoUploadUrls:
     return FakeUploadUrls() if request.param == "fake" else MongoUploadUrls(database)
 
 
@@ -28,7 +31,7 @@ def new_upload_url(age: timedelta = timedelta()) -> StoredUploadUrl:
     )
 
 
-async def test_upload_url_is_found_while_its_photo_needs_it(store: UploadUrls) -> None:
+async def test_upload_url_is_found_while_its_photo_needs_it(store: MongoUploadUrls) -> None:
     valid, old = new_upload_url(), new_upload_url(FOLLOWED)
     for upload_url in (valid, old):
         assert await store.find(upload_url.photo_id) is None

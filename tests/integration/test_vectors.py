@@ -3,10 +3,10 @@
 import asyncio
 from datetime import datetime
 
-from photo_pipeline.storage.interfaces.vectors import Vectors
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.vectors import MongoVectors
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.vectors import Vectors
 from support.vectors import vector
 from support.waiting import until
 

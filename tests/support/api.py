@@ -28,10 +28,10 @@ from photo_pipeline.errors import SearchUnavailableError, TrialUnansweredError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import read_settings
-from photo_pipeline.storage.interfaces.erasures import Erasures
-from photo_pipeline.storage.interfaces.purges import PurgeBacklog, Purges
-from photo_pipeline.storage.interfaces.small_stores import Retries
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
+from photo_pipeline.storage.mongo.events.deliveries import MongoRetries
+from photo_pipeline.storage.mongo.events.purges import MongoPurges, PurgeBacklog
+from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.dead_letters import FakeDeadLetters
@@ -128,9 +128,9 @@ def api_over(
                 blocklist=world.blocklist,
                 # These are tested with MongoDB only.
                 resumable_uploads=_stub(MongoResumableUploads),
-                erasures=_stub(Erasures),
-                purges=_stub(Purges, backlog=PurgeBacklog(), owed_by=0),
-                retries=_stub(Retries, counts={}),
+                erasures=_stub(MongoErasures),
+                purges=_stub(MongoPurges, backlog=PurgeBacklog(), owed_by=0),
+                retries=_stub(MongoRetries, counts={}),
             ),
             served=ServedPhotos(records or FakePictureRecords(world.photos)),
             blobs=world.blobs,

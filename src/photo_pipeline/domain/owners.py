@@ -34,7 +34,7 @@ def owner_hash(owner: str) -> str:
 
 
 def daily_counter(owner: str) -> str:
-    """Return the name under which ``UploadCounts`` counts the runs that *owner* starts."""
+    """Return the name under which the daily limit counts the runs that *owner* starts."""
     return f"owner {owner_hash(owner)}"  # no API key's counter has a space in its name
 
 

@@ -19,9 +19,9 @@ from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus
 from photo_pipeline.errors import PermanentError, UnknownPhotoError, UnknownStageError
 from photo_pipeline.outbox import begin_run, erase_deleted
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.interfaces.blocklist import Blocklist, label_to_hold
-from photo_pipeline.storage.interfaces.dead_letters import DeadLetters
-from photo_pipeline.storage.interfaces.small_stores import Jobs
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, label_to_hold
+from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
+from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import Photos, find_photo, mark_deleted
 from photo_pipeline.takedowns import try_to_record
 
@@ -45,7 +45,7 @@ class Reprocess:
     """Rerun each photo once its current run has ended, and wait for the outcome."""
 
     def __init__(
-        self, jobs: Jobs, photos: Photos, blocklist: Blocklist, publisher: Publisher
+        self, jobs: MongoJobs, photos: Photos, blocklist: MongoBlocklist, publisher: Publisher
     ) -> None:
         self._jobs = jobs
         self._photos = photos
@@ -116,7 +116,7 @@ def _end_of_run(photo: Photo, run: int) -> PhotoResult:
 
 
 def delete_photos(
-    photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: DeadLetters
+    photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: MongoDeadLetters
 ) -> Action:
     async def delete(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
         try:

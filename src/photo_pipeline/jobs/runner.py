@@ -32,7 +32,7 @@ from photo_pipeline.errors import BrokerUnavailableError, RetryableError
 from photo_pipeline.jobs.actions import SKIPPED, Action
 from photo_pipeline.jobs.throttle import MAX_ACTIVE, Throttle
 from photo_pipeline.running.lifecycle import only_first_error, wait_for_stop
-from photo_pipeline.storage.interfaces.small_stores import Jobs
+from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
@@ -62,7 +62,7 @@ def _limit(job: StoredJob, share: int) -> int:
 class JobRunner:
     """Run the jobs that have these *actions*, while this process holds the lease for *role*."""
 
-    jobs: Jobs
+    jobs: MongoJobs
     photos: Photos
     actions: Mapping[JobAction, Action]
     process: str

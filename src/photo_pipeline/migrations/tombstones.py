@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Final
 
-from photo_pipeline.storage.interfaces.small_stores import Bookmark
+from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.takedowns import MongoTombstones
 from photo_pipeline.storage.photos import Photos
 
@@ -17,7 +17,7 @@ PAGES_PER_ROUND: Final = 25
 
 
 async def clean_tombstones(
-    tombstones: MongoTombstones, photos: Photos, bookmark: Bookmark, stop: asyncio.Event
+    tombstones: MongoTombstones, photos: Photos, bookmark: MongoBookmark, stop: asyncio.Event
 ) -> int:
     """Clean the tombstones that follow *bookmark*; return how many texts and vectors were found."""
     cleaned, after = 0, await bookmark.take(pause=timedelta(0))

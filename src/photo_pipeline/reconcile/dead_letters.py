@@ -30,7 +30,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import RetryableError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import RemoveDeadMessages, try_to_remove
-from photo_pipeline.storage.interfaces.dead_letters import CaseSelection, DeadLetters
+from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
 from photo_pipeline.storage.photos import Photos, find_photo
 
 log = structlog.get_logger()
@@ -49,7 +49,7 @@ _NEVER: Final = datetime.fromtimestamp(0, UTC)
 class DeadLetterRecorder:
     """Handle the copies of dead letters; *discard* removes the dead letters of an erased photo."""
 
-    dead_letters: DeadLetters
+    dead_letters: MongoDeadLetters
     photos: Photos
     remove_dead_messages: RemoveDeadMessages
     metrics: Metrics
@@ -121,7 +121,7 @@ class DeadLetterRecorder:
 
 
 async def erase_of_deleted(
-    photo_ids: Sequence[str], dead_letters: DeadLetters, photos: Photos
+    photo_ids: Sequence[str], dead_letters: MongoDeadLetters, photos: Photos
 ) -> int:
     """Erase the case files of the deleted photos among *photo_ids*; return how many."""
     runs = await photos.runs(photo_ids)
@@ -138,7 +138,7 @@ class DeletedTexts:
     have left.
     """
 
-    dead_letters: DeadLetters
+    dead_letters: MongoDeadLetters
     photos: Photos
     remove_dead_messages: RemoveDeadMessages
     scanned_at: datetime = _NEVER  # the last full scan

@@ -18,8 +18,9 @@ from photo_pipeline.domain.status import UNFINISHED, PhotoStatus
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.periodic import SPREAD
 from photo_pipeline.storage.blobs import SHARDS, Blobs, is_size
-from photo_pipeline.storage.interfaces.small_stores import Bookmark, SizeUses
 from photo_pipeline.storage.inventory import aged_pages, is_photo_id, is_shared, recorded_files
+from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
+from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.photos import Photos, Selection
 
 log = structlog.get_logger()
@@ -42,7 +43,11 @@ PHOTOS_PER_ROUND: Final = 2500
 
 
 def sweep_task(
-    photos: Photos, blobs: Blobs, metrics: Metrics, bookmark: Bookmark, size_uses: SizeUses
+    photos: Photos,
+    blobs: Blobs,
+    metrics: Metrics,
+    bookmark: MongoBookmark,
+    size_uses: MongoSizeUses,
 ) -> Callable[[asyncio.Event], Awaitable[int]]:
     """Return a periodic task that resumes at *bookmark*; it may raise a RetryableError."""
 

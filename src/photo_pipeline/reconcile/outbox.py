@@ -17,7 +17,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import dispatch, erase, is_running, publish_verdicts, send_verdicts
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.interfaces.dead_letters import DeadLetters
+from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
@@ -38,7 +38,7 @@ async def flush_outbox(
     metrics: Metrics,
     stop: asyncio.Event,
     *,
-    dead_letters: DeadLetters,
+    dead_letters: MongoDeadLetters,
 ) -> int:
     """Flush every outbox older than MIN_AGE_S until *stop*; return how many.
 
@@ -76,7 +76,7 @@ async def flush_outbox(
 
 
 async def _flush(
-    photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: DeadLetters
+    photo: Photo, photos: Photos, blobs: Blobs, publisher: Publisher, dead_letters: MongoDeadLetters
 ) -> str:
     if photo.status is PhotoStatus.DELETED:
         await erase(photo, photos, blobs, publisher, dead_letters)

@@ -15,8 +15,8 @@ from typing import Final
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.removal.takedowns import takedowns_of
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.interfaces.small_stores import Bookmark
 from photo_pipeline.storage.inventory import PAGE
+from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.takedowns import record_owner_erasure, record_takedowns
@@ -34,7 +34,7 @@ class TakedownRecorder:
     sources: MongoTakedownSources
     stores: Stores
     blobs: Blobs
-    bookmark: Bookmark
+    bookmark: MongoBookmark
 
     async def __call__(self, stop: asyncio.Event) -> int:
         """Return how many records were missing. May raise a RetryableError."""

@@ -17,7 +17,7 @@ import structlog
 from photo_pipeline.errors import SearchUnavailableError, StoreUnavailableError
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.search.index import VectorIndex
-from photo_pipeline.storage.interfaces.vectors import Vectors
+from photo_pipeline.storage.vectors import Vectors
 
 log = structlog.get_logger()
 

@@ -17,7 +17,7 @@ from photo_pipeline.metrics import Metrics
 from photo_pipeline.search.index import Vector, as_array
 from photo_pipeline.search.live_index import LiveIndex
 from photo_pipeline.settings.sections import SearchSettings
-from photo_pipeline.storage.interfaces.vectors import Vectors
+from photo_pipeline.storage.vectors import Vectors
 
 log = structlog.get_logger()
 

@@ -8,8 +8,7 @@ from urllib.parse import unquote, urlsplit
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.settings.s3_url import S3Url
-from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.interfaces.small_stores import PictureLinks
+from photo_pipeline.storage.blobs import Blobs, PictureLinks
 from photo_pipeline.storage.local.files import FileBlobs
 
 _S3: Final = "s3:"

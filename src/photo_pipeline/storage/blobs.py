@@ -38,6 +38,10 @@ _SIZES: Final = "size-"  # the prefix of the folders with on-demand sizes
 T = TypeVar("T")
 Fetched = AsyncGenerator[tuple[bytes, int], None]  # each chunk, with the size of the whole blob
 
+LINK_VALID_S: Final = 300
+"""How long a presigned URL is valid at least: enough to start a download over a slow connection. A
+picture keeps the same URL for this time, so that browsers can cache it."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Written:
@@ -220,3 +224,20 @@ def safe_name(filename: str) -> str:
         max_stem_length = _MAX_NAME_LENGTH - len(dot + extension)
         return f"{stem[:max_stem_length] or 'photo'}.{extension}"
     return cleaned[:_MAX_NAME_LENGTH] or "photo"
+
+
+class PictureLinks(Protocol):
+    """Makes presigned URLs, at which clients fetch pictures from the storage itself."""
+
+    @property
+    def origin(self) -> str:
+        """The origin of all URLs (RFC 6454, 6.2)."""
+
+    def link(
+        self, key: str, *, content_type: str, disposition: str, cache_control: str, cors: bool
+    ) -> str:
+        """Return a URL of a blob, whose response has these headers.
+
+        It needs no credentials, and is valid for at least LINK_VALID_S seconds. With *cors*, the
+        URL is different, so that a browser does not reuse a cached response without CORS headers.
+        """

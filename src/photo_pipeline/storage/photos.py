@@ -13,7 +13,7 @@ from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.domain.views.summary import Listed
 from photo_pipeline.errors import UnknownPhotoError
-from photo_pipeline.storage.interfaces.vectors import Vectors
+from photo_pipeline.storage.vectors import Vectors
 from photo_pipeline.urls.public_url import PublicUrl
 
 Horizon = str | TakenKey

@@ -7,12 +7,12 @@ from typing import Final
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.on_demand import Size
 from photo_pipeline.storage.blobs import Blobs, is_size, photo_prefixes
-from photo_pipeline.storage.interfaces.small_stores import SizeUses
+from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 
 MAX_CUSTOM_SIZES: Final = 100  # per photo; standard widths are few, so they need no limit
 
 
-async def trim_sizes(photo: Photo, new_key: str, blobs: Blobs, uses: SizeUses | None) -> None:
+async def trim_sizes(photo: Photo, new_key: str, blobs: Blobs, uses: MongoSizeUses | None) -> None:
     """Remove the oldest custom sizes, so that MAX_CUSTOM_SIZES remain, including *new_key*."""
     others = [
         key
@@ -25,7 +25,7 @@ async def trim_sizes(photo: Photo, new_key: str, blobs: Blobs, uses: SizeUses | 
     await _remove(others[:excess], blobs, uses)
 
 
-async def remove_sizes(photo_id: str, blobs: Blobs, uses: SizeUses) -> None:
+async def remove_sizes(photo_id: str, blobs: Blobs, uses: MongoSizeUses) -> None:
     await _remove(await _stored(photo_id, blobs), blobs, uses)
 
 
@@ -34,7 +34,7 @@ async def _stored(photo_id: str, blobs: Blobs) -> list[str]:
     return list(filter(is_size, await blobs.keys_under(renditions)))
 
 
-async def _remove(keys: Sequence[str], blobs: Blobs, uses: SizeUses | None) -> None:
+async def _remove(keys: Sequence[str], blobs: Blobs, uses: MongoSizeUses | None) -> None:
     for key in keys:
         await blobs.delete(key)
     if keys and uses:

@@ -4,14 +4,23 @@ import asyncio
 from dataclasses import dataclass, fields
 
 from photo_pipeline.storage.delivery_log import DeliveryLog
-from photo_pipeline.storage.interfaces import small_stores
-from photo_pipeline.storage.interfaces.blocklist import Blocklist
-from photo_pipeline.storage.interfaces.dead_letters import DeadLetters
-from photo_pipeline.storage.interfaces.erasures import Erasures
-from photo_pipeline.storage.interfaces.owners import Owners, Tokens
-from photo_pipeline.storage.interfaces.purges import Purges
-from photo_pipeline.storage.interfaces.small_stores import Retries, SizeUses
+from photo_pipeline.storage.mongo.access.credentials import (
+    MongoSessions,
+    MongoTokens,
+    MongoUploadUrls,
+)
+from photo_pipeline.storage.mongo.access.idempotency import MongoIdempotencyKeys
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
+from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
+from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
+from photo_pipeline.storage.mongo.events.deliveries import MongoRetries
+from photo_pipeline.storage.mongo.events.purges import MongoPurges
+from photo_pipeline.storage.mongo.jobs import MongoJobs
+from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
+from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
+from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
+from photo_pipeline.storage.owner_views.stores import Batches, Downloads
 from photo_pipeline.storage.photos import Photos, ScopedPhotos
 
 
@@ -20,23 +29,23 @@ class ScopedStores:
     """The stores that every request may use, even a request with an owner's token."""
 
     photos: ScopedPhotos
-    owners: Owners
-    tokens: Tokens
+    owners: MongoOwners
+    tokens: MongoTokens
     deliveries: DeliveryLog
-    idempotency: small_stores.IdempotencyKeys
-    sessions: small_stores.Sessions
-    upload_urls: small_stores.UploadUrls
+    idempotency: MongoIdempotencyKeys
+    sessions: MongoSessions
+    upload_urls: MongoUploadUrls
     resumable_uploads: MongoResumableUploads
-    upload_counts: small_stores.UploadCounts
-    downloads: small_stores.Downloads
-    batches: small_stores.Batches
-    dead_letters: DeadLetters
-    jobs: small_stores.Jobs
-    blocklist: Blocklist
-    erasures: Erasures
-    size_uses: SizeUses
-    purges: Purges
-    retries: Retries
+    upload_counts: MongoUploadCounts
+    downloads: Downloads
+    batches: Batches
+    dead_letters: MongoDeadLetters
+    jobs: MongoJobs
+    blocklist: MongoBlocklist
+    erasures: MongoErasures
+    size_uses: MongoSizeUses
+    purges: MongoPurges
+    retries: MongoRetries
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

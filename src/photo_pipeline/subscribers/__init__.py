@@ -19,7 +19,7 @@ from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.delivery_log import DeliveryLog
 from photo_pipeline.storage.identity.purpose import Purpose
-from photo_pipeline.storage.interfaces.purges import Purges
+from photo_pipeline.storage.mongo.events.purges import MongoPurges
 from photo_pipeline.storage.photos import Photos
 
 Handle = Callable[[OutcomeEvent], Awaitable[None]]
@@ -50,7 +50,7 @@ class Tools:
     deliveries: DeliveryLog
     metrics: Metrics
     open_storage: OpenStorage = _open_unconfirmed
-    purges: Purges | None = None
+    purges: MongoPurges | None = None
 
 
 OpenSubscriber = Callable[[Tools], AbstractAsyncContextManager[Handle | Mapping[str, Handle]]]

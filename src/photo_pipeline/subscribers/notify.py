@@ -25,7 +25,7 @@ from photo_pipeline.purging import CachePurger, retire_purges, send_purges
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.delivery_log import DeliveryLog, delivery_key
-from photo_pipeline.storage.interfaces.purges import Purges
+from photo_pipeline.storage.mongo.events.purges import MongoPurges
 from photo_pipeline.subscribers import ALL_EVENTS, Handle, Subscriber, Tools
 from photo_pipeline.webhooks.addresses import ALL_NETWORKS
 from photo_pipeline.webhooks.purge import Purge, outdates_pictures
@@ -137,7 +137,7 @@ async def _open_purges(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
             yield dict.fromkeys(caches, partial(_owe_purge, store))
 
 
-async def _owe_purge(store: Purges, event: OutcomeEvent) -> None:
+async def _owe_purge(store: MongoPurges, event: OutcomeEvent) -> None:
     """Schedule the purge for *event*, in case it is from an earlier release that did not do so."""
     if outdates_pictures(event):
         await store.owe(event.photo_id, event.at)

@@ -37,7 +37,7 @@ from photo_pipeline.domain.presets.stored import renditions_to_blur
 from photo_pipeline.domain.status import STAGE_TRANSITIONS, PhotoStatus, StageStatus, sources
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import erase_bytes
-from photo_pipeline.storage.interfaces.blocklist import Blocklist
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.worker.attempt import Attempt
 from photo_pipeline.worker.detection import PendingDetection
 from photo_pipeline.worker.execution.stage_runner import Results, StageRunner
@@ -68,7 +68,7 @@ class StageConsumer:
     name: str
     runner: StageRunner
     recorder: Recorder
-    blocklist: Blocklist
+    blocklist: MongoBlocklist
     failures: Failures
     metrics: Metrics
     worker: str

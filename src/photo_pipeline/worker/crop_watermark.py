@@ -16,7 +16,7 @@ from photo_pipeline.domain.presets.resize import WATERMARK_SHARE, ResizeParamete
 from photo_pipeline.domain.stage import ORIGINAL, Output
 from photo_pipeline.stages import resize, watermark
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.interfaces.owners import Owners
+from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.worker.execution.attribution import subject_for
 from photo_pipeline.worker.sandbox.executor import Step
 
@@ -25,7 +25,7 @@ Run = Callable[[Step, dict[str, bytes]], Awaitable[Output]]
 
 
 async def watermarked_crop(
-    picture: SizedPicture, run: Run, blobs: Blobs, owners: Owners | None
+    picture: SizedPicture, run: Run, blobs: Blobs, owners: MongoOwners | None
 ) -> bytes | None:
     """Return *picture* at a high quality, for the final encoding; None if a plain crop will do."""
     photo, name = picture.photo, picture.source.name.rpartition("-watermarked")[0]

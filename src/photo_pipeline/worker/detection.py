@@ -15,8 +15,8 @@ from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.search.vectors import VECTOR_BYTES, expects_vector
 from photo_pipeline.domain.status import StageStatus
 from photo_pipeline.errors import UnexpectedError
-from photo_pipeline.storage.interfaces.blocklist import Blocklist, label_to_hold
-from photo_pipeline.storage.interfaces.vectors import Vectors, lacking_vectors
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, label_to_hold
+from photo_pipeline.storage.vectors import Vectors, lacking_vectors
 from photo_pipeline.worker.execution.stage_runner import Results, with_slot
 
 
@@ -25,7 +25,7 @@ class PendingDetection:
     """The verdicts that one attempt has computed, but not yet recorded."""
 
     vectors: Vectors
-    blocklist: Blocklist
+    blocklist: MongoBlocklist
     _finished: list[tuple[str, Results, Callable[..., Change]]] = field(default_factory=list)
     _assumed: Moderation | None = None  # the verdict that the update expects to find
     _judged: dict[str | None, Change] = field(default_factory=dict)  # the final change, by stage

@@ -17,8 +17,8 @@ from photo_pipeline.domain.stage import ORIGINAL, Output
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.storage.blobs import Blobs, size_key
-from photo_pipeline.storage.interfaces.owners import Owners
-from photo_pipeline.storage.interfaces.small_stores import SizeUses
+from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
+from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.sizes import trim_sizes
 from photo_pipeline.worker.crop_watermark import watermarked_crop
@@ -41,8 +41,8 @@ class Sizes:
     photos: Photos
     blobs: Blobs
     executor: Sandbox
-    uses: SizeUses | None = None
-    owners: Owners | None = None
+    uses: MongoSizeUses | None = None
+    owners: MongoOwners | None = None
 
     async def __call__(self, delivery: Delivery) -> Settlement:
         if delivery.redelivered:  # the request has probably crashed a worker, so drop it

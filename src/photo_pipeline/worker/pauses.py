@@ -3,7 +3,7 @@
 from photo_pipeline.broker.consumer import QueuePausedError
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.storage.interfaces.small_stores import StagePauses
+from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
 
 
 class Pauses:
@@ -13,7 +13,7 @@ class Pauses:
     download fails, they resume. While ``awaits_face_model`` is set, photos to blur still wait.
     """
 
-    def __init__(self, store: StagePauses, metrics: Metrics) -> None:
+    def __init__(self, store: MongoStagePauses, metrics: Metrics) -> None:
         self._store = store
         self._metrics = metrics
         self._by_operator: frozenset[str] | None = None

@@ -11,8 +11,8 @@ from photo_pipeline.errors import QuotaExceededError
 from photo_pipeline.outbox import erase_bytes
 from photo_pipeline.storage.blobs import Blobs, is_size, photo_prefixes
 from photo_pipeline.storage.edit_files import edit_files
-from photo_pipeline.storage.interfaces.blocklist import Blocklist, label_to_hold
 from photo_pipeline.storage.inventory import recorded_files
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, label_to_hold
 from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.worker.attempt import Attempt
 from photo_pipeline.worker.detection import store_vector
@@ -22,7 +22,7 @@ from photo_pipeline.worker.retry import stage_error
 
 
 async def end_replacement(
-    attempt: Attempt, recorder: Recorder, blobs: Blobs, blocklist: Blocklist
+    attempt: Attempt, recorder: Recorder, blobs: Blobs, blocklist: MongoBlocklist
 ) -> None:
     """Call this after the last stage, or once the candidate was given up."""
     photo_id, run = attempt.message.photo_id, attempt.message.run

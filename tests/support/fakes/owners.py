@@ -8,7 +8,8 @@ from typing import Any
 from photo_pipeline.domain.owners import StoredOwner, Usage
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.storage.interfaces.owners import Reservation, StoredToken
+from photo_pipeline.storage.mongo.access.credentials import StoredToken
+from photo_pipeline.storage.mongo.owners.usage import Reservation
 from photo_pipeline.storage.photos import Selection
 from support.fakes.photos import FakePhotos
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.interfaces.picture_records import LEFT_OUT
+from photo_pipeline.storage.mongo.picture_records import LEFT_OUT
 from photo_pipeline.storage.photos import Photos
 
 

@@ -7,7 +7,7 @@ from photo_pipeline.domain.photo import new_photo_id, utc_now
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
 from photo_pipeline.domain.uploads.batch import Batch
 from photo_pipeline.errors import KeyReusedError
-from photo_pipeline.storage.interfaces.small_stores import (
+from photo_pipeline.storage.mongo.access.credentials import (
     FOLLOWED,
     MAX_DOWNLOADS_PER_OWNER,
     MAX_SESSIONS_PER_TOKEN,

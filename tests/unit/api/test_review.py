@@ -23,7 +23,7 @@ from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.outbox import dispatch, start_background
 from photo_pipeline.reconcile.outbox import flush_outbox
-from photo_pipeline.storage.interfaces.blocklist import label_to_hold
+from photo_pipeline.storage.mongo.blocklist import label_to_hold
 from support.api import Client
 from support.fakes.dead_letters import FakeDeadLetters, make_case
 from support.fakes.faults import FaultInjector, Meanwhile

@@ -15,7 +15,7 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.interfaces.small_stores import FOLLOWED, StoredUploadUrl
+from photo_pipeline.storage.mongo.access.credentials import FOLLOWED, StoredUploadUrl
 from support.api import PHOTO, Client, api_over
 from support.fakes.stores import FakeSessions, FakeUploadUrls
 from support.pipeline import World

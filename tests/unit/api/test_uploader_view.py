@@ -27,7 +27,7 @@ from photo_pipeline.domain.photo import (
 )
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.interfaces.small_stores import StoredUploadUrl
+from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.pipeline import World, make_photo

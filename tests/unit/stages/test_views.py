@@ -24,7 +24,7 @@ from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.modes import on_background
 from photo_pipeline.settings import WorkSettings
 from photo_pipeline.stages import load
-from photo_pipeline.storage.interfaces.blocklist import label_to_hold
+from photo_pipeline.storage.mongo.blocklist import label_to_hold
 from photo_pipeline.worker.execution.stage_runner import StageRunner
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
 from support import hdr_photos

@@ -9,7 +9,7 @@ from typing import Final
 from aiohttp import hdrs, web
 
 from photo_pipeline.api.access.api_keys.keys import digest_of, make_token
-from photo_pipeline.storage.interfaces.small_stores import SESSION_LIFETIME, Sessions
+from photo_pipeline.storage.mongo.access.credentials import SESSION_LIFETIME, MongoSessions
 
 COOKIE: Final = "photo_pipeline_session"
 SECURE_COOKIE: Final = f"__Host-{COOKIE}"
@@ -18,7 +18,7 @@ SECURE_COOKIE: Final = f"__Host-{COOKIE}"
 
 
 async def begin_session(
-    request: web.Request, response: web.Response, sessions: Sessions, key: bytes
+    request: web.Request, response: web.Response, sessions: MongoSessions, key: bytes
 ) -> None:
     """Begin a session that replaces the browser's earlier session, and set its cookie.
 
@@ -46,7 +46,9 @@ async def begin_session(
         )
 
 
-async def end_session(request: web.Request, response: web.Response, sessions: Sessions) -> None:
+async def end_session(
+    request: web.Request, response: web.Response, sessions: MongoSessions
+) -> None:
     """End the session of *request*, if there is one, and remove its cookie."""
     for token in _tokens(request):
         await sessions.end(digest_of(token).hex())
@@ -55,7 +57,7 @@ async def end_session(request: web.Request, response: web.Response, sessions: Se
         response.del_cookie(name, httponly=True, samesite="Strict", secure=secure)
 
 
-async def key_of_session(request: web.Request, sessions: Sessions) -> bytes | None:
+async def key_of_session(request: web.Request, sessions: MongoSessions) -> bytes | None:
     """Return the SHA-256 of the key that began the session of *request*, or None."""
     for token in _tokens(request):
         if digest := await sessions.key_of(digest_of(token).hex()):

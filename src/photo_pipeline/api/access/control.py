@@ -32,7 +32,7 @@ from photo_pipeline.errors import (
     StoreUnavailableError,
 )
 from photo_pipeline.http.problems import ERROR_DETAIL, map_json
-from photo_pipeline.storage.interfaces.small_stores import Sessions
+from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 from photo_pipeline.urls.signed_urls import SIGNATURE
 
 log = structlog.get_logger()
@@ -51,7 +51,7 @@ class AccessControl:
     ``notice`` returns a warning for operators if an earlier release's default settings apply.
     """
 
-    sessions: Sessions
+    sessions: MongoSessions
     keyring: Keyring = field(default_factory=Keyring)
     proxies: TrustedProxies = field(default_factory=TrustedProxies)
     keyless: KeylessAccess = field(default_factory=KeylessAccess)

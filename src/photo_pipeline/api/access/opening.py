@@ -10,13 +10,13 @@ from photo_pipeline.api.access.keyless import KeylessAccess, serving_without_key
 from photo_pipeline.api.access.proxies import TrustedProxies, parse_group_scopes
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.settings import AccessSettings
-from photo_pipeline.storage.interfaces.small_stores import Sessions
+from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 
 
 @asynccontextmanager
 async def open_access(
     settings: AccessSettings,
-    sessions: Sessions,
+    sessions: MongoSessions,
     host: str,
     *,
     keyless: KeylessAccess | None = None,

@@ -34,7 +34,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body, read_query
 from photo_pipeline.outbox import send_verdicts
-from photo_pipeline.storage.interfaces.blocklist import Blocklist, find_label
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, find_label
 from photo_pipeline.storage.photos import update_photo
 from photo_pipeline.takedowns import try_to_record
 
@@ -135,7 +135,9 @@ async def _detach_old_entry(photo: Photo, services: Services) -> None:
         await blocklist.remove(photo.id)
 
 
-async def _change(photo: Photo, body: ReviewBody, by: str, blocklist: Blocklist) -> Change | None:
+async def _change(
+    photo: Photo, body: ReviewBody, by: str, blocklist: MongoBlocklist
+) -> Change | None:
     """Return the change that applies the verdict in *body*, or None if nothing would change."""
     if body.verdict != "reject":
         _require_verdict(photo)

@@ -19,7 +19,7 @@ from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.storage.interfaces.small_stores import SESSION_LIFETIME
+from photo_pipeline.storage.mongo.access.credentials import SESSION_LIFETIME
 
 
 class SessionBody(BaseModel, frozen=True, extra="forbid", hide_input_in_errors=True):

@@ -24,7 +24,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body
 from photo_pipeline.settings.field_types import Seconds
-from photo_pipeline.storage.interfaces.owners import StoredToken
+from photo_pipeline.storage.mongo.access.credentials import StoredToken
 
 DEFAULT_LIFETIME_S: Final = 3600
 MAX_LIFETIME_S: Final = 86_400

@@ -27,8 +27,8 @@ from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import RemoveDeadMessages
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings
-from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.interfaces.small_stores import PictureLinks, StagePauses
+from photo_pipeline.storage.blobs import Blobs, PictureLinks
+from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
 from photo_pipeline.storage.stores import ScopedStores, Stores
 
 
@@ -44,7 +44,7 @@ class Services:
     all_stores: Stores
     served: ServedPhotos
     blobs: Blobs
-    stage_pauses: StagePauses
+    stage_pauses: MongoStagePauses
     remove_dead_messages: RemoveDeadMessages
     ask_worker: Callable[[DryRunMessage, Trace], Awaitable[DryRunResponse]]
     ask_search: AskSearch

@@ -16,7 +16,7 @@ from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.storage.edit_files import edit_files
-from photo_pipeline.storage.interfaces.blocklist import label_to_hold
+from photo_pipeline.storage.mongo.blocklist import label_to_hold
 
 PICTURE_EDITS_MEAN: Final = (
     "A new `edit` or `focal_point` starts another run, with the current parameters of the photo's "

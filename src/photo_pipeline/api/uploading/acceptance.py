@@ -44,7 +44,7 @@ from photo_pipeline.http.middleware import METRICS
 from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.outbox import erase_bytes
 from photo_pipeline.storage.blobs import Upload, Written, original_key
-from photo_pipeline.storage.interfaces.small_stores import StoredUploadUrl
+from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from photo_pipeline.storage.photos import find_photo
 
 log = structlog.get_logger()

@@ -9,7 +9,8 @@ from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.errors import DailyLimitError, PresetNotAllowedError
-from photo_pipeline.storage.interfaces.small_stores import StoredUploadUrl, UploadCounts
+from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
+from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts
 
 _PERSON: Final = "person:"  # this prefix distinguishes people from API keys
 
@@ -63,12 +64,12 @@ class Sender:
             )
         return plans.usable(preset)
 
-    async def check_daily_limit(self, counts: UploadCounts) -> None:
+    async def check_daily_limit(self, counts: MongoUploadCounts) -> None:
         limit = self.limits.max_per_day
         if limit is not None and await counts.today(self.name) >= limit:
             raise self._daily_limit_reached()
 
-    async def count(self, counts: UploadCounts) -> None:
+    async def count(self, counts: MongoUploadCounts) -> None:
         """Count a photo that is about to be accepted, or raise DailyLimitError."""
         limit = self.limits.max_per_day
         if limit is not None and not await counts.add(self.name, limit):

@@ -1,4 +1,4 @@
-"""The implementations of the stores in MongoDB."""
+"""The stores in MongoDB. Each of their methods may raise StoreUnavailableError."""
 
 from photo_pipeline.moved_names import forward_moved_names
 

@@ -1,11 +1,13 @@
 """Store the blocklist in MongoDB."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel, ReplaceOne
 
-from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
+from photo_pipeline.domain.moderation import blocklist_label_of
+from photo_pipeline.domain.photo import DETECT, Photo
+from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness, approved, likenesses
 from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, mongo_errors
 
 _BATCH: Final = 1000
@@ -30,6 +32,7 @@ class MongoBlocklist:
         await create_indexes(self._collection, indexes)
 
     async def label_of(self, likeness: Likeness, ignore: str | None = None) -> str | None:
+        """Return the label of the most similar entry except the id *ignore*, or None."""
         best: tuple[int, Document] | None = None  # the smallest distance, and its hashes
         similar: Document = {"keys": {"$in": list(likeness.similar_keys)}}
         if ignore is not None:
@@ -55,6 +58,7 @@ class MongoBlocklist:
         return None
 
     async def put(self, pictures: Sequence[BlocklistEntry]) -> int:
+        """Store *pictures*, replacing entries with the same ids; return how many are new."""
         added = 0
         for start in range(0, len(pictures), _BATCH):
             writes = [
@@ -67,11 +71,13 @@ class MongoBlocklist:
         return added
 
     async def remove(self, picture_id: str) -> bool:
+        """Remove an entry; return whether it existed."""
         with mongo_errors():
             result = await self._collection.delete_one({"_id": picture_id})
         return result.deleted_count == 1
 
     async def remove_labelled(self, label: str, limit: int) -> list[str]:
+        """Remove at most *limit* entries with *label*; return their ids."""
         removed: list[str] = []
         while len(removed) < limit:
             batch_size = min(limit - len(removed), _BATCH)
@@ -85,17 +91,23 @@ class MongoBlocklist:
         return removed
 
     async def entries(self, ids: Sequence[str]) -> Mapping[str, BlocklistEntry]:
+        """Return the entries with these *ids* by id. Unknown ids are omitted."""
         with mongo_errors():
             found = await self._collection.find({"_id": {"$in": list(ids)}}).to_list(None)
         return {each["_id"]: BlocklistEntry.model_validate(each) for each in found}
 
     async def count(self) -> int:
+        """Return the estimated number of entries."""
         with mongo_errors():
             return await self._collection.estimated_document_count()
 
     async def page(
         self, before: str | None, limit: int, label: str | None = None
     ) -> list[BlocklistEntry]:
+        """Return at most *limit* entries, newest first, with sort keys below *before*.
+
+        A *label* limits the result to entries with that label.
+        """
         matching: Document = {} if before is None else {"place": {"$lt": before}}
         if label is not None:
             matching["label"] = label
@@ -109,3 +121,28 @@ def _document(picture: BlocklistEntry) -> Document:
     if picture.unedited_hash:
         document[_UNEDITED_KEYS] = list(Likeness(None, picture.unedited_hash).keys)
     return {**document, "keys": list(picture.likeness.keys)}
+
+
+async def find_label(
+    photo: Photo, label_of: Callable[[Likeness], Awaitable[str | None]]
+) -> str | None:
+    """Return the label of a blocklist entry that matches any hash of *photo*, or None."""
+    for likeness in likenesses(photo):
+        if (label := await label_of(likeness)) is not None:
+            return label
+    return None
+
+
+async def label_to_hold(photo: Photo, blocklist: MongoBlocklist) -> str | None:
+    """Return the label of the blocklist entry for which *photo* must be held, or None."""
+    if approved(photo):
+        return None
+    if (label := await find_label(photo, blocklist.label_of)) is not None:
+        return label
+    # Reprocessing without detection removes the photo's perceptual hash, so it cannot match again.
+    # Such a photo stays held as long as the blocklist has any entry with its earlier label.
+    label = blocklist_label_of(photo.moderation)
+    was_detected = any(entry.stage == DETECT for entry in photo.timeline)
+    lost_hash = was_detected and not any(likeness.hash for likeness in likenesses(photo))
+    stays_held = label and lost_hash and await blocklist.page(before=None, limit=1, label=label)
+    return label if stays_held else None

@@ -9,13 +9,17 @@ from photo_pipeline.storage.mongo.client import Database, mongo_errors
 
 
 class MongoBookmark:
-    """The bookmark of the task *name*, in the collection ``installation``."""
+    """The position of one task, for all processes."""
 
     def __init__(self, database: Database, name: str) -> None:
         self._collection = database["installation"]
         self._by_id = {"_id": f"bookmark {name}"}
 
     async def take(self, pause: timedelta) -> str | None:
+        """Begin a round and return the position ("" at first), or None if the round is not due.
+
+        A round is due when *pause* has passed since the last round began.
+        """
         now = utc_now()
         due = {**self._by_id, "taken_at": {"$lte": now - pause}}
         try:
@@ -28,6 +32,7 @@ class MongoBookmark:
         return str((previous or {}).get("position", ""))
 
     async def move(self, position: str) -> None:
+        """Let the next round begin at *position*."""
         with mongo_errors():
             await self._collection.update_one(self._by_id, {"$set": {"position": position}})
 

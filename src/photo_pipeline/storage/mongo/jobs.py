@@ -12,7 +12,6 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import JobState, StoredJob
 from photo_pipeline.domain.runs.reprocessing import RerunPlan
 from photo_pipeline.errors import UnknownJobError
-from photo_pipeline.storage.interfaces.small_stores import JOBS_KEPT
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.long_values import LongValues
 
@@ -21,6 +20,9 @@ PHOTOS_PER_LIST: Final = 5000
 
 LIST_AGE: Final = timedelta(hours=1)
 """The minimum age for deleting a list, because lists are stored before their job."""
+
+JOBS_KEPT: Final = timedelta(days=90)
+"""How long a job is kept after its end, for reference."""
 
 _PHOTOS: Final = "photos"
 _PHOTOS_FOR_LATER: Final = "photos_for_later"
@@ -40,7 +42,7 @@ _LATEST: Final = "latest"
 
 
 class MongoJobs:
-    """The jobs in the collection ``jobs``, and their photos in ``job_photos``.
+    """The jobs, each with the list of its photos.
 
     ``job_state`` has the number of the latest job, and which process works on jobs.
     """
@@ -57,6 +59,7 @@ class MongoJobs:
     async def add(
         self, job: StoredJob, photo_ids: AsyncIterator[Sequence[str]], plan: RerunPlan
     ) -> StoredJob:
+        """Store a new job with its photos; return it with its id and total."""
         latest = await client.upsert(self._state, _LATEST, {"$inc": {"job": 1}})
         job_id: int = latest["job"]
         field = _PHOTOS_FOR_LATER if job.waiting else _PHOTOS
@@ -102,6 +105,7 @@ class MongoJobs:
         return document
 
     async def get(self, job_id: int) -> StoredJob:
+        """Return a job or raise UnknownJobError."""
         with client.mongo_errors():
             document = await self._jobs.find_one({"_id": job_id}, _WITHOUT_PLAN)
         if document is None:
@@ -109,18 +113,21 @@ class MongoJobs:
         return _job(document)
 
     async def latest_by_owner(self, photos: Mapping[str, Any]) -> StoredJob | None:
+        """Return the latest erasure that an owner requested with the search terms *photos*."""
         same = {"by_owner": True, "photos": json.dumps(photos)}
         with client.mongo_errors():
             document = await self._jobs.find_one(same, _WITHOUT_PLAN, sort=[("_id", DESCENDING)])
         return _job(document) if document else None
 
     async def page(self, before: int | None, limit: int) -> list[StoredJob]:
+        """Return at most *limit* jobs, newest first, that are older than the job *before*."""
         older = {} if before is None else {"_id": {"$lt": before}}
         with client.mongo_errors():
             found = self._jobs.find(older, _WITHOUT_PLAN).sort("_id", DESCENDING).limit(limit)
             return [_job(document) for document in await found.to_list(limit)]
 
     async def save(self, job: StoredJob) -> StoredJob | None:
+        """Store the next state of a job; return None if it has changed since it was read."""
         saved = job.model_copy(update={"revision": job.revision + 1})
         unchanged = {"_id": job.id, "revision": job.revision}
         with client.mongo_errors():
@@ -128,6 +135,7 @@ class MongoJobs:
         return saved if result.modified_count else None
 
     async def begin_due(self) -> None:
+        """Start the waiting jobs that are due. Several processes may call this at once."""
         now = utc_now()
         due = {"waiting": True, "state": JobState.RUNNING, "begins_at": {"$lte": now}}
         with client.mongo_errors():
@@ -139,12 +147,17 @@ class MongoJobs:
                 await self.save(job.end_waiting(now))  # after a conflict, the next call retries
 
     async def to_do(self) -> list[StoredJob]:
+        """Return the jobs that need work, oldest first."""
         to_do = {"needs_work": True, "waiting": {"$ne": True}}
         with client.mongo_errors():
             found = self._jobs.find(to_do, _WITHOUT_PLAN).sort("_id", ASCENDING)
             return [_job(document) for document in await found.to_list(None)]
 
     async def next_photos(self, job: StoredJob, limit: int) -> list[str]:
+        """Return the ids of at most *limit* photos that are next in *job*.
+
+        The list may be shorter, but is empty only if no photos are waiting.
+        """
         number, first = divmod(job.begun, PHOTOS_PER_LIST)
         projection = {_PHOTOS: {"$slice": [first, limit]}}
         with client.mongo_errors():
@@ -152,6 +165,7 @@ class MongoJobs:
         return found[_PHOTOS] if found else []
 
     async def photo_ids(self, job: StoredJob) -> list[str]:
+        """Return the ids of all photos of *job*. The list is deleted after the job ends."""
         photo_ids = []
         for list_id in _list_ids(job):
             with client.mongo_errors():
@@ -160,6 +174,7 @@ class MongoJobs:
         return photo_ids
 
     async def plan(self, job_id: int) -> RerunPlan:
+        """Return the presets of a job."""
         with client.mongo_errors():
             document = await self._jobs.find_one({"_id": job_id}, {"plan": True})
         if document is None:
@@ -168,12 +183,17 @@ class MongoJobs:
         return RerunPlan.model_validate(document["plan"])
 
     async def lead(self, process: str, for_s: float, role: str = "leader") -> bool:
+        """Take the exclusive lease named *role*; return False if another process holds it.
+
+        It lets *process* run that role's jobs for *for_s* seconds.
+        """
         now = utc_now()
         free = {"$or": [{"process": process}, {"until": {"$lt": now}}]}
         lease = {"process": process, "until": now + timedelta(seconds=for_s)}
         return await client.upsert_if(self._state, {"_id": role, **free}, {"$set": lease})
 
     async def drop_lists(self) -> int:
+        """Delete the lists of photos that no job needs any more; return how many."""
         # A job with a ``reason`` has stopped early, and may still be resumed.
         resumable: client.Document = {"$or": [{"finished_at": None}, {"reason": {"$ne": None}}]}
         with client.mongo_errors():

@@ -19,8 +19,8 @@ from pymongo.server_description import ServerDescription
 from pymongo.server_type import SERVER_TYPE
 
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.interfaces.picture_records import LEFT_OUT
 from photo_pipeline.storage.mongo.client import Database, mongo_errors
 
 FIRST_TRY_S: Final = 0.3
@@ -37,6 +37,17 @@ MAX_WRITE_AGE_S: Final = 300
 only against other secondaries, so it cannot detect that a member is cut off. An idle primary still
 writes every ten seconds."""
 
+_STAGE_FIELDS: Final = ("renditions.receipt", "queued_at", "started_at", "finished_at", "worker")
+_DETECT_FACTS: Final = ("detectors", "timings_ms", "tags", "colours", "exposure", "groups")
+LEFT_OUT: Final = (
+    *("timeline", "found", "metadata", "caption", "keywords", "details", "camera"),
+    *("embedded", "text_layers", "texts", "candidate", "replacement"),
+    *(f"stages.{stage}.{field}" for stage in PIPELINE for field in _STAGE_FIELDS),
+    *(f"stages.detect.facts.{fact}" for fact in _DETECT_FACTS),
+    "stages.watermark.facts.marks",
+)
+"""Serving a picture does not need these fields. All other fields are read, including new ones."""
+
 _THREADS: Final = 8  # enough for the concurrent reads, pings and readiness probes
 _PROJECTION: Final = dict.fromkeys((*LEFT_OUT, "found_by"), False)
 # These server types are secondaries, or can route a read to a secondary.
@@ -44,10 +55,11 @@ _REACH_SECONDARIES: Final = (SERVER_TYPE.RSSecondary, SERVER_TYPE.Mongos, SERVER
 
 
 class MongoPictureRecords:
-    """The records in the collection ``photos``.
+    """Status documents without the fields in LEFT_OUT, and without the logos of their presets.
 
-    The class calls PyMongo in its own threads. During a failover, all of Motor's threads are busy
-    waiting for the primary.
+    A record is the encoded document, so that a reader can see cheaply whether it has changed.
+    The class calls PyMongo in its own threads, because during a failover all of Motor's threads
+    wait for the primary.
     """
 
     def __init__(self, database: Database, clock: Callable[[], float] = time.time) -> None:
@@ -66,6 +78,11 @@ class MongoPictureRecords:
     async def read(
         self, photo_ids: Collection[str], *, secondary: bool = False
     ) -> Mapping[str, bytes]:
+        """Return the records of the photos that exist, by id.
+
+        With *secondary*, read from a MongoDB secondary, which may be minutes behind. Raises
+        StoreUnavailableError instead of waiting for the election of a primary.
+        """
         servers = self._database.client.topology_description.server_descriptions().values()
         has_secondary = any(server.server_type in _REACH_SECONDARIES for server in servers)
         if secondary and not has_secondary:
@@ -92,6 +109,7 @@ class MongoPictureRecords:
         return records
 
     def decode(self, record: bytes) -> Photo:
+        """Return the incomplete photo in *record*, which must never be stored or shown."""
         document = bson.decode(record, self._database.codec_options)
         return Photo.model_validate(document | {"timeline": ()})
 

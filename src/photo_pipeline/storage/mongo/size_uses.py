@@ -3,16 +3,23 @@
 from collections.abc import Collection
 from datetime import timedelta
 from hashlib import blake2b
+from typing import Final
 
 from pymongo import UpdateOne
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.interfaces.small_stores import KEPT_FOR
 from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors
+
+KEPT_FOR: Final = timedelta(days=30)
+"""How long a size stays after its last use. Behind a CDN, even popular sizes are rarely read."""
 
 
 class MongoSizeUses:
-    """The collection ``size_uses``. It holds only short hashes of keys, so it needs no erasure."""
+    """The last use of each on-demand size, by the key of its file.
+
+    The photo storage cannot record this time, because S3 must copy an object to change its time.
+    The collection holds only short hashes of keys, so it needs no erasure.
+    """
 
     def __init__(self, database: Database) -> None:
         self._collection = database["size_uses"]
@@ -21,18 +28,21 @@ class MongoSizeUses:
         await expire(self._collection, "expires_at", timedelta())
 
     async def record(self, keys: Collection[str]) -> None:
+        """Record that the sizes with these *keys* were requested just now."""
         update = {"$set": {"expires_at": utc_now() + KEPT_FOR}}
         writes = [UpdateOne({"_id": _hash(key)}, update, upsert=True) for key in keys]
         with mongo_errors():
             await self._collection.bulk_write(writes, ordered=False)
 
     async def used(self, keys: Collection[str]) -> set[str]:
+        """Return the *keys* that were recorded within KEPT_FOR."""
         by_hash = {_hash(key): key for key in keys}
         unexpired = {"_id": {"$in": list(by_hash)}, "expires_at": {"$gt": utc_now()}}
         with mongo_errors():
             return {by_hash[each] for each in await self._collection.distinct("_id", unexpired)}
 
     async def forget(self, keys: Collection[str]) -> None:
+        """Remove the records of sizes that were deleted."""
         with mongo_errors():
             await self._collection.delete_many({"_id": {"$in": list(map(_hash, keys))}})
 

@@ -13,9 +13,9 @@ from pymongo import ASCENDING, IndexModel
 from pymongo.errors import DuplicateKeyError
 
 from photo_pipeline.domain.search.vectors import MODEL
-from photo_pipeline.storage.interfaces.vectors import KEEP_REMOVALS
 from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, mongo_errors
 from photo_pipeline.storage.mongo.queries.paging import read_pages
+from photo_pipeline.storage.vectors import KEEP_REMOVALS
 
 _BATCH: Final = 1000
 _INDEXES: Final = (

@@ -15,8 +15,8 @@ from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.uploads.batch import Batch
 from photo_pipeline.domain.views.summary import Listed
 from photo_pipeline.errors import UnknownPhotoError
-from photo_pipeline.storage.interfaces.vectors import Vectors
 from photo_pipeline.storage.photos import Applied, Horizon, ScopedCounts, ScopedPhotos, Selection
+from photo_pipeline.storage.vectors import Vectors
 from photo_pipeline.urls.public_url import PublicUrl
 
 Ids = tuple[str, ...]

@@ -2,11 +2,35 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Protocol
 
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.uploads.batch import Batch
-from photo_pipeline.storage.interfaces.small_stores import Batches, Download, Downloads
+from photo_pipeline.storage.mongo.access.credentials import Download
 from photo_pipeline.storage.owner_views.photos import OwnerPhotos
+
+
+class Downloads(Protocol):
+    """The downloads that browsers have prepared."""
+
+    async def add(self, download: Download) -> None:
+        """Store a new download; an owner keeps only the newest MAX_DOWNLOADS_PER_OWNER."""
+
+    async def find(self, download_id: str) -> Download | None:
+        """Return a download, or None if it is unknown or has expired."""
+
+
+class Batches(Protocol):
+    """The list of batches, and who has sent them."""
+
+    async def add(self, batch: str, sender: str | None) -> None:
+        """Remember that *sender* sends photos of *batch*; idempotent."""
+
+    async def page(self, before: str | None, limit: int, only: Sequence[str] = ()) -> list[Batch]:
+        """Return at most *limit* batches, newest first, whose sort keys are below *before*.
+
+        *only* limits the result to these batch ids.
+        """
 
 
 @dataclass(frozen=True, slots=True)

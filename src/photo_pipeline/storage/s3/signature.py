@@ -17,7 +17,7 @@ from urllib.parse import quote, urlencode, urlsplit
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.settings.s3_url import S3Url
-from photo_pipeline.storage.interfaces.small_stores import LINK_VALID_S
+from photo_pipeline.storage.blobs import LINK_VALID_S
 from photo_pipeline.storage.s3.connection import S3Folder
 from photo_pipeline.storage.s3.credentials import S3Credentials, fixed_credentials
 

@@ -15,9 +15,9 @@ from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.storage.blobs import Blobs, Written, archived_original_key
 from photo_pipeline.storage.edit_files import read_edit
-from photo_pipeline.storage.interfaces.vectors import lacking_vectors
 from photo_pipeline.storage.inventory import all_photos, incomplete_files
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.vectors import lacking_vectors
 
 
 @dataclass(slots=True)

@@ -29,9 +29,9 @@ from photo_pipeline.domain.status import NOT_DELETED, TERMINAL, PhotoStatus
 from photo_pipeline.errors import BadInputError
 from photo_pipeline.outbox import erase_bytes
 from photo_pipeline.storage.blobs import SHARDS, Blobs, photo_prefixes, shard_of
-from photo_pipeline.storage.interfaces.blocklist import find_label, label_to_hold
 from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages, is_photo_id
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
+from photo_pipeline.storage.mongo.blocklist import find_label, label_to_hold
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Photos, Selection, mark_deleted, update_photo
 from photo_pipeline.storage.stores import Stores

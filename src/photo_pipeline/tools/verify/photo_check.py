@@ -16,8 +16,8 @@ from photo_pipeline.domain.stage import ORIGINAL, Stage
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, PhotoPipelineError
 from photo_pipeline.imaging.metadata.manifests import find_manifests
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.interfaces.owners import Owners
 from photo_pipeline.storage.inventory import incomplete_files, recorded_files
+from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.tools.verify.report import Checked, Violation
 from photo_pipeline.worker.execution.attribution import subject_for
 from photo_pipeline.worker.execution.recipe import edit_of_input, recipe_hash
@@ -31,7 +31,7 @@ class PhotoCheck:
     blobs: Blobs
     stages: Mapping[str, Stage[Any]]
     sandbox: Sandbox
-    owners: Owners | None = None
+    owners: MongoOwners | None = None
 
     async def __call__(self, photo: Photo) -> Checked:
         """Return all violations of *photo*; raise BlobUnavailableError if the storage is down."""

@@ -22,11 +22,11 @@ from photo_pipeline.settings import Settings, WorkSettings
 from photo_pipeline.stages import load
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.notes import other_databases
-from photo_pipeline.storage.interfaces.owners import Owners
 from photo_pipeline.storage.inventory import all_photos, unknown_photos
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
+from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.storage.photos import Photos, find_photo
 from photo_pipeline.tools.verify.photo_check import PhotoCheck, check_sizes
 from photo_pipeline.tools.verify.report import Checked, VerificationReport, Violation
@@ -108,7 +108,7 @@ async def _check_takedowns(missing: MissingTakedowns, photo_id: str | None) -> l
 
 @asynccontextmanager
 async def _photo_check(
-    blobs: Blobs, owners: Owners, settings: WorkSettings, jobs: int
+    blobs: Blobs, owners: MongoOwners, settings: WorkSettings, jobs: int
 ) -> AsyncIterator[PhotoCheck]:
     stages = {name: stage for name in stage_names() if (stage := load(name)).check is not None}
     # Tags are not checked, so the child processes need not load SigLIP.

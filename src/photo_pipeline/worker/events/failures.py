@@ -15,7 +15,7 @@ from photo_pipeline.broker.publisher import Properties, Publisher
 from photo_pipeline.domain.amqp_headers import ATTEMPT, NOT_BEFORE, RECEIVER, RepeatHeaders
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import RetryableError, StoreUnavailableError
-from photo_pipeline.storage.interfaces.small_stores import Retries
+from photo_pipeline.storage.mongo.events.deliveries import MongoRetries
 from photo_pipeline.worker.dead_letter_headers import dead_letter_headers
 from photo_pipeline.worker.result import AttemptResult
 from photo_pipeline.worker.retry import GiveUp, Retry, decide
@@ -45,7 +45,7 @@ class EventFailures:
     worker: str
     retry_delays_s: Sequence[float]
     queue_delays_s: Sequence[float] = ()
-    retries: Retries | None = None
+    retries: MongoRetries | None = None
 
     async def handle(self, delivery: Delivery, receiver: str, error: Exception) -> AttemptResult:
         attempt = attempt_of(delivery)

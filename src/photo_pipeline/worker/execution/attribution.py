@@ -14,11 +14,11 @@ from photo_pipeline.domain.pictures.personal_watermark import (
 )
 from photo_pipeline.domain.stage import Attribution, Parameters, Stage, Subject
 from photo_pipeline.domain.texts.fields import CREATOR, TAKEN_AT
-from photo_pipeline.storage.interfaces.owners import Owners
+from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 
 
 async def subject_for(
-    stage: Stage[Any], parameters: Parameters, photo: Photo, owners: Owners | None
+    stage: Stage[Any], parameters: Parameters, photo: Photo, owners: MongoOwners | None
 ) -> Subject:
     """Return what *stage* may know about *photo*, with creator and owner if it needs them.
 

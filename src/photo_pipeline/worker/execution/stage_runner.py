@@ -16,7 +16,7 @@ from photo_pipeline.domain.texts.fields import EMBEDDED
 from photo_pipeline.errors import UnexpectedError
 from photo_pipeline.storage.blobs import Blobs, rendition_key
 from photo_pipeline.storage.edit_files import edit_files
-from photo_pipeline.storage.interfaces.owners import Owners
+from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.worker.execution.attribution import subject_for
 from photo_pipeline.worker.execution.phrase_vectors import PhraseVectors
 from photo_pipeline.worker.execution.recipe import edit_of_input, recipe_hash, source
@@ -59,7 +59,7 @@ class StageRunner:
     executor: Sandbox
     signer: Certificate | None = None
     phrase_vectors: PhraseVectors | None = None
-    owners: Owners | None = None
+    owners: MongoOwners | None = None
 
     async def run(self, photo: Photo, names: Sequence[str]) -> AsyncGenerator[Results, None]:
         """Yield the results of each of the stages *names*, without storing them.

@@ -24,7 +24,7 @@ from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Presets, make_presets
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.stages import load_all
-from photo_pipeline.storage.interfaces.owners import StoredToken
+from photo_pipeline.storage.mongo.access.credentials import StoredToken
 from support.api import PHOTO, api_over
 from support.owners import Caller
 from support.pipeline import World, make_photo

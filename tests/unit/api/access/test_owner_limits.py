@@ -25,7 +25,7 @@ from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.services import SERVICES, Services, owner_limits
 from photo_pipeline.errors import OverloadedError
 from photo_pipeline.storage.blobs import is_size, rendition_key
-from photo_pipeline.storage.interfaces.small_stores import MAX_SESSIONS_PER_TOKEN
+from photo_pipeline.storage.mongo.access.credentials import MAX_SESSIONS_PER_TOKEN
 from support import api
 from support.api import PHOTO, api_over
 from support.fakes.stores import FakeIdempotencyKeys, FakeSessions

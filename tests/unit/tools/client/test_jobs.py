@@ -15,7 +15,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import PhotoPipelineError, SettingsError
-from photo_pipeline.storage.interfaces.small_stores import Jobs
+from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.tools.client import jobs as commands
 from photo_pipeline.tools.client.jobs import parse_terms
 from support.api import api_over
@@ -65,7 +65,7 @@ async def url(world: World, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[st
         working.cancel()
 
 
-async def _work(jobs: Jobs) -> None:
+async def _work(jobs: MongoJobs) -> None:
     while True:
         for job in await jobs.to_do():
             await jobs.save(_ended(job, await jobs.next_photos(job, 3)))

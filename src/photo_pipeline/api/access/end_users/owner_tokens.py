@@ -8,12 +8,12 @@ from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import Keyring
 from photo_pipeline.api.access.caller import Caller, Scope
 from photo_pipeline.api.access.end_users.permissions import EndUser
-from photo_pipeline.storage.interfaces.owners import StoredToken, Tokens
+from photo_pipeline.storage.mongo.access.credentials import MongoTokens, StoredToken
 
 TOKEN_PREFIX: Final = "phototoken_"  # noqa: S105  # identifies a token without a lookup
 TOKEN_SCOPES: Final = (Scope.UPLOAD, Scope.READ, Scope.EDIT)
 
-TOKENS: Final = web.AppKey("tokens", Tokens)
+TOKENS: Final = web.AppKey("tokens", MongoTokens)
 
 
 def may_grant(caller: Caller, scope: Scope) -> bool:

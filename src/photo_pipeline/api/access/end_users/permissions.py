@@ -10,8 +10,7 @@ from typing import Any, Final, Self, TypeVar
 
 from pydantic import BaseModel
 
-from photo_pipeline.storage.interfaces.owners import StoredToken
-from photo_pipeline.storage.interfaces.small_stores import StoredUploadUrl
+from photo_pipeline.storage.mongo.access.credentials import StoredToken, StoredUploadUrl
 
 WRITABLE: Final = frozenset(
     {

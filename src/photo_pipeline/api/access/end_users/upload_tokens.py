@@ -9,10 +9,10 @@ from photo_pipeline.api.access.api_keys.keys import digest_of
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.api.access.rules import rule_of
 from photo_pipeline.errors import UnknownUploadAddressError
-from photo_pipeline.storage.interfaces.small_stores import StoredUploadUrl, UploadUrls
+from photo_pipeline.storage.mongo.access.credentials import MongoUploadUrls, StoredUploadUrl
 
 TOKEN: Final = "token"  # noqa: S105  # the name of the query parameter
-UPLOAD_URLS: Final = web.AppKey("upload_urls", UploadUrls)
+UPLOAD_URLS: Final = web.AppKey("upload_urls", MongoUploadUrls)
 
 
 async def upload_url(request: web.Request) -> StoredUploadUrl:

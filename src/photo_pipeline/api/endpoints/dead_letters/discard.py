@@ -18,7 +18,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.outbox import remove_messages
-from photo_pipeline.storage.interfaces.dead_letters import CaseSelection
+from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
 
 log = structlog.get_logger()
 

@@ -15,7 +15,7 @@ from photo_pipeline.domain.dead_letters import case_file
 from photo_pipeline.domain.document import BATCH_MEANS, FOLDER_MEANS, UPLOADED_BY_MEANS
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.storage.estimates import EXACT_UP_TO, any_estimated
-from photo_pipeline.storage.interfaces.dead_letters import CaseGroup
+from photo_pipeline.storage.mongo.events.dead_letters import CaseGroup
 
 MAX_UPLOADERS: Final = 20  # listed per group
 

@@ -17,7 +17,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.dead_letters.case_file import CaseState
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import OneOf, Several, matching, read_query
-from photo_pipeline.storage.interfaces.dead_letters import CaseSelection
+from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
 
 _ANY_STATE: Final = "any"
 _NAME: Final = matching(r"[\w.-]{1,100}", "a name of at most 100 characters")

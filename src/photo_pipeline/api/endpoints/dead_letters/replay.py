@@ -30,8 +30,8 @@ from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.outbox import remove_messages
-from photo_pipeline.storage.interfaces.blocklist import label_to_hold
-from photo_pipeline.storage.interfaces.dead_letters import CaseSelection
+from photo_pipeline.storage.mongo.blocklist import label_to_hold
+from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
 from photo_pipeline.storage.photos import find_photo
 
 log = structlog.get_logger()

@@ -34,7 +34,7 @@ from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body
-from photo_pipeline.storage.interfaces.small_stores import Download
+from photo_pipeline.storage.mongo.access.credentials import Download
 
 LIFETIME: Final = timedelta(hours=1)  # This is long enough to retry an interrupted download.
 MAX_STALL_S: Final = 120.0

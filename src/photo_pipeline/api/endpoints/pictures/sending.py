@@ -12,7 +12,7 @@ from photo_pipeline.api.http.ranges import ByteRange, not_modified, requested_pa
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.provenance import tdm_headers
 from photo_pipeline.http.cache_policy import with_policy
-from photo_pipeline.storage.interfaces.small_stores import LINK_VALID_S, PictureLinks
+from photo_pipeline.storage.blobs import LINK_VALID_S, PictureLinks
 
 _FETCH_MODE: Final = "Sec-Fetch-Mode"
 

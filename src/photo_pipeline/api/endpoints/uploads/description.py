@@ -15,7 +15,7 @@ from photo_pipeline.domain.presets.preset import DEFAULT_PRESET
 from photo_pipeline.domain.uploads.batch import MAX_BATCH_LENGTH
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.imaging.metadata import sidecar
-from photo_pipeline.storage.interfaces.small_stores import KEY_LIFETIME
+from photo_pipeline.storage.mongo.access.idempotency import KEY_LIFETIME
 
 
 def _text(description: str) -> Json:

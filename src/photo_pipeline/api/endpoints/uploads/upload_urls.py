@@ -51,7 +51,7 @@ from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.settings.field_types import Bytes, Seconds
-from photo_pipeline.storage.interfaces.small_stores import FOLLOWED, StoredUploadUrl
+from photo_pipeline.storage.mongo.access.credentials import FOLLOWED, StoredUploadUrl
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.urls.public_url import PublicUrl
 

@@ -23,7 +23,7 @@ from photo_pipeline.api.services.pictures.shared_reads import SharedReads
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
 from photo_pipeline.settings import MIB
-from photo_pipeline.storage.interfaces.picture_records import LEFT_OUT, PictureRecords
+from photo_pipeline.storage.mongo.picture_records import LEFT_OUT, MongoPictureRecords
 
 NEEDS_PRIMARY: Final = "MongoDB: this picture needs the primary, which is unavailable"
 
@@ -80,7 +80,7 @@ class ServedPhotos:
     """Finds photos for picture requests. With a token, it finds only that owner's photos."""
 
     def __init__(
-        self, records: PictureRecords, clock: Callable[[], float] = time.monotonic
+        self, records: MongoPictureRecords, clock: Callable[[], float] = time.monotonic
     ) -> None:
         self._decode = records.decode
         self._clock = clock

@@ -7,7 +7,7 @@ from itertools import islice
 from typing import Final
 
 from photo_pipeline.api.services.background import BackgroundTasks
-from photo_pipeline.storage.interfaces.small_stores import SizeUses
+from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 
 REPORT_INTERVAL_S: Final = 86_400.0  # each process reports each size once in this time
 GATHER_S: Final = 1.0  # wait before a write, so that many requests share it
@@ -28,7 +28,7 @@ class SizesInUse:
         self._pending: set[str] = set()
         self._is_writing = False
 
-    def note(self, key: str, store: SizeUses, background: BackgroundTasks) -> None:
+    def note(self, key: str, store: MongoSizeUses, background: BackgroundTasks) -> None:
         now = self._clock()
         if now - self._since > REPORT_INTERVAL_S or len(self._reported) > MAX_REMEMBERED:
             self._since, self._reported = now, set()
@@ -39,7 +39,7 @@ class SizesInUse:
             self._is_writing = True
             background.spawn("sizes_in_use", self._write(store))
 
-    async def _write(self, store: SizeUses) -> None:
+    async def _write(self, store: MongoSizeUses) -> None:
         try:
             while self._pending:
                 if len(self._pending) < _BATCH_SIZE:

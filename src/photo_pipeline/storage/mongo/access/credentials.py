@@ -1,24 +1,71 @@
 """Store the credentials that expire: tokens, sessions, upload URLs and download links."""
 
-from datetime import timedelta
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+from typing import Any, Final
 
+from pydantic import BaseModel, Field
 from pymongo import IndexModel
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.interfaces.owners import StoredToken
-from photo_pipeline.storage.interfaces.small_stores import (
-    FOLLOWED,
-    MAX_DOWNLOADS_PER_OWNER,
-    MAX_SESSIONS_PER_TOKEN,
-    SESSION_LIFETIME,
-    Download,
-    StoredUploadUrl,
-)
 from photo_pipeline.storage.mongo import client
+
+SESSION_LIFETIME: Final = timedelta(hours=12)  # a working day
+
+MAX_SESSIONS_PER_TOKEN: Final = 100
+
+MAX_DOWNLOADS_PER_OWNER: Final = 100
+
+FOLLOWED: Final = timedelta(days=1)
+"""An expired upload URL is kept for this long. Its token still gives access to the photo's status,
+and a late upload gets the error that the URL has expired."""
+
+
+class StoredUploadUrl(BaseModel, frozen=True, populate_by_name=True):
+    """An upload URL and its limits.
+
+    The store of photos accepts ``photo_id`` only once, so the URL is single-use in all processes.
+    """
+
+    photo_id: str = Field(alias="_id")
+    token: str  # the SHA-256 of the URL's secret part, in hex
+    preset: str | None
+    metadata: Mapping[str, Any]
+    max_bytes: int
+    expires_at: datetime
+    batch: str | None = None
+    sender: str = ""  # the key or person who requested the URL
+    max_per_day: int | None = None  # the daily limit of the sender's key
+    owner: str | None = None
+    texts: Mapping[str, str] = Field(default_factory=dict)  # the upload cannot change these
+
+
+class Download(BaseModel, frozen=True, populate_by_name=True):
+    """A prepared download: the named ``picture`` of each of the ``photos``, in one file."""
+
+    id: str = Field(alias="_id")
+    photos: tuple[str, ...]
+    picture: str
+    expires_at: datetime
+    owner_hash: str | None = None  # set if an owner's token has prepared the download
+
+
+class StoredToken(BaseModel, frozen=True, populate_by_name=True):
+    """An owner's token."""
+
+    digest: str = Field(alias="_id")  # the SHA-256 of the token, in hex
+    owner: str
+    scopes: tuple[str, ...]
+    preset: str | None
+    expires_at: datetime
+    issuer: str | None  # the key or person that made the token; None without access control
+    by_person: bool
+    max_per_day: int | None  # the daily limit of the issuer's key
+    fixed: Mapping[str, Any] = Field(default_factory=dict)  # photo fields that the issuer has set
 
 
 class MongoTokens:
-    """The tokens in the collection ``tokens``."""
+    """The tokens of owners, until they expire or are revoked."""
 
     def __init__(self, database: client.Database) -> None:
         self._collection = database["tokens"]
@@ -28,16 +75,18 @@ class MongoTokens:
         await client.create_indexes(self._collection, [IndexModel("owner")])
 
     async def add(self, token: StoredToken) -> None:
+        """Store a new token."""
         with client.mongo_errors():
             await self._collection.insert_one(token.model_dump(by_alias=True))
 
     async def find(self, digest: str) -> StoredToken | None:
+        """Return a token, or None if it is unknown, expired or revoked."""
         found = await _find_unexpired(self._collection, digest, "expires_at", timedelta())
         return None if found is None else StoredToken.model_validate(found)
 
 
 class MongoSessions:
-    """The sessions in the collection ``sessions``."""
+    """Maps browser sessions to API keys, both by their hashes."""
 
     def __init__(self, database: client.Database) -> None:
         self._collection = database["sessions"]
@@ -47,26 +96,30 @@ class MongoSessions:
         await client.create_indexes(self._collection, [IndexModel("key")])
 
     async def begin(self, session: str, key: str) -> None:
+        """Begin a session for *key*, or renew it."""
         began = {"key": key, "created_at": utc_now()}
         with client.mongo_errors():
             await self._collection.replace_one({"_id": session}, began, upsert=True)
 
     async def trim(self, key: str) -> None:
+        """Keep only the newest MAX_SESSIONS_PER_TOKEN sessions of *key*, a token's hash."""
         await client.keep_newest(
             self._collection, {"key": key}, "created_at", MAX_SESSIONS_PER_TOKEN
         )
 
     async def key_of(self, session: str) -> str | None:
+        """Return the key of a session, or None if it has ended."""
         found = await _find_unexpired(self._collection, session, "created_at", SESSION_LIFETIME)
         return None if found is None else str(found["key"])
 
     async def end(self, session: str) -> None:
+        """End a session; without effect if it has ended already."""
         with client.mongo_errors():
             await self._collection.delete_one({"_id": session})
 
 
 class MongoUploadUrls:
-    """The upload URLs. FOLLOWED is the time for which a URL is kept after it has expired."""
+    """The upload URLs, which are kept for a day (FOLLOWED) after they expire."""
 
     def __init__(self, database: client.Database) -> None:
         self._collection = database["upload_addresses"]
@@ -77,10 +130,12 @@ class MongoUploadUrls:
         await client.create_indexes(self._collection, [by_owner])
 
     async def add(self, upload_url: StoredUploadUrl) -> None:
+        """Store a new upload URL."""
         with client.mongo_errors():
             await self._collection.insert_one(upload_url.model_dump(by_alias=True))
 
     async def find(self, photo_id: str) -> StoredUploadUrl | None:
+        """Return the upload URL for the photo *photo_id*, or None if it is unknown or removed."""
         found = await _find_unexpired(self._collection, photo_id, "expires_at", FOLLOWED)
         return None if found is None else StoredUploadUrl.model_validate(found)
 

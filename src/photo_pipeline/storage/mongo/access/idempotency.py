@@ -5,21 +5,27 @@ that. The record belongs to the sender who claimed the key first. Another sender
 key gets a separate record, whose id includes the sender.
 """
 
+from datetime import timedelta
 from typing import Final
 
 from pymongo.errors import DuplicateKeyError
 
 from photo_pipeline.errors import KeyReusedError
-from photo_pipeline.storage.interfaces.small_stores import KEY_LIFETIME
 from photo_pipeline.storage.mongo.client import Database, Document, expire, mongo_errors, upsert
 
 _CLAIMED: Final[Document] = {"fingerprint": {"$ne": None}}
 """Matches claimed keys. Release 0.1.0 created a record without a fingerprint when an upload began.
 ``claim`` completes such a record and keeps its photo id, because that upload may still run."""
 
+KEY_LIFETIME: Final = timedelta(hours=24)
+"""How long an idempotency key is kept. Clients do not retry with one key for longer."""
+
 
 class MongoIdempotencyKeys:
-    """The records in the collection ``idempotency_keys``."""
+    """Binds each idempotency key to the fingerprint of one upload, and to its photo id.
+
+    Each *sender* has separate keys. Without access control, the sender is "".
+    """
 
     def __init__(self, database: Database) -> None:
         self._collection = database["idempotency_keys"]
@@ -28,6 +34,10 @@ class MongoIdempotencyKeys:
         await expire(self._collection, "created_at", KEY_LIFETIME)
 
     async def find(self, key: str, fingerprint: str, sender: str = "") -> str | None:
+        """Return the photo id of an upload that has claimed *key*, or None.
+
+        Raises KeyReusedError if another upload of this sender has claimed it.
+        """
         ids = [key, _own_id(key, sender)]
         with mongo_errors():
             records = await self._collection.find({"_id": {"$in": ids}, **_CLAIMED}).to_list(2)
@@ -35,6 +45,11 @@ class MongoIdempotencyKeys:
         return _photo_id(own[0], fingerprint) if own else None
 
     async def claim(self, key: str, fingerprint: str, photo_id: str, sender: str = "") -> str:
+        """Claim *key* for an upload; return the photo id that is bound to it.
+
+        The first claim binds its *photo_id*, and later claims get that id. Raises KeyReusedError if
+        another upload of this sender has claimed the key.
+        """
         record = await self._upsert(key, fingerprint, photo_id, sender)
         if not _belongs(record, fingerprint, sender):
             record = await self._upsert(_own_id(key, sender), fingerprint, photo_id, sender)

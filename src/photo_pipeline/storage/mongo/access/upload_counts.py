@@ -10,7 +10,7 @@ KEPT: Final = timedelta(days=2)
 
 
 class MongoUploadCounts:
-    """One document for each sender and day in the collection ``upload_counts``."""
+    """Counts the uploads of each sender; a day begins at 00:00 UTC."""
 
     def __init__(self, database: Database) -> None:
         self._collection = database["upload_counts"]
@@ -19,11 +19,13 @@ class MongoUploadCounts:
         await expire(self._collection, "created_at", KEPT)
 
     async def today(self, sender: str) -> int:
+        """Return how many photos *sender* has uploaded today."""
         with mongo_errors():
             found = await self._collection.find_one({"_id": _id(sender)})
         return int(found["photos"]) if found else 0
 
     async def add(self, sender: str, limit: int) -> bool:
+        """Count one more photo, unless *limit* is reached; return whether it was counted."""
         # The first try fails if the limit is reached, or if a concurrent upload has just created
         # today's document. In the latter case, the second try succeeds.
         return await self._add(sender, limit) or await self._add(sender, limit)
@@ -34,6 +36,7 @@ class MongoUploadCounts:
         return await upsert_if(self._collection, below_limit, update)
 
     async def undo_add(self, sender: str) -> None:
+        """Undo ``add`` for a photo that was not accepted after all."""
         with mongo_errors():
             await self._collection.update_one(
                 {"_id": _id(sender), "photos": {"$gt": 0}}, {"$inc": {"photos": -1}}

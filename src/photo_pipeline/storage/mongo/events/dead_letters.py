@@ -3,7 +3,8 @@
 import json
 from collections import Counter
 from collections.abc import AsyncIterator, Mapping, Sequence
-from datetime import datetime
+from dataclasses import dataclass
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel
@@ -12,7 +13,6 @@ from photo_pipeline.domain.dead_letters.case_file import ERASED, CaseEntry, Case
 from photo_pipeline.errors import UnknownDeadLetterError
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.estimates import Estimate
-from photo_pipeline.storage.interfaces.dead_letters import GROUPS, KEPT, CaseGroup, CaseSelection
 from photo_pipeline.storage.mongo.client import (
     Database,
     Document,
@@ -22,6 +22,11 @@ from photo_pipeline.storage.mongo.client import (
     one_or_any,
 )
 from photo_pipeline.storage.mongo.queries.paging import read_pages
+
+KEPT: Final = timedelta(days=90)
+"""How long a replayed or discarded case is kept for reference. Open cases never expire."""
+
+GROUPS: Final = 100  # the most groups that ``groups`` returns
 
 _INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel([("filed_at", DESCENDING), ("_id", DESCENDING)]),
@@ -36,8 +41,32 @@ _NEWEST: Final = [("filed_at", DESCENDING), ("_id", DESCENDING)]
 _OLDEST: Final = [("filed_at", ASCENDING), ("_id", ASCENDING)]
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CaseSelection:
+    """Filters for cases. None matches every case, and a tuple matches any of its values."""
+
+    state: CaseState | tuple[CaseState, ...] | None = None
+    stage: str | tuple[str, ...] | None = None
+    fingerprint: str | tuple[str, ...] | None = None
+    photo_id: str | tuple[str, ...] | None = None
+    erased_since: datetime | None = None
+    before: tuple[datetime, str] | None = None  # time and id of the previous page's last case
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CaseGroup:
+    """All cases with one fingerprint."""
+
+    fingerprint: str
+    count: int
+    first_died_at: datetime
+    last_died_at: datetime
+    latest: CaseFile  # the case that was recorded last
+    uploaders: Mapping[str | None, int]  # the number of cases by uploader; None if unknown
+
+
 class MongoDeadLetters:
-    """The store in the collection ``dead_letters``."""
+    """The store of the case files."""
 
     def __init__(self, database: Database) -> None:
         self._collection = database["dead_letters"]
@@ -46,9 +75,11 @@ class MongoDeadLetters:
         await create_indexes(self._collection, _INDEXES)
 
     async def file(self, case: CaseFile) -> bool:
+        """Store *case*, unless its id exists; return whether it was stored."""
         return await insert(self._collection, _document(case))
 
     async def get(self, case_id: str) -> CaseFile:
+        """Return the case or raise UnknownDeadLetterError."""
         with mongo_errors():
             document = await self._collection.find_one({"_id": case_id})
         if document is None:
@@ -56,17 +87,20 @@ class MongoDeadLetters:
         return _case(document)
 
     async def page(self, selection: CaseSelection, limit: int) -> list[CaseFile]:
+        """Return at most *limit* cases, newest first."""
         with mongo_errors():
             cursor = self._collection.find(_filter(selection)).sort(_NEWEST).limit(limit)
             return [_case(document) for document in await cursor.to_list(limit)]
 
     async def count_open(self) -> int:
+        """Count the open cases."""
         query = {"state": CaseState.OPEN}
         with mongo_errors():
             count = await self._collection.count_documents(query, limit=estimates.EXACT_UP_TO + 1)
         return Estimate(count) if count > estimates.EXACT_UP_TO else count
 
     async def groups(self, selection: CaseSelection) -> list[CaseGroup]:
+        """Group the cases by fingerprint; return at most GROUPS groups, largest first."""
         matching, limit = _filter(selection), estimates.EXACT_UP_TO
         # Group the newest cases by fingerprint and uploader, and then by fingerprint alone.
         pipeline: list[Document] = [
@@ -118,11 +152,16 @@ class MongoDeadLetters:
         ]
 
     async def oldest(self, selection: CaseSelection) -> AsyncIterator[CaseFile]:
+        """Yield the cases, oldest first."""
         async for page in read_pages(self._collection, _filter(selection), _OLDEST):
             for document in page:
                 yield _case(document)
 
     async def close(self, case_id: str, entry: CaseEntry) -> CaseFile:
+        """Close an open case with *entry*; return the case as stored.
+
+        A closed case does not change. Raises UnknownDeadLetterError.
+        """
         with mongo_errors():
             await self._collection.update_one(
                 {"_id": case_id, "state": CaseState.OPEN}, _closing(entry)
@@ -130,6 +169,11 @@ class MongoDeadLetters:
         return await self.get(case_id)
 
     async def close_all(self, case_ids: Sequence[str], entry: CaseEntry) -> list[CaseFile]:
+        """Close the open cases among *case_ids* with *entry*.
+
+        Return only the cases that now have the state of *entry*. A concurrent request may have
+        closed some cases with another state.
+        """
         by_id = {"_id": {"$in": list(case_ids)}}
         with mongo_errors():
             await self._collection.update_many({**by_id, "state": CaseState.OPEN}, _closing(entry))
@@ -137,6 +181,10 @@ class MongoDeadLetters:
         return [_case(document) for document in found]
 
     async def erase(self, photo_ids: Sequence[str], at: datetime) -> int:
+        """Erase the cases of these deleted photos, and return how many were not yet erased.
+
+        This removes body, headers, error message, traceback and uploader, but keeps the state.
+        """
         intact = {"photo_id": {"$in": list(photo_ids)}, "erased_at": None}
         no_uploader = {"$mergeObjects": ["$photo", {"uploaded_by": None}]}
         erased = {
@@ -152,6 +200,7 @@ class MongoDeadLetters:
         return result.modified_count
 
     async def photo_ids(self) -> AsyncIterator[list[str]]:
+        """Yield the photo ids of the cases that are not erased, in batches."""
         intact = {"photo_id": {"$gt": ""}, "erased_at": None}
         async for page in read_pages(self._collection, intact, _OLDEST, ["photo_id"], size=_BATCH):
             yield [document["photo_id"] for document in page]

@@ -30,7 +30,11 @@ class MongoDeliveryLog:
 
 
 class MongoRetries:
-    """The waiting events in the collection ``retries``."""
+    """The waiting events by subscriber.
+
+    RabbitMQ cannot count them by subscriber, because all subscribers and stages share its retry
+    queues.
+    """
 
     def __init__(self, database: client.Database) -> None:
         self._collection = database["retries"]
@@ -40,16 +44,19 @@ class MongoRetries:
         await client.create_indexes(self._collection, [IndexModel(["subscriber", "until"])])
 
     async def add(self, subscriber: str, message_id: str, until: datetime) -> None:
+        """Start counting an event. In case ``remove`` is never called, it expires at *until*."""
         id_ = f"{subscriber} {message_id}"
         waiting = {"subscriber": subscriber, "until": until}
         with client.mongo_errors():
             await self._collection.update_one({"_id": id_}, {"$set": waiting}, upsert=True)
 
     async def remove(self, subscriber: str, message_id: str) -> None:
+        """Stop counting an event."""
         with client.mongo_errors():
             await self._collection.delete_one({"_id": f"{subscriber} {message_id}"})
 
     async def counts(self) -> Mapping[str, int]:
+        """Count the waiting events by subscriber; a subscriber without any may be missing."""
         # MongoDB removes expired documents only about once a minute.
         unexpired = {"until": {"$gt": utc_now()}}
         with client.mongo_errors():

@@ -6,8 +6,9 @@ writes ALL_CACHES there, and ``assign`` replaces it.
 """
 
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Final
+from typing import Final, NamedTuple
 
 from pymongo import ASCENDING, DESCENDING, IndexModel, UpdateOne
 
@@ -15,7 +16,6 @@ from photo_pipeline.domain.changes import PurgeCause
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import StoredJob
 from photo_pipeline.storage import estimates
-from photo_pipeline.storage.interfaces.purges import OwedPurge, PurgeBacklog
 from photo_pipeline.storage.mongo import client
 
 ALL_CACHES: Final = "*"
@@ -41,8 +41,29 @@ def _repetition(cache: str) -> str:
     return f"{cache} again"
 
 
+class OwedPurge(NamedTuple):
+    """A photo's pending purge, and the time of the latest change that requires it."""
+
+    photo_id: str
+    at: datetime
+
+
+@dataclass(frozen=True, slots=True)
+class PurgeBacklog:
+    """How many photos wait for a purge, since when, and why a cache refused the last request."""
+
+    owed: int = 0
+    oldest: datetime | None = None
+    error: str | None = None
+
+
 class MongoPurges:
-    """The purges in the collection ``photos``, and the lease in ``installation``."""
+    """The pending purges.
+
+    Each cache, identified by an id, gets two purges for a photo: one at once, and a repetition
+    later. A first purge that is sent late enough also counts as the repetition. While no process
+    has a purge URL, the backlog counts as empty.
+    """
 
     def __init__(self, database: client.Database) -> None:
         self._photos = database["photos"]
@@ -50,6 +71,7 @@ class MongoPurges:
         self._installation = database["installation"]
 
     async def ensure_indexes(self) -> None:
+        """Create the indexes for the queries below; idempotent."""
         indexes = [
             IndexModel([(_WAITING, ASCENDING), *_TAKEDOWNS_FIRST], partialFilterExpression=_OWED),
             IndexModel("purge.at", partialFilterExpression=_OWED),
@@ -58,21 +80,28 @@ class MongoPurges:
         await client.create_indexes(self._photos, indexes)
 
     async def owe(self, photo_id: str, at: datetime) -> None:
+        """Record a purge for a change at the time *at*, unless a purge already covers it."""
         missing = {"_id": photo_id, "purge.at": {"$not": {"$gte": at}}}
         with client.mongo_errors():
             await self._photos.update_one(missing, {"$set": owing_purge(at, PurgeCause.TAKEDOWN)})
 
     async def lead(self, process: str, for_s: float, errors: Mapping[str, str]) -> bool:
+        """Take or renew the lease on sending purges; return False if another process holds it.
+
+        *errors* has the latest error of each cache that is failing.
+        """
         now = utc_now()
         free = {**_LEASE, "$or": [{"process": process}, {"until": {"$lt": now}}]}
         lease = {"process": process, "until": now + timedelta(seconds=for_s), "errors": errors}
         return await client.upsert_if(self._installation, free, {"$set": lease})
 
     async def retire(self, before: datetime) -> None:
+        """Delete a lease that expired before *before*: no process has a purge URL any more."""
         with client.mongo_errors():
             await self._installation.delete_one({**_LEASE, "until": {"$lt": before}})
 
     async def assign(self, caches: Sequence[str], *, reassign: bool) -> None:
+        """Assign new purges to *caches*. With *reassign*, also move purges from removed caches."""
         waiting = [*caches, *map(_repetition, caches)]
         unassigned: client.Document = {_WAITING: ALL_CACHES}
         if reassign:  # include the purges that wait for a removed cache
@@ -85,6 +114,10 @@ class MongoPurges:
                 break
 
     async def due(self, cache: str, repeat_before: datetime, limit: int) -> list[OwedPurge]:
+        """Return at most *limit* purges for *cache*, takedowns first.
+
+        The repetition of a purge is due if the photo changed before *repeat_before*.
+        """
         purges = await self._find({_WAITING: cache}, limit, _TAKEDOWNS_FIRST)
         if len(purges) < limit:
             repetitions = {_WAITING: _repetition(cache), "purge.at": {"$lte": repeat_before}}
@@ -101,6 +134,7 @@ class MongoPurges:
     async def settle(
         self, cache: str, purges: Sequence[OwedPurge], repeat_before: datetime
     ) -> None:
+        """Record that *cache* has accepted *purges*, except for photos that have changed since."""
         updates = []
         for photo_id, at in purges:
             counts_as_repetition = at <= repeat_before
@@ -111,6 +145,7 @@ class MongoPurges:
             await self._photos.bulk_write(updates, ordered=False)
 
     async def backlog(self) -> PurgeBacklog:
+        """Describe all owed purges."""
         with client.mongo_errors():
             lease = await self._installation.find_one(_LEASE)
         oldest = await self._find(_OWED, 1, [("purge.at", ASCENDING)]) if lease else []
@@ -120,6 +155,7 @@ class MongoPurges:
         return PurgeBacklog(await self._count(_OWED), oldest[0].at, error)
 
     async def owed_by(self, erasure: StoredJob) -> int:
+        """Count the pending purges of *erasure*, and of other erasures of the same owner."""
         with client.mongo_errors():
             if await self._installation.find_one(_LEASE) is None:  # no process has a purge URL
                 return 0

@@ -129,20 +129,23 @@ class MongoTopologyPrefixes:
 
 
 class MongoStagePauses:
-    """The paused stages."""
+    """Remembers which stages operators have paused."""
 
     def __init__(self, database: Database) -> None:
         self._collection = database["installation"]
 
     async def paused(self) -> frozenset[str]:
+        """Return the paused stages."""
         with mongo_errors():
             record = await self._collection.find_one({"_id": _PAUSES})
         return frozenset((record or {}).get("stages", ()))
 
     async def pause(self, stage: str) -> None:
+        """Pause *stage*: photos wait in its queue until ``resume``."""
         await self._update({"$addToSet": {"stages": stage}})
 
     async def resume(self, stage: str) -> None:
+        """Resume *stage*; without effect if it is not paused."""
         await self._update({"$pull": {"stages": stage}})
 
     async def _update(self, update: Document) -> None:

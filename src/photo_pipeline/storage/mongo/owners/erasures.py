@@ -36,7 +36,7 @@ _EMPTY_OWNER: Final[client.Document] = {
 
 
 class MongoErasures:
-    """Erases records in the collections of the other stores."""
+    """Erases records in the collections of the other stores. Every method is idempotent."""
 
     def __init__(self, database: client.Database) -> None:
         self._database = database
@@ -53,6 +53,7 @@ class MongoErasures:
         await client.create_indexes(self._database["idempotency_keys"], [IndexModel("photo_id")])
 
     async def erase_owner(self, owner: str, job_id: int) -> None:
+        """Remove the owner's record and downloads, and the owner's id from jobs before *job_id*."""
         with client.mongo_errors():
             await self._database["owners"].delete_one({"_id": owner})
             await self._database["downloads"].delete_many({"owner_hash": owner_hash(owner)})
@@ -63,18 +64,22 @@ class MongoErasures:
                     await self._erase_terms(job)
 
     async def remember_owner(self, owner_hash: str, at: datetime) -> None:
+        """Record permanently that an owner was erased at *at*."""
         await client.upsert(self._installation, f"erased owner {owner_hash}", {"$max": {"at": at}})
 
     async def remembered_owner(self, owner_hash: str) -> datetime | None:
+        """Return the time of the owner's latest recorded erasure, or None."""
         with client.mongo_errors():
             found = await self._installation.find_one({"_id": f"erased owner {owner_hash}"})
         return found["at"] if found else None
 
     async def storage_id(self) -> str | None:
+        """Return the random id that ties this database to its photo storage."""
         record = await MongoStorageRecords(self._database).find()
         return record.id if record else None
 
     async def erase_job_terms(self, photo_ids: Sequence[str]) -> None:
+        """Erase the search terms of all jobs that include one of these photos."""
         with client.mongo_errors():
             job_ids = await self._database["job_photos"].distinct("job", listing_any(photo_ids))
             except_owner_erasures = {"_id": {"$in": job_ids}, "owner_hash": None}
@@ -88,6 +93,7 @@ class MongoErasures:
         await self._jobs.update_one({"_id": job["_id"]}, update)
 
     async def erase_photo(self, tombstone: Photo, erasure: Erasure) -> None:
+        """Remove the records that refer to a deleted photo, then empty its status document."""
         photo = erased_photo(tombstone, erasure)
         by_id = {"_id": tombstone.id}
         document = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
@@ -114,12 +120,17 @@ class MongoErasures:
             await self._photos.update_one(by_id | replaceable, [replacement])
 
     async def state_of(self, photo_id: str) -> tuple[Erasure | None, str | None]:
+        """Return the erasure and the owner of a photo, without reading its whole document."""
         with client.mongo_errors():
             found = await self._photos.find_one({"_id": photo_id}, ["erasure", "owner"]) or {}
         erasure = found.get("erasure")
         return erasure and Erasure.model_validate(erasure), found.get("owner")
 
     async def erase_case_files(self, tombstone: Photo) -> None:
+        """Remove the case files of a photo's dead letters.
+
+        Cases of the event ``photo.deleted`` are only emptied, so that they can still be replayed.
+        """
         cases = self._database["dead_letters"]
         of_photo = {"photo_id": tombstone.id}
         deletion_event_id = re.compile(deletion_message_ids(tombstone))
@@ -128,16 +139,19 @@ class MongoErasures:
             await cases.update_many(of_photo, {"$set": {"photo": None}})
 
     async def pending_in_archive(self, limit: int) -> list[str]:
+        """Return the ids of at most *limit* erased photos that the archive may still have."""
         with client.mongo_errors():
             found = await self._photos.find(_IN_ARCHIVE, ["_id"]).limit(limit).to_list(limit)
         return [each["_id"] for each in found]
 
     async def record_archive(self, photo: Photo, error: str | None) -> None:
+        """Record that the archive has erased *photo*, or the *error* that says what remains."""
         result = {"erasure.in_archive": False, **({"erasure.error": error} if error else {})}
         with client.mongo_errors():
             await self._photos.update_one({"_id": photo.id, **_IN_ARCHIVE}, {"$set": result})
 
     async def finish(self, photo: Photo, *, complete: bool) -> None:
+        """Detach an erased photo from its batch and, if the erasure is *complete*, its owner."""
         batch = photo.erasure and photo.erasure.batch
         unset = {"erasure.batch": ""}
         if complete and photo.fully_erased:

@@ -13,7 +13,7 @@ REVOCATION_LIFETIME: Final = timedelta(days=1)  # longer than any upload takes
 
 
 class MongoOwners:
-    """The owners in the collection ``owners``."""
+    """The store of owners. An owner gets a record with the first photo, or with ``put``."""
 
     def __init__(self, database: Database) -> None:
         self._collection = database["owners"]
@@ -26,16 +26,19 @@ class MongoOwners:
         await expire(self._revocations, "at", REVOCATION_LIFETIME)
 
     async def get(self, owner: str) -> StoredOwner | None:
+        """Return an owner's record as it is stored, or None."""
         with mongo_errors():
             found = await self._collection.find_one({"_id": owner})
         return None if found is None else StoredOwner.model_validate(found)
 
     async def describe(self, owner: str) -> StoredOwner | None:
+        """Return an owner with verified usage, or None. Any logo is replaced by ``b""``."""
         if (found := await self._usage.read(owner)) is None:
             return None
         return StoredOwner.model_validate(await self._usage.verify(found, recount_old=True))
 
     async def page(self, after: str | None, limit: int) -> list[StoredOwner]:
+        """Return at most *limit* owners as ``describe`` does, sorted by id."""
         matching: Document = {} if after is None else {"_id": {"$gt": after}}
         with mongo_errors():
             cursor = self._collection.find(matching, WITHOUT_LOGO).sort("_id").limit(limit)
@@ -43,19 +46,26 @@ class MongoOwners:
         return [StoredOwner.model_validate(await self._usage.verify(each)) for each in found]
 
     async def put(self, owner: str, fields: Mapping[str, Any]) -> None:
+        """Set these *fields* of an owner, and keep the others."""
         await self._usage.create(owner)
         if fields:
             with mongo_errors():
                 await self._collection.update_one({"_id": owner}, {"$set": dict(fields)})
 
     async def max_per_day(self, owner: str) -> int | None:
+        """Return the daily limit that was set for *owner*, or None."""
         return (await self._usage.read(owner) or {}).get("max_per_day")
 
     async def check_quota(self, owner: str, size: int, added: int = 1) -> None:
+        """Raise QuotaExceededError if the owner has no room for *added* photos and *size* bytes."""
         if found := await self._usage.read(owner):
             await self._usage.check(found, Usage(added, size))
 
     async def revoke(self, owner: str) -> None:
+        """Revoke the owner's tokens, sessions, streams, upload URLs and uploads; idempotent.
+
+        An upload that is already being stored continues; ``busy`` is true until it ends.
+        """
         with mongo_errors():
             for collection in self._credentials:
                 await collection.delete_many({"owner": owner})
@@ -64,10 +74,12 @@ class MongoOwners:
             await self._revocations.update_one({"_id": owner_hash(owner)}, revoked, upsert=True)
 
     async def revoked_since(self, owner: str, since: datetime) -> bool:
+        """Return whether ``revoke`` was called at *since* or later."""
         revoked = {"_id": owner_hash(owner), "at": {"$gte": since}}
         with mongo_errors():
             return await self._revocations.find_one(revoked) is not None
 
     async def busy(self, owner: str) -> bool:
+        """Return whether a reservation for the owner is in progress."""
         found = await self._usage.read(owner)
         return found is not None and is_busy(found)

@@ -8,7 +8,7 @@ Quotas also count ``holds``: the unfinished resumable uploads, until they expire
 
 from collections.abc import AsyncIterator, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -20,7 +20,6 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.errors import QuotaExceededError, StoreUnavailableError
 from photo_pipeline.storage import estimates
-from photo_pipeline.storage.interfaces.owners import Reservation
 from photo_pipeline.storage.mongo.access.resumable_uploads import MAX_UNFINISHED
 from photo_pipeline.storage.mongo.client import Database, Document, insert, mongo_errors
 
@@ -40,6 +39,13 @@ WITHOUT_LOGO: Final[Document] = {
     **dict.fromkeys(("pending", "holds", "version", "counted_at"), True),
     "logo": {"$cond": [{"$ifNull": ["$logo", False]}, b"", None]},  # b"" if there is a logo
 }
+
+
+@dataclass(slots=True)
+class Reservation:
+    """A pending change of usage. Set ``applied`` when the status document has been written."""
+
+    applied: bool = False
 
 
 def is_busy(document: Document) -> bool:
@@ -95,10 +101,10 @@ class OwnerUsage:
             raise refusal
 
     async def hold(self, owner: str, photo_id: str, size: int, until: datetime) -> None:
-        """See ``Owners.hold``. An owner without a document has no quota, and needs no hold."""
+        """Count an unfinished upload against the owner's quotas, or raise QuotaExceededError."""
         entry = {"photo": photo_id, "bytes": size, "until": until}
         push = {"$push": {"holds": {"$each": [entry], "$slice": -MAX_UNFINISHED}}}
-        while document := await self.read(owner):
+        while document := await self.read(owner):  # an owner without a document has no quota
             await self.check(document, Usage(1, size), photo_id)
             with mongo_errors():
                 has_room = {"_id": owner, **_has_room(photo_id, Usage(1, size))}
@@ -109,7 +115,10 @@ class OwnerUsage:
     async def reserve(
         self, photo_id: str, changes: Mapping[str, Usage]
     ) -> AsyncIterator[Reservation]:
-        """Reserve *changes* while the block runs; see ``Owners.reserve``."""
+        """Reserve *changes* of usage, by owner, while the block writes the status document.
+
+        Concurrent reservations for the same photo count once. Raises QuotaExceededError.
+        """
         reservation = Reservation()
         async with AsyncExitStack() as stack:
             for owner, change in changes.items():

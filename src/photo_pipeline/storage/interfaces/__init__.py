@@ -1,1 +1,0 @@
-"""The interfaces of the stores. Released interfaces, such as ``photos``, are one level up."""
