@@ -1,8 +1,12 @@
-"""Measure tags: ``python tests/bench/tags.py FOLDER [--wrong FILE] [--sheets DIR]``.
+"""Measure tags: ``python tests/bench/tags.py FOLDER [--sheets DIR] [--wrong FILE] [--truth FILE]``
 
 It prints the tags of each photo in FOLDER; ``--sheets`` also draws them below the photos. Judge
 them, write the wrong ones into a JSON file (``{"photo.jpg": ["tram"]}``), and pass that as
 ``--wrong``: the script then reports how many photos have a true tag, and how many tags are wrong.
+
+``--truth`` reports the recall and precision of the common words. Its file lists the words that were
+judged in every photo, and the share of the picture that each covers: ``{"complete_labels": ["dog"],
+"photos": [{"file": "photo.jpg", "objects": {"dog": 0.2}}]}``.
 """
 
 import argparse
@@ -10,13 +14,17 @@ import json
 import textwrap
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from PIL import Image, ImageDraw, ImageFont
 
-from photo_pipeline.detectors.tags import TAGS
+from photo_pipeline.detectors.faces import FACES
+from photo_pipeline.detectors.labels import LABELS
+from photo_pipeline.detectors.registry import run_detectors
+from photo_pipeline.detectors.tags import BONUS, TAGS
 from photo_pipeline.detectors.vocabulary import vocabulary
 from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.modes import on_grey
 from photo_pipeline.transforms.detect import DETECTOR_SIDE
@@ -24,6 +32,7 @@ from photo_pipeline.transforms.detect import DETECTOR_SIDE
 EXTENSIONS: Final = {".jpg", ".jpeg", ".png", ".webp"}
 COLUMNS, ROWS = 5, 4  # of a contact sheet
 WIDTH, HEIGHT, CAPTION_HEIGHT = 310, 230, 56  # of a cell, in pixels
+PLAIN: Final = 0.03  # Recall counts the things that cover at least this share of the picture.
 
 Tagged = Mapping[Path, Sequence[str]]
 
@@ -33,8 +42,8 @@ def _open(file: Path) -> Image.Image:
 
 
 def _tags(file: Path) -> list[str]:
-    facts = TAGS.detect(_open(file), DetectParameters().wanted[TAGS.name])
-    return [tag["name"] for tag in facts["tags"]]
+    found = run_detectors(_open(file), DetectParameters().wanted, (TAGS, FACES, LABELS))
+    return [tag["name"] for tag in shown_facts(found.facts)["tags"]]
 
 
 def _draw_sheets(tagged: Tagged, folder: Path) -> None:
@@ -63,11 +72,21 @@ def _report(title: str, tagged: Tagged, wrong: Mapping[str, Sequence[str]]) -> N
     )
 
 
+def _report_common_words(tagged: Tagged, truth: Mapping[str, Any]) -> None:
+    objects = {each["file"]: each["objects"] for each in truth["photos"] if "objects" in each}
+    judged = [(tags, objects[file.name]) for file, tags in tagged.items() if file.name in objects]
+    for word in (word for word in BONUS if word in truth["complete_labels"]):
+        found = [word in tags for tags, shares in judged if shares.get(word, 0) >= PLAIN]
+        true = [word in shares for tags, shares in judged if word in tags]
+        print(f"{word}: recall {sum(found)} of {len(found)}, precision {sum(true)} of {len(true)}")
+
+
 def main() -> None:
     """Print the tags, and the figures if they were judged."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path)
     parser.add_argument("--wrong", type=Path)
+    parser.add_argument("--truth", type=Path)
     parser.add_argument("--sheets", type=Path)
     arguments = parser.parse_args()
     files = sorted(each for each in arguments.folder.iterdir() if each.suffix.lower() in EXTENSIONS)
@@ -76,6 +95,8 @@ def main() -> None:
         print(f"{file.name}: {', '.join(tags)}")
     if arguments.sheets:
         _draw_sheets(tagged, arguments.sheets)
+    if arguments.truth:
+        _report_common_words(tagged, json.loads(arguments.truth.read_text()))
     if arguments.wrong:
         wrong = json.loads(arguments.wrong.read_text())
         broader = {word.name: word.broader for word in vocabulary()}

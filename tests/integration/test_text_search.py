@@ -13,6 +13,7 @@ from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.search.index_keys import (
     KEYS_VERSION,
+    SOURCES,
     folder_key,
     metadata_key,
     preset_key,
@@ -227,6 +228,25 @@ async def test_photos_of_earlier_releases_are_found(database: Database, release:
         assert each["filename"] in names, json.dumps(each["filename"])
     versions = {each["preset"]["name"]: "another" for each in kept}
     assert len(await find(photos, outdated=versions)) == len(kept)
+
+
+async def test_reindexing_withholds_the_labels_of_an_earlier_release(database: Database) -> None:
+    photos, keys = MongoPhotos(database), MongoSearchKeys(database)
+    await photos.ensure_indexes()
+    labels = [{"name": name, "score": 0.3} for name in ("diaper", "crib")]
+    facts = {"labels": labels, "faces": [{"box": [0, 0, 1, 1], "score": 0.95}]}
+    photo = await insert(photos, "1.jpg", caption="Nappy")
+    await done(photos, photo, DETECT, facts)
+    tags = ["crib", "diaper"]
+    as_released = {"found.tags": tags, f"found_by.{SOURCES.index('found')}.keys": ["!98", *tags]}
+    for _ in range(2):  # an old worker may store its results again after the reindexing
+        await database["photos"].update_one({"_id": photo.id}, {"$set": as_released})
+        assert await find(photos, tag="diaper") == ["1.jpg"]
+        assert [await keys.add_missing(), await keys.add_missing()] == [1, 0]
+        assert await find(photos, "diap") == await find(photos, tag="diaper") == []
+        assert await find(photos, "crib person nappy", tag="person") == ["1.jpg"]
+        assert await photos.counts.by_tag("", ()) == {"crib": 1, "person": 1}
+    assert (await photos.get(photo.id)).facts(DETECT) == facts
 
 
 async def test_changes_by_processes_of_an_earlier_release_are_corrected(database: Database) -> None:

@@ -1,11 +1,10 @@
 """Classify pictures with EfficientNet-Lite0: the 1000 classes of ImageNet, and coarse groups.
 
 ImageNet has no class for people, and few for buildings and scenes. Such photos get no label, or
-the label of some minor object.
+the label of some minor object. ``domain/search/label_rules.py`` withholds demeaning labels.
 """
 
 from collections.abc import Iterable, Mapping
-from importlib.resources import files
 from typing import Final
 
 import numpy as np
@@ -15,11 +14,9 @@ from photo_pipeline.detectors.detector import SCORE_DIGITS, Detector, Facts, Loa
 from photo_pipeline.detectors.inference.conversion.efficientnet import SIDE
 from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
 from photo_pipeline.detectors.models import LABEL_MODEL as MODEL
+from photo_pipeline.domain.search.label_rules import IMAGENET as NAMES
 from photo_pipeline.imaging.scale import BICUBIC, shrink
 
-NAMES: Final = tuple(
-    files(__package__).joinpath("imagenet.txt").read_text(encoding="utf-8").splitlines()
-)
 MAX_LABELS: Final = 5
 CENTRE_CROP: Final = 0.875  # Share of the shorter side that is used, as in training.
 CONFIDENT: Final = 0.5

@@ -104,10 +104,15 @@ async def test_many_waiting_photos_are_folded(page: Page, seen: Seen) -> None:
         assert seen.complaints == []
 
 
-async def test_missing_alt_text_falls_back_to_a_label(page: Page, seen: Seen) -> None:
-    detected = StageSlot(status=StageStatus.DONE, facts={"labels": [{"name": "Egyptian cat"}]})
-    async with gallery(3, changes={1: {"detected": detected}}) as service:
+async def test_missing_alt_text_falls_back_to_a_tag_or_label(page: Page, seen: Seen) -> None:
+    labels, tags = {"labels": [{"name": "Egyptian cat"}]}, {"tags": [{"name": "kitten"}]}
+    changes = {
+        n: {"detected": StageSlot(status=StageStatus.DONE, facts=facts)}
+        for n, facts in {1: labels, 2: labels | tags}.items()
+    }
+    async with gallery(3, changes=changes) as service:
         await page.goto(service.url)
+        await expect(page.get_by_role("link", name="perhaps kitten")).to_be_visible()
         tile = page.get_by_role("link", name="perhaps Egyptian cat")
         await expect(tile).to_have_attribute("href", f"#/photos/{service.ids[1]}")
         await page.get_by_role("checkbox", name="Select IMG_0001.jpg").check(force=True)

@@ -35,8 +35,8 @@ _SOURCE_BY_PREFIX: Final = {
     "%": "creator",
 }
 
-KEYS_VERSION: Final = "!98"
-"""The first key of each source that has keys. Decrement it whenever the format of the keys changes.
+KEYS_VERSION: Final = "!97"
+"""The first key of each source that has keys. Decrement it whenever the keys of a photo change.
 
 It sorts before all other keys, so a list that begins with a greater key is outdated. The version is
 inside the lists because older processes replace whole lists during a rolling upgrade."""

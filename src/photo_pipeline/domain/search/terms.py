@@ -6,6 +6,8 @@ from typing import Annotated, Any, Final, Self
 
 from pydantic import BaseModel, BeforeValidator, Field
 
+from photo_pipeline.domain.search.label_rules import PERSON, shown_facts, shows_person
+
 NAMED: Final = (
     ("black", "#000000 #1c1c1c #1a1420 #141a1e #1e1810"),
     ("grey", "#3c3c3c #595959 #808080 #a6a6a6 #c0c0c0 #6b7480 #8a8580"),
@@ -63,7 +65,10 @@ class SearchTerms(BaseModel, frozen=True, extra="ignore"):
 def _words(facts: Mapping[str, Any]) -> set[str]:
     """Return all tags; the synonyms in a label are separate tags."""
     kinds = (("tags", "name"), ("labels", "name"), ("groups", "name"), ("objects", "label"))
-    names = [each[key] for kind, key in kinds for each in facts.get(kind, ())]
+    shown = shown_facts(facts)
+    names = [each[key] for kind, key in kinds for each in shown.get(kind, ())]
+    if shows_person(facts):  # also if the detector `tags` has not run
+        names.append(PERSON)
     return {word for name in names for part in name.split(",") if (word := as_tag(part))}
 
 

@@ -18,6 +18,7 @@ from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, TimelineEntry
 from photo_pipeline.domain.pictures.personal_watermark import USER_TEXTS, WATERMARK, logo_rendition
 from photo_pipeline.domain.provenance import Origin
+from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import VERDICT_EVENTS
 from photo_pipeline.domain.views.uncropped import is_uncropped
@@ -137,7 +138,7 @@ def review_item(
     of_uploader: Mapping[Verdict, int] | None = None,
 ) -> ReviewItem:
     """Return what moderators see of *photo*; *of_uploader* counts its uploader's photos."""
-    detection = photo.facts(DETECT)
+    detection = shown_facts(photo.facts(DETECT))
     names = [ORIGINAL, *(rendition.name for rendition in photo.renditions)]
     decisions = [entry for entry in photo.timeline if entry.type in VERDICT_EVENTS]
     fields = {

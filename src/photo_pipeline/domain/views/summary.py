@@ -29,6 +29,7 @@ from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, Photo, PhotoError
 from photo_pipeline.domain.provenance import Origin
+from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
@@ -101,13 +102,14 @@ class Listed(NamedTuple):
 
 def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
     renditions = rendition_documents(photo, public_url)
+    detection = shown_facts(photo.facts(DETECT))
     fields = {
         **vars(photo),
         "stage": photo.position.stage if photo.position else None,
         "preset": photo.preset.name,
         "preset_version": photo.preset.version,
-        "labels": [each["name"] for each in photo.facts(DETECT).get("labels", ())[:SHOWN_LABELS]],
-        "tags": [each["name"] for each in photo.facts(DETECT).get("tags", ())],
+        "labels": [each["name"] for each in detection.get("labels", ())[:SHOWN_LABELS]],
+        "tags": [each["name"] for each in detection.get("tags", ())],
         "keywords": photo.keywords or (),
         "picture_version": picture_version(photo),
         "renditions": renditions,

@@ -9,8 +9,10 @@ from bson.errors import InvalidId
 from pymongo import ASCENDING, UpdateOne
 from pymongo.errors import OperationFailure
 
+from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.search.index_keys import PRESET, SOURCES, keys_of
+from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.photo_changes import search_fields
@@ -27,7 +29,11 @@ log = structlog.get_logger()
 BATCH_SIZE: Final = 200
 """This many documents are read within 20 ms, so that other work hardly waits."""
 
-_FIELDS: Final = (*SOURCES, "listed_as", "found_by", "revision")
+_FACTS: Final = ("tags", "labels", "groups", "objects", "faces.box")  # they make ``found.tags``
+_FIELDS: Final = (
+    *(*SOURCES, "listed_as", "found_by", "revision"),
+    *(f"stages.{DETECT}.facts.{fact}" for fact in _FACTS),
+)
 _UNREADABLE: Final = (ValueError, LookupError, TypeError, AttributeError, InvalidId)
 
 
@@ -100,8 +106,12 @@ def _computed_keys(document: Document) -> set[str]:
 def _keys_and_version(document: Document) -> dict[str, Any]:
     try:
         preset = Preset.model_validate(document["preset"]).document()
-        fields = search_fields({**document, "preset": preset})
-        return {**fields, "preset.version": preset["version"]}
+        current, sets = {**document, "preset": preset}, {"preset.version": preset["version"]}
+        facts = document.get("stages", {}).get(DETECT, {}).get("facts")
+        if facts and document.get("found"):  # earlier releases indexed labels that are now withheld
+            sets["found.tags"] = SearchTerms.of(facts).tags
+            current["found"] = {"tags": sets["found.tags"]}
+        return search_fields(current) | sets
     except _UNREADABLE as error:
         log.error("photo.unreadable", photo_id=document["_id"], error=str(error))
         return {"found_by": [{"keys": [""]}]}  # a dummy key, so that `add_missing` skips the photo

@@ -13,7 +13,6 @@ type KeptField =
   | "preset"
   | "batch"
   | "alt_text"
-  | "labels"
   | "origin"
   | "created_at"
   | "taken_at"
@@ -27,6 +26,8 @@ type Rendition = Pick<Api.RenditionDocument, "name" | "stage" | "width" | "heigh
 interface Photo extends Partial<Pick<Api.PhotoSummary, KeptField>> {
   /** The sort key in lists. */
   order: string;
+  /** Its tags, else its labels. */
+  tags?: string[];
   renditions?: Rendition[];
   stages?: Record<string, Api.StageStatus>;
   /** The revision of the latest response; events may have raised `revision` since. */

@@ -27,8 +27,8 @@ _UNUSED_STAGE_FIELDS: Final = (
     *("recipe", "renditions.receipt", "renditions.edits"),
 )
 _UNUSED_DETECT_FACTS: Final = (
-    *("faces.score", "faces.landmarks", "tags.score"),
-    *("groups", "objects", "rules", "codes", "unsafe", "colours", "sharpness"),
+    *("faces.score", "faces.landmarks"),
+    *("objects", "rules", "codes", "unsafe", "colours", "sharpness"),
     *("exposure", "perceptual_hash", "dct_hash", "detectors", "timings_ms"),
 )
 

@@ -57,6 +57,15 @@ export function rendition(photo, pixels) {
   return sorted.find((one) => one.width >= Math.min(pixels, sorted.at(-1).width));
 }
 
+/**
+ * What a list item or a status document shows, best first: its tags, else its labels.
+ * @returns {string[]}
+ */
+export function detectedNames(data) {
+  const names = (kind) => data[kind] ?? data.detection?.[kind]?.map(({ name }) => name) ?? [];
+  return names("tags").length ? names("tags") : names("labels");
+}
+
 /* Merging responses: list items and status documents. */
 
 /** @type {KeptField[]} */
@@ -72,7 +81,6 @@ const KEPT = [
   "preset",
   "batch",
   "alt_text",
-  "labels",
   "origin",
   "created_at",
   "taken_at",
@@ -104,6 +112,7 @@ export function merge(data) {
   }
   photo.read = data.revision;
   Object.assign(photo, Object.fromEntries(KEPT.map((name) => [name, data[name]])));
+  photo.tags = detectedNames(data);
   photo.renditions = data.renditions.map(({ name, stage, width, height, format, url, reserved = false }) => ({
     name,
     stage,

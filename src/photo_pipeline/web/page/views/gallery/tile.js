@@ -4,7 +4,7 @@ import { failure, stageName } from "../../parts/messages.js";
 import { labelName, t } from "../../parts/text.js";
 import { count, el, icon } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
-import { held, inProgress, rendition } from "../../service/photos.js";
+import { detectedNames, held, inProgress, rendition } from "../../service/photos.js";
 
 /** @param {Photo} photo */
 export const isMoving = (photo) => photo.sending !== undefined || inProgress(photo);
@@ -78,9 +78,11 @@ function picture(photo, width) {
   return image;
 }
 
-/** The alt attribute of a picture: its alt text, else the most likely detected label. */
-export const described = ({ alt_text: text = null, labels = [] }) =>
-  text || (labels?.length ? t("gallery.perhaps", { what: labelName(labels[0]) }) : "");
+/** The alt attribute of a picture: its alt text, else its best tag or label. */
+export function described(photo) {
+  const [name] = detectedNames(photo);
+  return photo.alt_text || (name ? t("gallery.perhaps", { what: labelName(name) }) : "");
+}
 
 const word = (text) => el("span", { class: "word" }, text);
 

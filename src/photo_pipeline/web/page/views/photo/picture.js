@@ -3,7 +3,7 @@
 import { labelName, t } from "../../parts/text.js";
 import { el, icon, listed } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
-import { held, isRejected, photos } from "../../service/photos.js";
+import { detectedNames, held, isRejected, photos } from "../../service/photos.js";
 
 export function picture(photo, shown, faces, before) {
   // A failed photo shows its original, as far as the browser can decode it.
@@ -56,7 +56,7 @@ export function picture(photo, shown, faces, before) {
 /** A photo without an alt text gets one from what detection found. */
 function described(photo) {
   if (photo.alt_text) return photo.alt_text;
-  const labels = photo.detection?.labels?.slice(0, 2).map(({ name }) => name) ?? photo.labels ?? [];
+  const labels = detectedNames(photo).slice(0, 2);
   return labels.length
     ? t("photo.showsPerhaps", { name: photo.filename, what: listed(labels.map(labelName)) })
     : photo.filename;

@@ -1,0 +1,52 @@
+"""Decide which results of detection are shown and searched: none may demean a person.
+
+Stored facts keep what the models returned. The rules apply when the facts are read, so they also
+cover the photos of earlier releases. An operator's own objects, tags and rules are not filtered.
+"""
+
+import tomllib
+from collections.abc import Mapping
+from importlib.resources import files
+from typing import Any, Final
+
+IMAGENET: Final = tuple((files(__package__) / "imagenet.txt").read_text("utf-8").splitlines())
+_RULES: Final = tomllib.loads((files(__package__) / "label_rules.toml").read_text("utf-8"))
+NEVER: Final = frozenset(_RULES["never"])
+NOT_WITH_PEOPLE: Final = frozenset(_RULES["not_with_people"])
+ANIMALS: Final = frozenset((*IMAGENET[:398], *_RULES["animal_groups"]))  # animals are listed first
+PEOPLE: Final = frozenset(_RULES["people"])
+
+PERSON: Final = "person"
+LIKELY: Final = 0.5
+CERTAIN: Final = 0.8
+"""In tests, portraits got the group ``dog`` with scores of up to 0.65."""
+
+
+def shown_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the *facts* of ``detect`` without demeaning labels, and with the tag ``person``."""
+    shown, withheld = dict(facts), NEVER
+    if shows_person(facts):
+        withheld |= NOT_WITH_PEOPLE if _shows_animal(facts) else NOT_WITH_PEOPLE | ANIMALS
+        if "tags" in facts and PERSON not in _names(facts, "tags"):
+            # The model's subject stays first, because the person may be a detail.
+            score = min((tag["score"] for tag in facts["tags"]), default=LIKELY)
+            shown["tags"] = [*facts["tags"], {"name": PERSON, "score": score}]
+    for kind in facts.keys() & {"labels", "groups"}:
+        shown[kind] = [each for each in facts[kind] if each["name"] not in withheld]
+    return shown
+
+
+def shows_person(facts: Mapping[str, Any]) -> bool:
+    names = _names(facts, "tags") | _names(facts, "labels", LIKELY)
+    return bool(facts.get("faces") or names & PEOPLE)
+
+
+def _shows_animal(facts: Mapping[str, Any]) -> bool:
+    if "tags" in facts:  # unlike ImageNet, their model can tell people from animals
+        return "animal" in _names(facts, "tags")
+    names = _names(facts, "labels", CERTAIN) | _names(facts, "groups", CERTAIN)
+    return bool(names & (ANIMALS - NEVER))
+
+
+def _names(facts: Mapping[str, Any], kind: str, min_score: float = 0) -> set[str]:
+    return {each["name"] for each in facts.get(kind, ()) if each.get("score", 0) >= min_score}
