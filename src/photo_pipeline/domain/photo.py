@@ -8,6 +8,7 @@ from typing import Any, Final, Self
 from uuid import UUID
 
 from pydantic import BaseModel, ConfigDict, Field
+from pydantic.json_schema import SkipJsonSchema
 from uuid_utils import uuid7
 
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
@@ -201,7 +202,7 @@ class Replacement(_Facts):
     status: ReplacementStatus = Field(description="What has become of the new file.")
     at: datetime = Field(description="When the file was sent.")
     error: PhotoError | None = Field(None, description="Why the photo has kept its old file.")
-    run: int | None = Field(None, exclude=True)
+    run: SkipJsonSchema[int | None] = Field(None, exclude=True)
 
 
 class Photo(OriginalFile):

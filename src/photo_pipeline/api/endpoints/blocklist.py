@@ -93,8 +93,8 @@ class KnownAdded(BaseModel):
 class KnownDocument(BaseModel):
     """A blocklist entry."""
 
-    id: str
-    label: str
+    id: str = Field(description="The entry's id.")
+    label: str = Field(description="The label that moderators see.")
     kind: Kind = Field(
         description="`phash64`: pictures that look the same are held. `sha256`: only the same file."
     )
@@ -103,8 +103,8 @@ class KnownDocument(BaseModel):
         description="The file's SHA-256, if known. An identical file is always held."
     )
     photo_id: str | None = Field(description="The rejected photo; null for an imported hash.")
-    by: str | None
-    at: datetime
+    by: str | None = Field(description="Who added the entry.")
+    at: datetime = Field(description="When the entry was added.")
 
 
 class KnownPage(BaseModel):

@@ -89,13 +89,13 @@ class OwnerBody(BaseModel, frozen=True, extra="forbid"):
 class OwnerDocument(BaseModel):
     """An owner's profile, quotas and usage. Deleted photos do not count."""
 
-    owner: str
-    name: str | None
+    owner: str = Field(description="Your id for the user.")
+    name: str | None = Field(description="The display name, as in watermarks.")
     logo: bool = Field(description="Whether the owner has a logo.")
-    max_photos: int | None
-    max_bytes: int | None
+    max_photos: int | None = Field(description="The quota of photos; null for none.")
+    max_bytes: int | None = Field(description="The quota of bytes; null for none.")
     max_per_day: int | None = Field(description="Null if the default applies.")
-    photos: int
+    photos: int = Field(description="The number of photos.")
     bytes: int = Field(description="The total size of the originals.")
 
     @classmethod

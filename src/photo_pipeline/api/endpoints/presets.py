@@ -25,9 +25,9 @@ MAX_TEXT_LENGTH: Final = 200  # a longer text is data, such as a logo in base64
 class PresetDocument(BaseModel):
     """A preset with all parameters, defaults included."""
 
-    name: str
+    name: str = Field(description="The value for the upload field `preset`.")
     version: str = Field(description="Changes whenever the preset's parameters change.")
-    description: str
+    description: str = Field(description="What the preset is for.")
     default: bool = Field(description="Whether uploads that name no preset get this one.")
     stages: Mapping[str, Mapping[str, Any]] = Field(
         description="The parameters of each stage. Long data, such as a logo, is omitted. With an "
@@ -42,7 +42,7 @@ class PresetDocument(BaseModel):
 class PresetsDocument(BaseModel):
     """All presets, sorted by name, and the limit for every upload."""
 
-    presets: list[PresetDocument]
+    presets: list[PresetDocument] = Field(description="Built-in presets and your own.")
     max_upload_bytes: int = Field(description="Larger photos are refused, with any preset.")
 
 

@@ -55,7 +55,7 @@ class ReviewBody(BaseModel, frozen=True, extra="forbid"):
         Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=MAX_BY)]
         | None
     ) = Field(None, description="Who decides; required unless the API knows the caller.")
-    reason: Annotated[str, Field(max_length=MAX_REASON)] | None = None
+    reason: str | None = Field(None, max_length=MAX_REASON, description="The moderator's reason.")
     known: Label | None = Field(
         None,
         description="With `reject`: also add this picture to the blocklist, with this label, such "
@@ -66,8 +66,8 @@ class ReviewBody(BaseModel, frozen=True, extra="forbid"):
 class ReviewPage(BaseModel):
     """A page of the review list, oldest first; ``next_cursor`` leads to the next page."""
 
-    items: list[ReviewItem]
-    next_cursor: str | None
+    items: list[ReviewItem] = Field(description="The photos of this page.")
+    next_cursor: str | None = Field(description="Null on the last page.")
     reject_reasons: list[str] = Field(
         description="The suggested reasons for a rejection; if empty, the web UI uses its own."
     )

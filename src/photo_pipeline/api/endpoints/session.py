@@ -32,7 +32,7 @@ class CallerDocument(BaseModel):
     """The name of the caller and its scopes."""
 
     name: str | None = Field(description="Null without a key.")
-    scopes: list[Scope]
+    scopes: list[Scope] = Field(description="What the caller may do.")
     owner: str | None = Field(
         None, exclude_if=lambda owner: owner is None, description="The owner of a token."
     )

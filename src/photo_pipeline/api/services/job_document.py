@@ -13,28 +13,28 @@ from photo_pipeline.domain.runs.job import JobAction, JobState, StoredJob
 class JobDocument(BaseModel):
     """A job; `done`, `failed`, `skipped` and `left` add up to `total`."""
 
-    id: str
+    id: str = Field(description="The job's number.")
     action: JobAction
     photos: dict[str, Any] = Field(
         description=f"As in the request, with at most {SHOWN_IDS} of the ids."
     )
-    to: str | None
-    from_stage: str | None
+    to: str | None = Field(description="The preset to reprocess with.")
+    from_stage: str | None = Field(description="The first stage to repeat.")
     state: JobState
-    total: int
-    done: int
-    failed: int
+    total: int = Field(description="The number of selected photos.")
+    done: int = Field(description="Photos for which the action succeeded.")
+    failed: int = Field(description="Photos for which the action failed.")
     skipped: int = Field(description="Photos that needed no action, such as deleted ones.")
-    left: int
+    left: int = Field(description="Photos that are not finished yet.")
     purges_owed: int = Field(
         description="The erased photos that a cache has yet to purge; exact once none is `left`. "
         "An erasure keeps running until this is 0. `GET /queues` says why a purge fails."
     )
-    created_at: datetime
+    created_at: datetime = Field(description="When the job was created.")
     begins_at: datetime | None = Field(
         description="When a job with `begins_in_s` begins; null for others."
     )
-    finished_at: datetime | None
+    finished_at: datetime | None = Field(description="Null until the job has ended.")
     by: str | None = Field(description="The key or user that created the job.")
     by_owner: bool = Field(
         default=False,

@@ -36,9 +36,9 @@ Ignored = Annotated[
 class Accepted(BaseModel):
     """The response to an upload, and to a request for another run."""
 
-    id: str
+    id: str = Field(description="The photo's id.")
     status: PhotoStatus
-    filename: str
+    filename: str = Field(description="The name of the uploaded file.")
     links: LinksDocument
     ignored: Ignored = ()
 

@@ -75,21 +75,21 @@ class PhotoFacts(_Part):
     """
 
     status: PhotoStatus
-    filename: str
-    uploaded_by: str | None = None
-    content_type: str
-    bytes: int
-    width: int
-    height: int
-    sha256: str
+    filename: str = Field(description="The name of the uploaded file.")
+    uploaded_by: str | None = Field(default=None, description="Who sent the photo.")
+    content_type: str = Field(description="The media type of the original.")
+    bytes: int = Field(description="The size of the original.")
+    width: int = Field(description="In pixels.")
+    height: int = Field(description="In pixels.")
+    sha256: str = Field(description="The SHA-256 of the original.")
 
 
 class CaseEntry(_Part):
     """A replay or discard of a dead letter; ``run`` is the number of the run that it started."""
 
-    at: datetime
+    at: datetime = Field(description="When it was replayed or discarded.")
     action: CaseState
-    run: int | None = None
+    run: int | None = Field(default=None, description="The run that a replay started.")
 
 
 class CaseFile(_Part):

@@ -61,10 +61,10 @@ class OtherPhotos(BaseModel):
 class DecisionDocument(BaseModel):
     """A moderator's decision: ``approved``, ``rejected``, or ``undecided`` if it was withdrawn."""
 
-    verdict: str
-    by: str | None
-    at: datetime | None
-    reason: str | None
+    verdict: str = Field(description="What the moderator decided.")
+    by: str | None = Field(description="Who decided.")
+    at: datetime | None = Field(description="When the decision was made.")
+    reason: str | None = Field(description="The moderator's reason.")
 
     @classmethod
     def of_entry(cls, entry: TimelineEntry) -> Self:
@@ -75,16 +75,16 @@ class DecisionDocument(BaseModel):
 class ReviewItem(BaseModel, extra="ignore"):
     """A photo with a gate; ``pictures`` are the URLs of its pictures."""
 
-    id: str
-    filename: str
-    preset: str
-    revision: int
-    width: int
-    height: int
-    created_at: datetime
+    id: str = Field(description="The photo's id.")
+    filename: str = Field(description="The name of the uploaded file.")
+    preset: str = Field(description="The name of the photo's preset.")
+    revision: int = Field(description="Grows with every change of the photo.")
+    width: int = Field(description="In pixels.")
+    height: int = Field(description="In pixels.")
+    created_at: datetime = Field(description="When the photo was uploaded.")
     moderation: Moderation
     thresholds: ReviewThresholds | None = Field(description="Null if no model judged the photo.")
-    pictures: dict[str, str]
+    pictures: dict[str, str] = Field(description="The URL of each picture, by name.")
     whole: dict[str, int] = Field(
         default_factory=dict,
         description=(
@@ -105,10 +105,10 @@ class ReviewItem(BaseModel, extra="ignore"):
         default_factory=dict, description="Your own data about the photo."
     )
     alt_text: str | None = Field(None, description=ALT_TEXT_MEANS)
-    title: str | None = None
-    headline: str | None = None
-    caption: str | None = None
-    keywords: list[str] = Field(default_factory=list)
+    title: str | None = Field(default=None, description="A short name.")
+    headline: str | None = Field(default=None, description="A summary in one line.")
+    caption: str | None = Field(default=None, description="What the photo shows.")
+    keywords: list[str] = Field(default_factory=list, description="The photo's keywords.")
     origin: Origin | None = Field(None, description=ORIGIN_MEANS)
     labels: list[str] = Field(
         default_factory=list, description="What detection has found, the most likely first."

@@ -35,12 +35,12 @@ class DeadLetterError(BaseModel):
 class DeadLetter(BaseModel):
     """A dead letter in the list, with the origin of its photo."""
 
-    id: str
+    id: str = Field(description="The dead letter's id.")
     state: case_file.CaseState
     stage: str = Field(description="The stage, or `processed_images.NAME` for a subscriber.")
-    fingerprint: str
-    photo_id: str | None
-    filename: str | None
+    fingerprint: str = Field(description="Equal for failures with the same cause.")
+    photo_id: str | None = Field(description="Null if the message names no photo.")
+    filename: str | None = Field(description="The name of the uploaded file.")
     uploaded_by: str | None = Field(None, description=UPLOADED_BY_MEANS)
     folder: str | None = Field(None, description=FOLDER_MEANS)
     batch: str | None = Field(None, description=BATCH_MEANS)
@@ -48,11 +48,11 @@ class DeadLetter(BaseModel):
         default_factory=dict, description="Your own data about the photo."
     )
     error: DeadLetterError
-    attempts: int | None
-    worker: str | None
-    version: str | None
-    died_at: datetime
-    filed_at: datetime
+    attempts: int | None = Field(description="How many attempts were made.")
+    worker: str | None = Field(description="The process of the last attempt.")
+    version: str | None = Field(description="The version of that process.")
+    died_at: datetime = Field(description="When the last attempt failed.")
+    filed_at: datetime = Field(description="When the dead letter was recorded.")
 
 
 class Uploader(BaseModel):
@@ -65,13 +65,13 @@ class Uploader(BaseModel):
 class DeadLetterGroup(BaseModel):
     """Dead letters with the same fingerprint; ``example`` is the id of the newest."""
 
-    fingerprint: str
-    count: int
-    stage: str
+    fingerprint: str = Field(description="Equal for failures with the same cause.")
+    count: int = Field(description="The number of dead letters.")
+    stage: str = Field(description="The stage or subscriber that failed.")
     error: DeadLetterError
-    first_died_at: datetime
-    last_died_at: datetime
-    example: str
+    first_died_at: datetime = Field(description="When the first one failed.")
+    last_died_at: datetime = Field(description="When the latest one failed.")
+    example: str = Field(description="The id of the newest dead letter.")
     uploaders: list[Uploader] = Field(
         default_factory=list,
         description=f"The uploaders with the most photos, at most {MAX_UPLOADERS}.",
@@ -84,10 +84,10 @@ class DeadLetterGroup(BaseModel):
 class DeadMessage(BaseModel):
     """The message; ``encoding`` says whether ``body`` is a JSON value, text or base64."""
 
-    id: str | None
-    bytes: int
-    encoding: Literal["json", "text", "base64"]
-    body: Any
+    id: str | None = Field(description="The AMQP message id.")
+    bytes: int = Field(description="The size of the body.")
+    encoding: Literal["json", "text", "base64"] = Field(description="How `body` is given.")
+    body: Any = Field(description="The content of the message.")
     headers: Mapping[str, Any] = Field(
         description="The message headers, except those that have their own fields in this record."
     )
@@ -96,20 +96,20 @@ class DeadMessage(BaseModel):
 class DeadLetterFile(BaseModel):
     """The record of a dead letter; ``photo`` shows the photo's state at ``filed_at``."""
 
-    id: str
+    id: str = Field(description="The dead letter's id.")
     state: case_file.CaseState
-    stage: str
-    fingerprint: str
-    photo_id: str | None
+    stage: str = Field(description="The stage, or `processed_images.NAME` for a subscriber.")
+    fingerprint: str = Field(description="Equal for failures with the same cause.")
+    photo_id: str | None = Field(description="Null if the message names no photo.")
     error: case_file.CaseError
-    attempts: int | None
-    worker: str | None
-    version: str | None
-    died_at: datetime
-    filed_at: datetime
-    photo: case_file.PhotoFacts | None
+    attempts: int | None = Field(description="How many attempts were made.")
+    worker: str | None = Field(description="The process of the last attempt.")
+    version: str | None = Field(description="The version of that process.")
+    died_at: datetime = Field(description="When the last attempt failed.")
+    filed_at: datetime = Field(description="When the dead letter was recorded.")
+    photo: case_file.PhotoFacts | None = Field(description="The photo at `filed_at`.")
     message: DeadMessage
-    history: list[case_file.CaseEntry]
+    history: list[case_file.CaseEntry] = Field(description="Replays and discards.")
     erased_at: datetime | None = Field(
         None,
         description="When the message was erased because the photo was deleted.",

@@ -116,10 +116,10 @@ class Replayed(BaseModel):
     ``trial`` is the result of a dry run, which replays nothing.
     """
 
-    replayed: list[str]
+    replayed: list[str] = Field(description="The ids of the replayed dead letters.")
     refused: list[RefusedReplay] = Field(description=f"At most the first {MAX_REFUSALS}.")
-    more: bool
-    trial: DeadLetterTrial | None = None
+    more: bool = Field(description="Whether more dead letters match.")
+    trial: DeadLetterTrial | None = Field(None, description="The result of a dry run.")
 
 
 @Endpoint("POST /dead/{id}/replay", OPERATE, OPERATION)

@@ -41,7 +41,7 @@ class PhotoCounts(BaseModel):
 class Counts(BaseModel):
     """The counts. A count is null if the caller lacks the scope to list its items."""
 
-    photos: PhotoCounts | None
+    photos: PhotoCounts | None = Field(description="The photos in each status.")
     review: int | None = Field(description="Photos that wait for a moderator.")
     dead_letters: int | None = Field(description="Open dead letters.")
     estimated: bool = optional_flag(
@@ -80,7 +80,7 @@ class Hour(BaseModel):
     """The photos that finished in one hour."""
 
     at: datetime = Field(description="When the hour began.")
-    done: int
+    done: int = Field(description="Photos that were processed.")
     failed: int = Field(description="Photos that failed, and have not been processed again since.")
     typical_s: float | None = Field(
         description="The median time from upload to outcome, for the hour's most recent photos."
@@ -93,7 +93,7 @@ class Hours(BaseModel):
     latest: Hour | None = Field(
         description="The last 60 minutes. Null while an upgrade builds the required index."
     )
-    items: list[Hour]
+    items: list[Hour] = Field(description="The clock hours.")
 
 
 @Endpoint("GET /hours", OPERATE, OPERATION)

@@ -27,14 +27,14 @@ log = structlog.get_logger()
 class StageQueue(BaseModel):
     """The queue of a stage, and the photos at this stage."""
 
-    stage: str
+    stage: str = Field(description="The stage's name.")
     paused: bool = Field(description="Whether an operator has paused this stage.")
-    queue: str
+    queue: str = Field(description="The queue's name in RabbitMQ.")
     ready: int = Field(description="Messages that wait in the queue.")
     running: int = Field(description="Photos that workers are processing.")
     retrying: int = Field(description="Photos that wait for another attempt.")
     dead: int = Field(description="Dead letters.")
-    consumers: int
+    consumers: int = Field(description="How many consumers the queue has.")
     rate: float = Field(description="Photos finished per second, over the last minute.")
     oldest_s: float | None = Field(
         description="How many seconds the oldest queued photo has waited for its first attempt."
@@ -44,15 +44,15 @@ class StageQueue(BaseModel):
 class SubscriberQueue(BaseModel):
     """The queue of a subscriber to the outcomes."""
 
-    subscriber: str
-    queue: str
+    subscriber: str = Field(description="The subscriber's name.")
+    queue: str = Field(description="The queue's name in RabbitMQ.")
     ready: int = Field(description="Events that wait in the queue.")
     retrying: int = Field(
         description="Events that wait for another attempt; each webhook URL counts separately. "
         "While a cache is failing, `notify` also counts the owed purges."
     )
     dead: int = Field(description="Dead letters.")
-    consumers: int
+    consumers: int = Field(description="How many consumers the queue has.")
 
 
 class OwedPurges(BaseModel):
@@ -66,8 +66,8 @@ class OwedPurges(BaseModel):
 class Queues(BaseModel):
     """All queues; stages in the order of the pipeline."""
 
-    stages: list[StageQueue]
-    subscribers: list[SubscriberQueue]
+    stages: list[StageQueue] = Field(description="One item for each stage.")
+    subscribers: list[SubscriberQueue] = Field(description="One item for each subscriber.")
     purges: OwedPurges
 
 

@@ -37,7 +37,7 @@ class BatchQuery(PhotoPageQuery):
 class BatchDocument(BaseModel):
     """Photos that were uploaded with the same `batch`."""
 
-    id: str
+    id: str = Field(description="The value of `batch` in the uploads.")
     created_at: datetime = Field(description="When its first photo was uploaded.")
     by: tuple[str, ...] = Field(
         description="The keys and users that sent its photos; empty without access control."

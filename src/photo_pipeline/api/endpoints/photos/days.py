@@ -71,7 +71,7 @@ class DayQuery(PhotoTerms, OrderedPageQuery):
 class Day(BaseModel):
     """A day on which photos were uploaded or taken."""
 
-    day: date
+    day: date = Field(description="The date, such as `2019-07-14`.")
     photos: int | None = Field(description="Null if there are too many to count quickly.")
     cursor: str = Field(description="Pass it to `GET /photos` to begin with this day.")
 
@@ -86,8 +86,8 @@ class Undated(BaseModel):
 class DayPage(BaseModel):
     """A page of days, newest first; ``next_cursor`` leads to the next page."""
 
-    items: list[Day]
-    next_cursor: str | None
+    items: list[Day] = Field(description="The days that have photos.")
+    next_cursor: str | None = Field(description="Null on the last page.")
     incomplete: bool = optional_flag(INCOMPLETE)
     undated: Undated | None = Field(
         None,

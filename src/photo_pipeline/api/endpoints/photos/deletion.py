@@ -36,7 +36,7 @@ class DeletionQuery(BaseModel):
 class Deleted(BaseModel):
     """The response to a deletion."""
 
-    id: str
+    id: str = Field(description="The photo's id.")
     status: PhotoStatus
     job: str | None = Field(
         None, description="With `erase`: the id of the job.", exclude_if=lambda job: job is None

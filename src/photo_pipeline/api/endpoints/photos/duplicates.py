@@ -26,22 +26,22 @@ MAX_DUPLICATES: Final = 100  # in each of the two lists; nobody looks through mo
 class Duplicate(BaseModel):
     """Another photo."""
 
-    id: str
-    filename: str
-    created_at: datetime
+    id: str = Field(description="The photo's id.")
+    filename: str = Field(description="The name of the uploaded file.")
+    created_at: datetime = Field(description="When the photo was uploaded.")
     links: LinksDocument
 
 
 class NearDuplicate(Duplicate):
     """A similar photo; ``distance`` counts the differing bits of the perceptual hashes."""
 
-    distance: int
+    distance: int = Field(description="How many bits of the perceptual hashes differ.")
 
 
 class Duplicates(BaseModel):
     """The duplicates of a photo at this moment."""
 
-    id: str
+    id: str = Field(description="The id of the compared photo.")
     exact: list[Duplicate] = Field(description="Photos with the same bytes, newest first.")
     near: list[NearDuplicate] | None = Field(
         description="Photos with other bytes that look alike, most similar first. "

@@ -52,15 +52,17 @@ _Text = Annotated[str, Field(max_length=MAX_FIELD)]
 class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
     """The new values. Null removes a value, and an omitted field stays unchanged."""
 
-    alt_text: Annotated[str, Field(max_length=fields.MAX_ALT_TEXT_LENGTH)] | None = None
-    title: _Text | None = None
-    headline: _Text | None = None
-    caption: _Text | None = None
+    alt_text: str | None = Field(
+        None, max_length=fields.MAX_ALT_TEXT_LENGTH, description="Text for screen readers."
+    )
+    title: _Text | None = Field(None, description="A short name.")
+    headline: _Text | None = Field(None, description="A summary in one line.")
+    caption: _Text | None = Field(None, description="What the photo shows.")
     keywords: list[_Text] | None = Field(
         None, description=f"At most {MAX_KEYWORDS}, with {MAX_KEYWORDS_LENGTH} characters together."
     )
-    creator: _Text | None = None
-    copyright: _Text | None = None
+    creator: _Text | None = Field(None, description="The photographer.")
+    copyright: _Text | None = Field(None, description="The copyright notice.")
     taken_at: _Text | None = Field(
         None, description="Local time, such as `2019-07-14` or `2019-07-14T00:30:00+13:00`."
     )

@@ -49,13 +49,13 @@ class LabelQuery(PhotoTerms, PageQuery):
 class Label(BaseModel):
     """A label, synonym, group or object, and the number of photos in which detection found it."""
 
-    name: str
+    name: str = Field(description="The value for the search parameter `label`.")
     text: str | None = Field(
         None,
         description="Its name in the requested `language`, if there is one.",
         exclude_if=lambda text: text is None,
     )
-    photos: int
+    photos: int = Field(description="The number of photos with this label.")
     estimated: bool = optional_flag(
         "The library is then so large that `photos` is estimated from a sample."
     )

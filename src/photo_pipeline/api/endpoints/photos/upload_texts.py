@@ -39,16 +39,16 @@ _WATERMARK_FIELDS: Final = ("creator", "copyright", "taken_at")
 class UploadTexts(BaseModel, frozen=True, extra="forbid"):
     """The fields of the upload form. Null removes a value, and an omitted field stays unchanged."""
 
-    alt_text: str | None = None
-    title: str | None = None
-    headline: str | None = None
-    caption: str | None = None
-    keywords: str | list[str] | None = None
-    creator: str | None = None
-    credit: str | None = None
-    copyright: str | None = None
-    usage_terms: str | None = None
-    taken_at: str | None = None
+    alt_text: str | None = Field(None, description="Text for screen readers.")
+    title: str | None = Field(None, description="A short name.")
+    headline: str | None = Field(None, description="A summary in one line.")
+    caption: str | None = Field(None, description="What the photo shows.")
+    keywords: str | list[str] | None = Field(None, description="A list, or words between `;`.")
+    creator: str | None = Field(None, description="The photographer.")
+    credit: str | None = Field(None, description="The credit line.")
+    copyright: str | None = Field(None, description="The copyright notice.")
+    usage_terms: str | None = Field(None, description="How the photo may be used.")
+    taken_at: str | None = Field(None, description="Local time, such as `2019-07-14`.")
     sidecar: dict[str, Any] | None = Field(None, description="Replaces the whole earlier sidecar.")
 
     def parse(self) -> tuple[Texts, Texts | None, dict[str, str]]:

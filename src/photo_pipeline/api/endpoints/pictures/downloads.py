@@ -61,9 +61,9 @@ class DownloadBody(BaseModel, frozen=True, extra="forbid"):
 class DownloadDocument(BaseModel):
     """The URL of the ZIP file."""
 
-    url: str
+    url: str = Field(description="Where to get the ZIP file.")
     photos: int = Field(description="The number of selected photos.")
-    expires_at: datetime
+    expires_at: datetime = Field(description="When the URL expires.")
 
 
 @Endpoint("POST /photos/download", for_owners(READ), PHOTOS)

@@ -96,19 +96,19 @@ class FollowLinks(BaseModel):
 class UploadAddressDocument(BaseModel):
     """A new upload URL; ``id`` is the id that its photo will have."""
 
-    id: str
-    url: str
-    expires_at: datetime
-    max_bytes: int
+    id: str = Field(description="The id that the photo will have.")
+    url: str = Field(description="Where to send the photo.")
+    expires_at: datetime = Field(description="When the URL expires.")
+    max_bytes: int = Field(description="The largest file that the URL accepts.")
     links: FollowLinks
 
 
 class AcceptedFromPage(BaseModel):
     """The response to an upload without a key."""
 
-    id: str
+    id: str = Field(description="The photo's id.")
     status: PhotoStatus
-    filename: str
+    filename: str = Field(description="The name of the uploaded file.")
     links: FollowLinks
     ignored: Ignored = ()
 
