@@ -15,9 +15,11 @@ from photo_pipeline.client import Client
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.exports import takeout_json, write_files
 from support.guides import UNDERSTANDING, Reader, reading
-from support.manual import PAGES, page
+from support.manual import PAGES, blocks, page
 from support.node import esbuild
 from support.paths import ROOT, SAMPLES
+from support.servers.nginx import running_nginx
+from support.servers.ports import own_ports
 from support.servers.processes import Fleet, Space, new_space
 from support.waiting import DEADLINE_S, until
 
@@ -222,6 +224,15 @@ async def test_import_a_library(reader: Reader, tmp_path: Path) -> None:
     photo = await reader.get(f"/status/{lines[-1]['id']}")
     assert (photo["title"], photo["metadata"]) == ("Deep field", {"old_id": "7"})
     assert photo["keywords"] == ["space", "Hubble"]
+
+    in_http, in_server = blocks("nginx", page("guides/import-a-library"))
+    in_http = in_http.replace("old-urls.map", f"{tmp_path}/old-urls.map")
+    in_server = in_server.replace("https://photos.example.com", reader.url)
+    await reader.get(f"/status/{photo['id']}?wait=60")
+    async with running_nginx(tmp_path / "nginx", port := next(own_ports()), in_server, in_http):
+        old_url = f"https://127.0.0.1:{port}/uploads/galaxies.webp"
+        async with reader.fleet.http.get(old_url, ssl=False) as response:
+            assert (response.status, response.url.parts[2]) == (200, photo["id"])
 
 
 async def test_erase_a_user(reader: Reader) -> None:

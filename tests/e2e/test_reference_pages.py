@@ -57,7 +57,9 @@ async def test_examples_of_jobs_work(fleet: Fleet, tmp_path: Path) -> None:
         ids.append(await fleet.upload(api, SAMPLES / "cat-small.jpg", **fields))
         await fleet.outcome(api, ids[-1])
 
-    out = await run_commands(Reader(fleet, tmp_path, forks=True), api, page("reference/jobs"))
+    reader = Reader(fleet, tmp_path, forks=True)
+    text, drafts = page("reference/jobs").split("## Remove abandoned uploads")
+    out = await run_commands(reader, api, text)
     *others, read, missing = [line for line in out.splitlines() if line.endswith(" 0 left")]
     assert others == ["1 done, 0 failed, 0 skipped, 0 left"] * 3, out
     assert read == "0 done, 0 failed, 2 skipped, 0 left"  # new photos have their metadata
@@ -71,3 +73,12 @@ async def test_examples_of_jobs_work(fleet: Fleet, tmp_path: Path) -> None:
         *[("done", "web")] * 2,
         ("deleted", "default"),
     ]
+
+    upload, confirm, clean_up = (f"```sh\n{block}```" for block in blocks("sh", drafts))
+    await run_commands(reader, api, upload)
+    abandoned = reader.variables["ID"]
+    await run_commands(reader, api, f"{upload}\n{confirm}\n{clean_up}")
+    assert (await fleet.outcome(api, abandoned))["status"] == "done", "it is still too new"
+    await run_commands(reader, api, clean_up.replace("2 days ago", "today"))
+    assert (await fleet.status(api, abandoned))["status"] == "deleted"
+    assert (await fleet.outcome(api, reader.variables["ID"]))["status"] == "done"
