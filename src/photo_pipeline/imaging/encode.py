@@ -32,6 +32,8 @@ JPEG_EXCESS: Final = {"jpeg": 1.0, "webp": 1.2, "avif": 1.7}
 
 OPTIMIZED_JPEG: Final = 5
 """Effort from which Huffman tables are optimized: 4 % fewer bytes in twice the time."""
+STANDARD_HUFFMAN: Final = bytes.fromhex("0002010303020403050504040000017d")
+"""The code lengths of a table that every JPEG has unless it is optimized (ITU-T T.81, K.3.3.2)."""
 PNG_LEVEL: Final = 2
 """Compared with zlib's default 6: a fifth of the time, a fifth more bytes (photo with alpha)."""
 WEBP_METHOD: Final = 2  # Compared with libwebp's default 4: 40 % of the time, 3 % more bytes.
@@ -70,8 +72,8 @@ def written_format(encoding: Encoding, image: Image.Image) -> str:
 def like(source: bytes, encoding: Encoding) -> Encoding:
     """Complete *encoding* with the format of the file *source*, if it names none.
 
-    If *encoding* has no settings at all, it also inherits from *source*: quality, chroma and
-    progressive mode of a JPEG, losslessness of a WebP, or the palette of a PNG.
+    If *encoding* has no settings at all, it also inherits from *source*: quality, chroma, effort
+    and progressive mode of a JPEG, losslessness of a WebP, or the palette of a PNG.
     """
     format_ = sniff(source[:HEAD_BYTES])
     if encoding.format != AUTO or format_ not in WRITTEN:
@@ -92,6 +94,7 @@ def _jpeg_settings(source: bytes) -> dict[str, Any]:
         "quality": _qualities().get(_first_table(image)),
         "chroma": "4:4:4" if get_sampling(image) == 0 else "4:2:0",
         "progressive": "progressive" in image.info,
+        "effort": None if STANDARD_HUFFMAN in source else OPTIMIZED_JPEG,
     }
 
 
@@ -174,6 +177,31 @@ def encode(
     if format_ == "png" and _is_exact(encoding):
         image = modes.with_palette(image)
     return _saved(name, image, format_, options)
+
+
+def no_larger_than(
+    source: bytes, picture: Picture, image: Image.Image, encoding: Encoding, fields: Fields
+) -> Picture:
+    """Encode *image* again if its *picture* is larger than the JPEG *source* with the same pixels.
+
+    Messengers and optimizers compress harder than our fast defaults. A preset's quality is kept.
+    """
+    is_free = encoding.quality is None and encoding.format in (AUTO, "jpeg")
+    if len(picture.data) <= len(source) or not is_free or sniff(source[:HEAD_BYTES]) != "jpeg":
+        return picture
+    quality = min(_quality_of_jpeg(source), QUALITY["jpeg"])
+    has_full_chroma = encoding.format == AUTO and _jpeg_settings(source)["chroma"] == "4:4:4"
+    for progressive, loss in ((encoding.progressive, 0), (True, 0), (True, 2), (True, 6)):
+        smaller = Encoding(
+            format="jpeg",
+            quality=max(1, quality - loss),
+            effort=OPTIMIZED_JPEG,
+            progressive=progressive,
+            chroma="4:4:4" if has_full_chroma else encoding.chroma,
+        )
+        if len((trial := encode(picture.name, image, smaller, fields)).data) <= len(source):
+            return trial
+    return picture
 
 
 def encode_animation(

@@ -7,7 +7,7 @@ coloured text and thin lines dark and smudged.
 from typing import Final
 
 import numpy as np
-from PIL import Image
+from PIL import Image, ImageChops, ImageFilter
 
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import AUTO, Encoding
@@ -36,6 +36,7 @@ SMALL_BYTES: Final = 16_384
 LARGE_BYTES, MAX_LARGE_RATIO = 65_536, 3
 """A transparent graphic is lossless, unless the file exceeds both LARGE_BYTES and MAX_LARGE_RATIO
 times the size of a lossy WebP. Such a picture is mostly a photograph."""
+_ROUNDED: Final = [round(level / 17) * 17 for level in range(256)]  # 16 levels, from 0 to 255
 
 
 def is_graphic(image: Image.Image) -> bool:
@@ -69,13 +70,38 @@ def _sample(image: Image.Image) -> Image.Image:
     return without_hidden_colours(sample)
 
 
+def _with_fewer_shades(image: Image.Image) -> Image.Image:
+    """Round the shades that scaling has put along edges, where the contrast hides the error.
+
+    That saves 60 % of a lossless WebP. Flat areas and gradients keep their colours. libwebp calls
+    this near-lossless, but Pillow has no option for it.
+    """
+    image = without_hidden_colours(image)
+    rounded = image.point(_ROUNDED * len(image.mode))
+    error, contrast = (
+        np.maximum.reduce([np.asarray(band) for band in ImageChops.difference(image, each).split()])
+        for each in (rounded, image.filter(ImageFilter.BoxBlur(3)))
+    )
+    colours = np.asarray(image.convert("RGBA")).view(np.uint32)[..., 0]
+    keep = error > contrast
+    for shift in (1, -1):  # a pixel is flat if it equals both neighbours on one side
+        keep |= (colours == np.roll(colours, shift, 0)) & (colours == np.roll(colours, shift, 1))
+    return Image.composite(image, rounded, Image.fromarray(keep))
+
+
 def encode_graphic(
-    name: str, image: Image.Image, encoding: Encoding, fields: Fields = NO_FIELDS
+    name: str,
+    image: Image.Image,
+    encoding: Encoding,
+    fields: Fields = NO_FIELDS,
+    *,
+    scaled: bool = False,
 ) -> Picture:
     """Encode a graphic like ``encode``, with exact colours where *encoding* allows.
 
     A PNG gets a palette. With the format ``auto``, or WebP without a quality, the result is a
-    lossless WebP if that is small enough. Otherwise ``auto`` gives a PNG or a 4:4:4 JPEG.
+    lossless WebP if that is small enough; its edges are rounded if *image* was *scaled*. Otherwise
+    ``auto`` gives a PNG or a 4:4:4 JPEG.
     """
     is_auto = encoding.format == AUTO
     if is_auto:
@@ -88,7 +114,8 @@ def encode_graphic(
     is_small_png = picture.format == "png" and len(picture.data) <= SMALL_BYTES
     if not may_be_lossless or is_small_png or max(image.size) > FORMATS["webp"].max_side:
         return picture
-    lossless = encode(name, image, exact.model_copy(update={"format": "webp"}), fields)
+    pixels = _with_fewer_shades(image) if scaled else image
+    lossless = encode(name, pixels, exact.model_copy(update={"format": "webp"}), fields)
     if picture.format == "png" and len(lossless.data) > LARGE_BYTES:
         lossy = encode_photo(name, image, encoding, fields)
         if len(lossless.data) > MAX_LARGE_RATIO * len(lossy.data):

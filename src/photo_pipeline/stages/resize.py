@@ -86,7 +86,7 @@ def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:
 
 
 STAGE: Final = Stage(
-    version=13,
+    version=14,
     parameters=ResizeParameters,
     transform=resize,
     reads=lambda _: (ORIGINAL,),

@@ -37,7 +37,7 @@ from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
 from photo_pipeline.imaging.decode import animation
 from photo_pipeline.imaging.decode.opening import Opened, displayed_size, open_noted
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
-from photo_pipeline.imaging.encode import encode, encode_animation, no_better_than
+from photo_pipeline.imaging.encode import encode, encode_animation, no_better_than, no_larger_than
 from photo_pipeline.imaging.gain_map.renditions import GainMaps
 from photo_pipeline.imaging.graphics import encode_graphic, encode_photo, is_graphic
 from photo_pipeline.imaging.metadata.upload import Upload, fitted, read_upload
@@ -215,7 +215,6 @@ class _Stills:
         self._source = source
         self._gain_maps = gain_maps
         self._notes = notes
-        self._write = encode_graphic if source.is_graphic else encode_photo
         # Each rendition is made from the next larger one, which costs less.
         self._images = [source.image]
         self._encoded: dict[Any, Picture] = {}
@@ -234,19 +233,24 @@ class _Stills:
         # Several sizes of a small photo are the same picture: encode it once.
         key = image.size, plan.region, rendition.model_dump_json(include=_ENCODING)
         if key not in self._encoded:
-            fields = source.fields(plan)
-            has_original_pixels = plan.region == WHOLE and image.size == source.displayed
-            if has_original_pixels and not source.is_graphic:
-                rendition = no_better_than(source.data, rendition, image)
             try:
-                picture = self._write(rendition.name, image, rendition, fields)
-                self._encoded[key] = self._gain_maps.add_to(picture, plan.region)
+                self._encoded[key] = self._gain_maps.add_to(self._encode(plan, image), plan.region)
             except (OSError, ValueError) as error:  # the encoder failed: keep the other renditions
                 raise_if_out_of_memory()
                 self._notes.append(Note("format_replaced", f"{rendition.name} is a PNG: {error}"))
                 png = rendition.model_copy(update={"format": "png"})
-                self._encoded[key] = encode(rendition.name, image, png, fields)
+                self._encoded[key] = encode(rendition.name, image, png, source.fields(plan))
         return replace(self._encoded[key], name=rendition.name)
+
+    def _encode(self, plan: Framed, image: Image.Image) -> Picture:
+        rendition, source, fields = plan.rendition, self._source, self._source.fields(plan)
+        scaled = plan.region != WHOLE or image.size != source.displayed
+        if source.is_graphic:
+            picture = encode_graphic(rendition.name, image, rendition, fields, scaled=scaled)
+        else:
+            capped = rendition if scaled else no_better_than(source.data, rendition, image)
+            picture = encode_photo(rendition.name, image, capped, fields)
+        return picture if scaled else no_larger_than(source.data, picture, image, rendition, fields)
 
 
 def _labels(upload: Upload, wanted: MetadataParameters) -> dict[str, Any]:

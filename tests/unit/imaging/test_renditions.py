@@ -616,7 +616,7 @@ def test_a_jpeg_of_the_same_size_is_not_larger_than_the_upload(quality: int) -> 
     same, half, given = run(
         data, {"longest_side": 2000}, {"longest_side": 256}, {"longest_side": 2000, "quality": 90}
     ).pictures
-    assert len(same.data) <= 1.02 * len(data)
+    assert len(same.data) <= len(data)
     assert opened(half.data).quantization == opened(save(photo, "JPEG", quality=82)).quantization
     assert opened(given.data).quantization == opened(save(photo, "JPEG", quality=90)).quantization
 

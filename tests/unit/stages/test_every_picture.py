@@ -193,6 +193,32 @@ def test_a_diagram_is_no_larger_than_its_upload() -> None:
     assert made.mode == "P"
 
 
+@pytest.mark.parametrize("transparent", [False, True])
+def test_scaled_graphic_is_small_and_keeps_flat_colours(transparent: bool) -> None:
+    image = text((600, 400), "black", "red", "blue")
+    image.paste("#f8f9fa", (300, 0, 600, 100))
+    image.paste(Image.linear_gradient("L").resize((300, 200)), (300, 200))
+    image = cut_corner(image) if transparent else image
+    made, output = only(image, longest_side=500)
+    exact, _ = only(image, longest_side=500, format="png")
+    assert len(output.pictures[0].data) < 0.6 * len(save(exact, "WEBP", lossless=True, method=2))
+    error = np.abs(np.asarray(made, np.int16) - np.asarray(exact))
+    assert error[np.asarray(exact.convert("RGBA"))[..., 3] > 8].max() <= 8
+    assert not error[4:79, 254:].any()  # the flat area, nearly up to its edges
+    assert error[180:320, 260:490].max() <= 1  # the gradient
+
+
+@pytest.mark.parametrize("options", [{"optimize": True}, {"progressive": True}])
+@pytest.mark.parametrize("graphic", [False, True])
+def test_hard_compressed_jpeg_does_not_grow(graphic: bool, options: dict[str, Any]) -> None:
+    image = text((700, 400), "black", "red") if graphic else photo()
+    data = save(image, "JPEG", quality=38, **options)
+    (same,) = resize({"original": data}, ResizeParameters(sizes=(2048,))).pictures
+    assert len(same.data) <= len(data)
+    (copy,) = watermark({"2048": same.data}, WatermarkParameters(renditions=("2048",))).pictures
+    assert len(copy.data) <= 1.05 * len(data)
+
+
 def test_a_transparent_photo_is_a_webp() -> None:
     image = photo().convert("RGBA")
     image.putalpha(Image.radial_gradient("L").resize(image.size))
