@@ -24,7 +24,7 @@ from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage, Subject
 from photo_pipeline.domain.texts.fields import with_texts
 from photo_pipeline.imaging.watermark.font_files import font_stack
-from photo_pipeline.imaging.watermark.lettering import system_dependencies
+from photo_pipeline.imaging.watermark.lettering import missing_glyphs, system_dependencies
 from photo_pipeline.imaging.watermark.placement import Position
 from photo_pipeline.imaging.watermark.style import (
     DEFAULT_FALLBACK,
@@ -248,7 +248,10 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
     ingredients = {"original": "2"} if ORIGINAL in _reads(parameters) else {}
     if parameters.owner_logo_data:  # Redo results from before detection checked owners' logos.
         ingredients["owner_logo"] = "1"
-    texts = " ".join([*_templates(parameters), *parameters.placeholder_values.values()])
+    values = " ".join(parameters.placeholder_values.values())
+    if "©" in values or "(c)" in values.lower() or missing_glyphs(values):
+        ingredients["values"] = "1"  # Redo doubled signs, and fallbacks for names with emoji.
+    texts = " ".join([*_templates(parameters), values])
     if dependencies := system_dependencies(texts):
         ingredients["lettering"] = " ".join(dependencies)
     return ingredients

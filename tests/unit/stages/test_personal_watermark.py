@@ -73,6 +73,19 @@ RED, BLUE = (png(Image.new("RGB", (60, 30), colour)) for colour in ("red", "blue
         ("{x} {} {0} {{year}} {Year} {year", {}, "{x} {} {0} {2019} {Year} {year"),
         ("© {creator}", {"creator": "{year} {owner} \\1"}, "© {year} {owner} \\1"),
         ("© {creator}", {"creator": " Ann\r\n\tL\u202ee\x00e\ud800\ufe0f "}, "© Ann Lee"),
+        *[
+            ("© {owner}", {"owner_name": name}, "© Ana Lima")
+            for name in (
+                "Ana Lima 📷",
+                "✨ Ana Lima ✨",
+                "Ana Lima 🇧🇷",
+                "𝓐𝓷𝓪 𝓛𝓲𝓶𝓪",  # noqa: RUF001
+                "Ana👩🏽\u200d💻Lima",
+            )
+        ],
+        ("© {creator}", {"creator": "© Ana Lima"}, "© Ana Lima"),
+        ("© {year} {copyright}", {"copyright": "Copyright (C) Ana"}, "© 2019 Ana"),
+        ("{copyright}", {"copyright": "© Ana"}, "© Ana"),
         ("© {creator}", {"creator": noto.HINDI}, f"© {noto.HINDI}"),
         ("© {creator}", {"creator": "Ann " * 250}, f"© {'Ann ' * 49}Ann…"),
     ],
@@ -80,6 +93,11 @@ RED, BLUE = (png(Image.new("RGB", (60, 30), colour)) for colour in ("red", "blue
 def test_placeholders_are_filled(text: str, attribution: dict[str, Any], drawn: str) -> None:
     output = run({"text": text}, **attribution)
     assert (output.facts["text"], notes(output)) == (drawn, [])
+
+
+def test_reprocessing_redraws_a_name_that_earlier_releases_could_not_draw() -> None:
+    plain, emoji = (STAGE.typed(parameters({}, creator=name)) for name in ("Ana", "Ana 📷"))
+    assert STAGE.ingredients(plain) != STAGE.ingredients(emoji)
 
 
 def test_filled_text_looks_like_the_same_text_in_a_preset() -> None:
@@ -99,7 +117,8 @@ def test_filled_text_looks_like_the_same_text_in_a_preset() -> None:
         "\u3164",
         "\u0301",
         "..",
-        "Ann 🎞",
+        "🎞 ❤",
+        "Ann \u13e3",
     ],
 )
 def test_unusable_name_gets_the_fallback(name: str | None) -> None:

@@ -9,6 +9,7 @@ from photo_pipeline.domain.stage import Attribution
 
 MAX_VALUE_LENGTH: Final = 200
 """Longer values are cut, so that the watermark does not cover the photo."""
+COPYRIGHT_SIGN: Final = re.compile(r"(?i)(?:^|copyright )\(c\)|(?:copyright )?©")
 
 _METADATA: Final = "metadata."
 _PLACEHOLDER: Final = re.compile(r"\{(year|creator|copyright|owner|metadata\.[^{}]+)\}")

@@ -4,6 +4,7 @@ In this module, *fonts* are a preset's fonts in base64. ``font_files.py`` adds t
 """
 
 import io
+import re
 import unicodedata
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -46,6 +47,21 @@ class _Run(NamedTuple):
 
 def missing_glyphs(text: str, fonts: Sequence[str] = ()) -> str:
     return _missing(text, font_stack(fonts))
+
+
+def simplified(text: str, fonts: Sequence[str] = ()) -> str:
+    """Return *text* with plain forms of the characters that no font has, and without such emoji.
+
+    Other letters stay, because a name would be wrong without them.
+    """
+    for char in missing_glyphs(text, fonts):
+        plain, category = unicodedata.normalize("NFKC", char), unicodedata.category(char)
+        is_letter = category[0] in "LMN" and category != "Me"  # Me: the frame of a keycap emoji
+        if not missing_glyphs(plain, fonts):
+            text = text.replace(char, plain)
+        elif not is_letter:
+            text = re.sub(f"\u200d?{re.escape(char)}\u200d?", " ", text)  # with an emoji's joiners
+    return " ".join(text.split())
 
 
 def needs_shaping(text: str) -> bool:

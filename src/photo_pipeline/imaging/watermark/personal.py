@@ -10,10 +10,16 @@ from typing import Final, NamedTuple
 
 from PIL import ImageStat
 
-from photo_pipeline.domain.presets.placeholders import fill, placeholders, shorten
+from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN, fill, placeholders, shorten
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
 from photo_pipeline.imaging.watermark.arrangement import LEGIBLE_PX, arrange, free_space, full_width
-from photo_pipeline.imaging.watermark.lettering import REFERENCE_PX, advance, fitting_size, letters
+from photo_pipeline.imaging.watermark.lettering import (
+    REFERENCE_PX,
+    advance,
+    fitting_size,
+    letters,
+    simplified,
+)
 from photo_pipeline.imaging.watermark.logo import read_logo
 from photo_pipeline.imaging.watermark.mark import HALO
 from photo_pipeline.imaging.watermark.placement import Point
@@ -95,16 +101,19 @@ def _with_logo(style: WatermarkStyle, size: Point, logo: str) -> WatermarkStyle:
 
 def _filled(template: str, values: Mapping[str, str], fonts: tuple[str, ...]) -> str:
     """Return *template* with its values; raise ValueError if one is missing or cannot be drawn."""
+    drawn, has_sign = {}, COPYRIGHT_SIGN.search(template)
     for name in placeholders(template):
-        if name not in values:
+        value = values.get(name, "")
+        drawn[name] = simplified(COPYRIGHT_SIGN.sub("", value) if has_sign else value, fonts)
+        if not value or (drawn[name] != value and not any(map(str.isalnum, drawn[name]))):
             raise ValueError(f"{{{name}}} has no value")
         try:
-            check_drawable(values[name], fonts)
+            check_drawable(drawn[name], fonts)
         except ValueError:
             raise ValueError(
                 f"{{{name}}} cannot be drawn: it is invisible, or needs another font or FriBiDi"
             ) from None
-    return shorten(fill(template, values), MAX_FILLED_TEXT)
+    return shorten(fill(template, drawn), MAX_FILLED_TEXT)
 
 
 def _with_text(style: WatermarkStyle, size: Point, text: str) -> WatermarkStyle:
