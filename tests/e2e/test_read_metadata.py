@@ -63,3 +63,11 @@ async def test_job_fills_the_fields_and_writes_no_rendition(
     again = await fleet.status(api, uploaded["id"])
     assert (again["taken_at"], again["copyright"]) == (uploaded["taken_at"], "Museum")
     assert files() == before
+
+    Image.new("RGB", (40, 30), "red").save(path := tmp_path / "IMG-20240203-WA0001.jpg")
+    named = await fleet.outcome(api, await fleet.upload(api, path))
+    assert named["taken_at"] == "2024-02-03T00:00:00"
+    async with open_database(space.environment["PHOTO_MONGO_URL"]) as database:
+        await database["photos"].update_one({"_id": named["id"]}, {"$set": {"taken_at": None}})
+    assert await run_job("read-metadata") == (1, 1)
+    assert (await fleet.status(api, named["id"]))["taken_at"] == named["taken_at"]

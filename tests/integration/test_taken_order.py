@@ -7,7 +7,9 @@ import pytest
 
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.urls.public_url import UNKNOWN
 from support.pipeline import make_photo
 
 TIMES = (
@@ -48,3 +50,25 @@ async def test_pages_have_each_photo_once_and_undated_ones_last(
     assert await photos.counts.selected(selection) == len(found)
     ids = [each async for some in photos.ids(replace(selection, by_taken=False)) for each in some]
     assert sorted(ids) == sorted(key.id for key in found)
+
+
+@pytest.mark.parametrize("limit", [1, 2, 4, 20])
+async def test_burst_is_in_the_order_of_its_fractions(
+    emptied_photos: MongoPhotos, limit: int
+) -> None:
+    photos, second = emptied_photos, "2021-01-01T10:00:00"
+    shots = {"a": "", "c": "5", "e": "090", "b": "900", "f": "", "d": "100", "g": "999"}
+    times = {"a": "2021-01-01T10:00:01", "g": "2021-01-01T09:59:59"}
+    for name, subsecond in shots.items():
+        time = times.get(name, second)
+        embedded = {"taken_at": time, "subsecond": subsecond}
+        await photos.insert(make_photo(filename=name, taken_at=time, embedded=embedded))
+    selection, names = Selection(statuses=NOT_DELETED, by_taken=True), ""
+    while page := await photos.summaries(selection, limit, UNKNOWN):
+        names += "".join(each.item.filename for each in page)
+        last = page[-1].item
+        selection = replace(selection, after_taken=TakenKey(last.taken_at or "", last.id))
+    assert names == "abcdefg"
+    # The photo of a cursor may have been deleted.
+    gone = replace(selection, after_taken=TakenKey(second, "0"))
+    assert [photo.filename for photo in await photos.page(gone, 9)] == list("bcdefg")

@@ -392,7 +392,8 @@ class Photo(OriginalFile):
     def layers(self) -> TextLayers:
         """The sources of the photo's texts, including texts that earlier releases have stored."""
         embedded = embedded_layer(self.facts(RESIZE), self.embedded)
-        layers = (self.text_layers or TextLayers()).model_copy(update={"embedded": embedded})
+        of_file = {"embedded": embedded, "filename": self.filename}
+        layers = (self.text_layers or TextLayers()).model_copy(update=of_file)
         legacy = texts_outside_layers(layers, self.texts, self.alt_text)
         # If layers are stored, any other texts are edits that an earlier release made afterwards.
         if not legacy or self.text_layers is not None:

@@ -11,7 +11,7 @@ from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.texts.fields import Texts
+from photo_pipeline.domain.texts.fields import TAKEN_AT, Texts
 from photo_pipeline.errors import BlobUnavailableError, PhotoPipelineError
 from photo_pipeline.jobs.actions import DONE, SKIPPED
 from photo_pipeline.storage.blobs import Blobs
@@ -41,9 +41,9 @@ class ReadMetadata:
                 raise
             except PhotoPipelineError as error:  # retrying a crash would stall the job for ever
                 return PhotoResult(Result.FAILED, error.message)
-        if embedded == photo.embedded:
-            return SKIPPED
         change = metadata_read(photo, embedded, at=utc_now())
+        if embedded == photo.embedded and change.sets[TAKEN_AT] == photo.taken_at:
+            return SKIPPED
         result = await self.photos.apply(photo.id, photo.run, change)
         if not result.applied:
             return None

@@ -1,13 +1,15 @@
 """Which source of a photo's texts wins, also in documents of earlier releases."""
 
+from datetime import timedelta
 from typing import Any
 
 import pytest
 
 from photo_pipeline.domain.changes import photo_edited
-from photo_pipeline.domain.photo import RESIZE, StageSlot, utc_now
+from photo_pipeline.domain.photo import RESIZE, Candidate, StageSlot, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
-from photo_pipeline.domain.texts.capture_time import parse_capture_time
+from photo_pipeline.domain.runs.replacing import in_run
+from photo_pipeline.domain.texts.capture_time import parse_capture_time, parse_device_time
 from photo_pipeline.domain.texts.fields import TextLayers
 from photo_pipeline.imaging.metadata.items import join_keywords
 from photo_pipeline.imaging.metadata.sidecar import read_sidecars
@@ -25,7 +27,9 @@ LOCAL = "2019-07-14T00:30:00"
         (" 2019/7/14 0:30 ", LOCAL),
         ("2019-07-14t00:30:00.250z", f"{LOCAL}+00:00"),
         ("20190714 003000-0330", f"{LOCAL}-03:30"),
-        ("2019-07", "2019-07-01T00:00:00"),
+        ("2019:07:14 24:30:00", LOCAL),
+        *[(text, "2019-07-01T00:00:00") for text in ("2019-07", "2019:07:00 00:00:00", "20190700")],
+        *[(text, "2019-01-01T00:00:00") for text in ("20190000", "2019-00-14", "2019: : : :")],
         *[(text, "") for text in ("0000:00:00 00:00:00", "0001-01-01", "2019-02-30", "14/07/2019")],
         *[
             (text, "")
@@ -35,6 +39,73 @@ LOCAL = "2019-07-14T00:30:00"
 )
 def test_capture_time_notations(text: str, parsed: str) -> None:
     assert parse_capture_time(text) == parsed
+
+
+@pytest.mark.parametrize(
+    ("text", "is_date"),
+    [
+        *[(text, False) for text in ("4501:01:01 00:00:00", "1904:01:01 00:00:00", "19700101")],
+        *[(text, False) for text in ("1970:01:01 01:03:12", "1969-12-31T16:00:00-08:00")],
+        *[(text, True) for text in ("1970", "1970 ", "19700000", "1970-01", "1904:01:00 00:00:00")],
+        *[(text, True) for text in ("1970-01-02", "1969-12-31", "1890-01-01", "1980-01-01")],
+    ],
+)
+def test_placeholder_dates_of_devices_are_unknown(text: str, is_date: bool) -> None:
+    assert parse_capture_time(text)
+    assert bool(parse_device_time(text)) == is_date
+
+
+@pytest.mark.parametrize(("hours", "is_date"), [(15, True), (48, False)])
+def test_clock_in_a_time_zone_ahead_is_not_in_the_future(hours: int, is_date: bool) -> None:
+    clock = utc_now() + timedelta(hours=hours)
+    assert bool(parse_device_time(f"{clock:%Y:%m:%d %H:%M:%S}")) == is_date
+
+
+NAMES = {
+    "2024-02-03T00:00:00": ("IMG-20240203-WA0001.jpg", "2024-02-03 Beach 12.jpg"),
+    "2024-02-03T00:05:06": ("Screen Shot 2024-02-03 at 12.05.06 AM.png",),
+    "2024-02-03T14:05:06+00:00": ("PXL_20240203_140506123.MP.jpg",),
+    "2024-02-03T14:05:06": (
+        "WhatsApp Image 2024-02-03 at 14.05.06 (1).jpeg",
+        "signal-2024-02-03-140506_002.jpeg",
+        "signal-2024-02-03-14-05-06-123.jpg",
+        "photo_2024-02-03_14-05-06.jpg",
+        "Screenshot_20240203-140506_Chrome.png",
+        "Screenshot 2024-02-03 140506.png",
+        "Screenshot 2024-02-03 at 2.05.06\u202fPM.png",
+        "Captura de pantalla 2024-02-03 a la(s) 2.05.06 p. m..png",
+        "IMG_20240203_140506.jpg",
+        "IMG20240203140506.jpg",
+        "20240203_140506.heic",
+    ),
+    None: (
+        "IMG_2024.jpg",
+        "20240203.jpg",
+        "20120304_10153456789012345_n.jpg",
+        "FB_IMG_1706969106123.jpg",
+        "3fa20240203140506c1.jpg",
+        "20240203-1405-4a06-8000-0123456789ab.jpg",
+        "IMG_20241303_140506.jpg",
+        "IMG_19700101_000312.jpg",
+        "poster 2099-02-03.png",
+    ),
+}
+
+
+@pytest.mark.parametrize(
+    ("name", "taken_at"), [(name, time) for time, names in NAMES.items() for name in names]
+)
+def test_file_name_is_the_last_source_of_the_date(name: str, taken_at: str | None) -> None:
+    assert make_photo(filename=name).layers.shown["taken_at"] == taken_at
+    for layer in ({"embedded": {"digitized_at": LOCAL}}, {"sidecar": {"taken_at": LOCAL}}):
+        assert TextLayers(filename=name, **layer).shown["taken_at"] == LOCAL
+    assert TextLayers(filename=name, edits={"taken_at": ""}).shown["taken_at"] is None
+
+
+def test_replacement_has_the_date_of_its_own_name() -> None:
+    photo = make_photo(filename="IMG-20240203-WA0001.jpg")
+    candidate = Candidate(**vars(photo) | {"filename": "IMG_20190714_003000.jpg"})
+    assert in_run(photo, candidate).taken_at == LOCAL
 
 
 def test_each_layer_overrides_those_before_it() -> None:

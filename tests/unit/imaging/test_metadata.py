@@ -566,13 +566,43 @@ def test_captions_and_keywords_of_a_newsroom_are_read() -> None:
 
 @pytest.mark.parametrize(
     ("text", "caption"),
-    [("A crane", "A crane"), ("OLYMPUS DIGITAL CAMERA         ", None), ("DCIM\\100MEDIA", None)],
+    [
+        *[(text, text) for text in ("A crane", "Ada's Leica digital camera", "MY DIGITAL CAMERA")],
+        *[
+            (text, None)
+            for text in ("OLYMPUS DIGITAL CAMERA         ", "DCIM\\100MEDIA", "oznorWO")
+        ],
+        *[(text, None) for text in ("LEICA DIGITAL CAMERA", "KODAK CX7530 ZOOM DIGITAL CAMERA")],
+        *[(text, None) for text in ("HELLOMOTO", "My beautiful picture")],
+    ],
 )
 def test_camera_default_caption_is_ignored(text: str, caption: str | None) -> None:
     exif = Image.Exif()
     exif[0x010E] = text
     data = save(Image.new("RGB", (8, 8)), "JPEG", exif=exif)
     assert read_upload(data).metadata.fields.get("caption") == caption
+
+
+@pytest.mark.parametrize(
+    ("text", "creator"), [("unknown", None), ("<Unknown>", None), ("---", None), ("dav", "dav")]
+)
+def test_placeholder_is_no_creator(text: str, creator: str | None) -> None:
+    data = save(Image.new("RGB", (8, 8)), "JPEG", exif=b"Exif\0\0" + make_exif({"creator": text}))
+    assert read_upload(data).embedded.get("creator") == creator
+
+
+def test_placeholder_date_gives_way_to_the_next_standard() -> None:
+    exif = Image.Exif()
+    exif.get_ifd(0x8769).update({0x9003: "2010:01:02 03:04:05", 0x9291: "090"})
+    xmp = (
+        b'<rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#"><rdf:Description '
+        b'xmlns:p="http://ns.adobe.com/photoshop/1.0/" p:DateCreated="1970-01-01T00:00:00Z"/>'
+        b"</rdf:RDF>"
+    )
+    data = save(Image.new("RGB", (8, 8)), "JPEG", exif=exif, xmp=xmp)
+    assert read_upload(data).embedded == {"taken_at": "2010-01-02T03:04:05", "subsecond": "090"}
+    # In a rendition, such a date was typed, so the watermarked copy must keep it.
+    assert read_metadata(data).fields["captured_at"] == "1970:01:01 00:00:00"
 
 
 LONG_NAME = "Maria Luisa Fernandez de la Cruz y Ortega"

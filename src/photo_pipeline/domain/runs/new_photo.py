@@ -30,7 +30,7 @@ def new_photo(
     """
     now = utc_now()
     sent = {**(texts or {}), **({ALT_TEXT: alt_text} if alt_text else {})}
-    layers = TextLayers(sidecar=sidecar or {}, upload=sent)
+    layers = TextLayers(filename=upload["filename"], sidecar=sidecar or {}, upload=sent)
     stages = {name: StageSlot() for name in pipeline}
     if not background:
         stages[pipeline[0]] = StageSlot(queued_at=now)

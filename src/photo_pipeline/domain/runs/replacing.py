@@ -59,7 +59,8 @@ def in_run(photo: Photo, candidate: Candidate | None = None) -> Photo:
     if (candidate := candidate or photo.pending_candidate) is None:
         return photo
     facts = candidate.stages.get(RESIZE, StageSlot()).facts
-    layers = photo.layers.model_copy(update={EMBEDDED: embedded_layer(facts, candidate.embedded)})
+    of_file = {EMBEDDED: embedded_layer(facts, candidate.embedded), "filename": candidate.filename}
+    layers = photo.layers.model_copy(update=of_file)
     texts = layers.stored | layers.shown  # those that clients have sent stay
     return Photo(**vars(photo) | vars(candidate) | _UNEDITED | texts)
 

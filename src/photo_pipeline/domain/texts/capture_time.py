@@ -5,7 +5,8 @@ by local time, and their first ten characters are the day.
 """
 
 import re
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
+from itertools import takewhile
 from typing import Final
 
 MIN_YEAR: Final = 1000
@@ -13,6 +14,8 @@ MIN_YEAR: Final = 1000
 MAX_OFFSET: Final = timedelta(hours=14)
 OFFSET_STEP: Final = timedelta(minutes=15)
 EXPECTED: Final = "must be a day or a time, such as 2019-07-14 or 2019-07-14T00:30:00+13:00"
+MAX_CLOCK_LEAD: Final = timedelta(days=1)  # ahead of UTC: the time zone, and a clock that is off
+EPOCHS: Final = ("1601-01-01", "1904-01-01", "1970-01-01")  # zero in Windows, QuickTime and Unix
 
 _LOCAL_LENGTH: Final = len("2019-07-14T00:30:00")
 _UTC: Final = "+00:00"
@@ -22,26 +25,58 @@ _TIME: Final = re.compile(
     r" ?(?P<offset>Z|UTC|[+-]\d\d(?::?\d\d)?)?)?",
     re.ASCII | re.IGNORECASE,
 )
+_WITHOUT_DAY: Final = re.compile(r"\d{4}(?:\D?\d\d)??(?:$|\D?00)")
+_IN_FILE_NAME: Final = re.compile(
+    r"""(?<![\da-f])(?P<date>(?:19|20)\d\d(?P<dash>[-_.])?\d\d(?(dash)[-_.])\d\d)
+    (?: \D{0,9}(?P<hour>\d\d|\d(?=\.))(?P<dot>[-_.]?)(?P<minute>[0-5]\d)(?P=dot)(?P<second>[0-5]\d)
+        (?:\d{3})?(?!\d)(?:\s(?P<half>[AaPp])\.?\s?[Mm]\b)?
+      | (?(dash)(?!\d)|-WA)  # Eight digits alone may be any number, except in WhatsApp's names.
+    )""",
+    re.VERBOSE,
+)
 
 
 def parse_capture_time(text: str) -> str:
     """Normalize a time from ISO 8601, XMP, EXIF or IPTC; return "" if *text* is invalid.
 
-    A year, a month or a day alone stands for its beginning.
+    A year, a month or a day alone stands for its beginning. IPTC writes an unknown part as 00,
+    and EXIF as blanks. Some Android phones write 00:08 as 24:08 of the same day.
     """
-    found = _TIME.fullmatch(text.strip())
+    found = _TIME.fullmatch(text.strip().rstrip(": "))
     if found is None:
         return ""
     year = found["date"][:4]
-    month, day, *_ = [*re.findall(r"\d\d?", found["date"][4:]), "1", "1"]  # 1 if missing
+    month, day, *_ = [*takewhile(int, re.findall(r"\d\d?", found["date"][4:])), "1", "1"]
     hour, minute, second, *_ = [*re.findall(r"\d\d?", found["time"] or ""), "0", "0", "0"]
+    local = f"{year}-{month:0>2}-{day:0>2}T{hour.replace('24', '0'):0>2}:{minute:0>2}:{second:0>2}"
     try:
-        local = f"{year}-{month:0>2}-{day:0>2}T{hour:0>2}:{minute:0>2}:{second:0>2}"
         time = datetime.fromisoformat(local + (found["offset"] or "").upper().replace("UTC", "Z"))
     except ValueError:
         return ""
     is_valid = time.year >= MIN_YEAR and abs(time.utcoffset() or timedelta()) <= MAX_OFFSET
     return time.isoformat() if is_valid else ""
+
+
+def parse_device_time(text: str) -> str:
+    """Parse a time, unless it is in the future or from an unset clock; "1970" on a scan stays."""
+    if not (taken_at := parse_capture_time(text)):
+        return ""
+    local = local_time(taken_at)
+    is_epoch = any(abs(local - local_time(epoch)) <= MAX_OFFSET for epoch in EPOCHS)
+    is_future = local.replace(tzinfo=UTC) > datetime.now(UTC) + MAX_CLOCK_LEAD
+    return "" if is_future or (is_epoch and not _WITHOUT_DAY.match(text.strip())) else taken_at
+
+
+def time_in_file_name(name: str) -> str:
+    """Return the time that a phone, a messenger or a screenshot tool has put into *name*, or ""."""
+    if (found := _IN_FILE_NAME.search(name)) is None:
+        return ""
+    hour, minute, second = (int(found[part] or 0) for part in ("hour", "minute", "second"))
+    if found["half"]:
+        hour = hour % 12 + (12 if found["half"] in "Pp" else 0)
+    zone = "Z" if name.startswith("PXL_") else ""  # Pixel phones name their files in UTC
+    date = found["date"].replace("_", "-")
+    return parse_device_time(f"{date} {hour}:{minute:02}:{second:02}{zone}")
 
 
 def refine(best: str, other: str) -> str:

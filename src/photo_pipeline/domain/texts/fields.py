@@ -19,7 +19,7 @@ from photo_pipeline.domain.stage import (
     ORIGIN,
     Subject,
 )
-from photo_pipeline.domain.texts.capture_time import refine
+from photo_pipeline.domain.texts.capture_time import refine, time_in_file_name
 
 Texts = Mapping[str, str]
 
@@ -33,6 +33,7 @@ CREATOR: Final = "creator"
 TAKEN_AT: Final = "taken_at"
 DIGITIZED_AT: Final = "digitized_at"
 """When the picture was scanned or its file created; used if no layer has TAKEN_AT."""
+SUBSECOND: Final = "subsecond"  # the decimals of the file's TAKEN_AT; they only order bursts
 SOURCE_TYPE: Final = "digital_source_type"
 TOLD_BY: Final = "told_by"  # whether the source type comes from XMP or Content Credentials
 
@@ -68,6 +69,7 @@ class Camera(BaseModel, frozen=True, extra="ignore"):
 class TextLayers(BaseModel, frozen=True, extra="ignore"):
     """The sources of a photo's texts. Later layers override earlier layers, field by field."""
 
+    filename: str = Field(default="", exclude=True)  # the last resort for TAKEN_AT
     # The file's metadata. ``imaging/metadata/file_metadata.py`` ranks XMP, EXIF and IPTC.
     embedded: Texts = Field(default_factory=dict, exclude=True)
     sidecar: Texts = Field(default_factory=dict)  # from the sidecar file
@@ -97,7 +99,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
     def resolved(self) -> dict[str, str]:
         """The texts that apply."""
         texts = self.of_file | self.given
-        texts.setdefault(TAKEN_AT, texts.pop(DIGITIZED_AT, ""))
+        texts.setdefault(TAKEN_AT, texts.pop(DIGITIZED_AT, "") or time_in_file_name(self.filename))
         return {name: text for name, text in texts.items() if text}
 
     @property

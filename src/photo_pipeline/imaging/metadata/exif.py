@@ -48,7 +48,7 @@ FIELDS: Final[dict[int, tuple[str, int]]] = {
 """Tag → metadata field, and the type that we write."""
 WINDOWS_TEXTS: Final = {0x9C9B: "title", 0x9C9C: "caption", 0x9C9E: "keywords", 0x9C9D: "creator"}
 """The tags of Windows Explorer, in UTF-16. Its lists are separated by semicolons."""
-DIGITIZED: Final = {0x9004: "digitized_at", 0x9012: "digitized_offset"}
+READ_ONLY: Final = {0x9004: "digitized_at", 0x9012: "digitized_offset", 0x9291: "subsecond"}
 IN_IFD0: Final = frozenset({0x010E, 0x010F, 0x0110, 0x013B, 0x8298})
 
 IMAGE_RESOURCES: Final = 0x8649
@@ -163,8 +163,8 @@ def _tags(directory: ImageFileDirectory_v2) -> Iterator[Item]:
             field = WINDOWS_TEXTS[tag]
             text = text.replace(";", "; ") if field in LISTS else text
             yield Item(GROUPS[tag], value=as_field(field, text), read_as=field)
-        elif tag in DIGITIZED:
-            yield Item(GROUPS[tag], value=_text(ASCII, directory[tag]), read_as=DIGITIZED[tag])
+        elif tag in READ_ONLY:
+            yield Item(GROUPS[tag], value=_text(ASCII, directory[tag]), read_as=READ_ONLY[tag])
         elif tag == EXIF_VERSION:
             if len(directory[tag]) != len(VERSION):  # report it unless it is a plain version
                 yield Item(Group.TECHNICAL)

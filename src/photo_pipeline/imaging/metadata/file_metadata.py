@@ -13,8 +13,8 @@ from PIL.PngImagePlugin import PngInfo
 
 from photo_pipeline.domain.presets.metadata import FIELDS, Group, with_implied
 from photo_pipeline.domain.stage import KEYWORDS
-from photo_pipeline.domain.texts.capture_time import as_exif, parse_capture_time, refine
-from photo_pipeline.domain.texts.fields import DETAILS, DIGITIZED_AT, TAKEN_AT
+from photo_pipeline.domain.texts import capture_time
+from photo_pipeline.domain.texts.fields import DETAILS, DIGITIZED_AT, SUBSECOND, TAKEN_AT
 from photo_pipeline.imaging.containers import chunks
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, tolerant
 from photo_pipeline.imaging.containers.isobmff import heif_blocks, jp2_blocks
@@ -38,6 +38,7 @@ IGNORED: Final = frozenset({Group.TECHNICAL, Group.UNKNOWN, Group.PHOTOSHOP})
 
 _TIME_PREFIXES: Final = {TAKEN_AT: "captured", DIGITIZED_AT: "digitized"}
 """EXIF and IPTC store a time in parts: the items PREFIX_at, PREFIX_time and PREFIX_offset."""
+_DETAILS: Final = {*DETAILS, SUBSECOND} - FIELDS.keys()
 
 JPEG: Final = b"\xff\xd8\xff"
 TIFF: Final = frozenset({b"II*\0", b"MM\0*", b"II+\0", b"MM\0+"})
@@ -92,7 +93,7 @@ def read_metadata(data: bytes) -> Metadata:
     Decodes no pixels. Texts are cleaned and bounded. If several standards contain a field, the
     first in _STANDARDS wins.
     """
-    # Keep texts that look like camera defaults, because in a rendition a user has supplied them.
+    # Keep values that look like camera defaults, because in a rendition a user has supplied them.
     return read_blocks(file_blocks(data, every_byte=False), verbatim=True)
 
 
@@ -102,7 +103,7 @@ substitute tag (``Item.read_as``), and the index of its standard in _STANDARDS."
 
 
 def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
-    """Return the metadata in *blocks*, without the default texts of cameras unless *verbatim*."""
+    """Return the metadata in *blocks*, without cameras' default values unless *verbatim*."""
     found: _Found = {}
     groups: set[Group] = set()
     for block in blocks:
@@ -112,14 +113,15 @@ def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
             if name and item.value and (verbatim or not is_camera_default(name, item.value)):
                 rank = not item.field, _STANDARDS.index(standard)
                 found.setdefault(name, {}).setdefault(rank, item.value)
-    times = {name: _time(found, prefix) for name, prefix in _TIME_PREFIXES.items()}
+    parse = capture_time.parse_capture_time if verbatim else capture_time.parse_device_time
+    times = {name: _time(found, prefix, parse) for name, prefix in _TIME_PREFIXES.items()}
     fields = {name: _best(found[name]) for name in FIELDS if name in found}
-    fields["captured_at"], fields["captured_offset"] = as_exif(times[TAKEN_AT])
+    fields["captured_at"], fields["captured_offset"] = capture_time.as_exif(times[TAKEN_AT])
     for name in LISTS & fields.keys():
         fields[name] = as_field(name, fields[name])
     if KEYWORD_PATHS in found:
         fields[KEYWORDS] = join_keywords([fields.get(KEYWORDS, ""), _best(found[KEYWORD_PATHS])])
-    details = {name: _best(found[name]) for name in DETAILS if name in found and name not in FIELDS}
+    details = {name: _best(found[name]) for name in found if name in _DETAILS}
     return Metadata(
         {name: text for name, text in fields.items() if text},
         frozenset(groups - IGNORED),
@@ -135,16 +137,15 @@ def _best(values: Mapping[tuple[bool, int], str]) -> str:
     return best
 
 
-def _time(found: _Found, prefix: str) -> str:
+def _time(found: _Found, prefix: str, parse: Callable[[str], str]) -> str:
     """Return the time from the best standard, completed by the other standards, or ""."""
     suffixes = found.get(f"{prefix}_time", {}) | found.get(f"{prefix}_offset", {})
     dates = found.get(f"{prefix}_at", {})
-    times = [
-        parse_capture_time(f"{dates[rank]} {suffixes.get(rank, '')}")
-        or parse_capture_time(dates[rank])
-        for rank in sorted(dates, key=lambda rank: rank[1])  # by the index in _STANDARDS
-    ]
-    return reduce(refine, [time for time in times if time] or [""])
+    times = []
+    for rank in sorted(dates, key=lambda rank: rank[1]):  # by the index in _STANDARDS
+        whole = f"{dates[rank]} {suffixes.get(rank, '')}"
+        times.append(parse(whole if capture_time.parse_capture_time(whole) else dates[rank]))
+    return reduce(capture_time.refine, [time for time in times if time] or [""])
 
 
 def file_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from photo_pipeline.domain.presets.metadata import FIELDS, Group, MetadataParameters, with_implied
 from photo_pipeline.domain.provenance import AI_SOURCE_TYPES, Origin, ToldBy, make_origin
 from photo_pipeline.domain.texts.capture_time import as_exif
-from photo_pipeline.domain.texts.fields import STORED, TAKEN_AT, TOLD_BY, TextLayers
+from photo_pipeline.domain.texts.fields import STORED, SUBSECOND, TAKEN_AT, TOLD_BY, TextLayers
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, file_blocks, read_blocks
 from photo_pipeline.imaging.metadata.items import as_field
 from photo_pipeline.imaging.metadata.manifests import Manifests, find_manifests
@@ -24,7 +24,7 @@ class Upload:
     @property
     def embedded(self) -> dict[str, str]:
         texts = self.metadata.texts | ({TOLD_BY: self.origin.told_by} if self.origin else {})
-        return {name: texts[name] for name in STORED if name in texts}
+        return {name: texts[name] for name in (*STORED, SUBSECOND) if name in texts}
 
     def fields_to_write(self, wanted: MetadataParameters) -> dict[str, str]:
         given = {**wanted.texts, **({"alt_text": wanted.alt_text} if wanted.alt_text else {})}

@@ -66,7 +66,7 @@ log = structlog.get_logger()
 _BATCH: Final = 1000  # Decoding a batch blocks the event loop, so it must be small.
 
 _WITHOUT_TEXTS: Final[Document] = {
-    **dict.fromkeys(("embedded", "text_layers", "alt_text")),
+    **dict.fromkeys(("embedded", "text_layers", "alt_text", "taken_at")),
     "texts": {"$in": [None, {}]},
 }
 

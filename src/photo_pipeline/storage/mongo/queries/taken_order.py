@@ -1,13 +1,20 @@
-"""Read photos by date taken: the latest first, ties by id, and undated photos last."""
+"""Read photos by date taken: the latest first, ties by id, and undated photos last.
+
+A burst, the photos of one second, is sorted in memory by EXIF's fractions of a second. They are
+not part of ``taken_at``, because clients and earlier releases rely on its format.
+"""
 
 from collections.abc import Iterator
+from itertools import groupby
 from typing import Final
 
 from pymongo import DESCENDING
 
 from photo_pipeline.domain.search.taken_order import AFTER_PERIOD, TakenKey
-from photo_pipeline.domain.texts.fields import TAKEN_AT
+from photo_pipeline.domain.texts.fields import EMBEDDED, SUBSECOND, TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
+
+MAX_BURST: Final = 128  # More photos of one second, such as scans, stay in the order of their ids.
 
 _BY_ID: Final = [("_id", DESCENDING)]
 _BY_TIME: Final = [(TAKEN_AT, DESCENDING), *_BY_ID]
@@ -22,13 +29,48 @@ async def page_by_taken(
     until: TakenKey | None = None,
 ) -> list[Document]:
     """Return at most *limit* matching documents that follow the position *after*, up to *until*."""
-    documents: list[Document] = []
-    for query, order in taken_ranges(matching, after, until):
-        if (missing := limit - len(documents)) > 0:
-            with mongo_errors():
+    fields = fields and {name: shown for name, shown in fields.items() if name != EMBEDDED}
+
+    async def read(start: TakenKey | None, end: TakenKey | None, count: int) -> list[Document]:
+        documents: list[Document] = []
+        for query, order in taken_ranges(matching, start, end):
+            if (missing := count - len(documents)) > 0:
                 found = photos.find(query, fields, sort=order, limit=missing)
                 documents += await found.to_list(missing)
-    return documents
+        return documents
+
+    async def as_burst(taken_at: str, tied: list[Document], *, is_part: bool) -> list[Document]:
+        """Return the photos of one second, the latest first; [] if their ids decide the order."""
+        if not taken_at or taken_at.endswith("T00:00:00"):  # a day without a time
+            return []
+        same = {"status": matching["status"], TAKEN_AT: taken_at}
+        ids = await photos.find(same, ["_id"], limit=MAX_BURST + 1).to_list() if is_part else tied
+        if len(ids) > MAX_BURST:
+            return []
+        if len(ids) > len(tied):
+            tied = await read(TakenKey(taken_at), TakenKey(taken_at, ""), MAX_BURST)
+        return sorted(tied, key=_subsecond, reverse=True) if any(map(_subsecond, tied)) else []
+
+    page: list[Document] = []
+    with mongo_errors():
+        if after and (page := await as_burst(after.taken_at, [], is_part=True)):
+            ids = [document["_id"] for document in page]
+            # If the cursor's photo is gone, repeat the burst rather than skip a part of it.
+            page = page[ids.index(after.id) + 1 :] if after.id in ids else page
+            after = TakenKey(after.taken_at, "")
+        rest = await read(after, until, limit - len(page))
+        for taken_at, group in groupby(rest, lambda document: document.get(TAKEN_AT) or ""):
+            tied = list(group)
+            is_part = tied[-1] is rest[-1] or (after is not None and taken_at == after.taken_at)
+            page += await as_burst(taken_at, tied, is_part=is_part) or tied
+    return page[:limit]
+
+
+def _subsecond(document: Document) -> str:
+    """Return the decimals, which sort as text; "" if the photo no longer has the file's time."""
+    texts = document.get(EMBEDDED) or {}
+    is_from_file = document[TAKEN_AT].startswith(texts.get(TAKEN_AT, ""))
+    return texts.get(SUBSECOND, "") if is_from_file else ""
 
 
 def taken_ranges(

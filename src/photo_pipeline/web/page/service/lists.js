@@ -204,7 +204,10 @@ export class List {
 
   #sort(photos) {
     const key = this.byTaken ? takenKey : ({ order }) => order;
-    this.photos = photos.sort((a, b) => (key(a) < key(b) !== this.#oldestFirst ? 1 : -1));
+    // Only the service knows the fractions of a second, so a burst stays in the order in which it arrived.
+    const isBurst = (a, b) =>
+      this.byTaken && a.taken_at && a.taken_at === b.taken_at && !a.taken_at.endsWith("T00:00:00");
+    this.photos = photos.sort((a, b) => (isBurst(a, b) ? 0 : key(a) < key(b) !== this.#oldestFirst ? 1 : -1));
     if (this.byTaken) this.#dates = new Map(photos.map((photo) => [photo, photo.taken_at]));
   }
 
