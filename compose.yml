@@ -73,6 +73,9 @@ x-role: &role
     PHOTO_SUBSCRIBERS: ${PHOTO_SUBSCRIBERS:-}
     # docs/reference/search.md#search-by-description: search, tags or off.
     PHOTO_UNDERSTANDING: ${PHOTO_UNDERSTANDING:-search}
+    # docs/guides/moderation.md#choose-the-nsfw-model: after a change, run `docker compose up --build`.
+    PHOTO_UNSAFE_MODEL: ${PHOTO_UNSAFE_MODEL:-}
+    PHOTO_UNSAFE_LABELS: ${PHOTO_UNSAFE_LABELS:-}
   stop_grace_period: 40s # PHOTO_SHUTDOWN_GRACE_S, and 10 s to close connections
   volumes:
     - photos:/var/lib/photo-pipeline/photos
@@ -107,6 +110,8 @@ services:
     build:
       context: .
       dockerfile: Containerfile
+      args:
+        PHOTO_UNSAFE_MODEL: ${PHOTO_UNSAFE_MODEL:-} # `detect` cannot reach the hub
       tags: ["${PIPELINE_IMAGE:-localhost/photo-pipeline:latest}"] # the base of images with your own package
     command: [--role, api]
     # Without API_ADDRESS the API is published on 127.0.0.1, and may start without keys.

@@ -80,6 +80,8 @@ class MockHub:
             response.set_status(206)
             data = data[request.http_range][: self.chunk_bytes if self.fault == "subset" else None]
         response.content_length = len(data)
+        if request.method == "HEAD":
+            return response
         with suppress(ConnectionError):  # the client has given up
             await response.prepare(request)
             if self.fault == "cut" and len(data) > self.chunk_bytes and request.transport:
@@ -108,7 +110,7 @@ async def mock_hub(fault: Fault | None = None) -> AsyncIterator[MockHub]:
     files = {LABELS: await asyncio.to_thread(Path(path).read_bytes), FACES: hub_face_file()}
     hub = MockHub(files, fault)
     app = web.Application()
-    app.router.add_get("/{owner}/{name}/resolve/{revision}/{file}", hub.handle)
+    app.router.add_get("/{owner}/{name}/resolve/{revision}/{file:.+}", hub.handle)
     async with TestServer(app, host="127.0.0.1") as server:
         hub.url = str(server.make_url("")).rstrip("/")
         try:

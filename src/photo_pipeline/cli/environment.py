@@ -71,8 +71,7 @@ def prepare_process(settings: "Settings", *, quiet: bool = False, plain: bool = 
         process = process.model_copy(update={"log_level": "warning"})
     set_up_logging(process, plain=plain and "log_format" not in process.model_fields_set)
     raise_open_files_limit()
-    work = settings.work
-    use_model_settings(ModelSettings(folder=work.models_dir, understanding=work.understanding))
+    use_model_settings(ModelSettings.without_objects(settings.work))
 
 
 def check_start(roles: Collection[str], settings: "Settings") -> None:

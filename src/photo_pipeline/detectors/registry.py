@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Mapping
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -11,6 +10,7 @@ from PIL import Image
 from photo_pipeline.detectors.codes import CODES
 from photo_pipeline.detectors.detector import Detector, Thresholds
 from photo_pipeline.detectors.faces import FACES
+from photo_pipeline.detectors.inference.model_settings import model_settings
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.labels import LABELS
 from photo_pipeline.detectors.models import NOT_WANTED, chosen, missing  # noqa: F401  # public API
@@ -18,6 +18,7 @@ from photo_pipeline.detectors.objects import OBJECTS
 from photo_pipeline.detectors.tags import TAGS, rules_detector, tags_detector
 from photo_pipeline.detectors.unsafe import UNSAFE
 from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.errors import SettingsError
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
 from photo_pipeline.moved_names import forward_moved_names
 
@@ -38,10 +39,13 @@ class Detections:
 
 
 def warm() -> None:
-    """Load all models that are available."""
+    """Load all models that are available; raise SettingsError if PHOTO_UNSAFE_MODEL is not."""
     for detector in DETECTORS:
-        with suppress(ModelUnavailableError):
+        try:
             detector.loaded()
+        except ModelUnavailableError as error:
+            if detector is UNSAFE and (source := model_settings().unsafe_model):
+                raise SettingsError(f"PHOTO_UNSAFE_MODEL: {source}: {error}") from None
 
 
 def detectors_for(parameters: DetectParameters) -> tuple[Detector[Any], ...]:

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Final
 
 import structlog
 
+from photo_pipeline.detectors.inference.classifier_files import repository_to_download
 from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.model_settings import model_settings
 from photo_pipeline.detectors.inference.problems import ModelProblem, ModelUnavailableError
@@ -31,6 +32,7 @@ from photo_pipeline.detectors.models import (
     text_model_problem,
     verification_problem,
 )
+from photo_pipeline.errors import SettingsError
 from photo_pipeline.model_download.progress import progress_bars, report_progress
 from photo_pipeline.running.backoff import backoff_s, with_jitter_s
 from photo_pipeline.running.lifecycle import run_in_background
@@ -120,6 +122,15 @@ async def keep_downloading(models: Iterable[HubModel], on_change: OnChange) -> N
             group.create_task(retry(model, failure))
 
 
+async def download_classifier() -> None:
+    """Download the repository in PHOTO_UNSAFE_MODEL unless it is there; may raise SettingsError."""
+    if repository := repository_to_download():
+        log.info("model.downloading", repository=repository)
+        if failure := await _download(repository):
+            problem = f"{repository} is no folder, and cannot be downloaded: {failure}"
+            raise SettingsError(f"PHOTO_UNSAFE_MODEL: {problem}")
+
+
 def copy_packaged_models() -> None:
     """Copy the models of installed packages to ``PHOTO_MODELS_DIR``; may raise OSError."""
     if not model_settings().folder:
@@ -175,15 +186,15 @@ async def _download_if_missing(model: HubModel, bars: "Progress | None") -> Down
     if bars is None:
         log.info("model.downloading", **_names(model), size=model.size)
     async with run_in_background(report_progress(model, bars)):
-        return await _download(model)
+        return await _download(model.name)
 
 
-async def _download(model: HubModel) -> DownloadError | None:
-    """Install *model*; return the reason if that fails."""
+async def _download(name: str) -> DownloadError | None:
+    """Install the model or repository *name*; return the reason if that fails."""
     try:
         process = await asyncio.create_subprocess_exec(
             *(sys.executable, "-m", "photo_pipeline.model_download.hub_download"),
-            *(model.name, str(PROGRESS_INTERVAL_S), model_settings().folder or ""),
+            *(name, str(PROGRESS_INTERVAL_S), model_settings().folder or ""),
             stdin=DEVNULL,
             stdout=PIPE,
             start_new_session=True,  # Ctrl-C must not look like a failed download

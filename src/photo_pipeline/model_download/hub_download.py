@@ -1,7 +1,8 @@
 """The process that downloads one model from Hugging Face and converts it.
 
-Its arguments are the name of the model, the interval within which it must make progress, and the
-models folder (may be empty). If it fails, it prints the arguments of a DownloadError as JSON.
+Its arguments are the name of the model (or a classifier's repository), the interval within which it
+must make progress, and the models folder (may be empty). If it fails, it prints the arguments of a
+DownloadError as JSON.
 
 The hub's usual variables apply: ``HF_ENDPOINT`` names a mirror, ``HF_HUB_OFFLINE=1`` forbids
 downloads, and ``HF_HUB_DOWNLOAD_TIMEOUT`` extends the interval for a slow mirror.
@@ -12,6 +13,7 @@ Converting a model takes a few seconds and up to 520 MiB of memory.
 """
 
 import fcntl
+import functools
 import json
 import mmap
 import os
@@ -26,6 +28,14 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any, BinaryIO, Final
 
+from photo_pipeline.detectors.inference.classifier_files import (
+    CONFIG,
+    NO_ONNX,
+    ONNX_FILES,
+    PREPROCESSOR,
+    REPOSITORY,
+    classifier_folder,
+)
 from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.model_folder import prepare_path
 from photo_pipeline.detectors.inference.model_settings import ModelSettings, use_model_settings
@@ -42,13 +52,17 @@ DEFAULT_RESET_S: Final = 60.0  # for a 429 that does not say when the limit ends
 
 
 def main(name: str, interval_s: float) -> int:
-    (model,) = (model for model in MODELS if model.name == name)
     os.environ.setdefault("HF_HUB_DISABLE_TELEMETRY", "1")  # read once, by the library's import
     os.environ.setdefault("HF_HUB_VERBOSITY", "error")  # its lines would bypass the parent's log
+    os.environ.setdefault("HF_HUB_DISABLE_PROGRESS_BARS", "1")
+    os.environ.setdefault("HF_HUB_DISABLE_XET", "1")  # it needs other hosts, and a cache of its own
     # Turn SIGTERM into SystemExit: temporary files are cleaned up, and the library does not retry.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     try:
-        install(model, interval_s)
+        if repository := REPOSITORY.fullmatch(name):
+            install_classifier(repository[1], repository[2], classifier_folder(name))
+        else:
+            install(next(model for model in MODELS if model.name == name), interval_s)
     except (Exception, SystemExit) as error:  # noqa: BLE001  # the parent needs every reason
         reason = " ".join(str(error).split()) or type(error).__name__
         print(json.dumps([reason, getattr(error, "reset_s", 0)]))  # noqa: T201
@@ -79,6 +93,42 @@ def install(model: HubModel, interval_s: float) -> None:
                 _download_and_convert(model, partial, interval_s)  # again, from the first byte
         # Delete only on success: after a failure, a process waiting for the lock resumes this file.
         path.unlink(missing_ok=True)
+
+
+def install_classifier(repository: str, revision: str | None, folder: Path) -> None:
+    """Download an image classifier. Its *folder* appears only when it is complete."""
+    incomplete = prepare_path(f"{folder.name}.incomplete")
+    fetch = functools.partial(_fetch_whole, repository, revision, incomplete)
+    with prepare_path(f".{folder.name}.lock").open("a") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if folder.is_dir():  # another process was faster
+            return
+        if not fetch(CONFIG):
+            raise DownloadError(f"the hub has no such repository or revision, or it lacks {CONFIG}")
+        if not (model := next(filter(fetch, ONNX_FILES), None)):
+            raise DownloadError(NO_ONNX)
+        if not fetch(PREPROCESSOR):
+            raise DownloadError(f"it has no {PREPROCESSOR}")
+        for external_data in (f"{model}_data", f"{model}.data"):  # from optimum, from PyTorch
+            fetch(external_data)
+        shutil.rmtree(incomplete / ".cache")  # the library's locks and interrupted downloads
+        incomplete.rename(folder)
+
+
+def _fetch_whole(repository: str, revision: str | None, folder: Path, file: str) -> bool:
+    """Download a *file* of unknown size and hash into *folder*; return whether it exists."""
+    from huggingface_hub import hf_hub_download, utils  # noqa: PLC0415  # optional
+
+    try:
+        hf_hub_download(repository, file, revision=revision, local_dir=folder)
+    except OSError as error:
+        cause = error.__cause__ or error  # the library reports many errors as a lost connection
+        if (response := getattr(cause, "response", None)) is None:
+            raise DownloadError(str(cause)) from error
+        if response.status_code == HTTPStatus.NOT_FOUND:
+            return False
+        _raise_for_status(response, utils)
+    return True
 
 
 def _install_from_hub_cache(model: HubModel) -> bool:
@@ -165,6 +215,8 @@ def _raise_for_status(response: Any, utils: Any) -> None:
         if (limit := utils.parse_ratelimit_headers(response.headers)) and limit.remaining == 0:
             reset_s = limit.reset_in_seconds + 1  # the header has whole seconds
         raise DownloadError(f"{reason} for {reset_s:.0f} s; HF_TOKEN raises the limit", reset_s)
+    if response.status_code == HTTPStatus.UNAUTHORIZED:  # also for a repository that does not exist
+        raise DownloadError(f"{reason}; check the repository's name and HF_TOKEN")
     if not response.is_success:
         raise DownloadError(reason)
 

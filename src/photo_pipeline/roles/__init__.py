@@ -8,13 +8,14 @@ from typing import Final
 import structlog
 
 from photo_pipeline import __version__, extensions
+from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.http.addresses import check_port
 from photo_pipeline.migrations.legacy_defaults import report_legacy_defaults
 from photo_pipeline.roles.resources import Resources, open_resources
 from photo_pipeline.running.garbage import freeze_existing_objects
-from photo_pipeline.running.lifecycle import run_in_background, stop_on_signals
+from photo_pipeline.running.lifecycle import run_in_background, run_until, stop_on_signals
 from photo_pipeline.settings import HttpSettings, Settings
 from photo_pipeline.text.user_input import find_word, split_list
 
@@ -117,6 +118,12 @@ async def run_roles(
 
     async def run(part: Sequence[str], resources: Resources) -> None:
         try:
+            if DETECT in part and settings.work.unsafe_model:
+                from photo_pipeline.model_download.download import download_classifier
+
+                await run_until(stop, download_classifier())
+                if stop.is_set():
+                    return
             async with _open_part(part, resources) as url:
                 urls.append(url)
                 if len(urls) == len(parts):  # this part was the last to start

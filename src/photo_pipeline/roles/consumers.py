@@ -11,6 +11,7 @@ from photo_pipeline.broker.consumer import Usable, consuming
 from photo_pipeline.broker.deliveries import ConsumerLimits, Handler
 from photo_pipeline.broker.topology import SIZES, Topology
 from photo_pipeline.content_credentials.opening import open_signer
+from photo_pipeline.detectors.inference.classifier_files import classifier_fingerprint
 from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import (
@@ -19,7 +20,7 @@ from photo_pipeline.detectors.models import (
     face_model_sha256,
     problems,
 )
-from photo_pipeline.domain.photo import RESIZE
+from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.stage import Stage
 from photo_pipeline.model_download.download import detector_models, keep_downloading
@@ -68,6 +69,8 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
     # The stage `resize` also makes on-demand crops, which may need a watermark.
     in_sandbox = [*names, WATERMARK] if RESIZE in names and WATERMARK not in names else names
     async with sandbox(in_sandbox, work) as executor, AsyncExitStack() as stack:
+        if DETECT in stages and (fingerprint := classifier_fingerprint()):  # caches it, too
+            log.info("model.chosen", model=work.unsafe_model, fingerprint=fingerprint)
         runner = StageRunner(
             owners=resources.stores.owners,
             stages=stages,

@@ -95,6 +95,18 @@ async def cancel_all(*tasks: asyncio.Future[Any]) -> None:
     await asyncio.gather(*tasks, return_exceptions=True)
 
 
+async def run_until(stop: asyncio.Event, work: Coroutine[Any, Any, None]) -> None:
+    """Run *work*, but cancel it when *stop* is set."""
+    working = asyncio.create_task(work)
+    stopping = asyncio.create_task(stop.wait())
+    try:
+        await asyncio.wait({working, stopping}, return_when=asyncio.FIRST_COMPLETED)
+        if working.done():
+            await working
+    finally:
+        await cancel_all(working, stopping)
+
+
 async def wait_for_stop(stop: asyncio.Event, seconds: float) -> bool:
     """Wait up to *seconds* for *stop*; return whether it is set."""
     with suppress(TimeoutError):

@@ -21,6 +21,7 @@ from photo_pipeline.text.user_input import (
     parse_seconds,
     parse_word,
     split_list,
+    split_phrases,
     split_seconds,
     split_urls,
 )
@@ -82,6 +83,7 @@ Sentences = Annotated[
     _from_text(lambda text: [part.strip() for part in re.split("[;\n]", text) if part.strip()]),
 ]
 Names = Annotated[tuple[str, ...], _from_text(split_list)]
+Phrases = Annotated[tuple[str, ...], _from_text(split_phrases)]
 Secrets = Annotated[tuple[Annotated[SecretStr, Field(min_length=16)], ...], _from_text(split_list)]
 Networks = Annotated[tuple[IPv4Network | IPv6Network, ...], _from_text(split_list)]
 Hosts = Annotated[

@@ -23,6 +23,7 @@ from photo_pipeline.settings.field_types import (
     Names,
     Networks,
     Origins,
+    Phrases,
     Pixels,
     PublicUrlSetting,
     Seconds,
@@ -229,7 +230,8 @@ class WorkSettings(Section):
     """The time limit for one photo in one stage. With the default of `PHOTO_CONSUMER_TIMEOUT_S`, it
     can be at most 690 seconds."""
     stage_memory_bytes: Bytes = Field(2048 * MIB, ge=256 * MIB)
-    """The address space of a child process. Libraries get 96 MiB more, the image model 160 MiB."""
+    """The address space of a child process. Libraries get 96 MiB more, the image model 160 MiB,
+    and `PHOTO_UNSAFE_MODEL` 1.5 times its size."""
     consumer_timeout_s: Seconds = Field(1800, ge=600, le=7 * 86_400)
     """RabbitMQ's `consumer_timeout`. Set it if your broker uses another value. RabbitMQ redelivers
     messages that are not acknowledged in this time, so workers acknowledge or requeue them before
@@ -245,6 +247,12 @@ class WorkSettings(Section):
     object_labels: FilePath | None = None
     """A text file with the object detector's class names, one per line. `detect` checks it at
     startup. Default: the names in the model, or else those of COCO."""
+    unsafe_model: str | None = None
+    """An ONNX image classifier that replaces Open-NSFW: a folder, or a Hugging Face repository as
+    `owner/name` or `owner/name@revision`. See docs/reference/detection.md."""
+    unsafe_labels: Phrases = Field(("nsfw",), min_length=1)
+    """The classes of that classifier whose probabilities add up to the NSFW score, separated by
+    commas, in any letter case."""
     c2pa_trust_file: FilePath | None = None
     """A PEM file with the certificates to trust in the Content Credentials of uploads."""
 
@@ -260,6 +268,8 @@ class WorkSettings(Section):
     def _consistent(self) -> Self:
         if self.object_labels is not None and self.object_model is None:
             raise ValueError("PHOTO_OBJECT_MODEL is missing; PHOTO_OBJECT_LABELS names its classes")
+        if self.unsafe_labels != ("nsfw",) and self.unsafe_model is None:
+            raise ValueError("PHOTO_UNSAFE_MODEL is missing; PHOTO_UNSAFE_LABELS names its classes")
         longest_s = self.handling_s - STAGE_OVERHEAD_S
         if self.stage_timeout_s > longest_s:
             raise ValueError(

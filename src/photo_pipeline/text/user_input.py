@@ -167,6 +167,11 @@ def split_list(text: str) -> list[str]:
     return _split(text, _SEPARATORS)
 
 
+def split_phrases(text: str) -> list[str]:
+    """Split a list like ``split_list``, but not at spaces."""
+    return _split(text, re.compile(r"[,;\n]"))
+
+
 def split_urls(text: str) -> list[str]:
     """Split a list of URLs like ``split_list``; semicolons inside of URLs stay."""
     return _split(text, _URL_SEPARATORS)

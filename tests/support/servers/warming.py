@@ -23,7 +23,7 @@ from photo_pipeline.stages import load
 from support.models import change_model_settings
 from support.paths import SAMPLES
 
-OTHER_MODELS = ("--models-dir", "--object-")
+OTHER_MODELS = ("--models-dir", "--object-", "--unsafe-model")
 """Arguments of a child process that needs other models than the template has loaded."""
 MODELS_FOLDER = cache_folder()
 """The folder of the template's models. A fork with another home folder has its own."""

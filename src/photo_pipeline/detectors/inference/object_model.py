@@ -1,10 +1,10 @@
 """Read the hash and the class names of the operator's object model."""
 
-import hashlib
 from functools import cache
 from pathlib import Path
 from unicodedata import normalize
 
+from photo_pipeline.detectors.inference.classifier_files import sha256_of
 from photo_pipeline.detectors.inference.model_settings import model_settings
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.text.user_input import read_text, split_lines
@@ -14,7 +14,7 @@ def object_model_sha256() -> str | None:
     """Return the SHA-256 of the object model, or None if there is none or it cannot be read."""
     path = model_settings().object_model
     try:
-        return None if path is None else _sha256(path)
+        return None if path is None else sha256_of(path)
     except OSError:
         return None
 
@@ -36,10 +36,3 @@ def check_class_names(path: Path) -> None:
     """Raise SettingsError unless the file has class names."""
     with reading_setting("PHOTO_OBJECT_LABELS"):
         read_class_names(path)
-
-
-@cache
-def _sha256(path: Path) -> str:
-    """Return the hash. It is cached like the loaded model, even if the file changes later."""
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()

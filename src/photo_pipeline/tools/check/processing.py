@@ -3,8 +3,10 @@
 import asyncio
 from collections.abc import Collection, Sequence
 from datetime import UTC, datetime
+from typing import Final
 
 from photo_pipeline.content_credentials.opening import EXPIRY_WARNING, open_signer
+from photo_pipeline.detectors.inference.classifier_files import repository_to_download
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import (
     TEXT_MODELS,
@@ -23,6 +25,8 @@ from photo_pipeline.settings import HttpSettings, Settings, SigningSettings, Wor
 from photo_pipeline.stages import load
 from photo_pipeline.tools.check.finding import Finding, failed, ok, warning
 from photo_pipeline.worker.sandbox.executor import sandbox
+
+DOWNLOAD_REMEDY: Final = "let the role download it, or run photo-pipeline download-models"
 
 
 async def check_presets(settings: Settings) -> Finding:
@@ -50,6 +54,8 @@ async def check_formats(settings: HttpSettings) -> Finding:
 
 async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding:
     """Start a child process with *stages* and its models, as a worker does."""
+    if DETECT in stages and (repository := repository_to_download()):
+        return warning(f"{repository} is not downloaded, or no folder", DOWNLOAD_REMEDY)
     try:
         async with sandbox(stages, settings.model_copy(update={"concurrency": 1})) as pool:
             missing = {name: why for stage in stages for name, why in load(stage).missing().items()}
@@ -99,10 +105,7 @@ async def check_search(settings: Settings) -> Finding:
     if level == "tags":
         return ok(f"similar photos {capacity}; about needs PHOTO_UNDERSTANDING=search")
     if problem := await asyncio.to_thread(_text_model_problem):
-        return warning(
-            f"about and rules wait for the text model: {problem}",
-            "let the role download it, or run photo-pipeline download-models",
-        )
+        return warning(f"about and rules wait for the text model: {problem}", DOWNLOAD_REMEDY)
     return ok(f"about and similar photos {capacity}")
 
 

@@ -1,7 +1,7 @@
 """Upload many photos concurrently and follow them, in constant memory."""
 
 import asyncio
-from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -10,7 +10,7 @@ from uuid import uuid4
 
 from photo_pipeline import client
 from photo_pipeline.errors import UnknownPhotoError
-from photo_pipeline.running.lifecycle import cancel_all
+from photo_pipeline.running.lifecycle import cancel_all, run_until
 from photo_pipeline.text.user_input import find_word
 from photo_pipeline.tools.client.connection import connected
 from photo_pipeline.tools.submit.output.saved import SaveFolder
@@ -118,7 +118,7 @@ async def submit_each(
             )
             await batch.run(max(1, concurrency))
 
-    await _run_until(stop or asyncio.Event(), work())
+    await run_until(stop or asyncio.Event(), work())
     for index, result in started.results.items():  # only interrupted files are left
         emit(index, result)
     return started.count
@@ -285,14 +285,3 @@ async def with_preset(service: client.Client, order: Order) -> Order:
     return replace(
         order, fields=fields, preset=preset["name"], preset_version=str(preset["version"])
     )
-
-
-async def _run_until(stop: asyncio.Event, work: Coroutine[None, None, None]) -> None:
-    working = asyncio.create_task(work)
-    stopping = asyncio.create_task(stop.wait())
-    try:
-        await asyncio.wait({working, stopping}, return_when=asyncio.FIRST_COMPLETED)
-        if working.done():
-            await working
-    finally:
-        await cancel_all(working, stopping)

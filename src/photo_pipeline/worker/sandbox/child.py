@@ -15,6 +15,7 @@ import sys
 import traceback
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
+from dataclasses import fields
 from pathlib import Path
 from typing import Any, BinaryIO, Final
 
@@ -23,7 +24,12 @@ from photo_pipeline.content_credentials.reading import use_trust_list
 from photo_pipeline.detectors.inference.model_settings import ModelSettings, use_model_settings
 from photo_pipeline.domain.dead_letters.error_origin import origin_of
 from photo_pipeline.domain.stage import ORIGINAL, Stage
-from photo_pipeline.errors import MemoryLimitError, PhotoPipelineError, UnexpectedError
+from photo_pipeline.errors import (
+    MemoryLimitError,
+    PhotoPipelineError,
+    SettingsError,
+    UnexpectedError,
+)
 from photo_pipeline.imaging.decode.out_of_memory import is_out_of_memory
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.imaging.metadata.upload import read_upload
@@ -47,9 +53,11 @@ def main() -> None:
     parser.add_argument("--memory-bytes", type=int, required=True)
     parser.add_argument("--max-pixels", type=int, required=True)
     parser.add_argument("--understanding", default="off")
-    parser.add_argument("--models-dir", type=Path)
+    parser.add_argument("--models-dir", dest="folder", type=Path)
     parser.add_argument("--object-model", type=Path)
     parser.add_argument("--object-labels", type=Path)
+    parser.add_argument("--unsafe-model")
+    parser.add_argument("--unsafe-label", dest="unsafe_labels", action="append")
     parser.add_argument("--trust-list", type=Path)
     arguments = parser.parse_args()
     for number in (signal.SIGINT, signal.SIGTERM):
@@ -60,17 +68,16 @@ def main() -> None:
     _set_limits(arguments.memory_bytes)
     memory.report_out_of_memory_crashes()
     limit_pixels(arguments.max_pixels)
-    models = ModelSettings(
-        folder=arguments.models_dir,
-        understanding=arguments.understanding,
-        object_model=arguments.object_model,
-        object_labels=arguments.object_labels,
-    )
-    use_model_settings(models)
+    models = {field.name: getattr(arguments, field.name) for field in fields(ModelSettings)}
+    use_model_settings(ModelSettings(**models))
     use_trust_list(arguments.trust_list)
     stages = {name: load(name) for name in arguments.stage}
-    for stage in stages.values():
-        stage.warm()
+    try:
+        for stage in stages.values():
+            stage.warm()
+    except SettingsError as error:
+        protocol.send(channel, SandboxPacket({"invalid_setting": error.message}))
+        return
     gc.freeze()  # the garbage collector need not scan modules and models again
     heap = memory.ChildHeap()
     # Confine last, because models may be anywhere, and loading one may write to the cache folder.

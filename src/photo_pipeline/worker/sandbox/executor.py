@@ -11,7 +11,7 @@ access. Such stages get separate child processes.
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby
 from typing import Any, BinaryIO, Final, NamedTuple
 
@@ -108,13 +108,10 @@ async def sandbox(stages: Sequence[str], settings: WorkSettings) -> AsyncIterato
     stages can be confined, the confined and the unconfined stages each get that many.
     """
     # The worker runs no model, but needs these settings to decide whether to reuse a detection.
-    models = ModelSettings(
-        folder=settings.models_dir,
-        understanding=settings.understanding,
-        object_model=settings.object_model,
-        object_labels=settings.object_labels,
+    models = ModelSettings.without_objects(settings)
+    use_model_settings(
+        replace(models, object_model=settings.object_model, object_labels=settings.object_labels)
     )
-    use_model_settings(models)
     use_trust_list(settings.c2pa_trust_file)  # report an invalid file before any child starts
     confined = {name: load(name).confined for name in stages}
     if undeclared := [name for name in stages if confined[name] is None]:

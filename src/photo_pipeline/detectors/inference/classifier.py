@@ -1,0 +1,117 @@
+"""Run an image classifier that was exported from transformers as ONNX.
+
+This module repeats the few preprocessing steps of transformers, which is a large dependency.
+"""
+
+import json
+import re
+from collections.abc import Collection, Mapping
+from pathlib import Path
+from textwrap import shorten
+from typing import Any, Final
+
+import numpy as np
+from PIL import Image
+
+from photo_pipeline.detectors.inference.classifier_files import (
+    CONFIG,
+    NO_ONNX,
+    PREPROCESSOR,
+    onnx_files,
+)
+from photo_pipeline.detectors.inference.session import Array, open_session, run
+from photo_pipeline.text.user_input import read_text
+
+KEEPS_ASPECT_RATIO: Final = re.compile(r"Bit|CLIP|ConvNext|Levit|Mobile|PoolFormer")
+"""Image processors for which a single number as ``size`` is the shortest edge, not a square."""
+MIN_UNCROPPED_SIDE: Final = 384  # from this size on, ConvNext's processor ignores ``crop_pct``
+MAX_LISTED_CLASSES: Final = 600  # characters
+
+
+class ImageClassifier:
+    """The model in *folder*, and its classes named *labels*. Raises errors of any type."""
+
+    def __init__(self, folder: Path, labels: Collection[str]) -> None:
+        if not (files := onnx_files(folder)):
+            raise ValueError(NO_ONNX if folder.is_dir() else "no such folder, or not downloaded")
+        config, self._preprocessor = _read_json(folder / CONFIG), _read_json(folder / PREPROCESSOR)
+        names = config.get("id2label") or dict(enumerate(config.get("label_names", ())))  # or timm
+        self._class_count = len(names)
+        self._indexes = list({index for label in labels for index in _find_class(label, names)})
+        self._multi_label = config.get("problem_type") == "multi_label_classification"
+        self._session = open_session(files[0])
+        self.score(Image.new("RGB", (64, 48), "grey"))  # fail now, not with the first photo
+
+    def score(self, picture: Image.Image) -> float:
+        """Return the sum of the probabilities of the classes, at most 1."""
+        is_half = self._session.get_inputs()[0].type == "tensor(float16)"
+        pixels = preprocess(picture, self._preprocessor).astype("f2" if is_half else "f4")
+        values = run(self._session, pixels)[0].astype(np.float64).ravel()
+        if len(values) != self._class_count or not np.isfinite(values).all():  # NaN would pass
+            raise ValueError(f"the model's output is not {self._class_count} numbers, one a class")
+        independent = self._multi_label or len(values) == 1
+        are_probabilities = (
+            self._session.get_outputs()[0].name != "logits"
+            and 0 <= values.min() <= values.max() <= 1
+            and (independent or np.isclose(values.sum(), 1, atol=0.01))
+        )
+        if not are_probabilities:  # apply the sigmoid or the softmax, without overflow
+            total = np.logaddexp(0, values) if independent else np.logaddexp.reduce(values)
+            values = np.exp(values - total)
+        return min(float(values[self._indexes].sum()), 1.0)
+
+
+def _read_json(path: Path) -> Any:
+    try:
+        return json.loads(read_text(path))
+    except json.JSONDecodeError as error:
+        raise ValueError(f"{path} is not JSON: {error}") from None
+
+
+def _find_class(label: str, names: Mapping[Any, str]) -> list[int]:
+    """Return the indexes of the classes named *label*. A name may list synonyms: "tabby, cat"."""
+    synonyms = {int(i): re.split(r"\s*,\s*", name.strip().casefold()) for i, name in names.items()}
+    if found := [index for index in synonyms if label.casefold() in synonyms[index]]:
+        return found
+    classes = shorten("; ".join(names.values()), MAX_LISTED_CLASSES) or "none (no id2label)"
+    raise ValueError(f"PHOTO_UNSAFE_LABELS names {label!r}, but its classes are: {classes}")
+
+
+def preprocess(picture: Image.Image, config: Mapping[str, Any]) -> Array:
+    """Return an RGB picture as 1 x 3 x height x width, as preprocessor_config.json describes."""
+    processor = config.get("image_processor_type") or config.get("feature_extractor_type", "")
+    pixels = np.asarray(_resize(picture, config, processor), np.float32)
+    if config.get("do_rescale", True):
+        pixels = pixels * config.get("rescale_factor", 1 / 255) - config.get("rescale_offset", 0)
+    is_mobile_vit = processor.startswith("MobileViT")
+    if config.get("do_normalize", not is_mobile_vit):
+        pixels = (pixels - config.get("image_mean", 0.5)) / config.get("image_std", 0.5)
+    if config.get("include_top"):  # EfficientNet divides twice
+        pixels = pixels / config["image_std"]
+    if config.get("do_flip_channel_order", is_mobile_vit):
+        pixels = pixels[..., ::-1]
+    return np.ascontiguousarray(pixels.transpose(2, 0, 1)[None], np.float32)
+
+
+def _resize(picture: Image.Image, config: Mapping[str, Any], processor: str) -> Image.Image:
+    """Resize and crop in one step, because a thin strip could fill the memory once resized."""
+    if not (size := config.get("size")):
+        raise ValueError(f"{PREPROCESSOR} has no size")
+    crop = _sides(config.get("crop_size") or size if config.get("do_center_crop") else size)
+    share = config.get("crop_pct") or (0.875 if processor.startswith(("ConvNext", "Levit")) else 1)
+    width, height = (int(side / share) for side in _sides(size))
+    is_edge = KEEPS_ASPECT_RATIO.match(processor) if isinstance(size, int) else "width" not in size
+    if processor.startswith("ConvNext") and crop[0] >= MIN_UNCROPPED_SIDE:
+        width, height = crop
+    elif is_edge:
+        width, height = (width * side // min(picture.size) for side in picture.size)
+    left, top = (width - crop[0]) // 2, (height - crop[1]) // 2
+    corners = np.array([(left, top), (left + crop[0], top + crop[1])])
+    (x0, y0), (x1, y1) = corners * picture.size / (width, height)
+    return picture.resize(crop, config.get("resample", Image.Resampling.BILINEAR), (x0, y0, x1, y1))
+
+
+def _sides(size: int | Mapping[str, int]) -> tuple[int, int]:
+    if isinstance(size, int):
+        return size, size
+    return (size["width"], size["height"]) if "width" in size else _sides(size["shortest_edge"])
