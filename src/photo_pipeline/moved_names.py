@@ -4,12 +4,14 @@ Programs that use an old name keep running, with a DeprecationWarning that gives
 """
 
 import sys
+import tomllib
 import warnings
 from collections.abc import Callable, Sequence
 from functools import wraps
 from importlib import import_module
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec
+from pathlib import Path
 from types import ModuleType
 from typing import Any, Final, ParamSpec, TypeVar
 
@@ -18,96 +20,9 @@ PREFIX: Final = "photo_pipeline."
 P = ParamSpec("P")
 T = TypeVar("T")
 
-MOVED: Final = {
-    "client.batch": "tools.submit.batch",
-    "client.progress": "tools.submit.progress",
-    "client.result": "tools.submit.result",
-    "detectors.faces.Cascade": "detectors.inference.session.Session",
-    "detectors.faces.OVERLAP_AT_ONE_SCALE": "detectors.faces.OVERLAP",
-    "detectors.faces.SMALLEST_FACE": "detectors.faces.SMALLEST",
-    "detectors.faces.THOROUGH": "detectors.faces_to_blur.THOROUGH",
-    "detectors.faces.THOROUGH_FACES": "detectors.faces_to_blur.THOROUGH_FACES",
-    "detectors.hiding": "detectors.faces_to_blur",
-    "detectors.hiding.Known": "detectors.faces_to_blur.KnownFaces",
-    "detectors.hiding.ToHide": "detectors.faces_to_blur.FacesToHide",
-    "detectors.registry.Findings": "detectors.registry.Detections",
-    "detectors.registry.REMEDIES": "detectors.models.REMEDIES",
-    "detectors.registry.look": "detectors.registry.run_detectors",
-    "domain.document.map_addresses": "domain.document.map_urls",
-    "domain.encoding": "domain.presets.encoding",
-    "domain.messages.TrialAnswer": "domain.messages.DryRunResponse",
-    "domain.messages.TrialError": "domain.messages.DryRunError",
-    "domain.messages.TrialMessage": "domain.messages.DryRunMessage",
-    "domain.metadata": "domain.presets.metadata",
-    "domain.preset": "domain.presets.preset",
-    "domain.rendition": "domain.presets.rendition",
-    "domain.trace": "domain.trace_context",
-    "embedded": "tools.embedded",
-    "embedded.launcher": "tools.embedded.servers",
-    "embedded.servers": "tools.embedded.servers",
-    "imaging.animation": "imaging.decode.animation",
-    "imaging.colour": "imaging.decode.colour",
-    "imaging.crop": "imaging.resize.crop",
-    "imaging.decode.animation.LEAST_DURATION_MS": "imaging.decode.animation.MIN_DURATION_MS",
-    "imaging.decode.opening.limit_pixels": "imaging.decode.pixel_limit.limit_pixels",
-    "imaging.difference": "imaging.checks.difference",
-    "imaging.encode.LEAST_QUALITY": "imaging.encode.MIN_QUALITY",
-    "imaging.exif": "imaging.metadata.exif",
-    "imaging.exposure": "imaging.analysis.exposure",
-    "imaging.fidelity": "imaging.checks.fidelity",
-    "imaging.framing": "imaging.resize.framing",
-    "imaging.lab": "imaging.cielab",
-    "imaging.lettering": "imaging.watermark.lettering",
-    "imaging.look": "imaging.watermark.style",
-    "imaging.look.Look": "imaging.watermark.style.WatermarkStyle",
-    "imaging.mark": "imaging.watermark.mark",
-    "imaging.marked": "imaging.watermark.marking",
-    "imaging.metadata.Metadata": "imaging.metadata.file_metadata.Metadata",
-    "imaging.metadata.read_metadata": "imaging.metadata.file_metadata.read_metadata",
-    "imaging.opening": "imaging.decode.opening",
-    "imaging.orientation": "imaging.decode.orientation",
-    "imaging.orientation.displayed_size": "imaging.decode.pixel_shape.displayed_size",
-    "imaging.palette": "imaging.analysis.palette",
-    "imaging.perceptual": "imaging.analysis.perceptual_hash",
-    "imaging.placing": "imaging.watermark.placement",
-    "imaging.probe": "imaging.decode.probe",
-    "imaging.receipts": "imaging.checks.receipts",
-    "imaging.receipts.Claim": "imaging.checks.receipts.Expected",
-    "imaging.resize.crop.LEAST_FACE": "imaging.resize.crop.MIN_FACE",
-    "imaging.resize.ground.LEAST_DIFFERENCE": "imaging.resize.ground.MIN_DIFFERENCE",
-    "imaging.saliency": "imaging.resize.saliency",
-    "imaging.sharpness": "imaging.analysis.sharpness",
-    "imaging.sniff": "imaging.decode.sniff",
-    "imaging.synthetic": "tools.soak.synthetic_photos",
-    "imaging.watermark.arrangement.CACHED_LOGOS": "imaging.watermark.logo.CACHED_LOGOS",
-    "imaging.watermark.arrangement.MAX_LOGO_BYTES": "imaging.watermark.logo.MAX_LOGO_BYTES",
-    "imaging.watermark.arrangement.MAX_LOGO_PIXELS": "imaging.watermark.logo.MAX_LOGO_PIXELS",
-    "imaging.watermark.style.CACHED_LOGOS": "imaging.watermark.logo.CACHED_LOGOS",
-    "imaging.watermark.style.LEGIBLE_PX": "imaging.watermark.arrangement.LEGIBLE_PX",
-    "imaging.watermark.style.MAX_LOGO_BYTES": "imaging.watermark.logo.MAX_LOGO_BYTES",
-    "imaging.watermark.style.MAX_LOGO_PIXELS": "imaging.watermark.logo.MAX_LOGO_PIXELS",
-    "imaging.watermark.style.arrange": "imaging.watermark.arrangement.arrange",
-    "imaging.watermark.style.is_legible": "imaging.watermark.arrangement.is_legible",
-    "imaging.watermark.style.make_mark": "imaging.watermark.arrangement.make_mark",
-    "imaging.xmp": "imaging.metadata.xmp",
-    "imaging.xmp.make_xmp": "imaging.metadata.xmp_packet.make_xmp",
-    "inference": "detectors.inference",
-    "inference.session": "detectors.inference.session",
-    "metrics.LAG_EVERY_S": "metrics.LAG_INTERVAL_S",
-    "soak": "tools.soak",
-    "soak.synthetic_photos": "tools.soak.synthetic_photos",
-    "storage.deliveries": "storage.delivery_log",
-    "storage.deliveries.Deliveries": "storage.delivery_log.DeliveryLog",
-    "storage.files": "storage.local.files",
-    "storage.files.open_blobs": "storage.backends.open_blobs",
-    "storage.mongo.open_database": "storage.mongo.client.open_database",
-    "storage.mongo_photos": "storage.mongo.photos",
-    "tools.client.batch": "tools.submit.batch",
-    "tools.client.progress": "tools.submit.progress",
-    "tools.client.result": "tools.submit.result",
-    "webhooks.sender.QUOTED_BYTES": "webhooks.response.QUOTED_BYTES",
-}
-"""The new path of each moved module, and of each name that has moved or was renamed on its own."""
+
+RENAMES: Final = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))
+MOVED: Final[dict[str, str]] = RENAMES["moved"]
 
 REMOVED: Final = {
     f"detectors.faces.{name}": "it belonged to MTCNN, which YuNet has replaced; use "

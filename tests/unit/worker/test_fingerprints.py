@@ -1,7 +1,7 @@
 """Errors raised by the worker itself keep the fingerprints that they had in release 0.1.0.
 
 A fingerprint contains names of modules and functions. After a rename, equal dead letters would form
-a new group; ``domain/dead_letters/error_origin.py`` can map a module to its former name.
+a new group; ``moved_names.toml`` can map a module to its former name.
 """
 
 from typing import cast

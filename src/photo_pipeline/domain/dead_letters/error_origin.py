@@ -13,7 +13,9 @@ from photo_pipeline.errors import (
     TooManyPixelsError,
     UnreadableImageError,
 )
+from photo_pipeline.moved_names import RENAMES
 
+_FORMER_NAMES: Final[dict[str, str]] = RENAMES["former_frames"]
 _PACKAGE: Final = __name__.partition(".")[0]
 _MAX_FRAMES: Final = 40  # so that the depth of a runaway recursion does not change the fingerprint
 _MAX_CHARACTERS: Final = 120  # per name
@@ -23,61 +25,6 @@ _BAD_PHOTO_CODES: Final = frozenset(
     error.code for error in (UnreadableImageError, TooManyPixelsError, MemoryLimitError)
 )
 """Fingerprints ignore the origin of these errors, because it varies with the photo."""
-
-_FORMER_PACKAGES: Final = {
-    "content_credentials.": "credentials.",
-    "detectors.inference.": "inference.",
-    "urls.": "addresses.",
-}
-_FORMER_NAMES: Final = {
-    "broker.connection.amqp_errors": "broker.connection.translated",
-    "broker.publisher._with_retries": "broker.publisher._patiently",
-    "credentials.jumbf": "credentials.boxes",
-    "domain.blocklist": "domain.known",
-    "domain.pictures.content_credentials": "domain.credentials",
-    "domain.removal.blocklist": "domain.known",
-    "domain.texts.fields": "domain.texts",
-    "imaging.checks.padding": "imaging.ground",
-    "imaging.checks.padding.crop_padding": "imaging.ground.without_ground",
-    "imaging.containers.isobmff": "imaging.blocks_boxes",
-    "imaging.decode.jpeg.reduced": "imaging.reduced",
-    "imaging.decode.jpeg.strips": "imaging.jpeg_strips",
-    "imaging.decode.reduced_jpeg": "imaging.reduced",
-    "imaging.watermark.marking": "imaging.marked",
-    "inference.bounding_boxes": "inference.boxes",
-    "stages.detect._facts_are_current": "stages.detect._complete",
-    "stages.resize._facts_are_current": "stages.resize._complete",
-    "storage.local.os_errors.os_errors": "storage.os_errors.translated",
-    "storage.mongo.client.mongo_errors": "storage.client.translated",
-    "storage.mongo.installation.state": "storage.installation",
-    "storage.mongo.owners.profiles": "storage.owners",
-    "storage.mongo.owners.usage": "storage.owner_usage",
-    "storage.s3.errors.s3_errors": "storage.errors.translated",
-    "subscribers.archive._naming": "subscribers.archive._told_of",
-    "subscribers.notify._raise_anew": "subscribers.notify._raise_worst",
-    "text.user_input": "text.typed_text",
-    "transforms.detect._blur": "transforms.detect._hidden_in",
-    "transforms.detect._blur_all": "transforms.detect._hidden",
-    "transforms.detect._blur_gain_map": "transforms.detect._hide_in_map",
-    "transforms.detect._encode_copies": "transforms.detect._published",
-    "worker.attempt": "worker.passage",
-    "worker.detection.store_vector": "worker.vectors.store_vector",
-    "worker.events.distributor": "worker.event_distributor",
-    "worker.events.erasure": "worker.erased_events",
-    "worker.events.failures": "worker.event_failures",
-    "worker.execution.stage_runner": "worker.maker",
-    "worker.execution.stage_runner._plan": "worker.maker._run_together",
-    "worker.progress": "worker.passage",
-    "worker.sandbox.pool": "worker.children",
-    "worker.sandbox.process": "worker.child_process",
-    "worker.sandbox.protocol": "worker.frames",
-    "worker.sandbox.responses": "worker.answers",
-    "worker.stage_runner": "worker.maker",
-}
-"""Modules and functions that were renamed, with the names that older fingerprints contain.
-
-Keep the row of a module that moves again, because older workers still send that name.
-"""
 
 
 def origin_of(error: BaseException) -> Origin:
@@ -115,7 +62,7 @@ def _former(frame: str) -> str:
 
     For example, ``imaging.decode.opening.f`` was ``imaging.opening.f``.
     """
-    for package, former in _FORMER_PACKAGES.items():
+    for package, former in RENAMES["former_packages"].items():
         if frame.startswith(package):
             frame = former + frame.removeprefix(package)
     if frame in _FORMER_NAMES:
