@@ -21,11 +21,11 @@ async def test_sign_in_shows_only_what_the_scopes_allow(
     await page.goto(f"{api.url}/#/photos?color=blue")
     field = page.get_by_label("API key")
     await field.fill("photo_wrong")
-    await page.get_by_role("button", name="Open").click()
-    await expect(page.get_by_text("This key is unknown, or has been withdrawn.")).to_be_visible()
+    await page.get_by_role("button", name="Continue").click()
+    await expect(page.get_by_text("This key is invalid or has been revoked.")).to_be_visible()
     await field.fill(f" {key} ")
     await page.keyboard.press("Enter")
-    await expect(page.get_by_role("heading", name="No photo matches")).to_be_visible()
+    await expect(page.get_by_role("heading", name="No matching photos")).to_be_visible()
     await expect(page.get_by_role("button", name="Upload", exact=True)).to_be_visible()
     await expect(page.get_by_role("link", name="Photos", exact=True)).to_be_visible()
     await expect(page.get_by_role("link", name="Operations")).to_be_hidden()
@@ -33,14 +33,14 @@ async def test_sign_in_shows_only_what_the_scopes_allow(
     assert key not in await page.evaluate("JSON.stringify([document.cookie, {...localStorage}])")
 
     await page.reload()
-    await expect(page.get_by_role("heading", name="No photo matches")).to_be_visible()
+    await expect(page.get_by_role("heading", name="No matching photos")).to_be_visible()
     # The session ends while a photo is open: several requests are refused at once.
     await page.goto(f"{api.url}/#/photos/unknown")
     await page.context.clear_cookies()
     await page.evaluate("for (const _ of 'abc') dispatchEvent(new Event('hashchange'))")
     await field.fill(key)
     await page.keyboard.press("Enter")
-    await expect(page.get_by_role("heading", name="No such photo")).to_be_visible()
+    await expect(page.get_by_role("heading", name="Photo not found")).to_be_visible()
     await page.keyboard.press("?")
     await expect(page.get_by_role("dialog")).to_contain_text("Signed in as reader.")
     await page.get_by_role("button", name="Sign out").click()
@@ -61,9 +61,9 @@ async def test_uploads_within_the_limits_of_a_key(fleet: Fleet, page: Page) -> N
     await expect(page.locator("a.tile")).to_have_count(1)
     await drop(page, [SAMPLES / "galaxies.webp"])
     uploads = page.get_by_role("region", name="Uploads")
-    await expect(uploads).to_contain_text("1 cannot be used")
+    await expect(uploads).to_contain_text("1 failed")
     await uploads.get_by_role("link").click()
-    refused = "galaxies.webp: your key allows no more uploads until 00:00 UTC"
+    refused = "galaxies.webp: your key has reached its daily upload limit"
     await expect(page.get_by_text(refused)).to_be_visible()
 
 

@@ -62,6 +62,6 @@ async def test_only_exact_matches_without_the_search_role(page: Page, seen: Seen
         assert (await refused.value).status == 503
         await expect(page.locator(".tile")).to_have_text(["IMG_0001.jpg"])
         await page.goto(f"{served.url}/#/photos?q=zebra")
-        await expect(page.get_by_role("heading", name="No photo matches")).to_be_visible()
+        await expect(page.get_by_role("heading", name="No matching photos")).to_be_visible()
         await expect(page.get_by_text("Best matches")).to_be_hidden()
         assert seen.complaints == []

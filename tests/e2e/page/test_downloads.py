@@ -32,4 +32,4 @@ async def test_selection_downloads_as_zip_or_shows_the_error(browser: Browser) -
         await page.get_by_role("checkbox", name="Select IMG_0002.jpg").check(force=True)
         await page.keyboard.press("d")
         await page.keyboard.press("Enter")
-        await expect(page.get_by_text("cannot be downloaded")).to_be_visible()
+        await expect(page.get_by_text("Could not download")).to_be_visible()

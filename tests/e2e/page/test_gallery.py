@@ -84,7 +84,7 @@ async def test_many_waiting_photos_are_folded(page: Page, seen: Seen) -> None:
         await expect(page.locator(".tile img").first).to_be_in_viewport()
         box = await page.locator(".tile").first.bounding_box()
         counted.set()
-        await expect(page.get_by_role("button", name="In work 300")).to_be_visible()
+        await expect(page.get_by_role("button", name="In progress 300")).to_be_visible()
         assert await page.locator(".tile").first.bounding_box() == box
 
         # Only one tile shows "Waiting"; the others, and all narrow ones, show only steps.
@@ -99,7 +99,7 @@ async def test_many_waiting_photos_are_folded(page: Page, seen: Seen) -> None:
         change = {"type": "photo.done", "photo_id": ready, "revision": photo["revision"]}
         streams[0].send(json.dumps(change | {"at": photo["updated_at"], "photo": photo}))
         await expect(page.locator(f".tile[href='#/photos/{ready}'] img")).to_be_visible()
-        await page.get_by_role("button", name="more photos wait").first.click()
+        await page.get_by_role("button", name="more photos are waiting").first.click()
         await expect(page.locator(".tile img")).to_have_count(0)
         assert seen.complaints == []
 
@@ -112,7 +112,7 @@ async def test_missing_alt_text_falls_back_to_a_tag_or_label(page: Page, seen: S
     }
     async with gallery(3, changes=changes) as service:
         await page.goto(service.url)
-        await expect(page.get_by_role("link", name="perhaps kitten")).to_be_visible()
+        await expect(page.get_by_role("link", name="may show kitten")).to_be_visible()
         tile = page.get_by_role("link", name="perhaps Egyptian cat")
         await expect(tile).to_have_attribute("href", f"#/photos/{service.ids[1]}")
         await page.get_by_role("checkbox", name="Select IMG_0001.jpg").check(force=True)
@@ -168,12 +168,12 @@ async def test_filters_are_typed_and_deleted_one_after_the_other(
     for typed, tiles in (("cat", 1), ("brown", 1), ("failed", 0)):
         await page.keyboard.type(typed)
         await page.keyboard.press("Enter")
-        await expect(page.get_by_role("button", name=f"Without {typed}")).to_be_visible()
+        await expect(page.get_by_role("button", name=f"Remove the filter {typed}")).to_be_visible()
         await expect(page.locator(".tile")).to_have_count(tiles)
         await expect(page.get_by_role("listbox", name="Filters")).to_be_hidden()
     for left in (2, 1, 0):
         await page.keyboard.press("Backspace")
-        await expect(page.get_by_role("button", name="Without")).to_have_count(left)
+        await expect(page.get_by_role("button", name="Remove the filter")).to_have_count(left)
     await expect(page.locator(".tile")).to_have_count(2)
 
 
@@ -198,10 +198,10 @@ async def test_photos_are_found_by_name_folder_and_day(
     await page.goto(f"{api.url}/#/photos?folder=iceland")
     await expect(page.locator(".tile")).to_have_count(2)
     await page.get_by_role("combobox", name="Filter photos").click()
-    await page.get_by_role("option", name="Other days").click()
-    await page.get_by_label("Last day").fill("2001-02-03")
+    await page.get_by_role("option", name="Custom range").click()
+    await page.get_by_label("To", exact=True).fill("2001-02-03")
     await page.get_by_role("button", name="Show", exact=True).click()
-    await expect(page.get_by_text("No photo matches")).to_be_visible()
+    await expect(page.get_by_text("No matching photos")).to_be_visible()
     assert page.url.endswith("#/photos?folder=iceland&to=2001-02-03")
     assert seen.complaints == []
 

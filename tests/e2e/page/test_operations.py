@@ -37,17 +37,17 @@ async def test_failure_group_gets_a_dry_run_and_a_replay(
 
     await page.goto(f"{api.url}/#/operations")
     await expect(page.get_by_role("heading", level=1)).to_have_text(
-        "3 photos failed. All else is well.", timeout=WITHIN_MS
+        "3 photos failed. Everything else is fine.", timeout=WITHIN_MS
     )
     failures = page.get_by_role("region", name="Failures by cause")
     await expect(failures.get_by_role("button", name="The file is damaged")).to_be_visible()
     await expect(failures.get_by_role("link", name="2.png")).to_be_visible()
-    await failures.get_by_role("button", name="Try one").click()
-    await expect(failures).to_contain_text("It fails in the same way.", timeout=WITHIN_MS)
+    await failures.get_by_role("button", name="Test one").click()
+    await expect(failures).to_contain_text("It still fails with the same error.", timeout=WITHIN_MS)
 
     assert await broken.terminate() == 0
     await fleet.start("resize", environment=FAST_RETRIES)
-    await failures.get_by_role("button", name="Try one").click()
+    await failures.get_by_role("button", name="Test one").click()
     await expect(failures).to_contain_text("It works now", timeout=WITHIN_MS)
     await failures.get_by_role("button", name="Replay all 3").click()
     await expect(failures).to_contain_text("Nothing has failed.", timeout=WITHIN_MS)
@@ -141,7 +141,7 @@ async def test_discard_is_the_first_button_for_permanent_failures(page: Page) ->
         await service.fail("slow.jpg", "stage_timeout")
         await page.goto(f"{service.url}/#/operations")
         buttons = page.locator(".actions").get_by_role("button")
-        await expect(buttons).to_have_text(["Discard", "Try one"])
+        await expect(buttons).to_have_text(["Discard", "Test one"])
         await buttons.first.click()
         await expect(buttons).to_have_text(["Discard 2", "Keep"])
         await service.fail("damaged-2.jpg")  # changes the question, and not what has the focus
@@ -150,8 +150,8 @@ async def test_discard_is_the_first_button_for_permanent_failures(page: Page) ->
         await buttons.last.click()
         await expect(buttons.first).to_be_focused()
         await page.get_by_role("button", name="The file is damaged").click()
-        await page.get_by_role("button", name="It took too long").click()
-        await expect(buttons).to_have_text(["Try one", "Replay it", "Discard"])
+        await page.get_by_role("button", name="Processing timed out").click()
+        await expect(buttons).to_have_text(["Test one", "Replay it", "Discard"])
 
 
 async def test_hourly_chart_is_the_same_in_every_browser(
@@ -170,8 +170,8 @@ async def test_hourly_chart_is_the_same_in_every_browser(
                 page = await context.new_page()
                 await page.goto(f"{service.url}/#/operations")
                 for _ in range(2):
-                    hours = page.get_by_role("region", name="The last 24 hours")
-                    latest = "2 photos in the last hour, typically in 12 s"
+                    hours = page.get_by_role("region", name="Last 24 hours")
+                    latest = "2 photos in the last hour, typically ready in 12 s"
                     text = f"{latest}; the first failure was at {first:%H:%M}"
                     await expect(hours.locator("p")).to_contain_text(text)
                     listed = hours.get_by_role("listitem")
@@ -190,7 +190,7 @@ async def test_delayed_job_can_be_undone(page: Page, seen: Seen) -> None:
         assert (await page.request.post(f"{service.url}/jobs", data=body)).ok
         job = page.get_by_role("region", name="Jobs").get_by_role("listitem")
         await expect(job).to_contain_text("Delete: 2 photos")
-        await expect(job).to_contain_text("Begins in")
+        await expect(job).to_contain_text("Starts in")
         await job.get_by_role("button", name="Undo").click()
         await expect(job).to_contain_text("Stopped · 0 of 2")
         await job.get_by_role("link", name="Show the photos").click()
@@ -241,7 +241,7 @@ async def test_headline_reports_retrying_webhooks_and_owed_purges(
         await page.goto(f"{api.url}/#/operations")
         headline = page.get_by_role("heading", level=1)
         await expect(headline).to_have_text(
-            "1 event is waiting for a retry. All else is well.", timeout=WITHIN_MS
+            "1 event is waiting for a retry. Everything else is fine.", timeout=WITHIN_MS
         )
 
         cdn.down = True

@@ -55,11 +55,11 @@ async def test_token_opens_its_owners_gallery(
         await expect(page.get_by_text("1 photo deleted.")).to_be_visible()
 
         await page.goto(f"{api.url}/#/operations")
-        await expect(page.get_by_role("heading", name="There is no such page")).to_be_visible()
+        await expect(page.get_by_role("heading", name="Page not found")).to_be_visible()
         await page.goto(f"{api.url}/#/photos")
         await expect(tiles).to_have_text(["one.jpg", CAT.name])  # a day selects its loaded photos
         await page.get_by_role("checkbox", name="Select Today").check()
-        await expect(page.get_by_role("button", name="Process again")).to_have_count(0)
+        await expect(page.get_by_role("button", name="Reprocess")).to_have_count(0)
         question = page.get_by_role("dialog", name="Delete 2 photos?")
         for choice in ("Cancel", "Delete"):
             assert len((await ada.json("/photos"))["items"]) == 2
@@ -77,7 +77,7 @@ async def test_token_opens_its_owners_gallery(
         await expect(tiles).to_have_text(["ada.jpg", "grace.jpg"])
         await page.locator("#search").click()
         await expect(page.get_by_role("group", name="Uploaded")).to_be_visible()
-        await expect(page.get_by_role("group", name="Last searches")).to_have_count(0)
+        await expect(page.get_by_role("group", name="Recent searches")).to_have_count(0)
         await page.locator("#search").fill("grace")
         await page.get_by_role("group", name="Owner").get_by_role("option").click()
         await expect(page.get_by_role("button", name="Without Owner grace")).to_be_visible()

@@ -53,7 +53,7 @@ async def test_swipe_changes_the_photo_and_other_gestures_do_not(open_photo: Ope
         await expect(page.get_by_role("link", name="Newer photo")).to_be_visible()
         await swipe(page, (100, 200), (300, 190))
         await _shows(page, 10)
-        await expect(page.get_by_role("heading", name="Here already")).to_be_visible()  # drawn last
+        await expect(page.get_by_role("heading", name="Duplicates")).to_be_visible()  # drawn last
         for begin, end, fingers in (
             ((380, 200), (100, 200), 1),  # the browser's own gesture at the edge
             ((300, 200), (100, 200), 2),  # zooms
@@ -73,7 +73,7 @@ async def test_swipe_changes_the_photo_and_other_gestures_do_not(open_photo: Ope
 async def test_a_phone_shows_links_first_and_large_enough(open_photo: Open) -> None:
     async with gallery(2) as service:
         page = await open_photo(service, 0, **PHONE)
-        await expect(page.get_by_role("heading", name="Here already")).to_be_visible()  # drawn last
+        await expect(page.get_by_role("heading", name="Duplicates")).to_be_visible()  # drawn last
         table = page.get_by_role("table")
         top = "one => one.getBoundingClientRect().top"
         copy = page.get_by_role("button", name="Copy the URL of").first
@@ -128,7 +128,7 @@ async def test_texts_are_saved_and_survive_changes_of_the_photo(open_photo: Open
         await page.keyboard.type(" sleep")
         await edit(headline="Siesta", alt_text="One cat")
         await expect(page.get_by_role("textbox", name="Headline")).to_have_value("Siesta")
-        await expect(page.get_by_text("Somebody else has written: One cat")).to_be_visible()
+        await expect(page.get_by_text("Someone else changed this to: One cat")).to_be_visible()
         await expect(alt_text).to_be_focused()
         await expect(alt_text).to_have_value("Two cats sleep")
         await page.get_by_role("textbox", name="Keywords").fill("cats, Doe; sleep")
@@ -188,10 +188,10 @@ async def test_photo_is_reprocessed_with_another_preset(open_photo: Open) -> Non
         await page.reload()
         await _shows(page, 0)
         for preset in (None, "web"):
-            await page.get_by_role("button", name="Process again").click()
+            await page.get_by_role("button", name="Reprocess").click()
             if preset:
                 await page.get_by_label("Preset", exact=True).select_option(preset)
             async with page.expect_response("**/reprocess"):
-                await page.get_by_role("dialog").get_by_role("button", name="Process again").click()
-            await expect(page.get_by_text("is being processed again")).to_be_visible()
+                await page.get_by_role("dialog").get_by_role("button", name="Reprocess").click()
+            await expect(page.get_by_text("Reprocessing ")).to_be_visible()
         assert sent == [{}, {"preset": "web"}]

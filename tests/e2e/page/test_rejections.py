@@ -99,7 +99,7 @@ async def test_undo_does_not_approve_the_picture_of_a_later_run(site: Site, page
     photo = await site.add("a.jpg", "reject", timeline=(run, approval, run), revision=3)
     await site.open(f"photos/{photo}")
     await page.get_by_role("button", name="Undo rejection").click()
-    await site.says("1 photo waits again.")
+    await site.says("1 photo is back in review.")
     assert await site.states(photo) == ["review"]
 
 
@@ -117,7 +117,7 @@ async def test_undo_gives_each_selected_photo_its_earlier_state(site: Site, page
     await page.keyboard.press("Control+a")
     await page.get_by_role("button", name="Reject", exact=True).click()
     await site.decide(faster, "reject")
-    await page.get_by_label("In your own words").press_sequentially("k1")
+    await page.get_by_label("Other reason").press_sequentially("k1")
     await page.keyboard.press("Enter")
     await site.says("4 photos rejected. 2 photos were already rejected.")
     await expect(page.locator(".tile:focus")).to_have_count(1)
@@ -172,8 +172,8 @@ async def test_undo_in_the_log_needs_only_the_scope_review(site: Site, page: Pag
     photo = await site.add("a.jpg", "reject")
     await page.route("**/status/*", lambda route: route.fulfill(status=403))
     await site.open("review/decisions", "review")
-    await page.get_by_role("button", name="Undo the decision about a.jpg").click()
-    await expect(page.locator(".log li")).to_contain_text("Waits again")
+    await page.get_by_role("button", name="Undo the decision on a.jpg").click()
+    await expect(page.locator(".log li")).to_contain_text("Back in review")
     assert await site.states(photo) == ["review"]
 
 
@@ -194,7 +194,7 @@ async def test_review_shows_the_owner_and_earlier_rejections(
     assert page.url.endswith(f"#/review/{new}")
     await page.get_by_role("link", name="Show all rejections").click()
     await expect(page.locator(".log b")).to_have_text(["old.jpg"])
-    await page.get_by_role("button", name="Undo the decision about old.jpg").click()
+    await page.get_by_role("button", name="Undo the decision on old.jpg").click()
     await expect(page.locator(".log li")).to_contain_text("Published again")
     assert await site.states(old) == ["approved"]
     assert seen.complaints == []

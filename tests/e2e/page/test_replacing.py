@@ -32,7 +32,7 @@ async def test_replace_a_file(fleet: Fleet, browser: Browser, tmp_path):
         page = await context.new_page()
         await page.goto(f"{api.url}/#/photos/{photo_id}")
         await _replace(page, b"no picture, only a text that is long enough")
-        await expect(page.get_by_text("was not replaced: not a supported picture")).to_be_visible()
+        await expect(page.get_by_text("was not replaced: unsupported format")).to_be_visible()
         await _replace(page, CAT[: len(CAT) // 2])
         await expect(page.get_by_text("Reason: The file is damaged")).to_be_visible()
 

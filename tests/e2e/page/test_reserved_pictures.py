@@ -34,7 +34,7 @@ async def test_publish_and_links_default_to_the_public_picture(
         assert "/160-blurred?v=" in await page.evaluate(READ)
         await expect(page.get_by_text(WARNING)).to_have_count(0)
 
-        await page.get_by_label("Which picture").select_option(label="320, not public")
+        await page.get_by_label("Picture to publish").select_option(label="320, not public")
         await expect(page.get_by_text(WARNING)).to_be_visible()
 
         dialog = page.get_by_role("dialog")

@@ -52,7 +52,7 @@ async def test_held_photos_are_approved_and_rejected_by_keyboard(
     await expect(page.locator(".gallery img")).to_have_count(0)
     await page.keyboard.press("g")
     await page.keyboard.press("r")
-    await expect(page.get_by_role("heading", name="2 photos wait")).to_be_visible()
+    await expect(page.get_by_role("heading", name="2 photos to review")).to_be_visible()
     await expect(page.get_by_alt_text("Hidden picture")).to_be_visible()
     await page.keyboard.press("Space")
     await _shown(page, NAMES[0])
@@ -65,12 +65,12 @@ async def test_held_photos_are_approved_and_rejected_by_keyboard(
     await _shown(page, NAMES[1])
     for key in "rk4":
         await page.keyboard.press(key)
-    await expect(page.get_by_role("heading", name="No photo waits for review")).to_be_visible()
+    await expect(page.get_by_role("heading", name="No photos to review")).to_be_visible()
     await _verdict(fleet, api, ids[0], "approved")
     await _verdict(fleet, api, ids[1], "rejected")
-    assert (await fleet.status(api, ids[1]))["moderation"]["reason"] == "A private person"
+    assert (await fleet.status(api, ids[1]))["moderation"]["reason"] == "Privacy violation"
     async with fleet.http.get(f"{api.url}/known") as response:
-        assert [each["label"] for each in (await response.json())["items"]] == ["A private person"]
+        assert [each["label"] for each in (await response.json())["items"]] == ["Privacy violation"]
 
     await page.keyboard.press("g")
     await page.keyboard.press("p")

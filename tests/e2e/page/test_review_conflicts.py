@@ -14,7 +14,7 @@ from support.page_service import picture
 from support.pipeline import World, make_photo
 
 FLAGGED = Moderation(gate=Gate.HOLD, verdict=Verdict.REVIEW, score=0.6, band="review")
-STALE = "a.jpg has changed meanwhile"
+STALE = "a.jpg has changed in the meantime"
 
 
 @dataclass

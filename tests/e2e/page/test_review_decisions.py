@@ -48,8 +48,11 @@ async def _decided(held: PageService, number: int) -> None:
 @pytest.mark.parametrize(
     ("language", "sentences"),
     [
-        ("en", ("It meets the rule “weapon”. The match is 0.87", "It contains a QR code")),
-        ("es", ("Cumple la regla «weapon». La coincidencia es de 0,87", "Contiene un código QR")),
+        ("en", ("It matches the rule “weapon”. The match score is 0.87", "It contains a QR code")),
+        (
+            "es",
+            ("Coincide con la regla «weapon». La coincidencia es de 0,87", "Contiene un código QR"),
+        ),
     ],
 )
 async def test_held_photo_shows_its_rules_and_codes(
@@ -85,7 +88,7 @@ async def test_held_photo_shows_its_uploader_and_can_be_zoomed(
     await page.goto(f"{held.url}/#/review")
     await expect(page.get_by_alt_text("Hidden picture")).to_be_visible()
     facts = page.locator(".known")
-    for text in ("shop", "4 wait · 12 rejected", "Summer/day 1", "drum", "<b>Ada</b>"):
+    for text in ("shop", "4 to review · 12 rejected", "Summer/day 1", "drum", "<b>Ada</b>"):
         await expect(facts.get_by_text(text, exact=True)).to_be_visible()
     await page.keyboard.press("+")
     await expect(page.get_by_alt_text("Hidden picture")).to_be_visible()
@@ -97,7 +100,7 @@ async def test_held_photo_shows_its_uploader_and_can_be_zoomed(
     assert box is not None
     for enlarge, back in (("+", "-"), ("click", "Escape")):
         await (image.click() if enlarge == "click" else page.keyboard.press(enlarge))
-        await expect(page.get_by_role("button", name="Show all of it")).to_be_visible()
+        await expect(page.get_by_role("button", name="Zoom out")).to_be_visible()
         assert await picture.bounding_box() == box
         assert (await image.bounding_box() or {})["width"] > 2 * box["width"]
         await page.keyboard.press(back)
@@ -114,8 +117,8 @@ async def test_held_photo_shows_its_uploader_and_can_be_zoomed(
 async def test_review_reason_is_shown(held: PageService, page: Page) -> None:
     because = {
         "known picture: spam": "It looks like a picture on the blocklist: spam.",
-        "detection did not run: no model": "Nothing has checked it: no model.",
-        None: "Nothing has checked it.",
+        "detection did not run: no model": "It has not been checked: no model.",
+        None: "It has not been checked.",
     }
     for reason, text in because.items():
         moderation = {"verdict": "review", "score": None, "reason": reason, "by": None}
@@ -124,9 +127,9 @@ async def test_review_reason_is_shown(held: PageService, page: Page) -> None:
         await page.reload()
         await expect(page.get_by_text(text, exact=True)).to_be_visible()
     for band, reason, text in (
-        ("ok", "detection did not check: pages", "could not check all of the file"),
-        ("ok", "edited after its approval", "It was edited after its approval."),
-        ("review", "flagged for review by detection (view: hdr)", "one such view (hdr) 0.50"),
+        ("ok", "detection did not check: pages", "could not check parts of the file"),
+        ("ok", "edited after its approval", "It was edited after it was approved."),
+        ("review", "flagged for review by detection (view: hdr)", "one such view (hdr) at 0.50"),
     ):
         rated = {"verdict": "review", "score": 0.5, "band": band, "reason": reason, "by": None}
         held.extra_fields = {"moderation": rated}
@@ -145,7 +148,7 @@ async def test_rejection_with_a_configured_reason_adds_to_the_blocklist(
         for key in keys:
             await page.keyboard.press(key)
     await page.keyboard.press("9")  # there is none
-    await page.get_by_label("In your own words").fill("A rival")
+    await page.get_by_label("Other reason").fill("A rival")
     await page.get_by_role("button", name="Reject and block").click()
     await _decided(held, 3)
     sent = [(body["reason"], body.get("known")) for body in held.decided.values()]
@@ -177,12 +180,12 @@ async def test_decisions_can_be_undone_after_a_reload(
     await expect(page.locator(".log img")).to_have_count(0)
     await page.get_by_role("button", name="Show photo-0.jpg").click()
     await expect(page.get_by_alt_text("photo-0.jpg")).to_be_visible()
-    await page.get_by_role("button", name="Undo the decision about photo-3.jpg").click()
-    await expect(rows.filter(has_text="photo-3.jpg")).to_contain_text("Waits again")
+    await page.get_by_role("button", name="Undo the decision on photo-3.jpg").click()
+    await expect(rows.filter(has_text="photo-3.jpg")).to_contain_text("Back in review")
     await _decided(held, 4)
     assert held.verdicts[-1] == ("photo-3", "undecided")
     await page.get_by_role("link", name="Rejected").click()
-    await expect(page.get_by_role("heading", name="No decision yet")).to_be_visible()
+    await expect(page.get_by_role("heading", name="No decisions yet")).to_be_visible()
     assert seen.complaints == []
 
 
@@ -210,7 +213,7 @@ async def test_review_scope_alone_sees_other_decisions(held: PageService, page: 
     held.waiting.remove("photo-0")
     await page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
     await _shown(page, "photo-1")
-    await expect(page.get_by_role("heading", name="3 photos wait")).to_be_visible()
+    await expect(page.get_by_role("heading", name="3 photos to review")).to_be_visible()
 
 
 async def test_review_views_are_accessible(held: PageService, browser: Browser) -> None:

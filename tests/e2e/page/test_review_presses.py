@@ -25,7 +25,7 @@ def _approve(page: Page) -> Locator:
 
 
 async def _waiting(page: Page, number: int) -> None:
-    await expect(page.get_by_role("heading", level=1)).to_have_text(f"{number} photos wait")
+    await expect(page.get_by_role("heading", level=1)).to_have_text(f"{number} photos to review")
 
 
 async def _shown(page: Page, photo: str) -> None:
@@ -134,7 +134,7 @@ async def test_a_double_click_decides_one_photo(held: PageService, page: Page) -
     await _approve(page).dblclick()
     await _shown(page, "photo-1")
     await page.get_by_role("button", name="Reject", exact=True).dblclick()
-    await expect(page.get_by_role("heading", name="Reject because of")).to_be_visible()
+    await expect(page.get_by_role("heading", name="Reason for rejection")).to_be_visible()
     await page.get_by_role("button", name="Violence").dblclick()
     await _shown(page, "photo-2")
     await _waiting(page, 4)
@@ -224,7 +224,7 @@ async def test_refused_decision_is_reported_and_cannot_be_undone(
     held.refused.add("photo-0")
     await _open(page, held)
     await page.keyboard.press("a")
-    await expect(page.get_by_text("The decision about photo-0.jpg was not")).to_be_visible()
+    await expect(page.get_by_text("The decision on photo-0.jpg was not")).to_be_visible()
     await _waiting(page, 6)
     await page.keyboard.press("z")
     assert held.verdicts == []

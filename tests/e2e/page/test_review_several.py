@@ -42,7 +42,7 @@ async def test_seen_photos_are_approved_and_undone_together(
     await expect(_approve(page)).to_have_text("Approve 10 photosA")
     whole = await _seen(page)
     assert whole == {f"photo-{number}" for number in range(10)}
-    await page.get_by_role("button", name="Take out photo-3.jpg").click()
+    await page.get_by_role("button", name="Set aside photo-3.jpg").click()
     await expect(_approve(page)).to_have_text("Approve 9 photosA")
     await _approve(page).dblclick()
     await expect(_approve(page)).to_have_text("Approve 10 photosA")
@@ -58,18 +58,18 @@ async def test_seen_photos_are_approved_and_undone_together(
     await expect(page.locator(".grid img").first).to_have_attribute("alt", "photo-10.jpg")
     assert set(held.verdicts) == {(photo, "approve") for photo in whole - {"photo-3"}}
     assert "photo-3" in held.waiting
-    await expect(page.get_by_role("button", name="Take out photo-3.jpg")).to_have_count(0)
+    await expect(page.get_by_role("button", name="Set aside photo-3.jpg")).to_have_count(0)
 
     for number in (14, 10):  # all that wait, then some of them
         await expect(_approve(page)).to_have_text(f"Approve {number} photosA")
         await page.keyboard.press("a")
-        await page.get_by_role("button", name=f"Undo {number} photos").click()
-        await expect(page.get_by_role("button", name="Undo 9 photos")).to_be_focused()
+        await page.get_by_role("button", name=f"Undo {number} decisions").click()
+        await expect(page.get_by_role("button", name="Undo 9 decisions")).to_be_focused()
         await expect(page.locator(".grid li")).to_have_count(14)
 
     await until(lambda: _sent(held, 9 + 2 * (14 + 10)))
     await page.reload()
-    await page.get_by_role("button", name="Undo 9 photos").click()
+    await page.get_by_role("button", name="Undo 9 decisions").click()
     await expect(page.locator(".grid img").first).to_have_attribute("alt", "photo-0.jpg")
 
     async def undone() -> bool:
@@ -92,6 +92,8 @@ async def test_missing_and_unsafe_pictures_are_not_approved_in_bulk(
         "moderation": {"verdict": "blocked", "score": 0.9, "reason": None, "by": None}
     }
     await page.reload()
-    await expect(page.get_by_role("heading", name="No harmless photo waits")).to_be_visible()
+    await expect(
+        page.get_by_role("heading", name="No harmless-looking photos to review")
+    ).to_be_visible()
     await page.keyboard.press("a")
     assert held.verdicts == []

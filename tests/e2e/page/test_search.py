@@ -129,7 +129,7 @@ async def test_suggests_photos_labels_and_days_with_counts(page: Page, gallery: 
         "16.11.2025": ["16 November 2025 1"],
     }.items():
         await _field(page).fill(text)
-        group = suggestions.get_by_role("group", name="Day")
+        group = suggestions.get_by_role("group", name="Date")
         await expect(group.get_by_role("option")).to_have_text(
             [day.rpartition(" ")[0] + day.rpartition(" ")[2] for day in days]
         )
@@ -250,17 +250,17 @@ async def test_pasted_id_or_url_opens_the_photo(page: Page, gallery: Gallery) ->
     await page.goto(f"{gallery.url}/#/photos")
     await _field(page).fill(unknown)
     await page.keyboard.press("Enter")
-    await expect(page.get_by_text("No photo matches")).to_be_visible()
+    await expect(page.get_by_text("No matching photos")).to_be_visible()
 
 
 async def test_empty_result_suggests_terms_to_drop(page: Page, gallery: Gallery) -> None:
     await _open(page, gallery, "#/photos?q=harbor+dock&color=blue")
-    await expect(page.get_by_text("No name, label or day has “harbor”.")).to_be_visible()
+    await expect(page.get_by_text("No name, tag or date matches “harbor”.")).to_be_visible()
     await page.get_by_role("button", name="Without “harbor”: 1 photo").click()
     await expect(_chips(page)).to_have_text(["dock", "blue"])
     await expect(page.locator(".tile")).to_have_count(1)
     await _open(page, gallery, "#/photos?q=dog&color=blue")
-    await expect(page.get_by_text("No photo has all of this together.")).to_be_visible()
+    await expect(page.get_by_text("No photo matches all of these filters.")).to_be_visible()
     remedies = page.locator(".empty button")
     await expect(remedies).to_have_text(
         ["Without “dog”: 2 photos", "Without “blue”: 1 photo", "Show all photos"]
@@ -276,8 +276,8 @@ async def test_recent_searches_are_suggested(page: Page, gallery: Gallery) -> No
     await page.goto(f"{gallery.url}/#/photos")
     await page.reload()
     await _field(page).click()
-    last = _suggestions(page).get_by_role("group", name="Last searches").get_by_role("option")
-    await expect(last).to_have_text(["harbour · 21", "Forget these"])
+    last = _suggestions(page).get_by_role("group", name="Recent searches").get_by_role("option")
+    await expect(last).to_have_text(["harbour · 21", "Clear recent searches"])
     await last.first.click()
     await expect(_chips(page)).to_have_text(["harbour", "21"])
     await _field(page).click()

@@ -80,7 +80,7 @@ async def test_links_to_all_photos_take_two_taps(
     ]
     assert copied[0].endswith("/1280-watermarked?v=1")
 
-    await page.get_by_label("Which picture").select_option("640")
+    await page.get_by_label("Picture to publish").select_option("640")
     await links.click()
     await until(lambda: page.evaluate(f"{READ}.then(text => text.includes('/640?v=1'))"))
     await expect(page.locator("#toast")).to_contain_text("Copied")
@@ -88,7 +88,7 @@ async def test_links_to_all_photos_take_two_taps(
     await page.get_by_role("button", name="Copy the list").click()
     await expect(page.get_by_text("Copied: the list.")).to_be_visible()
     listed = await page.evaluate(READ)
-    assert listed == "notes.pdf: not a supported picture\nIMG_2080.jpg: The file is damaged"
+    assert listed == "notes.pdf: unsupported format\nIMG_2080.jpg: The file is damaged"
     await page.keyboard.press("l")
     await expect(page.get_by_role("dialog", name="Links to 7 photos")).to_be_visible()
     assert [text for text in seen.complaints if "415" not in text] == []
@@ -103,20 +103,20 @@ async def test_batch_is_visible_on_another_device(
     await _arrived(service, len(files))
     await page.keyboard.press("g")
     await page.keyboard.press("u")
-    await expect(page.get_by_text("8 in work")).to_be_visible()
+    await expect(page.get_by_text("8 processing")).to_be_visible()
     async with await browser.new_context(reduced_motion="reduce") as context:
         other = await context.new_page()
         await other.goto(page.url)
         await expect(other.get_by_role("heading", name="8 photos, today")).to_be_visible()
-        await expect(other.get_by_text("Sent by ada")).to_be_visible()
-        await expect(other.get_by_text("Only the browser that sent them")).to_be_visible()
+        await expect(other.get_by_text("Uploaded by ada")).to_be_visible()
+        await expect(other.get_by_text("only in the browser that sent them")).to_be_visible()
         await service.end()
         await expect(other.get_by_role("button", name="Copy 8 links")).to_be_visible()
         await other.get_by_role("link", name="All uploads").click()
         await other.get_by_role("link", name="8 photos, today").click()
         await expect(other.locator(".tile.ready")).to_have_count(8)
         await other.goto(f"{service.url}/#/uploads/unknown")
-        await expect(other.get_by_role("heading", name="No such upload")).to_be_visible()
+        await expect(other.get_by_role("heading", name="Upload not found")).to_be_visible()
 
 
 async def test_lost_connection_is_reported(
@@ -126,10 +126,10 @@ async def test_lost_connection_is_reported(
     await page.route("**/upload/", lambda route: route.abort())
     await _choose(page, files)
     await page.get_by_role("region", name="Uploads").get_by_role("link").click()
-    await expect(page.get_by_text("Waits for the connection, 8 left")).to_be_visible()
+    await expect(page.get_by_text("Waiting for connection, 8 left")).to_be_visible()
     await page.unroute("**/upload/")
     await _arrived(service, 8)
-    await expect(page.get_by_text("8 in work")).to_be_visible()
+    await expect(page.get_by_text("8 processing")).to_be_visible()
 
 
 async def test_missing_files_are_named_where_they_are_chosen_again(
@@ -142,20 +142,22 @@ async def test_missing_files_are_named_where_they_are_chosen_again(
     await _choose(page, files)
     await _arrived(service, 3)
     dock = page.get_by_role("region", name="Uploads")
-    await expect(dock).to_contain_text("after a reload, 5 photos would have to be chosen again")
+    await expect(dock).to_contain_text("you will have to choose 5 photos again")
 
     await page.reload()
     again = page.get_by_role("button", name="Choose the files")
     await expect(again).to_be_focused()
-    await expect(page.get_by_role("heading", name="5 files did not survive")).to_be_visible()
+    await expect(page.get_by_role("heading", name="5 files were not uploaded")).to_be_visible()
     await expect(page.get_by_text(re.compile("IMG_208. to 2084$"))).to_be_visible()
-    await expect(page.get_by_text("3 in work · 5 to choose again")).to_be_visible()
+    await expect(page.get_by_text("3 processing · 5 to choose again")).to_be_visible()
     await page.keyboard.press("Escape")
     await expect(dock).to_contain_text("0 of 85 to choose again")
     await dock.get_by_role("link").click()
     service.accepting = 8
     await _choose(page, files, "Choose the files")
-    await expect(page.get_by_text("3 photos of these need no second upload.")).to_be_visible()
+    await expect(
+        page.get_by_text("3 of these photos do not need to be uploaded again.")
+    ).to_be_visible()
     await _arrived(service, 8)
     await service.end()
     await expect(page.get_by_role("button", name="Copy 8 links")).to_be_visible()

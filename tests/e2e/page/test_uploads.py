@@ -58,7 +58,7 @@ async def test_five_uploads_finish_live_and_one_is_opened(
 
     await page.get_by_role("link", name="coffee-gps.jpg").click()
     await expect(page.get_by_role("heading", name="coffee-gps.jpg")).to_be_visible()
-    await expect(page.get_by_text("Removed from every rendition: the place")).to_be_visible()
+    await expect(page.get_by_text("Removed from every rendition: the GPS position")).to_be_visible()
     picture = page.locator(".picture img")
     await expect(picture).to_have_attribute("src", re.compile(r"/photos/.*/\d+\?v="))
     await expect(picture).to_have_js_property("complete", value=True)
@@ -96,7 +96,7 @@ async def test_a_dropped_folder_is_searched_for_photos(
     await page.goto(api.url)
     await expect(page.get_by_role("button", name="Choose photos")).to_be_visible()
     await drop(page, [tmp_path / "shoot", SAMPLES / "coffee-gps.jpg"])
-    await expect(page.get_by_text("Left out 2 files of other formats")).to_be_visible()
+    await expect(page.get_by_text("Skipped 2 files in unsupported formats")).to_be_visible()
     await _expect_ready(page, 3)
     await expect(page.get_by_role("region", name="Uploads")).not_to_contain_text("failed")
     assert await _names(fleet, api) == ["CAT.JPG", "cat.dng", "coffee-gps.jpg"]
@@ -113,7 +113,7 @@ async def test_damaged_photo_shows_its_error_and_other_files_are_refused(
     tile = page.locator(".tile.failed")
     await expect(tile).to_contain_text("The file is damaged", timeout=WITHIN_MS)
     await expect(page.locator(".tile")).to_have_count(1)
-    await expect(page.get_by_role("region", name="Uploads")).to_contain_text("2 cannot be used")
+    await expect(page.get_by_role("region", name="Uploads")).to_contain_text("2 failed")
     await expect(page.get_by_role("button", name="again")).to_have_count(0)
     opened = asyncio.Event()
 
@@ -157,7 +157,7 @@ async def test_a_file_beyond_the_limit_is_named_and_not_sent(
     await page.route("**/upload/", lambda route: route.fulfill(status=413, body="<html></html>"))
     await _choose(page, [SAMPLES / "galaxies.webp"])
     await uploads.get_by_role("link").click()
-    await expect(page.get_by_text("galaxies.webp: too large for a proxy")).to_be_visible()
+    await expect(page.get_by_text("galaxies.webp: the file exceeds a proxy")).to_be_visible()
 
 
 async def test_upload_works_with_an_api_that_reports_no_limit(api: RoleProcess, page: Page) -> None:
@@ -198,7 +198,7 @@ async def test_reconnect_leaves_nothing_stale_or_duplicated(
     await _expect_ready(page, 2)
     await _choose(page, FIVE[2:4])
     await cable.cut()
-    await expect(page.get_by_text("Reconnecting. This is as of")).to_be_visible(timeout=WITHIN_MS)
+    await expect(page.get_by_text("Reconnecting. Last updated at")).to_be_visible(timeout=WITHIN_MS)
     await fleet.outcome(api, await fleet.upload(api, FIVE[4]))
     await cable.plug()
     await _expect_ready(page, 5)

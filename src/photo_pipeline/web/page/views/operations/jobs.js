@@ -79,7 +79,7 @@ function row(job, change) {
   );
 }
 
-/** A job in words: "Process again: 412 photos, Preset web, now as small". */
+/** A job in words: "Reprocess: 412 photos, Preset web, switching to preset small". */
 function describe({ action, total, photos, to }) {
   const { ids, ...terms } = photos;
   const words = readFilters(new URLSearchParams(parameters(terms))).map(({ text }) => text);
