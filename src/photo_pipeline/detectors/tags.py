@@ -40,13 +40,13 @@ MAX_CANDIDATES: Final = 100  # Only this many best phrases are examined; the res
 
 BONUS: Final = {
     "person": 4.0,
-    "sky": 3.0,
+    "sky": 3.7,
+    **dict.fromkeys(("sea", "mountain"), 3.0),
     **dict.fromkeys(("dog", "car", "tree", "grass"), 2.5),
-    **dict.fromkeys(("cat", "sea", "food", "mountain"), 2.0),
-    **dict.fromkeys(("bicycle", "horse", "bird", "flower", "night"), 1.5),
-    **dict.fromkeys(("beach", "child"), 1.0),
-    **dict.fromkeys(("snow", "street", "forest", "kitchen", "bathroom", "bedroom"), 0.0),
-    **dict.fromkeys(("airplane", "train", "boat", "wedding"), 0.0),
+    **dict.fromkeys(("cat", "food"), 2.0),
+    **dict.fromkeys(("bicycle", "horse", "bird", "flower", "night", "snow"), 1.5),
+    **dict.fromkeys(("beach", "child", "kitchen", "bathroom"), 1.0),
+    **dict.fromkeys(("street", "forest", "bedroom", "airplane", "train", "boat", "wedding"), 0.0),
 }
 """Common words that become tags even if they are not the subject, and their extra logits.
 
@@ -153,7 +153,7 @@ def _load() -> Loaded[WordVectors]:
 
 TAGS: Final = Detector(
     name="tags",
-    version=1,
+    version=2,
     available=image_model_problem,
     load=_load,
     infer=detect,

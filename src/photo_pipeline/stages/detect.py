@@ -102,7 +102,7 @@ def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
 
 
 STAGE: Final = Stage(
-    version=10,
+    version=11,
     parameters=DetectParameters,
     transform=detect,
     reads=_reads,

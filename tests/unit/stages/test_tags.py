@@ -30,7 +30,7 @@ SAMPLE_TAGS: Final = {  # those that a sample must get, and further true ones (m
     "drum-orientation-5.jpg": ("drum, musical instrument", "wine, drink"),
     "fig-cutout-alpha.png": ("fig, fruit, food", "bowl, plate"),
     "galaxies.webp": ("galaxy, outer space", "sky, stars, night"),
-    "mountains-orientation-3.jpg": ("mountain", "trail, valley, hiking, sky, hill, grass"),
+    "mountains-orientation-3.jpg": ("mountain", "trail, valley, hiking, sky, hill, grass, snow"),
     "photographer-gray.jpg": ("person, photographer", "tripod, camera"),
     "rocket-adobe-rgb.jpg": ("rocket", "sky, night"),
 }
@@ -114,6 +114,7 @@ def test_astronaut_gets_one_of_two_rivals() -> None:
         pytest.param({"bus": 0, "bridge": -2}, 0, ["bus"], id="far below the best"),
         pytest.param({"bus": -4.5, "bridge": -4.6}, 0, ["bus"], id="guess after a doubtful word"),
         pytest.param({"bus": 0, "person": -8.5}, 0, ["bus", "person"], id="common word"),
+        pytest.param({"bus": 0, "snow": -6}, 0, ["bus", "snow"], id="common scenery"),
         pytest.param({"bus": -5.5, "person": -9.5}, 0, [], id="no match"),
     ],
 )
