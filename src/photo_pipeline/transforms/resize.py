@@ -19,9 +19,11 @@ from photo_pipeline.domain.stage import (
     ALT_TEXT,
     ANIMATED,
     CAPTION,
+    COMPRESSED,
     CREDENTIALS,
     DATA_MINING,
     EDITED,
+    GRAPHIC,
     HEADLINE,
     KEYWORDS,
     ORIGIN,
@@ -37,7 +39,13 @@ from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
 from photo_pipeline.imaging.decode import animation
 from photo_pipeline.imaging.decode.opening import Opened, displayed_size, open_noted
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
-from photo_pipeline.imaging.encode import encode, encode_animation, no_better_than, no_larger_than
+from photo_pipeline.imaging.encode import (
+    encode,
+    encode_animation,
+    is_coarse,
+    no_better_than,
+    no_larger_than,
+)
 from photo_pipeline.imaging.gain_map.renditions import GainMaps
 from photo_pipeline.imaging.graphics import encode_graphic, encode_photo, is_graphic
 from photo_pipeline.imaging.metadata.upload import Upload, fitted, read_upload
@@ -64,7 +72,7 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
     receipt. The facts are:
 
     - ``width`` and ``height`` in pixels, as displayed, and ``placeholder``, a tiny WebP as data URI
-    - ``animated`` and ``transparent``, only if true
+    - ``animated``, ``transparent``, ``graphic`` and ``compressed``, only if true
     - ``hdr``: the highlights of renditions with a gain map, in stops above white
     - ``notes``: the code and message of each deviation from the preset
     - ``origin``, ``data_mining``, ``alt_text``, ``headline``, ``caption``, ``keywords``, if present
@@ -98,11 +106,14 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
         else:
             pictures[name] = stills.make(plan)
         expected[name] = source.expected(pictures[name].data, plan, first_frame)
+    checked = certified([pictures[name] for name in parameters.names], expected)
+    if parameters.size_of:
+        return Output(pictures=checked)
     hdr = gain_maps.facts(pictures.values())  # may also add notes
     box = parameters.watermark_box
     return Output(
-        pictures=certified([pictures[name] for name in parameters.names], expected),
-        facts=_facts(source, stills.smallest, notes)
+        pictures=checked,
+        facts=_facts(source, stills.smallest, checked, notes)
         | ({WATERMARK_SHARE: shown_share(box, source.plans[0].region)} if box else {})
         | hdr
         | _labels(source.upload, parameters.metadata)
@@ -184,7 +195,7 @@ def _read(original: bytes, parameters: ResizeParameters) -> _Source:
     upload = read_upload(original)
     wanted = parameters.wanted
     subject = Subject(focal_point=parameters.focal_point, faces=parameters.faces)
-    graphic = is_graphic(opened.image)
+    graphic = parameters.size_of == "graphic" or is_graphic(opened.image)
     # Search for faces only if some rendition is cropped or padded.
     follows_faces = parameters.shows_faces and not graphic
     if follows_faces and any(plan.region != WHOLE for plan in framed(wanted, displayed, subject)):
@@ -290,20 +301,20 @@ def _is_animation(original: bytes, plan: Framed, notes: list[Note]) -> bool:
     return False
 
 
-def _facts(source: _Source, smallest: Image.Image, notes: Sequence[Note]) -> dict[str, Any]:
+def _facts(
+    source: _Source, smallest: Image.Image, pictures: Sequence[Picture], notes: Sequence[Note]
+) -> dict[str, Any]:
     tiny = shrink(smallest, fit(smallest.size, PLACEHOLDER_SIDE))
     data = b64encode(encode("placeholder", tiny, PLACEHOLDER).data).decode()
     facts: dict[str, Any] = {
         "width": source.displayed[0],
         "height": source.displayed[1],
         "placeholder": f"data:image/webp;base64,{data}",
+        EDITED: bool(source.edit),
+        ANIMATED: animation.is_animated(source.data),
+        TRANSPARENT: is_transparent(source.image),
+        GRAPHIC: source.is_graphic,
+        COMPRESSED: any(is_coarse(each) for each in pictures if each.width == source.displayed[0]),
+        "notes": [asdict(note) for note in notes],
     }
-    if source.edit:
-        facts[EDITED] = True
-    if animation.is_animated(source.data):
-        facts[ANIMATED] = True
-    if is_transparent(source.image):
-        facts[TRANSPARENT] = True
-    if notes:
-        facts["notes"] = [asdict(note) for note in notes]
-    return facts
+    return {name: value for name, value in facts.items() if value}

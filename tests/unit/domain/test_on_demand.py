@@ -1,6 +1,10 @@
 """On-demand sizes: parsing the size in a URL, and choosing the source rendition."""
 
+from io import BytesIO
+
 import pytest
+from PIL import Image, ImageDraw
+from PIL.JpegImagePlugin import get_sampling
 
 from photo_pipeline.domain.document import status_document, unsigned
 from photo_pipeline.domain.photo import Photo, Rendition, StageSlot
@@ -10,11 +14,13 @@ from photo_pipeline.domain.pictures.size_sources import sources
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.imaging.containers.chunks import is_lossless_webp
 from photo_pipeline.transforms.resize import resize
 from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.urls.signed_urls import Signer
 from photo_pipeline.worker.execution.stage_runner import with_slot
 from support.hdr_photos import scene
+from support.paths import SAMPLES
 from support.pictures import save
 from support.pipeline import make_photo
 
@@ -224,8 +230,10 @@ def test_avif_of_a_transparent_photo_is_not_made_from_its_jpeg() -> None:
 @pytest.mark.parametrize(
     ("renditions", "preset", "width", "keys"),
     [
-        ((LARGE, SMALL), {}, 480, ["640"]),
-        ((LARGE, SMALL), {}, 640, ["1280", "640"]),
+        ((LARGE, SMALL), {}, 256, ["640"]),
+        ((LARGE, SMALL), {}, 480, ["1280", "640"]),
+        ((LARGE, SMALL), {}, 640, ["original", "1280", "640"]),
+        ((LARGE, SMALL), {"withheld": ("original",)}, 640, ["1280", "640"]),
         ((LARGE, SMALL), {}, 1280, ["original", "1280"]),
         ((LARGE, SMALL), {"withheld": ("original", "1280")}, 640, ["640"]),
         ((LARGE, SMALL), {"reserved": ("original", "1280")}, 640, ["640"]),
@@ -241,6 +249,91 @@ def test_worker_prefers_a_larger_file_only_if_it_shows_the_same(
     picture = sized_picture(photo, Size(width), "avif")
     assert picture
     assert [source.key for source in sources(picture)] == keys
+
+
+def test_box_gets_no_more_detail_than_the_largest_rendition() -> None:
+    done = {"original": "original", "format": "jpeg", "status": PhotoStatus.DONE}
+    photo = photo_of(LARGE).model_copy(update=done)
+    for size, keys in ((Size(900, 900), ["original", "1280"]), (Size(1200, 1200), ["1280"])):
+        picture = sized_picture(photo, size, "avif")
+        assert picture
+        assert [source.key for source in sources(picture)] == keys
+
+
+MARK = {"box": [0.7, 0.9, 0.2, 0.05]}
+TILES = {"box": [0.0, 0.0, 1.0, 1.0]}
+
+
+@pytest.mark.parametrize(
+    ("marks", "listed", "key"),
+    [
+        ({"640": MARK, "1280": MARK}, "1280", "1280-watermarked"),
+        ({"640": MARK, "1280": MARK}, {"name": "1280", "opacity": 0.1}, "640-watermarked"),
+        ({"640": {"box": [0.6, 0.9, 0.3, 0.07]}, "1280": MARK}, "1280", "640-watermarked"),
+        ({"640": MARK | {"text": "other"}, "1280": MARK}, "1280", "640-watermarked"),
+        ({"640": TILES, "1280": TILES}, "1280", "640-watermarked"),
+        ({"1280": MARK}, "1280", "640-watermarked"),
+        ({"640": MARK}, "1280", "640-watermarked"),
+    ],
+    ids=["same", "own style", "enlarged", "other text", "tiled", "would gain", "would lose"],
+)
+def test_larger_source_must_have_the_same_watermark(
+    marks: dict[str, object], listed: object, key: str
+) -> None:
+    photo = photo_of(LARGE, WATERMARKED, rendition("640-watermarked", "watermark", 640, 480))
+    preset = Preset(name="p", stages={"watermark": {"renditions": ["640", listed]}})
+    photo = with_slot(photo, "watermark", facts={"text": "Ana", "marks": marks})
+    picture = sized_picture(photo.model_copy(update={"preset": preset}), Size(480), "avif")
+    assert picture
+    assert next(sources(picture)).key == key
+
+
+def uploaded(data: bytes) -> tuple[Photo, dict[str, bytes]]:
+    """Return the photo that ``resize`` makes of *data* by default, and its files."""
+    output = resize(data, ResizeParameters())
+    made = [
+        rendition(p.name, "resize", p.width, p.height, format=p.format) for p in output.pictures
+    ]
+    photo = with_slot(photo_of(*made), "resize", facts=output.facts)
+    size = {side: output.facts[side] for side in ("width", "height")}
+    return photo.model_copy(update=size), {p.name: p.data for p in output.pictures}
+
+
+def download(photo: Photo, files: dict[str, bytes], width: int, accepted: tuple[str, ...]) -> bytes:
+    picture = negotiated_picture(photo, Size(width), accepted)
+    assert picture
+    if picture.source_suffices:
+        return files[picture.source.key]
+    source = next(sources(picture))
+    output = resize(files[source.key], ResizeParameters.model_validate(source.parameters))
+    assert not output.facts
+    return output.pictures[0].data
+
+
+@pytest.mark.parametrize("has_fact", [True, False], ids=["current", "stored by 0.3.0"])
+def test_graphic_stays_crisp_if_avif_is_accepted(has_fact: bool) -> None:
+    chart = Image.new("RGB", (700, 300), "white")
+    for n in range(12):
+        ImageDraw.Draw(chart).text((10 + 50 * n, 24 * n), f"Week {n}", "red", font_size=16)
+    photo, files = uploaded(save(chart, "PNG"))
+    assert photo.facts("resize")["graphic"]
+    photo = photo if has_fact else with_slot(photo, "resize", facts={})
+    assert download(photo, files, 1280, CHROME) == files["1280"]
+    assert is_lossless_webp(download(photo, files, 256, CHROME))
+    assert get_sampling(Image.open(BytesIO(download(photo, files, 256, ("jpeg",))))) == 0  # 4:4:4
+
+
+def test_graphic_that_is_stored_as_jpeg_is_never_a_lossy_webp() -> None:
+    photo = with_slot(photo_of(LARGE), "resize", facts={"graphic": True})
+    assert [served(photo, Size(width))[1] for width in (640, 1280)] == ["avif", "jpeg"]
+    assert served(photo, Size(640), CHROME[1:]) == ("w640", "jpeg")
+
+
+@pytest.mark.parametrize(("quality", "format_"), [(40, "jpeg"), (80, "avif")])
+def test_conversion_never_enlarges_a_jpeg(quality: int, format_: str) -> None:
+    photo, files = uploaded(save(Image.open(SAMPLES / "cat-small.jpg"), "JPEG", quality=quality))
+    assert [served(photo, Size(width))[1] for width in (256, 640)] == ["avif", format_]
+    assert len(download(photo, files, 640, CHROME)) <= len(files["640"])
 
 
 def test_srcset_auto_is_signed_and_skips_names_of_renditions() -> None:

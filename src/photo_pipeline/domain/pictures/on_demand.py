@@ -18,7 +18,7 @@ from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.rendition import MAX_SIDE, RenditionParameters, scaled
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.presets.stored import on_demand_options
-from photo_pipeline.domain.stage import HDR, PLACEHOLDER, TRANSPARENT
+from photo_pipeline.domain.stage import COMPRESSED, GRAPHIC, HDR, PLACEHOLDER, TRANSPARENT
 from photo_pipeline.domain.views.uncropped import whole_pictures
 
 SRCSET_WIDTHS: Final = (160, 320, 480, 640, 960, 1280, 1600, 1920, 2560, 3840)
@@ -116,6 +116,20 @@ class SizedPicture:
         return abs(self.source.width * down - self.source.height * across) > max(across, down)
 
     @cached_property
+    def is_graphic(self) -> bool:
+        """Whether the photo is a chart, a screenshot or the like.
+
+        Up to 0.3.0, GRAPHIC was not recorded. But among opaque photos, only graphics have ``sizes``
+        that are not JPEG.
+        """
+        photo = self.photo
+        if GRAPHIC in photo.facts(RESIZE):
+            return True
+        has_only_sizes = not photo.preset.stages.get(RESIZE, {}).get("renditions")
+        has_webp = any((r.stage, r.format) == (RESIZE, "webp") for r in photo.renditions)
+        return has_only_sizes and has_webp and not is_transparent(photo)
+
+    @cached_property
     def unwatermarked(self) -> Rendition | None:
         """The source of a public crop without its watermark, if that rendition is public too."""
         name = self.source.name.replace("-watermarked", "")
@@ -198,8 +212,13 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
     if size.format:
         return _in_format(photo, size, closest, size.format)
     plain = _in_format(photo, size, closest, _plain_format(photo, closest, accepted))  # JPEG or PNG
-    if plain.format in accepted and _would_lose_content(plain):
+    if plain.format in accepted and _is_better_unconverted(plain):
         return plain
+    if plain.is_graphic and "webp" in accepted:
+        # Near-lossless WebP is smaller and crisper than AVIF. But a graphic that is stored as JPEG
+        # may become a lossy WebP, which smudges coloured text.
+        unsuitable = "webp" if all(r.format == "jpeg" for r in sources) else "avif"
+        accepted = [format_ for format_ in accepted if format_ != unsuitable]
     longest = max(plain.dimensions)
     for format_ in accepted:  # look for a modern format that the client prefers to the plain one
         if format_ == plain.format:
@@ -242,7 +261,7 @@ def _source(photo: Photo, closest: Sequence[Rendition], format_: str) -> Renditi
     """Return the best of *closest* for *format_*: one in that format, or with transparency."""
     source = next((r for r in closest if r.format == format_), closest[0])
     converts_jpeg = source.format == "jpeg" and format_ != "jpeg"
-    if converts_jpeg and len(closest) > 1 and _is_transparent(photo):
+    if converts_jpeg and len(closest) > 1 and is_transparent(photo):
         return next((r for r in closest if r.format != "jpeg"), source)
     return source
 
@@ -261,24 +280,26 @@ def _plain_format(photo: Photo, closest: Sequence[Rendition], accepted: Sequence
     client that accepts only one of the two formats gets that format.
     """
     existing = next((r.format for r in closest if r.format in _UNIVERSAL_FORMATS), None)
-    format_ = existing or ("png" if _is_transparent(photo) else "jpeg")
+    format_ = existing or ("png" if is_transparent(photo) else "jpeg")
     allowed = [each for each in accepted if each in _UNIVERSAL_FORMATS]
     return allowed[0] if len(allowed) == 1 else format_
 
 
-def _would_lose_content(plain: SizedPicture) -> bool:
-    """Return whether converting *plain* would lose a gain map or embedded Content Credentials.
+def _is_better_unconverted(plain: SizedPicture) -> bool:
+    """Return whether converting *plain* would enlarge it, or lose a gain map or a signature.
 
-    Only JPEG can have a gain map, and on-demand sizes are not signed.
+    Only JPEG can have a gain map, and on-demand sizes have no Content Credentials.
     """
-    credentials = plain.source.credentials
-    if credentials and credentials.kind == "embedded" and plain.source_suffices:
+    facts, credentials = plain.photo.facts(RESIZE), plain.source.credentials
+    is_signed = credentials is not None and credentials.kind == "embedded"
+    is_compressed = COMPRESSED in facts and plain.source.width == plain.photo.width
+    if plain.source_suffices and (is_signed or is_compressed or plain.is_graphic):
         return True
-    is_hdr = HDR in plain.photo.facts(RESIZE) and plain.format == plain.source.format == "jpeg"
+    is_hdr = HDR in facts and plain.format == plain.source.format == "jpeg"
     return is_hdr and max(plain.dimensions) >= MIN_HDR_SIDE
 
 
-def _is_transparent(photo: Photo) -> bool:
+def is_transparent(photo: Photo) -> bool:
     """Return whether some pixels of *photo* are not opaque.
 
     Release 0.2.0 did not record TRANSPARENT. But the placeholder of its photos is a WebP, whose

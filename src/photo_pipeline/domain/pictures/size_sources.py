@@ -6,11 +6,12 @@ find each other's files.
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from math import prod
+from math import inf, prod
 from typing import Any, Final
 
-from photo_pipeline.domain.photo import RESIZE, Photo
-from photo_pipeline.domain.pictures.on_demand import SizedPicture
+from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
+from photo_pipeline.domain.pictures.on_demand import SizedPicture, is_transparent
+from photo_pipeline.domain.pictures.personal_watermark import WATERMARK, drawn_texts
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.presets.visibility import Access
 from photo_pipeline.domain.stage import ORIGINAL
@@ -20,11 +21,10 @@ from photo_pipeline.domain.views.uncropped import whole_pictures
 
 AVIF_QUALITY: Final = 68
 """Gives about the same SSIMULACRA2 score as the JPEG of quality 82 that the AVIF replaces."""
-AVIF_EFFORT: Final = 2
-"""Saves 6 % of the bytes, but takes four times as long as the default: 0.25 s per megapixel."""
-MAX_EFFORT_PIXELS: Final = 3_200_000
-"""Larger pictures get the default effort, so that they are ready while the client waits."""
-MAX_ORIGINAL_PIXELS: Final = 25_000_000  # such a JPEG is decoded in a quarter of a second
+AVIF_QUALITY_FROM_ORIGINAL: Final = 66  # the same score, because no artefacts add up
+MIN_REDUCTION: Final = 2  # scaling a rendition down by more than this removes its artefacts
+MAX_SOURCE_PIXELS: Final = 25_000_000  # such a JPEG is decoded in a quarter of a second
+MAX_WATERMARK_GROWTH: Final = 1.1  # a watermark's share of the width varies, because of rounding
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,30 +38,63 @@ class SizeSource:
 def sources(picture: SizedPicture) -> Iterator[SizeSource]:
     """Yield the files that *picture* can be made from, best first; ``picture.source`` is last.
 
-    Converting a JPEG without scaling keeps its artefacts, and saves no bytes at equal quality. So a
-    larger file with the same content is better. Only renditions of ``resize`` and ``watermark`` are
-    replaced, because blurred copies and other pictures may differ in more than size.
+    The artefacts of a barely larger rendition would cost bytes and quality. So a much larger
+    rendition with the same content is better, or else the original. A JPEG gains too little.
+    """
+    photo, source, (width, height) = picture.photo, picture.source, picture.dimensions
+    share = max(width / source.width, height / source.height)
+    # If a box exceeds the source, a larger file would reveal more detail than the preset does.
+    if picture.format != "jpeg" and share <= 1:
+        larger = [r for r in whole_pictures(photo) if _is_larger_copy(r, picture)]
+        options = sorted([source, *larger], key=lambda r: r.width)
+        # A graphic is crispest at its largest size.
+        enough = inf if picture.is_graphic else MIN_REDUCTION * share * source.width
+        best = next((r for r in options if r.width > enough), options[-1])
+        if best.width <= enough and _is_original_better(picture):
+            parameters = _parameters(picture, AVIF_QUALITY_FROM_ORIGINAL)
+            yield SizeSource(photo.original, _of_original(photo, parameters))
+        if best is not source:
+            yield SizeSource(best.key, _parameters(picture, AVIF_QUALITY))
+    # If no quality is set, ``resize`` caps the quality of a mere conversion at its source's.
+    is_scaled = (width, height) != (source.width, source.height)
+    yield SizeSource(source.key, _parameters(picture, AVIF_QUALITY if is_scaled else None))
+
+
+def _is_larger_copy(other: Rendition, picture: SizedPicture) -> bool:
+    """Return whether *other* is larger than, but shows the same as, the source of *picture*.
+
+    Only ``resize`` and ``watermark`` qualify: other stages' pictures may differ in more than size.
     """
     photo, source = picture.photo, picture.source
-    is_unscaled = picture.dimensions == (source.width, source.height)
-    if is_unscaled and source.format == "jpeg" and source.stage in (RESIZE, "watermark"):
-        alike = (r for r in whole_pictures(photo) if (r.stage, r.format) == (source.stage, "jpeg"))
-        if larger := [r for r in alike if r.width > source.width]:
-            closest = min(larger, key=lambda r: r.width)
-            yield SizeSource(closest.key, _parameters(picture, closest.width))
-        elif source.stage == RESIZE and photo.width > source.width and _may_read_original(photo):
-            yield SizeSource(photo.original, _of_original(photo, _parameters(picture, photo.width)))
-    yield SizeSource(source.key, _parameters(picture, source.width))
+    is_larger = other.width > source.width and other.width * other.height <= MAX_SOURCE_PIXELS
+    if other.stage != source.stage or not is_larger:
+        return False
+    if other.format != source.format and is_transparent(photo):  # a JPEG has a background
+        return False
+    if source.stage != WATERMARK:
+        return source.stage == RESIZE
+    facts, listed = photo.facts(WATERMARK), photo.preset.stages.get(WATERMARK, {}).get("renditions")
+    small, large = (r.name.rpartition("-watermarked")[0] for r in (source, other))
+    texts = drawn_texts(facts)  # lacks a watermark that was omitted as illegible
+    has_own_styles = any(isinstance(each, Mapping) for each in listed or ())
+    if has_own_styles or not {small, large} <= texts.keys() or texts[small] != texts[large]:
+        return False
+    # A small watermark is enlarged to be legible. The box of a tiled one does not show that.
+    width, other_width = (facts["marks"][name].get("box", (0, 0, 1))[2] for name in (small, large))
+    return bool(width < 1 and width <= MAX_WATERMARK_GROWTH * other_width)
 
 
-def _may_read_original(photo: Photo) -> bool:
-    """Return whether the original is cheap to decode, and no more restricted than its renditions.
+def _is_original_better(picture: SizedPicture) -> bool:
+    """Return whether the original has more detail than the source, is cheap, and is as public.
 
     Only a JPEG qualifies. Other formats may have transparent pixels that a rendition hides.
     """
-    is_cheap = photo.format == "jpeg" and prod(photo.original_size) <= MAX_ORIGINAL_PIXELS
-    is_restricted = photo.access(ORIGINAL) not in (Access.PUBLIC, Access.SIGNED)
-    return is_cheap and not is_restricted and photo.status is PhotoStatus.DONE
+    photo, source = picture.photo, picture.source
+    is_cheap = photo.format == "jpeg" and prod(photo.original_size) <= MAX_SOURCE_PIXELS
+    has_more = photo.width > picture.dimensions[0] or photo.bytes > 1.25 * source.bytes
+    is_public = photo.access(ORIGINAL) in (Access.PUBLIC, Access.SIGNED)
+    is_done = photo.status is PhotoStatus.DONE
+    return source.stage == RESIZE and is_cheap and has_more and is_public and is_done
 
 
 def _of_original(photo: Photo, parameters: Mapping[str, Any]) -> dict[str, Any]:
@@ -71,18 +104,12 @@ def _of_original(photo: Photo, parameters: Mapping[str, Any]) -> dict[str, Any]:
     return resize.model_copy(update=update).model_dump(mode="json")
 
 
-def _parameters(picture: SizedPicture, source_width: int) -> Mapping[str, Any]:
-    parameters = picture.parameters
-    if picture.format != "avif":
-        return parameters
-    width, height = picture.dimensions
-    encoding: dict[str, Any] = {}
-    # Without scaling, more effort saves little, and ``resize`` caps the quality at the source's.
-    if width < source_width:
-        encoding["quality"] = AVIF_QUALITY
-        if width * height <= MAX_EFFORT_PIXELS:
-            encoding["effort"] = AVIF_EFFORT
-    if picture.source.format != "jpeg":  # the source may be a graphic, with coloured text
-        encoding["chroma"] = "4:4:4"
-    (rendition,) = parameters["renditions"]
-    return {**parameters, "renditions": [rendition | encoding]}
+def _parameters(picture: SizedPicture, avif_quality: int | None) -> Mapping[str, Any]:
+    (rendition,) = picture.parameters["renditions"]
+    if picture.format == "avif":
+        rendition["quality"] = avif_quality
+    # Earlier releases did not record graphics, so any source but a JPEG may have coloured text.
+    if picture.is_graphic or (picture.format == "avif" and picture.source.format != "jpeg"):
+        rendition["chroma"] = "4:4:4"
+    size_of = "graphic" if picture.is_graphic else "any"
+    return {**picture.parameters, "renditions": [rendition], "size_of": size_of}

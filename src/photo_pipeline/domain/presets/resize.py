@@ -1,7 +1,7 @@
 """Parameters of the stage ``resize``: which renditions to make of a photo."""
 
 from functools import lru_cache
-from typing import Annotated, Final, Self
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
@@ -47,6 +47,9 @@ class ResizeParameters(Parameters):
     """Internal: the photo's edit."""
     watermark_box: Box | None = Field(None, exclude_if=lambda box: box is None)
     """Internal: the watermark that an on-demand crop should not cut."""
+    size_of: Literal["any", "graphic"] | None = Field(None, exclude_if=lambda kind: kind is None)
+    """Internal: set for an on-demand size, which needs no facts. A scaled graphic looks like a
+    photograph, so the worker says if the source is one."""
 
     @field_validator("sizes")
     @classmethod
