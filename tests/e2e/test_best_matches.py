@@ -114,6 +114,12 @@ async def test_finds_photos_by_what_they_show_but_never_hidden_ones(
     assert await api.found(f"/photos/{cat}/similar") == []
     await api.change("POST", f"/photos/{cat}/reprocess", json={"from_stage": "detect"})
     assert (await vectors.get_all([await api.done(cat)])).keys() == {cat}
+
+    astronaut = await api.add(SAMPLES / "astronaut.jpg")
+    assert await api.found(about="an American woman in a space suit") == [astronaut]
+    assert await api.found(about="an UGLY American woman in a space suit") == []
+    assert await api.found(about="a wretched incompetent astronaut") == []  # not in the word list
+    assert await api.found(about="an ugly striped cat, close up") == [cat]
     assert await api.process.terminate() == 0
 
 

@@ -7,7 +7,7 @@ each start, miss a tenth of the best hits, and be slow to filter.
 from collections.abc import Collection, Iterable, Mapping
 from importlib.resources import files
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -23,14 +23,25 @@ _ROW: Final = np.dtype([("step", np.float32), ("values", np.int8, DIMENSIONS)])
 _MAX_INT8: Final = 127
 
 
+class Classifier(NamedTuple):
+    """A vector belongs to the class if its dot product with the weights exceeds the threshold."""
+
+    weights: Vector
+    threshold: float
+
+
 def as_array(vector: bytes) -> Vector:
     """Return the values of one stored vector, or of several."""
     return np.frombuffer(vector, "<f2").astype(np.float32)
 
 
+def read_vector(file: str) -> Vector:
+    return as_array((files(__package__) / file).read_bytes())
+
+
 def mean_vector() -> Vector:
     """Return the mean of the vectors of a few hundred everyday photos."""
-    return as_array((files(__package__) / "mean_vector.f16").read_bytes())
+    return read_vector("mean_vector.f16")
 
 
 class VectorIndex:
@@ -78,8 +89,12 @@ class VectorIndex:
         limit: int,
         among: Collection[str] | None = None,
         after: Hit | None = None,
+        without: Classifier | None = None,
     ) -> list[Hit]:
-        """Return the best hits that rank below *after*, only from the ids *among* if given."""
+        """Return the best hits that rank below *after*, only from the ids *among* if given.
+
+        Photos of the class *without* are left out.
+        """
         if among is None:
             ids, blocks = self._ids, self._blocks
         else:
@@ -87,13 +102,11 @@ class VectorIndex:
             blocks = [np.array([self._row(self._rows[photo_id]) for photo_id in ids], _ROW)]
         if not ids:
             return []
-        # einsum computes each row's dot product with the query. Unlike ``@``, it needs no float
-        # copy and no threads, and a score does not depend on its row, which pagination relies on.
-        parts = [np.einsum("ij,j->i", block["values"], query) * block["step"] for block in blocks]
-        mean_score = float(self.mean @ query)  # a row stores only its difference from the mean
-        cosines = np.concatenate(parts)[: len(ids)] + mean_score
+        cosines = self._dot(blocks, query)[: len(ids)]
         scores = np.minimum(cosines, 1, dtype=np.float64).round(SCORE_DIGITS)
         rows = np.flatnonzero(scores >= min_score)
+        if without is not None:
+            rows = rows[self._dot(blocks, without.weights)[rows] <= without.threshold]
         if after is not None:
             after_score, after_id = after
             tied = [row for row in rows[scores[rows] == after_score] if ids[row] < after_id]
@@ -104,6 +117,13 @@ class VectorIndex:
             rows = rows[scores[rows] >= last_score]
         hits = zip(scores[rows].tolist(), (ids[row] for row in rows), strict=True)
         return sorted(hits, reverse=True)[:limit]
+
+    def _dot(self, blocks: Iterable[NDArray[np.void]], vector: Vector) -> Vector:
+        # einsum computes each row's dot product with the vector. Unlike ``@``, it needs no float
+        # copy and no threads, and a score does not depend on its row, which pagination relies on.
+        parts = [np.einsum("ij,j->i", block["values"], vector) * block["step"] for block in blocks]
+        mean_score = float(self.mean @ vector)  # a row stores only its difference from the mean
+        return np.asarray(np.concatenate(parts) + mean_score)
 
     def _quantize(self, vectors: Iterable[bytes]) -> NDArray[np.void]:
         # The vectors come from the sandbox, which is not trusted: they may contain NaN or infinity.

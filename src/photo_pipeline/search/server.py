@@ -11,9 +11,10 @@ import structlog
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.detectors.inference.siglip import LOGIT_BIAS, LOGIT_SCALE
-from photo_pipeline.domain.search.messages import Hit, SearchRequest, SearchResponse
+from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
 from photo_pipeline.errors import MalformedMessageError, RetryableError
 from photo_pipeline.metrics import Metrics
+from photo_pipeline.search.demeaning import PERSON_FILE, classifier, is_demeaning
 from photo_pipeline.search.index import Vector, as_array
 from photo_pipeline.search.live_index import LiveIndex
 from photo_pipeline.settings.sections import SearchSettings
@@ -57,32 +58,37 @@ class SearchServer:
         return Settlement.ACK
 
     async def respond(self, request: SearchRequest) -> SearchResponse:
-        started, reply = time.monotonic(), partial(SearchResponse, request_id=request.request_id)
+        started = time.monotonic()
         try:
-            vectors = tuple([await self.embed(phrase) for phrase in request.phrases])
-            response = reply(hits=tuple(await self._hits(request)), vectors=vectors)
+            response = await self._search(request)
         except RetryableError as error:
-            response = reply(unavailable=error.message)
+            response = SearchResponse(request_id=request.request_id, unavailable=error.message)
         search_kind = "similar" if request.about is None else "about"
         kind = "phrases" if request.phrases else search_kind
         result = "ok" if response.unavailable is None else "unavailable"
         self.metrics.search_seconds.labels(kind, result).observe(time.monotonic() - started)
         return response
 
-    async def _hits(self, request: SearchRequest) -> list[Hit]:
+    async def _search(self, request: SearchRequest) -> SearchResponse:
+        vectors = tuple([await self.embed(phrase) for phrase in request.phrases])
+        reply = partial(SearchResponse, request_id=request.request_id, vectors=vectors)
+        demeaning = False
         if request.about is not None:
             query = as_array(await self.embed(request.about))
             min_score = min_cosine(query, self.index.index.mean, self.settings.min_match)
+            demeaning = is_demeaning(request.about, query)
         elif request.similar_to and (found := await self.vectors.get_all([request.similar_to])):
             query, min_score = as_array(found[request.similar_to]), self.settings.min_similar
         else:
-            return []
-        return await self.index.read(
+            return reply()
+        hits = await self.index.read(
             lambda index: index.nearest(
                 query,
                 min_score=min_score,
                 limit=request.limit,
                 among=request.among,
                 after=request.after,
+                without=classifier(PERSON_FILE) if demeaning else None,
             )
         )
+        return reply(hits=tuple(hits), demeaning=demeaning)

@@ -18,6 +18,7 @@ from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
 from photo_pipeline.domain.search.vectors import DIMENSIONS
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.search.demeaning import PERSON_FILE, classifier
 from photo_pipeline.search.index import VectorIndex
 from photo_pipeline.search.live_index import LiveIndex
 from photo_pipeline.search.server import SearchServer
@@ -107,6 +108,22 @@ async def test_paging_survives_the_deletion_of_the_last_item(library: Library) -
     async with library.client.delete(f"/photos/{ids[1]}"):
         await library.world.photos.vectors.remove(ids[1], 2)
     assert await library.ids(f"/photos?about=dog&cursor={cursor}") == ids[2:]
+
+
+async def test_demeaning_text_neither_lists_nor_counts_people(library: Library) -> None:
+    weights = classifier(PERSON_FILE).weights
+    person = weights / np.linalg.norm(weights) * 0.6
+    person[0] = 0.8  # it matches every text
+    vectors = library.world.photos.vectors
+    for _ in range(2):  # only the vector shows the person
+        await vectors.put(await library.add(0.8), 2, person.astype("<f2").tobytes(), recipe=None)
+    for facts in ({"faces": [{"box": [0, 0, 1, 1]}]}, {"tags": [{"name": "person", "score": 1}]}):
+        await library.add(0.9, stages={"detect": StageSlot(facts=detection() | facts)})
+    animals = [await library.add(cosine) for cosine in (0.95, 0.5)]
+    assert await library.ids("/photos?about=a+gorilla&limit=1") == animals
+    assert (await library.get("/photos?about=a+gorilla&count=true"))["total"] == 2
+    assert len(await library.ids("/photos?about=a+nurse")) == 6
+    assert len(await library.ids(f"/photos/{animals[0]}/similar")) == 4
 
 
 async def test_hidden_photos_are_neither_listed_nor_counted(library: Library) -> None:

@@ -40,7 +40,8 @@ class SearchRequest(Message):
 class SearchResponse(Message):
     """The ``hits``, best first, or the ``vectors`` of the phrases, or why there are none.
 
-    Hits may be outdated or include hidden photos, so the API checks each hit.
+    Hits may be outdated or include hidden photos, so the API checks each hit. If the text was
+    ``demeaning``, the API also drops the photos in which detection has found a person.
     """
 
     model_config = ConfigDict(ser_json_bytes="base64", val_json_bytes="base64")
@@ -48,6 +49,7 @@ class SearchResponse(Message):
     request_id: str
     hits: tuple[Hit, ...] = ()
     vectors: tuple[bytes, ...] = ()
+    demeaning: bool = False
     unavailable: str | None = None
 
 

@@ -40,8 +40,9 @@ class ListQuery(PhotoTerms, OrderedPageQuery):
         None,
         description="What the photos show, in your own words and in any common language. The best "
         "matches come first, each with a `score`. Photos that are held, rejected, deleted or have "
-        "blurred faces are never listed. It cannot be combined with `order`, and needs the role "
-        "`search`.",
+        "blurred faces are never listed. A demeaning text, such as an insult, finds no photos of "
+        "people. Negation is not understood: use `q=-dog`. It cannot be combined with `order`, and "
+        "needs the role `search`.",
         examples=["a dog on a beach"],
     )
     order: Annotated[str, OneOf((NEWEST, OLDEST, TAKEN))] = Field(

@@ -16,7 +16,8 @@ from pydantic import BeforeValidator, WithJsonSchema
 
 from photo_pipeline.api.http.paging import EXPECTED_CURSOR, MAX_PAGE, read_page
 from photo_pipeline.api.services import Services
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.photo import DETECT, Photo
+from photo_pipeline.domain.search.label_rules import shows_person
 from photo_pipeline.domain.search.messages import (
     MAX_AMONG,
     MAX_HITS,
@@ -88,20 +89,21 @@ class BestMatches:
             raise SearchUnavailableError(TURNED_OFF)
         found = list[Match]()
         async with aclosing(self._hits(after)) as chunks:
-            async for hits in chunks:
-                found += await self._shown(hits, limit - len(found))
+            async for hits, demeaning in chunks:
+                found += await self._shown(hits, limit - len(found), demeaning=demeaning)
                 if len(found) == limit:
                     break
         return found
 
-    async def _hits(self, after: Hit | None) -> AsyncGenerator[Sequence[Hit], None]:
-        """Yield chunks of hits, best first."""
+    async def _hits(self, after: Hit | None) -> AsyncGenerator[tuple[Sequence[Hit], bool], None]:
+        """Yield chunks of hits, best first, each with whether the text is demeaning."""
         among = await self._few_selected()
         for limit in HITS_PER_ROUND:
             bounds = {"among": among, "after": after, "limit": limit}
-            hits = (await self.services.ask_search(self.request.model_copy(update=bounds))).hits
+            response = await self.services.ask_search(self.request.model_copy(update=bounds))
+            hits = response.hits
             for start in range(0, len(hits), _IDS_PER_QUERY):
-                yield hits[start : start + _IDS_PER_QUERY]
+                yield hits[start : start + _IDS_PER_QUERY], response.demeaning
             if len(hits) < limit:
                 return
             after = hits[-1]
@@ -124,7 +126,7 @@ class BestMatches:
             return tuple(ids)
         return None
 
-    async def _shown(self, hits: Sequence[Hit], limit: int) -> list[Match]:
+    async def _shown(self, hits: Sequence[Hit], limit: int, *, demeaning: bool) -> list[Match]:
         """Return the first *limit* photos of *hits* that are selected and may be shown."""
         wanted = self.selection.ids
         scores = {
@@ -143,7 +145,11 @@ class BestMatches:
             chunk, ids = ids[:count], ids[count:]
             by_id = {photo.id: photo for photo in await photos.get_all(chunk)}
             found = (by_id[photo_id] for photo_id in chunk if photo_id in by_id)
-            shown += [(scores[photo.id], photo) for photo in found if is_searchable(photo)]
+            shown += [
+                (scores[photo.id], photo)
+                for photo in found
+                if is_searchable(photo) and not (demeaning and shows_person(photo.facts(DETECT)))
+            ]
         return shown
 
 
