@@ -123,6 +123,56 @@ async def test_job_selects_exactly_its_photos(library: Library, keys: str) -> No
         assert sorted(await library.to_delete(terms)) == sorted(ids[n] for n in names), terms
 
 
+REGATTA: Mapping[str, Mapping[str, Any]] = {
+    "favourite": {"keywords": ("Favourites",)},
+    "dog": {"found": SearchTerms(tags=("dog",))},
+    "2041": {"filename": "IMG-2041.jpg"},
+    "2042": {"filename": "IMG-2042.jpg", "caption": "red sails"},
+    "boat": {"caption": "Anna's red boat, été"},
+    "shanghai": {"caption": "在上海外滩"},
+    "long": {"metadata": {"text": " ".join([*map(str, range(300)), "zebra"])}},
+}
+EXCLUDED = {
+    **{f"{dash}favourite": "favourite" for dash in ("-", "--", *"\u2011\u2013\u2014\u2212\uff0d")},
+    **dict.fromkeys(("-FAV", '"-favourite"', "(-favourite)", "\u200f-favourite"), "favourite"),
+    **dict.fromkeys(("-dog", "-dogs", "-perro", "regatta,-dog"), "dog"),
+    **dict.fromkeys(("-IMG-2041", "-img_2041.jpg"), "2041"),
+    **dict.fromkeys(("-ete", '-"red boat" regatta', "-“red boat”", "-'anna's red"), "boat"),
+    **dict.fromkeys(("-上海", "ー外滩"), "shanghai"),
+    **dict.fromkeys(("-dog -fav", "-dog,fav"), "dog favourite"),
+    "-red": "2042 boat",
+    "-zebra": "long",
+    "- regatta -": "",
+}
+
+
+@pytest.mark.parametrize("keys", ["current", "earlier"])
+async def test_deletion_spares_excluded_photos(library: Library, keys: str) -> None:
+    ids = {
+        name: (await library.add("a.jpg", folder="Regatta", **fields)).id
+        for name, fields in REGATTA.items()
+    }
+    await library.add("other.jpg")
+    if keys == "earlier":
+        await library.index_as_before(*SOURCES)
+    for words, names in EXCLUDED.items():
+        deleted = await library.to_delete({"q": f"regatta {words}"})
+        assert {name for name in ids if ids[name] not in deleted} == set(names.split()), words
+        assert set(deleted) <= set(ids.values())
+    assert await library.to_delete({"q": "IMG-2041"}) == [ids["2041"]]
+    assert await library.to_delete({"q": "-2042", "label": "dog"}) == [ids["dog"]]
+
+
+@pytest.mark.parametrize(
+    "terms", [{"q": "-dog"}, {"q": ["-a", "-b"], "match": "any"}, {"q": "regatta -★"}]
+)
+async def test_useless_exclusion_is_refused(library: Library, terms: Any) -> None:
+    with pytest.raises(InvalidRequestError, match="photos: q: "):
+        await library.to_delete(terms)
+    with pytest.raises(InvalidRequestError, match="photos: q: "):
+        await choose_some(terms, library.services)
+
+
 async def test_job_selects_its_photos_before_indexes_exist(database: Database) -> None:
     library = Library(database, MongoPhotos(database))
     much = await library.add("much", metadata=MUCH)

@@ -46,7 +46,8 @@ class Selection:
     error: str | tuple[str, ...] | None = None  # the error code of a failed photo
     fingerprint: str | tuple[str, ...] | None = None
     words: tuple[str, ...] = ()  # prefixes of words in the photo's texts
-    # Maps each of `words` to the tags that it names in some language.
+    excluded: tuple[tuple[str, ...], ...] = ()  # no photo has all words of one of these tuples
+    # Maps each of `words` and `excluded` to the tags that it names in some language.
     labels: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     tags: tuple[str | tuple[str, ...], ...] = ()  # all must match, in addition to `tag`
     colours: tuple[str, ...] = ()  # all must match, in addition to `colour`

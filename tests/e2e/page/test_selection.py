@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
 
 import pytest
-from playwright.async_api import Browser, Page, Route, expect
+from playwright.async_api import Browser, Page, Route, WebSocketRoute, expect
 
 from photo_pipeline.domain.photo import PhotoError, utc_now
 from photo_pipeline.domain.runs.job import JobState
@@ -333,3 +333,25 @@ async def test_links_come_as_urls_markdown_html_and_csv(open_page: Open) -> None
     head, row = lines["CSV"].split("\n")
     assert head == "file,address,alt_text,width,height"
     assert row.startswith(f'"\'=1+1, ""new"";\'=2;\' @3.jpg",{url},A [red] door')
+
+
+async def test_deletion_spares_a_photo_that_gets_an_excluded_word(page: Page) -> None:
+    async with gallery(3, changes={0: {"caption": "Favourite"}}) as service:
+        streams = asyncio.Queue[WebSocketRoute]()
+
+        def stream(socket: WebSocketRoute) -> None:
+            socket.connect_to_server()
+            streams.put_nowait(socket)
+
+        await page.route_web_socket("**/ws?*", stream)
+        async with page.expect_request("**/photos?q=-fav&about=img&*"):
+            await page.goto(f"{service.url}/#/photos?q=img+-fav")
+        await page.get_by_role("checkbox", name="Select 2 photos").check()
+        await service.change(changed := service.ids[1], caption="Favourite")
+        photo = await (await page.request.get(f"{service.url}/status/{changed}")).json()
+        event = {"type": "photo.done", "photo_id": changed, "revision": photo["revision"]}
+        (await streams.get()).send(json.dumps(event | {"at": photo["updated_at"], "photo": photo}))
+        await expect(page.locator(".gallery .tile")).to_have_text(["Selected: IMG_0002.jpg"])
+        async with page.expect_request("**/jobs") as job:
+            await page.get_by_role("button", name="Delete").click()
+        assert (await job.value).post_data_json["photos"] == {"ids": [service.ids[2]]}

@@ -450,17 +450,19 @@ def _was_taken(taken_at: str | None, selection: Selection) -> bool:
 def _has_keys(photo: Photo, selection: Selection) -> bool:
     """Return whether *photo* has the words and exact values, by a search through all its keys."""
     keys = set()
-    if selection.words or selection.keys:
+    if selection.words or selection.excluded or selection.keys:
         document = {**photo.model_dump(mode="python"), "preset": photo.preset.document()}
         keys = {key for some in keys_of(document) for key in some}
     tags = set(photo.found.tags if photo.found else ())
     versions = selection.outdated
     name = photo.preset.name
+
+    def has(words: Sequence[str]) -> bool:
+        return all(has_word(w, keys) or tags & set(selection.labels.get(w, ())) for w in words)
+
     return (
-        all(
-            has_word(word, keys) or tags & set(selection.labels.get(word, ()))
-            for word in selection.words
-        )
+        has(selection.words)
+        and not any(map(has, selection.excluded))
         and all(keys & set(values) for values in selection.keys)
         and (versions is None or versions.get(name, photo.preset.version) != photo.preset.version)
     )

@@ -141,6 +141,8 @@ DAY = datetime(2026, 12, 24, tzinfo=UTC)
         ("q=harbour+2041", "a"),
         ("q=Harbour_IMG-2041.jpg", "a"),
         ("q=2041&order=oldest&count=true", "ab"),
+        ("q=2041+-harbour&count=true", "b"),
+        ("q=-harbour", "cb"),
         ("folder=1890", "ba"),
         ("folder=%5C1890%5Cscans%5C", "b"),
         ("metadata.order=7", "ba"),

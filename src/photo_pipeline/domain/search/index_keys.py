@@ -48,11 +48,11 @@ MAX_KEYWORD_KEYS: Final = 2000
 MAX_KEY_LENGTH: Final = 64  # characters
 
 
-def keys_of(document: Mapping[str, Any]) -> list[list[str]]:
-    return [search_keys(source, document.get(source)) for source in SOURCES]
+def keys_of(document: Mapping[str, Any], *, unlimited: bool = False) -> list[list[str]]:
+    return [search_keys(source, document.get(source), unlimited=unlimited) for source in SOURCES]
 
 
-def search_keys(source: str, value: Any) -> list[str]:
+def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str]:
     """Return the keys in the *value* that a stored document has in the field *source*.
 
     A source without keys gets the key "". With an empty list, MongoDB would index the document like
@@ -83,7 +83,7 @@ def search_keys(source: str, value: Any) -> list[str]:
             text = " ".join(value.get(name, "") for name in SEARCHED_DETAILS)
         case _:
             text = value
-    keys = [*dict.fromkeys(exact), *index_words(text, limit)]
+    keys = [*dict.fromkeys(exact), *index_words(text, None if unlimited else limit)]
     return [KEYS_VERSION, *keys] if keys else [""]
 
 

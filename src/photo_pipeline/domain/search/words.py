@@ -38,8 +38,22 @@ _INVISIBLE: Final = re.compile(r"[\u00ad\u200c-\u200f\u2060\ufe00-\ufe0f\U000e01
 _ARABIC_ARTICLE: Final = re.compile(r"(?:[\u0648\u0628\u0643\u0641]?\u0627|\u0644)\u0644(?=..)")
 """Matches the article al-, also after the prefixes that mean and, with, like, so and for."""
 
+_DASHES: Final = r"\-\u2010-\u2015\u2212\u30fc"  # as phones, editors and Japanese keyboards type it
+_DOUBLE_QUOTES: Final = r'"\u201c-\u201f\u00ab\u00bb\u300c-\u300f'
+_SINGLE_QUOTES: Final = r"'\u2018-\u201b"
+_CLOSING: Final = rf"[{_SINGLE_QUOTES}](?!\w)"  # not an apostrophe
+_COMMAS: Final = r",;+|\u3001\u060c"
+_BLANKS: Final = r"\s\u061c\u200b\u202a-\u202e\u2066-\u2069\ufeff"  # some are invisible
+_EXCLUSION: Final = re.compile(
+    rf"(?<![^{_BLANKS}{_COMMAS}])[(\[{_DOUBLE_QUOTES}{_SINGLE_QUOTES}]*[{_DASHES}]+"
+    rf"(?:([{_DOUBLE_QUOTES}][^{_DOUBLE_QUOTES}\n]*|[{_SINGLE_QUOTES}].*?(?:{_CLOSING}|$))"
+    rf"|([^\s{_DASHES}{_COMMAS}]\S*))",
+    re.MULTILINE,
+)
+"""Matches a dash at the start of a word, and then either a quoted phrase or the word."""
 
-def index_words(text: str, limit: int) -> list[str]:
+
+def index_words(text: str, limit: int | None) -> list[str]:
     """Return the keys of the first *limit* different words of *text*."""
     words = _unique(_words_with_keys(text))
     if _NON_JOINER in text:  # it is inside Persian compounds, where users may type a space
@@ -57,6 +71,18 @@ def split_words(text: str) -> list[str]:
             stem = _without_article(run)
             words.append(stem if len(stem) >= _MIN_STEM_LENGTH else run)
     return _unique(words)
+
+
+def split_exclusions(query: str) -> tuple[str, list[str]]:
+    """Return *query* without its exclusions, and their texts.
+
+    ``regatta -IMG-2041 -"red boat" -dog,cat`` excludes IMG-2041, "red boat", dog and cat.
+    """
+    query = unicodedata.normalize("NFKC", _INVISIBLE.sub("", query))
+    excluded = list[str]()
+    for phrase, word in _EXCLUSION.findall(query):
+        excluded += [phrase] if phrase else re.findall(rf"[^{_COMMAS}]+", word)
+    return _EXCLUSION.sub(" ", query), _unique(excluded)
 
 
 def count_words(text: str) -> int:

@@ -51,10 +51,10 @@ class MongoSearchKeys:
             return False
         return any_version or await self._find(WITH_OLD_KEYS, OLD_KEYS, 1) == []
 
-    async def compute(self, documents: Sequence[Document]) -> list[set[str]]:
+    async def compute(self, documents: Sequence[Document], *, unlimited: bool) -> list[set[str]]:
         """Compute the current search keys of each of *documents*, without storing them."""
         await self._long_values.attach(documents)
-        return [_computed_keys(document) for document in documents]
+        return [_computed_keys(document, unlimited=unlimited) for document in documents]
 
     async def add_missing(self) -> int:
         """Update at most BATCH_SIZE photos with missing or outdated keys; return their number."""
@@ -93,11 +93,11 @@ class MongoSearchKeys:
         return len(updates)
 
 
-def _computed_keys(document: Document) -> set[str]:
+def _computed_keys(document: Document, *, unlimited: bool) -> set[str]:
     try:
         if PRESET in document and "version" not in document[PRESET]:
             document = {**document, PRESET: Preset.model_validate(document[PRESET]).document()}
-        return {key for keys in keys_of(document) for key in keys}
+        return {key for keys in keys_of(document, unlimited=unlimited) for key in keys}
     except _UNREADABLE as error:
         log.error("photo.unreadable", photo_id=document["_id"], error=str(error))
         return set()

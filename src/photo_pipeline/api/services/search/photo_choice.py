@@ -74,6 +74,11 @@ def _selection(terms: Terms, services: Services) -> Selection:
         raise _invalid("outdated: must be true or left out")
     if query.model_fields_set == {"match"}:
         raise _invalid("match: needs a label or a color")
+    words, excluded = query.words()
+    if not all(excluded):  # ignoring -★ would select the photos that the user wants to keep
+        raise _invalid("q: a word that starts with - must have a letter or a digit")
+    if query.model_fields_set - {"match"} == {"q"} and not words:
+        raise _invalid("q: only excludes; add a word or another term, such as folder")
     existing = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)
     return replace(selection, statuses=existing, folders=query.folder)
 

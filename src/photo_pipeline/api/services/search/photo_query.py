@@ -14,7 +14,7 @@ from photo_pipeline.domain.photo import first_id
 from photo_pipeline.domain.search import index_keys
 from photo_pipeline.domain.search.taken_order import parse_period
 from photo_pipeline.domain.search.terms import COLOUR_NAMES, Tag
-from photo_pipeline.domain.search.words import count_words, split_words
+from photo_pipeline.domain.search.words import count_words, split_exclusions, split_words
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.uploads.batch import parse_batch
 from photo_pipeline.domain.uploads.file_names import plain_folder
@@ -53,14 +53,14 @@ def parse_batch_term(text: str) -> str:
     raise ValueError("must not be empty")
 
 
-def _parse_words(texts: Sequence[str]) -> tuple[str, ...]:
-    text = " ".join(texts)
-    words = split_words(text)
-    if not words:  # an empty search would match all photos, which a script might then delete
+def _check_words(texts: Sequence[str]) -> Sequence[str]:
+    wanted, excluded = split_exclusions("\n".join(texts))
+    count = sum(map(count_words, (wanted, *excluded)))
+    if not count:  # an empty search would match all photos, which a script might then delete
         raise ValueError("must have a letter or a digit")
-    if count_words(text) > MAX_WORDS:
+    if count > MAX_WORDS:
         raise ValueError(f"must have at most {MAX_WORDS} words")
-    return tuple(words)
+    return texts
 
 
 def _limit_values(values: Sequence[str]) -> Sequence[str]:
@@ -102,14 +102,14 @@ class PhotoTerms(BaseModel, extra="forbid"):
     """The terms of a search for photos."""
 
     q: Annotated[
-        tuple[str, ...], BeforeValidator(_parse_words), WithJsonSchema({"type": "string"})
+        tuple[str, ...], BeforeValidator(_check_words), WithJsonSchema({"type": "string"})
     ] = Field(
         default_factory=tuple,
         description="The words to search for. Each must be the prefix of a word in the "
         "photo's file name, folder, title, headline, caption, keywords, alt text, creator, "
         "`details`, a label, or a value of its `metadata`. Labels are also found in other "
         "languages: `gato` finds cats. Letter case, accents, separators and English plurals make "
-        "no difference.",
+        "no difference. A word that starts with `-` excludes the photos that it would find.",
         examples=["harbour 2041"],
     )
     preset: validation.Several[str] = Field(
@@ -221,6 +221,11 @@ class PhotoTerms(BaseModel, extra="forbid"):
     def has_terms(self) -> bool:
         return not self.model_fields_set.isdisjoint(PhotoTerms.model_fields)
 
+    def words(self) -> tuple[tuple[str, ...], list[tuple[str, ...]]]:
+        """Return the words that ``q`` asks for, and the words of each of its exclusions."""
+        wanted, excluded = split_exclusions("\n".join(self.q))
+        return tuple(split_words(wanted)), [tuple(split_words(each)) for each in excluded]
+
 
 def selection_of(query: PhotoTerms, services: Services) -> Selection:
     """Return the filters in *query*, or raise InvalidRequestError."""
@@ -236,6 +241,8 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     presets = [find_word(name, versions) or clean(name) for name in query.preset]
     named_or_all = presets or list(versions)
     current_versions = {name: versions[name] for name in named_or_all if name in versions}
+    words, excluded = query.words()
+    labels = {word: label_names().labels_of(word) for word in chain(words, *excluded)}
     # A photo needs any one value of ``tag`` and ``colour``, but all of ``tags`` and ``colours``.
     selection = Selection(
         statuses=tuple(map(PhotoStatus, query.status)) or NOT_DELETED,
@@ -252,8 +259,9 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         ids=tuple(map(str.lower, query.id)) or None,
         error=tuple(clean(code).lower().replace("-", "_") for code in query.error) or None,
         fingerprint=tuple(map(str.lower, query.fingerprint)) or None,
-        words=query.q,
-        labels={word: labels for word in query.q if (labels := label_names().labels_of(word))},
+        words=words,
+        excluded=tuple(filter(None, excluded)),
+        labels={word: names for word, names in labels.items() if names},
         keys=tuple(_keys(query, presets)),
         outdated=current_versions if query.outdated else None,
         begin=query.from_,

@@ -8,6 +8,7 @@ from typing import Final
 from pymongo import DESCENDING
 
 from photo_pipeline.domain.search.index_keys import (
+    MAX_KEYS,
     PRESET,
     UNCHANGED_SOURCES,
     WORD_SOURCES,
@@ -16,10 +17,11 @@ from photo_pipeline.domain.search.index_keys import (
 )
 from photo_pipeline.domain.search.words import has_word
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.mongo.client import Database, Document
+from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.queries.horizon import up_to, upload_horizon
 from photo_pipeline.storage.mongo.queries.library import Library
 from photo_pipeline.storage.mongo.queries.paging import PAGE_SIZE, read_pages
+from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS
 from photo_pipeline.storage.mongo.queries.photo_selection import page_bounds, query_for
 from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
@@ -48,18 +50,31 @@ class MongoPhotoIds:
         sources = _sources(selection)
         if await self._is_indexed(sources):
             async for page in self._pages(selection, (), IDS_PER_PAGE):
-                yield [document["_id"] for document in page]
+                ids = [document["_id"] for document in page]
+                yield await self._check_long_texts(selection, ids) if selection.excluded else ids
             if not await self._is_indexed(sources):
                 raise StoreUnavailableError("an older process has just changed photos; try again")
             return
-        without_key_terms = replace(selection, words=(), keys=(), outdated=None)
+        without_key_terms = replace(selection, words=(), excluded=(), keys=(), outdated=None)
         async for page in self._pages(without_key_terms, sorted(sources), PAGE_SIZE):
-            keys = await self._keys.compute(page)
-            yield [
-                document["_id"]
-                for document, photo_keys in zip(page, keys, strict=True)
-                if _matches(selection, photo_keys, (document.get("found") or {}).get("tags", ()))
-            ]
+            yield await self._matching(selection, page)
+
+    async def _matching(self, selection: Selection, documents: list[Document]) -> list[str]:
+        """Return the ids of the *documents* whose texts match *selection*."""
+        keys = await self._keys.compute(documents, unlimited=bool(selection.excluded))
+        return [
+            document["_id"]
+            for document, photo_keys in zip(documents, keys, strict=True)
+            if _matches(selection, photo_keys, (document.get("found") or {}).get("tags", ()))
+        ]
+
+    async def _check_long_texts(self, selection: Selection, ids: list[str]) -> list[str]:
+        """Return *ids* without the photos that have an excluded word beyond the indexed words."""
+        query = {"_id": {"$in": ids}, f"{KEYS}.{MAX_KEYS}": {"$exists": True}}
+        with mongo_errors():
+            long = await self._collection.find(query, list(_sources(selection))).to_list(None)
+        unwanted = {each["_id"] for each in long} - set(await self._matching(selection, long))
+        return [each for each in ids if each not in unwanted]
 
     async def _is_indexed(self, sources: Collection[str]) -> bool:
         """Return whether all photos have the current search keys for the fields *sources*."""
@@ -103,7 +118,7 @@ def _is_in(document: Document, folders: frozenset[str]) -> bool:
 def _sources(selection: Selection) -> set[str]:
     """Return the fields whose search keys *selection* depends on."""
     sources = {source_of(key) for keys in selection.keys for key in keys}
-    if selection.words:
+    if selection.words or selection.excluded:
         sources.update(WORD_SOURCES)
     if selection.outdated is not None:
         sources.add(PRESET)
@@ -120,4 +135,6 @@ def _matches(selection: Selection, keys: set[str], tags: Sequence[str]) -> bool:
         for name, version in selection.outdated.items()
     )
     has_values = all(not keys.isdisjoint(values) for values in selection.keys)
-    return passes_outdated_filter and has_values and all(map(found, selection.words))
+    has_words = all(map(found, selection.words))
+    is_excluded = any(all(map(found, words)) for words in selection.excluded)
+    return passes_outdated_filter and has_values and has_words and not is_excluded

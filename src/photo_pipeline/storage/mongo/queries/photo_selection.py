@@ -12,7 +12,11 @@ from photo_pipeline.domain.search.words import split_words
 from photo_pipeline.domain.texts.fields import TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
-from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS, MADE_WITH_AI, WITHOUT_ALT_TEXT
+from photo_pipeline.storage.mongo.queries.photo_indexes import (
+    KEYS,
+    MADE_WITH_AI,
+    WITHOUT_ALT_TEXT,
+)
 from photo_pipeline.storage.photos import Selection
 
 MAX_COMPLETIONS: Final = 20
@@ -60,9 +64,8 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         conditions.append({KEYS: await _outdated(selection.outdated, photos)})
     if selection.ids is not None:  # in $and, because paging also filters by _id
         conditions.append({"_id": one_or_any(selection.ids)})
-    if conditions:
-        matching["$and"] = conditions
-    return matching
+    unwanted = [_excluded(words, selection) for words in selection.excluded]
+    return matching | {op: each for op, each in (("$and", conditions), ("$nor", unwanted)) if each}
 
 
 def owned_by(owners: tuple[str, ...] | None) -> Document:
@@ -109,6 +112,16 @@ async def _having(word: str, labels: Sequence[str], photos: Collection) -> list[
     # from one index. That also finds photos whose texts merely contain a word of a label, and the
     # second condition drops these.
     return [{KEYS: {"$in": [*words, *_keys_for(labels)]}}, either]
+
+
+def _excluded(words: Sequence[str], selection: Selection) -> Document:
+    """Return the condition for photos with all *words*. Expanding a prefix might miss a key."""
+    conditions = []
+    for word in words:
+        keys = [Regex(f"^{word}"), *other_numbers(word), None]  # None: the photo has no keys yet
+        labels = selection.labels.get(word, ())
+        conditions.append({"$or": [{KEYS: {"$in": keys}}, {TAGS: {"$in": labels}}]})
+    return {"$and": conditions}
 
 
 def _keys_for(labels: Sequence[str]) -> list[str]:

@@ -2,8 +2,10 @@
 
 import { fetchJson } from "./api.js";
 import { inProgress, listen, merge, report, unsent } from "./photos.js";
+import { excludes } from "./words.js";
 
 const PAGE = 200;
+const MAX_QUERY_IDS = 100;
 const KEPT_LISTS = 4;
 const REFRESH_DELAY_MS = 2000;
 
@@ -75,6 +77,8 @@ export class List {
   #deleted = new Set(); // photos that would be listed: a deletion can be undone
   #dates = new Map(); // photo: the date taken by which it was sorted
   #due = 0;
+  #unchecked = new Set(); // listed photos that have changed, and may now have an excluded word
+  #excluded = new WeakMap(); // photo: the revision in which it had such a word
   #oldestFirst;
   #everything; // whether all photos are listed
 
@@ -105,6 +109,11 @@ export class List {
 
   has(photo) {
     return this.#listed.has(photo);
+  }
+
+  /** Whether a photo has got a word that the search excludes. */
+  isExcluded(photo) {
+    return this.#excluded.has(photo) && this.#excluded.get(photo) === photo.revision;
   }
 
   /** Whether the list is loaded as far as this photo. */
@@ -226,8 +235,30 @@ export class List {
     if ([...changed].some(isMoved)) this.#sort([...this.photos]);
     const back = [...changed].filter((photo) => photo.status !== "deleted" && this.#deleted.delete(photo));
     this.add(back.filter((photo) => this.#matches(photo)));
+    if (this.#query.getAll("q").some(excludes)) this.#checkLater([...changed].filter((photo) => this.has(photo)));
     if (this.#everything) this.add([...changed].filter((photo) => this.covers(photo)));
     else if (this === currentList() && [...changed].some((photo) => !this.#listed.has(photo))) this.#readAgain();
+  }
+
+  /** A new photo matches "-dog" until detection has run, so ask the service again when photos change. */
+  #checkLater(photos) {
+    if (photos.length && !this.#unchecked.size) setTimeout(() => this.#check().catch(() => {}), REFRESH_DELAY_MS);
+    for (const photo of photos) this.#unchecked.add(photo);
+  }
+
+  async #check() {
+    const photos = [...this.#unchecked];
+    this.#unchecked.clear();
+    while (photos.length) {
+      const some = photos.splice(0, MAX_QUERY_IDS);
+      const words = this.#query.getAll("q").map((value) => ["q", value]);
+      const query = new URLSearchParams([...words, ["id", some.map(({ id }) => id)], ["limit", PAGE]]);
+      const found = new Set((await fetchJson(`/photos?${query}`)).items.map(({ id }) => id));
+      for (const photo of some.filter(({ id }) => !found.has(id))) {
+        this.#excluded.set(photo, photo.revision);
+        report(photo);
+      }
+    }
   }
 
   /** Only the service can match detection results, so fetch the newest photos again. */
@@ -254,6 +285,7 @@ export class List {
 
   /** Whether a photo still matches by status and stage; the service matches all other filters. */
   #matches(photo) {
+    if (this.isExcluded(photo)) return false;
     return this.#filters.every(({ kind, value }) => {
       if (kind === "status") return value === "work" ? inProgress(photo) : photo.status === value;
       return kind !== "stage" || (photo.stage === value && photo.status !== "done");

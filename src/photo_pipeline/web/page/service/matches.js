@@ -3,6 +3,7 @@
 import { fetchJson } from "./api.js";
 import { parameters } from "./chosen.js";
 import { held, merge } from "./photos.js";
+import { splitQuery } from "./words.js";
 
 const RETRY_MS = 60_000; // without the role `search`, every request would fail
 
@@ -27,7 +28,12 @@ function reader() {
 const [readAbout, readSimilar] = [reader(), reader()];
 
 /** The photos that show what the words `q` describe, and match the other search terms. */
-export const bestMatches = ({ q, ...terms }, limit) =>
-  readAbout(`/photos?${new URLSearchParams(parameters({ ...terms, about: [q].flat().join(" "), limit }))}`);
+export async function bestMatches({ q, ...terms }, limit) {
+  // `about` does not understand exclusions, so they stay in `q`.
+  const parts = [q].flat().map(splitQuery);
+  const about = parts.flatMap(({ words }) => words).join(" ");
+  const query = parameters({ ...terms, q: parts.flatMap(({ excluded }) => excluded), about, limit });
+  return about ? readAbout(`/photos?${new URLSearchParams(query)}`) : [];
+}
 
 export const similarPhotos = (id, limit) => readSimilar(`/photos/${id}/similar?limit=${limit}`);

@@ -3,6 +3,7 @@
 import { t } from "../../parts/text.js";
 import { button, count, el, go, icon } from "../../parts/ui.js";
 import { galleryUrl } from "../../service/lists.js";
+import { partsOf } from "../../service/words.js";
 import { forgetSearches, rememberSearch } from "./last-searches.js";
 import { pastedPhoto, Search } from "./searching.js";
 import { suggestionsFor } from "./suggestions.js";
@@ -52,7 +53,7 @@ function withFilter(filters, one) {
 function withoutLast(filters) {
   const last = chipsOf(filters).at(-1);
   if (!last) return filters;
-  const words = last.kind === "q" ? last.value.trim().split(/\s+/).slice(0, -1).join(" ") : "";
+  const words = last.kind === "q" ? partsOf(last.value).slice(0, -1).join(" ") : "";
   return filters.flatMap((filter) => {
     if (!last.filters.includes(filter)) return [filter];
     return words ? [{ kind: "q", value: words }] : [];

@@ -2,6 +2,7 @@
 
 import { t } from "../../parts/text.js";
 import { button, el, listed } from "../../parts/ui.js";
+import { partsOf } from "../../service/words.js";
 import { show } from "./filters.js";
 import { countFound } from "./searching.js";
 import { chipsOf } from "./terms.js";
@@ -12,10 +13,7 @@ const MAX_TERMS = 6; // words and filters; each takes two requests
 const termsOf = (filters) =>
   chipsOf(filters).flatMap((chip) =>
     chip.kind === "q"
-      ? chip.value
-          .trim()
-          .split(/\s+/)
-          .map((value) => ({ text: value, filters: [{ kind: "q", value, text: value }] }))
+      ? partsOf(chip.value).map((value) => ({ text: value, filters: [{ kind: "q", value, text: value }] }))
       : [chip],
   );
 

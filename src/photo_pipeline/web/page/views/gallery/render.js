@@ -80,7 +80,7 @@ export class GalleryRenderer {
 
   /** @param {Set<Photo>} changed */
   photosChanged(changed) {
-    this.tools.forget([...changed].filter(({ status }) => status === "deleted"));
+    this.tools.forget([...changed].filter((photo) => photo.status === "deleted" || this.#state.list.isExcluded(photo)));
     this.#matches.draw(changed);
     this.#arrange();
     for (const photo of changed) this.#grid.redraw(photo);

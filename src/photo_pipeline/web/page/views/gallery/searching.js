@@ -4,6 +4,7 @@ import { language } from "../../parts/text.js";
 import { fetchJson } from "../../service/api.js";
 import { PARTIAL, queryOf } from "../../service/lists.js";
 import { tokenOwner } from "../../service/session.js";
+import { excludes, partsOf } from "../../service/words.js";
 import { daysAsFilters } from "./terms.js";
 import { fold, typedDays, typedMonths } from "./typed-days.js";
 
@@ -46,13 +47,14 @@ async function findPhotos(filters, typed) {
 
 /** The suffixes of *typed*, longest first, each with the words before it: "harbour 21" may end with a day. */
 function ends(typed) {
-  const words = typed.split(/\s+/);
-  return words.map((_, n) => [words.slice(n).join(" "), words.slice(0, n).join(" ")]);
+  const words = partsOf(typed);
+  const all = words.map((_, n) => [words.slice(n).join(" "), words.slice(0, n).join(" ")]);
+  return all.filter(([end]) => !excludes(end)); // "-dog" must not suggest the label dog
 }
 
 async function findLabels(filters, typed) {
-  const [whole, ...others] = ends(typed);
-  for (const [prefix, before] of [whole, ...others.slice(-1)]) {
+  const all = ends(typed);
+  for (const [prefix, before] of [...all.slice(0, 1), ...all.slice(1).slice(-1)]) {
     const query = narrowed(filters, before, [
       ["prefix", prefix],
       ["language", language()],
