@@ -126,8 +126,8 @@ async def submit(
                 results.add(index, SubmitResult(file=source.shown, status=Ending.INTERRUPTED))
         results.print(out)
         results.print_summary(out, photos.skipped_count)
-    if skipped := photos.describe_skipped():
-        print_message(err if as_json else out, skipped)
+    for notice in filter(None, (photos.describe_skipped(), photos.describe_without_json())):
+        print_message(err if as_json else out, notice)
     if stop.reason is not None:
         hint = "" if again else ": repeat the command to resume"
         print_message(err, f"interrupted{hint}")

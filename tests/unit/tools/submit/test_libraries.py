@@ -118,6 +118,60 @@ def test_every_takeout_name_brings_description_and_date(library: Library) -> Non
     assert library.skipped == {"metadata.json": "JSON files"}
 
 
+LONG = "Wedding_of_Anna_and_Ben_at_the_lake_in_August_2"  # 47 characters
+
+
+@pytest.mark.parametrize(
+    "photos",  # each has its name, the stem of its JSON, and its title
+    [
+        [
+            (f"{LONG}.jpg", LONG[:46], f"{LONG}0.jpg"),
+            (f"{LONG}(1).jpg", f"{LONG[:46]}(1)", f"{LONG}1.jpg"),
+            (f"{LONG[:46]}3.jpg", f"{LONG[:46]}(2)", f"{LONG[:46]}30.jpg"),
+            (f"{LONG}.png", f"{LONG[:46]}(3)", f"{LONG}2.png"),
+            (f"{LONG}(2).jpg", f"{LONG[:46]}(4)", f"{LONG}3.jpg"),
+        ],
+        [("a.jpg", "a", "a.jpg"), ("a.png", "a(1)", "a.png")],
+        [(f"{'🙂' * 23}.jpg", "🙂" * 23, f"{'🙂' * 30}.jpg")],
+        [(f"a{'🙂' * 20}.jpg", f"a{'🙂' * 20}.jpg.", "")],
+        [(f"{LONG[:45]}-e.jpg", f"{LONG[:45]}.", "")],
+        [(f"{LONG[:41]}-ha ed(1).jpg", f"{LONG[:41]}.jpg.(1)", "")],
+        [(f"{LONG[:44]}-編集.jpg", f"{LONG[:44]}.j", "")],
+    ],
+)
+def test_cut_takeout_names_get_their_own_json(library: Library, photos: list[list[str]]) -> None:
+    files = {f"{stem}.json": takeout_json(name, title=title) for name, stem, title in photos}
+    found = library.search(*(name for name, _, _ in photos), files=files)
+    assert [found[name].sidecar["caption"] for name, _, _ in photos] == [p[0] for p in photos]
+
+
+def test_copy_without_json_is_skipped_with_its_original(library: Library) -> None:
+    files = dict.fromkeys((f"{LONG[:46]}.json", "a.heic.json"), takeout_json(trashed=True))
+    photos = f"{LONG}.jpg", f"{LONG}(1).jpg", "a.heic", "a-düzenlendi.jpg", "a-2.jpg"
+    assert [*library.search(*photos, files=files)] == ["a-2.jpg"]
+
+
+def test_edited_copy_of_an_unknown_namesake_gets_no_json(library: Library) -> None:
+    files = {f"{name}.jpg{n}.json": takeout_json(name + n) for name in "ab" for n in ("", "(1)")}
+    photos = "a-edited.jpg", "b-edited.jpg", "b-edited(1).jpg"
+    found = library.search(*photos, files=files)
+    assert [found[name].sidecar.get("caption") for name in photos] == [None, "b", "b(1)"]
+
+
+def test_photos_without_json_are_reported_if_others_have_one(tmp_path: Path) -> None:
+    empty = dict.fromkeys((f"{LONG}.jpg", f"{LONG}(1).jpg", "plain/a.jpg"), "")
+    write_files(tmp_path, {**empty, f"{LONG[:46]}.json": takeout_json("first")})
+    photos = PhotoFiles([tmp_path])
+    assert [photo.sidecar.get("caption") for photo in photos] == [None, "first", None]
+    assert photos.describe_without_json() == f"no JSON file found for {LONG}(1).jpg"
+
+
+def test_flickr_title_may_be_a_number(library: Library) -> None:
+    files = {"photo_4812345671.json": '{"name": "001"}'}
+    (photo,) = library.search("001_4812345671_o.jpg", files=files).values()
+    assert photo.sidecar == {"title": "001"}
+
+
 def test_flickr_json_is_found_in_another_folder(library: Library) -> None:
     details = {
         "name": "Mill",

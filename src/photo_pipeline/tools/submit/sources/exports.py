@@ -8,27 +8,29 @@ import re
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
+from unicodedata import normalize
 
 from photo_pipeline.domain.stage import CAPTION, KEYWORDS
 from photo_pipeline.domain.texts.capture_time import parse_capture_time
 from photo_pipeline.domain.texts.fields import DIGITIZED_AT, SEPARATOR, TAKEN_AT, TITLE
 from photo_pipeline.settings import MIB
-from photo_pipeline.tools.submit.sources.folders import MAX_READ_BYTES, fold_name
+from photo_pipeline.tools.submit.sources.folders import MAX_READ_BYTES, Folder, fold_name
 from photo_pipeline.tools.submit.sources.skipping import HIDDEN, TRASH, split_name
 
 FLICKR_FILE: Final = re.compile(r"photo_\d+\.json")
 ICLOUD_FILE: Final = re.compile(r"Photo Details(?:-\d+)?\.csv", re.IGNORECASE)
 
-MAX_TAKEOUT_STEM: Final = 46  # Takeout cuts names to 51 characters with ".json"
-_EDITED_SUFFIXES: Final = (
+MAX_TAKEOUT_NAME: Final = 51  # Takeout cuts the stem of a longer name, and then adds a number
+MAX_TAKEOUT_STEM: Final = MAX_TAKEOUT_NAME - len(".json")
+_EDITED: Final = (
     *("edited", "effects", "smile", "mix", "bearbeitet", "bewerkt", "edytowane", "modificato"),
     *("modifié", "editado", "editada", "ha editado", "editat", "redigerad", "redigeret"),
     *("redigert", "muokattu", "upraveno", "szerkesztett", "измененный", "編集済み", "已修改"),
 )
 """What Takeout appends to the name of an edited copy, which shares the JSON of its original."""
-_TAKEOUT_EDITED: Final = re.compile(rf"-(?:{'|'.join(_EDITED_SUFFIXES)})(?=(?:\(\d+\))?$)")
-_NUMBERED: Final = re.compile(r"(.+)(\(\d+\))")
-_FLICKR_IDS: Final = (re.compile(r"(\d+)_[0-9a-f]{10}_o"), re.compile(r"(?:.*_)?(\d{5,})_o"))
+_NUMBERED: Final = re.compile(r"(.+)\(([1-9][0-9]{0,4})\)")
+_REPLACED: Final = re.compile(r"""[%&'"*/:;<>?\\|]""")  # Takeout's file names have _ instead
+_FLICKR_IDS: Final = (re.compile(r"(?:.*_)?(\d{5,})_o"), re.compile(r"(\d+)_[0-9a-f]{10}_o"))
 _HTML_TAG: Final = re.compile(r"</?(?:a|b|i|u|s|p|br|em|strong|img|blockquote)\b[^<>]*>")
 
 
@@ -37,22 +39,49 @@ class ExportEntry(NamedTuple):
 
     fields: Mapping[str, str] = {}
     skipped: str | None = None
+    title: str = ""  # Takeout has the original file name here
 
 
-def takeout_names(name: str) -> Iterator[str]:
-    """Yield the names that Takeout's JSON for the photo *name* may have, best first."""
-    full_stem, suffix = split_name(name)
-    unedited = _TAKEOUT_EDITED.sub("", fold_name(full_stem))
-    stems = [full_stem] if unedited == fold_name(full_stem) else [full_stem, unedited]
-    for stem in stems:
-        variants = [(stem, "")]
-        if numbered := _NUMBERED.fullmatch(stem):  # the JSON of IMG(1).jpg is IMG.jpg(1).json
-            variants.append((numbered[1], numbered[2]))
-        for base, number in variants:
-            for whole in (f"{base}{suffix}.supplemental-metadata", base + suffix, base):
-                yield f"{whole}{number}.json"
-                if len(whole) > MAX_TAKEOUT_STEM:
-                    yield f"{whole[:MAX_TAKEOUT_STEM]}{number}.json"
+def takeout_originals(stem: str) -> Iterator[tuple[str, int]]:
+    """Yield what a photo's *stem* may have been before Takeout added a suffix, and its number."""
+    base, number = split_number(stem)
+    original, dash, ending = base.rpartition("-")
+    is_cut = _cut(fold_name(base), MAX_TAKEOUT_STEM - 1) != fold_name(base)  # near the limit
+    ending = fold_name(ending)
+    is_edited = any(each.startswith(ending) if is_cut else each == ending for each in _EDITED)
+    if not (number and is_cut):  # else the name of its JSON would lose the number
+        yield stem, 0
+    if number:  # the JSON of IMG(1).jpg is IMG.jpg(1).json
+        yield base, number
+    if dash and is_edited:
+        yield from takeout_originals(original + stem.removeprefix(base))
+
+
+def takeout_stems(stem: str, suffix: str) -> Iterator[str]:
+    """Yield the stems that Takeout's JSON for a photo may have, without a number, best first."""
+    for whole in (f"{stem}{suffix}.supplemental-metadata", stem + suffix, stem):
+        yield from dict.fromkeys((whole, _cut(whole), _cut(normalize("NFC", whole))))
+
+
+def split_number(stem: str) -> tuple[str, int]:
+    numbered = _NUMBERED.fullmatch(stem)
+    return (numbered[1], int(numbered[2])) if numbered else (stem, 0)
+
+
+def _cut(text: str, length: int = MAX_TAKEOUT_STEM) -> str:
+    """Cut *text* as Takeout does, which counts an emoji as two characters."""
+    return text.encode("utf-16-le", "surrogatepass")[: 2 * length].decode("utf-16-le", "ignore")
+
+
+def is_other_photo(title: str, name: str, folder: Folder) -> bool:
+    """Return whether the *title* in a JSON file means another photo than *name* in *folder*."""
+    stem, suffix = split_name(_REPLACED.sub("_", fold_name(title)))
+    lengths = 2 * len(stem), MAX_TAKEOUT_NAME - len(suffix), MAX_TAKEOUT_STEM + 1
+    names = [_cut(stem, length) + suffix for length in lengths]  # as Takeout may save the photo
+    name = _REPLACED.sub("_", fold_name(name))
+    own_stem = split_name(name)[0]
+    differs_after_cut = _cut(stem) == _cut(own_stem) and not stem.startswith(own_stem)
+    return name not in names and (differs_after_cut or any(map(folder.find, names)))
 
 
 def read_takeout(data: bytes) -> ExportEntry | None:
@@ -71,21 +100,19 @@ def read_takeout(data: bytes) -> ExportEntry | None:
         taken_at = datetime.fromtimestamp(seconds, UTC).isoformat() if seconds else ""
     except (KeyError, TypeError, ValueError, OverflowError, OSError):
         taken_at = ""
-    fields = {  # Takeout's "title" is only the file name
+    fields = {
         CAPTION: _text(photo.get("description")),
         TAKEN_AT: taken_at,
         "people": _joined(photo.get("people"), "name"),
     }
-    if photo.get("trashed"):
-        return ExportEntry(fields, skipped=TRASH)
-    return ExportEntry(fields, skipped=HIDDEN if photo.get("inLockedFolder") else None)
+    skipped = TRASH if photo.get("trashed") else HIDDEN if photo.get("inLockedFolder") else None
+    return ExportEntry(fields, skipped, _text(photo.get("title")))
 
 
-def flickr_name(name: str) -> str | None:
-    """Return the name of Flickr's JSON for a photo named ID_SECRET_o or TITLE_ID_o, else None."""
+def flickr_names(name: str) -> list[str]:
+    """Return the names of Flickr's JSON for a photo named TITLE_ID_o or ID_SECRET_o, or both."""
     stem = split_name(name)[0]
-    ids = (found[1] for pattern in _FLICKR_IDS if (found := pattern.fullmatch(stem)))
-    return next((f"photo_{each}.json" for each in ids), None)
+    return [f"photo_{found[1]}.json" for each in _FLICKR_IDS if (found := each.fullmatch(stem))]
 
 
 def read_flickr(data: bytes) -> ExportEntry:

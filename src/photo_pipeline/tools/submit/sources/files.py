@@ -84,6 +84,9 @@ class PhotoFiles(Iterable[Source]):
     def describe_skipped(self) -> str:
         return self._skipped.describe(self.base)
 
+    def describe_without_json(self) -> str:
+        return self._skipped.describe_without_json(self.base)
+
     def __iter__(self) -> Iterator[Source]:
         return self.search()
 
@@ -232,7 +235,7 @@ class _Search:
         source = Source(folder.location(name), fields, derived_folder=True)
         skip_reason = None
         try:
-            sidecar, skip_reason = sidecars.read(name, xmp=self.texts)
+            sidecar, skip_reason, _ = sidecars.read(name, xmp=self.texts)
             source = replace(source, sidecar=sidecar)
         except UnreadableSidecarError as error:
             source = replace(source, problem=str(error))
@@ -243,6 +246,8 @@ class _Search:
         elif skip_reason is None and skipping.is_paired_raw(folder, name):
             skip_reason = skipping.PAIRED
         if skip_reason is None:
+            if name not in sidecars.with_json and not source.problem:
+                sidecars.without_json.append(name)
             return source
         self.skipped.add(skip_reason, source.location)
         return None
@@ -251,6 +256,8 @@ class _Search:
         self, folder: Folder, sidecars: Sidecars, saved: AbstractSet[Path] = frozenset()
     ) -> None:
         """Report the files in *folder* that are neither photos nor their sidecars."""
+        if sidecars.with_json:
+            self.skipped.without_json += map(folder.location, sidecars.without_json)
         for name in sorted(folder.files):
             kind = file_kind(name)
             if kind and name not in sidecars.used and not FLICKR_FILE.fullmatch(name):

@@ -1,11 +1,13 @@
 """Find and merge the sidecars of a photo: XMP files, and the metadata files of exports."""
 
 import csv
+import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import cached_property, lru_cache
 from pathlib import Path
+from typing import Final
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.imaging.metadata.sidecar import read_sidecars
@@ -19,8 +21,10 @@ from photo_pipeline.tools.submit.sources.folders import (
     list_folder,
     open_source_bucket,
 )
-from photo_pipeline.tools.submit.sources.skipping import split_name
+from photo_pipeline.tools.submit.sources.skipping import SUFFIXES, split_name
 from photo_pipeline.tools.submit.sources.source import Source
+
+_COPY_SUFFIX: Final = re.compile(r"(?:-[^\d-]*)?(?:\(\d+\))?$")
 
 
 class UnreadableSidecarError(Exception):
@@ -41,7 +45,11 @@ class Sidecars:
     ) -> None:
         self._folder = folder
         self._flickr_folders = flickr_folders
+        self._json = lru_cache(maxsize=10_000)(self._read_json)
+        self._series = lru_cache(maxsize=16)(self._find_series)
         self.used: set[str] = set()
+        self.with_json: set[str] = set()  # the photos that have a JSON file of an export
+        self.without_json: list[str] = []
 
     def read(self, name: str, *, xmp: bool = True) -> ExportEntry:
         """Return the merged entry of the photo *name*, or raise UnreadableSidecarError.
@@ -49,8 +57,10 @@ class Sidecars:
         XMP overrides an export's metadata. XMP never causes a photo to be skipped, so a caller that
         only counts photos can turn *xmp* off.
         """
-        export = self._flickr(name) or self._takeout(name) or self._icloud.get(fold_name(name))
-        fields, skipped = export or ExportEntry()
+        if export := self._flickr(name) or self._takeout(name):
+            self.with_json.add(name)
+        export = export or self._icloud.get(fold_name(name))
+        fields, skipped, _ = export or ExportEntry(skipped=self._skipped_original(name))
         xmp_files = []
         for each in filter(None, map(self._folder.find, _xmp_names(name))):
             self.used.add(each)
@@ -61,21 +71,70 @@ class Sidecars:
         return ExportEntry({field: text for field, text in fields.items() if text}, skipped)
 
     def _takeout(self, name: str) -> ExportEntry | None:
-        for each in filter(None, map(self._folder.find, exports.takeout_names(name))):
-            with _reading(each):
-                if entry := exports.read_takeout(self._folder.read(each)):
-                    self.used.add(each)
+        stem, suffix = split_name(name)
+        base = exports.split_number(stem)[0]
+        for original, number in exports.takeout_originals(stem):
+            for series in self._series(original, suffix):
+                # Edited copies are numbered apart, so the original is known only if all are edited.
+                last = max(series, default=0) if base.startswith(f"{original}-") else number
+                is_known = number == last or self._folder.find(f"{base}({last}){suffix}")
+                if number in series and is_known and (entry := self._json(series[number])):
+                    self.used.add(series[number])
                     return entry
         return None
 
+    def _skipped_original(self, name: str) -> str | None:
+        """Return why a photo is skipped of which *name*, without JSON, may be an edited copy.
+
+        The copy's suffix may be unknown or cut off, or several photos may have the original's name.
+        """
+        stem = _COPY_SUFFIX.sub("", split_name(fold_name(name))[0])
+        suffixes = (each for each in SUFFIXES if self._numbers and self._folder.find(stem + each))
+        files = (f for each in suffixes for s in self._series(stem, each) for f in s.values())
+        return next((e.skipped for e in map(self._json, files) if e and e.skipped), None)
+
+    def _find_series(self, stem: str, suffix: str) -> list[dict[int, str]]:
+        """Return the JSON files of the photos STEM, STEM(1) … by number, for each way to name them.
+
+        Takeout numbers photos and JSON files separately, and the name of a JSON file is shorter.
+        So other photos may have some of the numbers, which only their titles show.
+        """
+        found = []
+        for start in exports.takeout_stems(stem, suffix):
+            series, others = dict[int, str](), 0
+            for number in self._numbers.get(fold_name(start), ()):
+                file = self._folder.find(f"{start}({number}).json" if number else f"{start}.json")
+                if file and exports.is_other_photo(self._title(file), stem + suffix, self._folder):
+                    others += 1
+                elif file:
+                    series[number - others] = file
+            found.append(series)
+        return found
+
+    def _title(self, file: str) -> str:
+        with suppress(UnreadableSidecarError):  # only the photo with its number fails
+            return (self._json(file) or ExportEntry()).title
+        return ""
+
+    @cached_property
+    def _numbers(self) -> dict[str, list[int]]:
+        """The numbers of the JSON files by folded stem, in order; 0 stands for no number."""
+        numbers: dict[str, set[int]] = {}
+        for stem, suffix in map(split_name, map(fold_name, self._folder.files)):
+            for start, number in [(stem, 0), exports.split_number(stem)] * (suffix == ".json"):
+                numbers.setdefault(start, set()).add(number)
+        return {start: sorted(each) for start, each in numbers.items()}
+
+    def _read_json(self, file: str) -> ExportEntry | None:
+        with _reading(file):
+            return exports.read_takeout(self._folder.read(file))
+
     def _flickr(self, name: str) -> ExportEntry | None:
-        if (wanted := exports.flickr_name(name)) is None:
-            return None
-        local_name = self._folder.find(wanted)
-        self.used.add(local_name or wanted)
-        for folder in [self._folder] if local_name else self._flickr_folders():
-            with _reading(wanted), suppress(FileNotFoundError):
-                return exports.read_flickr(folder.read(local_name or wanted))
+        for wanted in exports.flickr_names(name):
+            local_name = self._folder.find(wanted)
+            for folder in [self._folder] if local_name else self._flickr_folders():
+                with _reading(wanted), suppress(FileNotFoundError):
+                    return exports.read_flickr(folder.read(local_name or wanted))
         return None
 
     @cached_property

@@ -17,6 +17,7 @@ SUFFIXES: Final = frozenset(f".{suffix}" for each in FORMATS.values() for suffix
 ARCHIVE_SUFFIXES: Final = (".zip", ".tgz", ".tar", ".tar.gz", ".7z", ".rar")
 
 MAX_LISTED: Final = 3  # skipped files of one kind to name; more are only counted
+MAX_WITHOUT_JSON: Final = 20
 
 SYSTEM: Final = "hidden or system files"
 SAVED: Final = "saved renditions"
@@ -165,6 +166,7 @@ class Skipped:
         self.counts: Counter[str] = Counter()
         self._first: dict[str, list[Path | str]] = {}
         self._watch = watch
+        self.without_json: list[Path | str] = []  # not skipped, though others beside them have JSON
 
     def add(self, kind: str, location: Path | str) -> None:
         self.counts[kind] += 1
@@ -183,6 +185,11 @@ class Skipped:
                 reason = f" ({_REASONS[kind]})" if kind in _REASONS else ""
                 parts += (relative(location, base) + reason for location in locations)
         return printable(f"skipped: {', '.join(parts)}") if parts else ""
+
+    def describe_without_json(self, base: Path) -> str:
+        names = ", ".join(relative(each, base) for each in self.without_json[:MAX_WITHOUT_JSON])
+        more = len(self.without_json) - MAX_WITHOUT_JSON
+        return names and f"no JSON file found for {names}{f' and {more} more' if more > 0 else ''}"
 
 
 def relative(location: Path | str, base: Path) -> str:
