@@ -60,6 +60,7 @@ class Metrics:
         self.stage_paused = gauge(
             "photo_stage_paused", "1 while the stage is paused by an operator, else 0.", ["stage"]
         )
+        self.sizes_waiting = gauge("photo_sizes_waiting", "On-demand sizes in this worker's queue.")
         self.broker_connected = gauge(
             "photo_broker_connected", "1 if this process is connected to RabbitMQ, else 0."
         )

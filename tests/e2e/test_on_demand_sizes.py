@@ -8,7 +8,8 @@ from PIL import ExifTags, Image, ImageChops, ImageStat
 
 from photo_pipeline.urls.signed_urls import Signer
 from support.paths import SAMPLES
-from support.servers.processes import Fleet
+from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
+from support.waiting import until
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
 SECRET = "the-secret-of-this-test"  # noqa: S105
@@ -23,11 +24,12 @@ detect = false
 CHROME = "image/avif,image/webp,image/apng,image/svg+xml,image/*,*/*;q=0.8"
 
 
-async def test_on_demand_sizes_are_served_by_url(fleet: Fleet, tmp_path: Path) -> None:
-    presets = tmp_path / "presets.toml"
-    presets.write_text(PRESETS)
+async def test_on_demand_sizes_are_served_by_url(
+    fleet: Fleet, space: Space, tmp_path: Path
+) -> None:
+    (presets := tmp_path / "presets.toml").write_text(PRESETS)
     environment = {"PHOTO_PRESETS_FILE": str(presets), "PHOTO_SIGNING_SECRETS": SECRET}
-    api = await fleet.start_api("api,workers", environment=environment)
+    api = await fleet.start_api("api,workers", environment=environment | DEBUG)
 
     async def fetch(url: str, accept: str = "*/*") -> tuple[bytes, Image.Image]:
         async with fleet.http.get(api.url + url, headers={"Accept": accept}) as response:
@@ -51,6 +53,8 @@ async def test_on_demand_sizes_are_served_by_url(fleet: Fleet, tmp_path: Path) -
     signer = Signer(secrets=(SECRET.encode(),))
     _, cropped = await fetch(signer.sign(f"/photos/{photo_id}/200x100", ""))
     assert cropped.size == (200, 100)
+
+    await _sizes_outlast_their_clients(fleet, space, api, photo_id, signer)
 
     # If the clean pictures are withheld, a size is made from the watermarked one.
     photo_id = await fleet.upload(api, PHOTO, preset="proof")
@@ -80,6 +84,27 @@ async def test_on_demand_sizes_are_served_by_url(fleet: Fleet, tmp_path: Path) -
         for width in (16, 3840):
             _, cutout = await fetch(f"/photos/{photo_id}/w{width}", accept)
             assert (cutout.format, cutout.mode) == (format_, "RGBA")
+
+
+async def _sizes_outlast_their_clients(
+    fleet: Fleet, space: Space, api: RoleProcess, photo_id: str, signer: Signer
+) -> None:
+    """Request 24 sizes at once, and stall the worker until every client has its fallback."""
+    names = {f"{width}x9.jpg" for width in range(10, 34)}
+    (child,) = api.sandbox()
+    child.suspend()
+    try:
+        urls = (api.url + signer.sign(f"/photos/{photo_id}/{name}", "") for name in names)
+        for response in await asyncio.gather(*map(fleet.http.get, urls)):
+            async with response:
+                assert "no-store" in response.headers["Cache-Control"]
+    finally:
+        child.resume()
+
+    async def are_stored() -> bool:
+        return names <= {file.name for file in space.files()}
+
+    await until(are_stored)
 
 
 def _difference(found: Image.Image, source: Image.Image) -> float:

@@ -20,3 +20,18 @@ async def test_use_is_known_until_it_expires_and_can_be_renewed(
     assert await store.used(["expired", "renewed", "new", "never"]) == {"renewed", "new"}
     await store.forget(["new", "never"])
     assert await store.used(["renewed", "new"]) == {"renewed"}
+
+
+async def test_claim_excludes_other_workers_until_it_ends(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    store = size_uses.MongoSizeUses(database)
+    monkeypatch.setattr(size_uses, "CLAIMED_FOR", timedelta(hours=1))
+    await store.record(["used"])
+    for key in ("new", "used"):
+        assert [await store.claim(key, worker) for worker in "aba"] == [True, False, True]
+    await store.forget(["new"])
+    assert await store.claim("new", "b")
+    monkeypatch.setattr(size_uses, "CLAIMED_FOR", timedelta())
+    assert await store.claim("used", "b")
+    assert await store.used(["used"]) == {"used"}

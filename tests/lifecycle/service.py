@@ -36,10 +36,12 @@ from PIL import Image
 
 from lifecycle.model import BACK_END, MODERATOR, OPERATOR, VISITOR
 from lifecycle.outside import Cache, Receiver, Response
+from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.roles import run_roles
 from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.tools.verify.run import verify
+from photo_pipeline.worker.on_demand import Sizes
 from support.servers.processes import Space
 from support.waiting import DEADLINE_S
 
@@ -54,6 +56,7 @@ WORKERS = ("resize", "watermark", "detect")
 OTHER_ROLES = ("api", "notify", "archive", "reconcile")
 
 CONSTANTS = {
+    "api.endpoints.pictures.sizing:_REPEAT_AFTER_S": (0.2,) * 300,
     "jobs.background_uploads:INTERVAL_S": 3600.0,
     "jobs.erasure:ARCHIVE_STEP_S": 0.01,
     "jobs.runner:INTERVAL_S": 0.01,
@@ -146,6 +149,37 @@ class Service:
             response = Response(sent.status, sent.headers, await sent.read())
         assert response.status < 500, f"{caller}: {method} {url}: {response.body!r}"
         return response
+
+    @contextmanager
+    def waiting_for_size(self, url: str, step: str) -> Iterator[asyncio.Task[Response]]:
+        """Request *url* as a visitor, and hold the worker before its method *step* meanwhile."""
+        reached, released, finished = asyncio.Event(), asyncio.Event(), asyncio.Event()
+
+        async def make(sizes: Sizes, request: SizeMessage) -> None:
+            try:
+                await (held if step == "make" else real["make"])(sizes, request)
+            finally:
+                finished.set()
+
+        async def held(*arguments: Any) -> Any:
+            reached.set()
+            await released.wait()
+            return await real[step](*arguments)
+
+        async def begin() -> asyncio.Task[Response]:
+            request = asyncio.create_task(self._request(VISITOR, "GET", url))
+            await asyncio.wait_for(reached.wait(), DEADLINE_S)
+            return request
+
+        real = {name: getattr(Sizes, name) for name in (step, "make")}
+        with patch.multiple(Sizes, **{step: held, "make": make}):
+            request = self._run(begin())
+            try:
+                yield request
+            finally:
+                released.set()
+            self._run(asyncio.wait_for(finished.wait(), DEADLINE_S))
+        self._run(request)
 
     def eventually(self, check: Callable[[], T]) -> T:
         """Let the service work until *check* raises no AssertionError."""

@@ -2,13 +2,14 @@
 
 import os
 
+import aiohttp
 import pytest
 from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis.internal.conjecture.providers import HypothesisProvider
 from hypothesis.stateful import run_state_machine_as_test
 
 from lifecycle.machine import PhotoLife
-from lifecycle.model import WAITING
+from lifecycle.model import BACK_END, OPERATOR, VISITOR, WAITING
 from lifecycle.service import Service
 
 STEPS_PER_SEED = 50
@@ -200,3 +201,39 @@ def test_resumable_uploads_keep_quota_and_erasure_across_a_restore(life):
     life.begin_upload(owner=0, with_token=False, preset="public", size=100)
     life.abandon_uploads()
     life.finish()
+
+
+@pytest.mark.parametrize("step", ["make", "_make_room"], ids=["queued", "made"])
+@pytest.mark.parametrize(
+    ("method", "path", "body"),
+    [
+        ("DELETE", "/photos/{}", None),
+        ("DELETE", "/photos/{}?erase=true", None),
+        ("POST", "/review/{}", {"verdict": "reject"}),
+        ("PATCH", "/photos/{}", {"edit": {"crop": [0, 0, 0.5, 1]}}),
+        ("PUT", "/photos/{}/original", None),
+    ],
+    ids=["deleted", "erased", "rejected", "edited", "replaced"],
+)
+def test_a_pending_crop_does_not_outlive_its_picture(life, service, step, method, path, body):
+    photo = life.pick(0)
+
+    def crops() -> set[bytes]:
+        return {file.read_bytes() for file in service.storage.glob(f"**/{photo.id}/*/w32-1x1.*")}
+
+    def has_settled() -> None:
+        status = service.call(BACK_END, "GET", f"/status/{photo.id}")["status"]
+        assert status in ("done", "deleted")
+
+    form = aiohttp.FormData()
+    form.add_field("file", life.library.new_file().data, filename="new.png")
+    content = {"data": form} if method == "PUT" else {"json": body}
+    url = f"/photos/{photo.id}/w32-1x1"
+    with service.waiting_for_size(url, step) as request:
+        service.call(OPERATOR, method, path.format(photo.id), **content)
+        service.eventually(has_settled)
+    waited, current = request.result(), service.request(VISITOR, "GET", url)
+    assert waited.status == current.status
+    assert (current.status == 200) == (method in ("PATCH", "PUT"))
+    assert crops() == ({waited.body, current.body} if current.status == 200 else set())
+    assert len(crops()) <= 1

@@ -37,7 +37,7 @@ is removed, or after a rollback to a release without receiver queues."""
 RECEIVER_EXPIRES_S: Final = 7 * 86_400.0  # RabbitMQ then deletes an unused receiver queue
 
 SIZE_TIMEOUT_S: Final = 2.0
-"""How long a client waits for an on-demand size; then the request expires."""
+"""How long a client waits for an on-demand size, and its message for a worker to take it."""
 _MAX_WAITING_REQUESTS: Final = 1000  # beyond this, the oldest requests are dropped
 
 SEARCH_TIMEOUT_S: Final = 10.0

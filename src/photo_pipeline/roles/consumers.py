@@ -102,11 +102,14 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             )
             await stack.enter_async_context(consuming_stage)
         if RESIZE in stages:
-            photos, uses = resources.stores.photos, resources.stores.size_uses
-            blobs, owners = resources.blobs, resources.stores.owners
-            sizes = Sizes(photos=photos, blobs=blobs, executor=executor, uses=uses, owners=owners)
+            stores, queue = resources.stores, resources.names.sizes
+            sizes = Sizes(
+                stores.photos, resources.blobs, executor, stores.size_uses, stores.owners, worker
+            )
+            resources.metrics.sizes_waiting.set_function(lambda: len(sizes.waiting))
+            await stack.enter_async_context(run_in_background(sizes.run()))
             await stack.enter_async_context(
-                consuming_queue(resources, SIZES, resources.names.sizes, sizes, prefetch=1)
+                consuming_queue(resources, SIZES, queue, sizes, prefetch=16)
             )
             await stack.enter_async_context(reading_metadata(executor, resources))
         if to_download:  # start the download last, so that a shutdown cancels it first

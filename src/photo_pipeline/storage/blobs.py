@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import AsyncGenerator, Callable, Mapping
-from contextlib import AbstractAsyncContextManager, aclosing
+from contextlib import AbstractAsyncContextManager, aclosing, suppress
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import PurePosixPath
@@ -11,6 +11,7 @@ from typing import BinaryIO, Final, Protocol, TypeVar
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.uploads.file_names import with_extension
+from photo_pipeline.errors import MissingBlobError
 
 ORIGINALS: Final = "originals"
 RENDITIONS: Final = "renditions"
@@ -151,6 +152,15 @@ async def without_sizes(fetched: Fetched) -> AsyncGenerator[bytes, None]:
         async for chunk, _ in fetched:
             if chunk:
                 yield chunk
+
+
+async def stored_size(blobs: Blobs, key: str) -> int | None:
+    """Return the file's size, or None if it is missing (``Blobs.size`` would query MongoDB)."""
+    with suppress(MissingBlobError):
+        async with aclosing(blobs.fetch(key, 0, 0)) as chunks:  # an empty range
+            _, size = await anext(chunks)
+            return size
+    return None
 
 
 def checked_key(key: str) -> str:

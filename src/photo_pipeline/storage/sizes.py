@@ -25,7 +25,7 @@ async def trim_sizes(photo: Photo, new_key: str, blobs: Blobs, uses: MongoSizeUs
     await _remove(others[:excess], blobs, uses)
 
 
-async def remove_sizes(photo_id: str, blobs: Blobs, uses: MongoSizeUses) -> None:
+async def remove_sizes(photo_id: str, blobs: Blobs, uses: MongoSizeUses | None) -> None:
     await _remove(await _stored(photo_id, blobs), blobs, uses)
 
 

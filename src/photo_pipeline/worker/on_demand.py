@@ -3,8 +3,8 @@
 import asyncio
 import time
 from contextlib import aclosing, suppress
-from dataclasses import dataclass
-from typing import Final
+from dataclasses import dataclass, field
+from typing import Final, Never
 
 import structlog
 
@@ -14,9 +14,8 @@ from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, sized_picture
 from photo_pipeline.domain.pictures.size_sources import SizeSource, sources
 from photo_pipeline.domain.stage import ORIGINAL, Output
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.errors import PhotoPipelineError
-from photo_pipeline.storage.blobs import Blobs, size_key
+from photo_pipeline.errors import MalformedMessageError, PhotoPipelineError
+from photo_pipeline.storage.blobs import Blobs, size_key, stored_size
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.photos import Photos
@@ -26,52 +25,80 @@ from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 
 log = structlog.get_logger()
 
-PAUSE_FACTOR: Final = 4
-"""While uploads wait, sleep this many times as long as the last resize took. A client that requests
-all sizes of all photos then hardly delays uploads."""
+MAX_WAITING: Final = 1000  # beyond this, the largest size is dropped
+MIN_PIXELS: Final = 50_000  # smaller pictures are hardly quicker to make
+PAUSE_FACTOR: Final = 3  # while there are uploads, sizes get a quarter of a child process's time
+MIN_QUIET_S: Final = 2.0  # after this time without uploads, sizes get all the time
+MAX_QUIET_S: Final = 10.0
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, slots=True)
 class Sizes:
-    """Make one picture for each message, unless it exists by now.
+    """Take requests from RabbitMQ at once, before they expire, and make the sizes one by one.
 
-    Failures are only logged: the client has received a stand-in or an error, and will ask again.
+    Failures are only logged, and a shutdown forgets the requests, because the API repeats them.
     """
 
     photos: Photos
     blobs: Blobs
     executor: Sandbox
-    uses: MongoSizeUses | None = None
+    uses: MongoSizeUses
     owners: MongoOwners | None = None
+    worker: str = ""
+    waiting: dict[SizeMessage, tuple[float, int]] = field(default_factory=dict)  # arrival, pixels
+    _arrival: asyncio.Event = field(default_factory=asyncio.Event)
 
     async def __call__(self, delivery: Delivery) -> Settlement:
-        if delivery.redelivered:  # the request has probably crashed a worker, so drop it
-            return Settlement.ACK
-        started = time.monotonic()
-        try:
-            await self._make(SizeMessage.decode(delivery.body))
-        except PhotoPipelineError as error:
-            log.warning("size.failed", photo_id=delivery.correlation_id, error=str(error))
-        if self.executor.is_busy(RESIZE):
-            await asyncio.sleep(PAUSE_FACTOR * (time.monotonic() - started))
+        with suppress(MalformedMessageError):
+            request = SizeMessage.decode(delivery.body)
+            pixels = max((Size.parse(request.size) or Size()).pixels, MIN_PIXELS)
+            self.waiting.setdefault(request, (time.monotonic(), pixels))
+            self._arrival.set()
+        if len(self.waiting) > MAX_WAITING:
+            del self.waiting[max(self.waiting, key=lambda each: self.waiting[each][1])]
         return Settlement.ACK
 
-    async def _make(self, request: SizeMessage) -> None:
-        size = Size.parse(request.size)
-        photo = await self.photos.get(request.photo_id)
-        picture = size and sized_picture(photo, size, request.format)
-        if not picture:
+    async def run(self) -> Never:
+        pool = self.executor.pools[RESIZE]
+        while True:
+            await self._arrival.wait()
+            busy_since = time.monotonic()
+            while self.waiting:
+                worked_s = pool.other_work_s
+                await self._make_next()
+                # Leave time for the next uploads. In a long flood, even rare uploads count.
+                now = time.monotonic()
+                quiet_s = max(MIN_QUIET_S, min((now - busy_since) / 4, MAX_QUIET_S))
+                if now - pool.last_upload_at < quiet_s:
+                    await asyncio.sleep(PAUSE_FACTOR * (pool.other_work_s - worked_s))
+            self._arrival.clear()
+
+    async def _make_next(self) -> None:
+        """Choose the longest wait per pixel: small sizes overtake large ones, but starve none."""
+        now = time.monotonic()
+        urgency = {each: (now - since) / pixels for each, (since, pixels) in self.waiting.items()}
+        del self.waiting[request := max(urgency, key=urgency.__getitem__)]
+        try:
+            await self.make(request)
+        except Exception as error:  # noqa: BLE001  # the other sizes must still be made
+            report = log.warning if isinstance(error, PhotoPipelineError) else log.exception
+            report("size.failed", photo_id=request.photo_id, error=str(error))
+
+    async def make(self, request: SizeMessage) -> None:
+        """Make one picture, unless it exists by now or another worker is making it."""
+        size, photo = Size.parse(request.size), await self.photos.get(request.photo_id)
+        if not (picture := size and sized_picture(photo, size, request.format)):
             return
         key = size_key(picture)
-        if await self.blobs.size(key) is not None:  # the picture exists already
+        if await stored_size(self.blobs, key) or not await self.uses.claim(key, self.worker):
             return
         source, data = await self._read(picture)
         data = await watermarked_crop(picture, self._run, self.blobs, self.owners) or data
         (made,) = (await self._run(Step(RESIZE, source.parameters), {ORIGINAL: data})).pictures
         await self._make_room(picture)
         await self.blobs.write(key, made.data)
-        current = await self.photos.get(photo.id)
-        if current.status is PhotoStatus.DELETED or current.last_edit != photo.last_edit:
+        current = sized_picture(await self.photos.get(photo.id), picture.size, picture.format)
+        if not current or size_key(current) != key or current.photo.last_edit != photo.last_edit:
             await self.blobs.delete(key)  # the cleanup after a deletion or edit may have missed it
         else:
             await self._make_room(picture)  # another worker may have stored a size meanwhile

@@ -13,6 +13,7 @@ from photo_pipeline.storage.blobs import Blobs, is_size, photo_prefixes
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.inventory import recorded_files
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, label_to_hold
+from photo_pipeline.storage.sizes import remove_sizes
 from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.worker.attempt import Attempt
 from photo_pipeline.worker.detection import store_vector
@@ -38,13 +39,14 @@ async def end_replacement(
             failed = replacing.candidate_failed(stage_error(error), attempt.message.stage)
             photo = (await recorder.record(attempt, failed)).photo
     if photo.run == run and photo.status is PhotoStatus.PROCESSING and (file := photo.candidate):
+        keys = [key for key in keys if not is_size(key)]
         if is_swapped := photo.original == file.original:
+            await remove_sizes(photo_id, blobs, None)  # also those that were made since the listing
             await record_takedowns(takedowns_of(photo), blobs)
             await blobs.write_all(edit_files(photo))
             await store_vector(Results(photo, vector=file.vector), recorder.photos.vectors)
         for key in sorted(set(keys) - recorded_files(photo).keys()):
-            if is_swapped or not is_size(key):
-                await blobs.delete(key)
+            await blobs.delete(key)
         ended = replacing.replacement_ended(None if is_swapped else file.earlier_error, utc_now())
         photo = (await recorder.record(attempt, ended)).photo
     if photo.status is PhotoStatus.DELETED:

@@ -238,9 +238,13 @@ class FakeSizeUses:
 
     def __init__(self) -> None:
         self.writes: list[set[str]] = []
+        self.claims: dict[str, str] = {}
 
     async def ensure_indexes(self) -> None:
         pass
+
+    async def claim(self, key: str, worker: str) -> bool:
+        return self.claims.setdefault(key, worker) == worker
 
     async def record(self, keys: Collection[str]) -> None:
         self.writes.append(set(keys))

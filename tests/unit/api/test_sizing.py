@@ -17,6 +17,7 @@ from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.storage.blobs import size_key
 from support.api import SETTINGS, Client, api_over
 from support.pipeline import World, make_photo, resizable_photo
+from support.waiting import until
 
 
 @pytest.fixture
@@ -300,3 +301,35 @@ async def test_uncropped_picture_never_stands_in_for_a_crop(
     async with client.get(f"/photos/{photo.id}/w320-1x1") as response:
         assert (response.status, "Retry-After" in response.headers) == (503, True)
         assert "no-store" in response.headers["Cache-Control"]
+
+
+async def test_lost_request_is_repeated_after_the_client_has_gone(
+    photo: Photo, client: Client, world: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sizing, "SIZE_TIMEOUT_S", 0)
+    monkeypatch.setattr(sizing, "_REPEAT_AFTER_S", (0.01,) * 10_000)
+    assert (await client.get(f"/photos/{photo.id}/w320")).headers["Cache-Control"] == "no-store"
+
+    async def is_repeated() -> bool:
+        return len(world.publisher.queues["sizes"]) > 1
+
+    await until(is_repeated)
+
+
+async def test_flood_is_refused_at_once_and_large_sizes_first(
+    photo: Photo, client: Client, world: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name, value in {"MAX_LARGE": 1, "MAX_PENDING": 2, "_REPEAT_AFTER_S": (3600,)}.items():
+        monkeypatch.setattr(sizing, name, value)
+    monkeypatch.setattr(sizing, "SIZE_TIMEOUT_S", 0)
+    for name in ("w960", "w960", "w828", "w160"):
+        assert (await client.get(f"/photos/{photo.id}/{name}")).status == 200
+    monkeypatch.setattr(sizing, "SIZE_TIMEOUT_S", 3600)
+    for name, status in (("w320", 200), ("w320-1x1", 503)):
+        async with client.get(f"/photos/{photo.id}/{name}") as response:
+            assert (response.status, "no-store" in response.headers["Cache-Control"]) == (
+                status,
+                True,
+            )
+    requested = [SizeMessage.decode(body).size for body in world.publisher.queues["sizes"]]
+    assert requested == ["w960", "w160"]

@@ -1,96 +1,176 @@
-"""Make on-demand sizes: their number is limited, and none outlives a deletion or an edit."""
+"""Make on-demand sizes: once, small ones first, and none outlives a deletion or an edit."""
 
-from collections.abc import AsyncIterator, Awaitable, Callable
-from dataclasses import dataclass
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from dataclasses import dataclass, field
+from itertools import count
 from pathlib import PurePosixPath
+from types import SimpleNamespace
 from typing import Any, cast
+from unittest.mock import AsyncMock
+
+import pytest
 
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.messages import SizeMessage
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.runs.editing import with_edit
 from photo_pipeline.domain.stage import Output, Picture
 from photo_pipeline.outbox import erase_bytes
+from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.blobs import is_size
 from photo_pipeline.storage.sizes import MAX_CUSTOM_SIZES
+from photo_pipeline.worker import on_demand
 from photo_pipeline.worker.on_demand import Sizes
-from photo_pipeline.worker.sandbox.executor import Sandbox
-from support.pipeline import World, make_photo, resizable_photo
-
-
-class DeletingSandbox:
-    """Finishes a picture after the deletion of its photo."""
-
-    def __init__(self, world: World, photo: Photo) -> None:
-        self.world, self.photo = world, photo
-
-    async def run_all(self, *_: Any, **__: Any) -> AsyncIterator[Output]:
-        photos = self.world.photos
-        await photos.apply(self.photo.id, self.photo.run, photo_deleted(self.photo, at=utc_now()))
-        await erase_bytes(self.photo.id, self.world.blobs)
-        made = Picture(name="w160", data=b"small", width=160, height=120, format="jpeg")
-        yield Output(pictures=(made,))
-
-    def is_busy(self, _: str) -> bool:
-        return False
-
-
-async def test_no_picture_of_a_deleted_photo_stays() -> None:
-    world = World()
-    await world.accept(photo := make_photo(width=1000, height=800))
-    await world.run()
-    photo = await world.photos.get(photo.id)
-    slot = photo.stages["first"]
-    shown = slot.renditions[0].model_copy(update={"in_srcset": True, "width": 1000, "height": 800})
-    stages = {**photo.stages, "first": slot.model_copy(update={"renditions": (shown,)})}
-    await world.photos.become(photo := photo.model_copy(update={"stages": stages}))
-
-    executor = cast("Sandbox", DeletingSandbox(world, photo))
-    sizes = Sizes(photos=world.photos, blobs=world.blobs, executor=executor)
-    message = SizeMessage(photo_id=photo.id, size="w160", format="jpeg")
-    delivery = Delivery(
-        body=message.encode(), headers={}, message_id=None, correlation_id=None, redelivered=False
-    )
-    assert await sizes(delivery) is Settlement.ACK
-    assert world.blobs.data == {}
+from photo_pipeline.worker.sandbox.executor import Step
+from support.fakes.stores import FakeSizeUses
+from support.pipeline import World, resizable_photo
+from support.waiting import until
 
 
 @dataclass
 class QuickSandbox:
-    """Finishes a picture after awaiting *meanwhile*."""
+    """Finishes a picture after awaiting *meanwhile*, and counts that as a second of work."""
 
     meanwhile: Callable[[], Awaitable[object]] | None = None
+    made: list[str] = field(default_factory=list)
+    last_upload_at: float = float("-inf")
+    other_work_s: float = 0
 
-    async def run_all(self, *_: Any, **__: Any) -> AsyncIterator[Output]:
+    @property
+    def pools(self) -> dict[str, "QuickSandbox"]:
+        return {RESIZE: self}
+
+    async def run_all(self, _: Any, steps: list[Step], **__: Any) -> AsyncIterator[Output]:
+        self.made.append(steps[0].parameters["renditions"][0]["name"])
+        self.other_work_s += 1
         if self.meanwhile:
             await self.meanwhile()
         yield Output(pictures=(Picture(name="w1", data=b"x", width=1, height=1, format="png"),))
 
-    def is_busy(self, _: str) -> bool:
-        return False
+
+def worker(world: World, sandbox: QuickSandbox, uses: Any = None, name: str = "") -> Sizes:
+    executor = cast("Any", sandbox)
+    return Sizes(world.photos, world.blobs, executor, uses or FakeSizeUses(), worker=name)
 
 
-async def make(world: World, photo: Photo, names: list[str], sandbox: QuickSandbox) -> set[str]:
-    """Make the sizes *names*, and return the names of all stored sizes."""
-    sizes = Sizes(photos=world.photos, blobs=world.blobs, executor=cast("Sandbox", sandbox))
-    for name in names:
-        body = SizeMessage(photo_id=photo.id, size=name, format="png").encode()
-        await sizes(
-            Delivery(body=body, headers={}, message_id=None, correlation_id=None, redelivered=False)
+def message(photo: Photo, name: str) -> SizeMessage:
+    return SizeMessage(photo_id=photo.id, size=name, format="png")
+
+
+async def deliver(sizes: Sizes, photo: Photo, names: Iterable[str]) -> None:
+    for body in (b"malformed", *(message(photo, name).encode() for name in names)):
+        delivery = Delivery(
+            body=body, headers={}, message_id=None, correlation_id=None, redelivered=False
         )
+        assert await sizes(delivery) is Settlement.ACK
+
+
+def stored(world: World) -> set[str]:
     return {PurePosixPath(key).stem for key in world.blobs.data if is_size(key)}
 
 
-async def test_new_custom_size_replaces_the_oldest_but_no_public_one(world: World) -> None:
+async def run_until_stored(sizes: Sizes, world: World, name: str) -> None:
+    async def is_stored() -> bool:
+        return name in stored(world)
+
+    async with run_in_background(sizes.run()):
+        await until(is_stored)
+
+
+@pytest.fixture
+async def photo(world: World) -> Photo:
+    return await resizable_photo(world)
+
+
+@pytest.fixture
+def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
+    """The worker's clock, on which each reading takes a millisecond."""
+    clock = SimpleNamespace(monotonic=count(0, 0.001).__next__)
+    monkeypatch.setattr(on_demand, "time", clock)
+    return clock
+
+
+@pytest.mark.usefixtures("clock")
+async def test_small_sizes_overtake_large_ones(world: World, photo: Photo) -> None:
+    sizes = worker(world, sandbox := QuickSandbox())
+    await deliver(sizes, photo, ["w960", "w828", "w160", "w960", "w160"])
+    await run_until_stored(sizes, world, "w960")
+    assert sandbox.made[0] == "w160"
+    assert len(sandbox.made) == len(set(sandbox.made))
+
+
+async def test_small_sizes_do_not_starve_a_large_one(
+    world: World, photo: Photo, clock: SimpleNamespace
+) -> None:
+    sizes = worker(world, sandbox := QuickSandbox())
+    await deliver(sizes, photo, ["w960"])
+    clock.monotonic = count(10, 0.001).__next__
+    await deliver(sizes, photo, ["w160"])
+    await run_until_stored(sizes, world, "w160")
+    assert sandbox.made == ["w960", "w160"]
+
+
+async def test_full_queue_drops_the_largest_size(
+    world: World, photo: Photo, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(on_demand, "MAX_WAITING", 2)
+    await deliver(sizes := worker(world, QuickSandbox()), photo, ["w640", "w960", "w160"])
+    assert {request.size for request in sizes.waiting} == {"w640", "w160"}
+
+
+@pytest.mark.usefixtures("clock")
+@pytest.mark.parametrize(("last_upload_at", "pauses_s"), [(-1, [3]), (-3, [])])
+async def test_sizes_pause_only_after_a_recent_upload(
+    world: World,
+    photo: Photo,
+    monkeypatch: pytest.MonkeyPatch,
+    last_upload_at: float,
+    pauses_s: list[float],
+) -> None:
+    sizes, sleep = worker(world, QuickSandbox(last_upload_at=last_upload_at)), AsyncMock()
+    monkeypatch.setattr(on_demand, "asyncio", SimpleNamespace(sleep=sleep))
+    await deliver(sizes, photo, ["w160", "w320"])
+    await run_until_stored(sizes, world, "w320")
+    assert [call.args[0] for call in sleep.call_args_list[:1]] == pauses_s
+
+
+@pytest.mark.usefixtures("clock")
+async def test_failure_does_not_stop_other_sizes(world: World, photo: Photo) -> None:
+    sizes = worker(world, QuickSandbox(AsyncMock(side_effect=[ValueError, None])))
+    await deliver(sizes, photo, ["w160", "w320"])
+    await run_until_stored(sizes, world, "w320")
+
+
+async def test_two_workers_make_a_size_once(world: World, photo: Photo) -> None:
+    sandbox, uses = QuickSandbox(lambda: asyncio.sleep(0)), FakeSizeUses()
+    workers = [worker(world, sandbox, uses, name) for name in "ab"]
+    await asyncio.gather(*(each.make(message(photo, "w160")) for each in workers))
+    assert sandbox.made == ["w160"]
+
+
+async def test_no_picture_of_a_deleted_photo_stays(world: World, photo: Photo) -> None:
+    async def delete() -> None:
+        await world.photos.apply(photo.id, photo.run, photo_deleted(photo, at=utc_now()))
+        await erase_bytes(photo.id, world.blobs)
+
+    await worker(world, sandbox := QuickSandbox(delete)).make(message(photo, "w160"))
+    assert (sandbox.made, world.blobs.data) == (["w160"], {})
+
+
+async def test_new_custom_size_replaces_the_oldest_but_no_public_one(
+    world: World, photo: Photo
+) -> None:
     public, boxes = ["w160", "w1000"], [f"{n + 1}x40" for n in range(MAX_CUSTOM_SIZES)]
-    names = [*public, "h50", "w161", *boxes]
-    stored = await make(world, await resizable_photo(world), names, QuickSandbox())
-    assert stored == {*public, *boxes}
+    for name in (*public, "h50", "w161", *boxes):
+        await worker(world, QuickSandbox()).make(message(photo, name))
+    assert stored(world) == {*public, *boxes}
 
 
-async def test_no_size_stays_if_the_photo_is_edited_meanwhile(world: World) -> None:
-    photo = await resizable_photo(world)
+async def test_no_size_stays_if_the_photo_is_edited_meanwhile(world: World, photo: Photo) -> None:
     edited = with_edit(photo, PhotoEdit(rotate=90), None, at=utc_now())
-    assert not await make(world, photo, ["w160"], QuickSandbox(lambda: world.photos.become(edited)))
+    sandbox = QuickSandbox(lambda: world.photos.become(edited))
+    await worker(world, sandbox).make(message(photo, "w160"))
+    assert not stored(world)

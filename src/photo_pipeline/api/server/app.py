@@ -90,6 +90,8 @@ async def _end_streams(app: web.Application) -> None:
 
 
 async def _stop_reading(app: web.Application) -> None:
+    for request in app[SERVICES].pending_sizes.values():
+        request.cancel()
     await app[SERVICES].served.close()
 
 

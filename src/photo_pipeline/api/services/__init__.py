@@ -64,6 +64,7 @@ class Services:
     picture_links: PictureLinks | None = None
     recent: RecentResponses = field(default_factory=RecentResponses)
     sizes_in_use: SizesInUse = field(default_factory=SizesInUse)
+    pending_sizes: dict[tuple[str, int], asyncio.Task[int | None]] = field(default_factory=dict)
     background: BackgroundTasks = field(default_factory=BackgroundTasks)
     stopping: asyncio.Event = field(default_factory=asyncio.Event)
 

@@ -80,6 +80,11 @@ class Size:
         return f"w{self.width}" if self.width else f"h{self.height}"
 
     @property
+    def pixels(self) -> int:
+        """An estimate of the picture's area, which takes a missing side to equal the other."""
+        return (self.width or self.height or 0) * (self.height or self.width or 0)
+
+    @property
     def step(self) -> int | None:
         """The width rounded up to one of WIDTHS; None for a height or a free box."""
         if not self.width or (self.height and not self.ratio):

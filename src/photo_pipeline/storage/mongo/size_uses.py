@@ -5,13 +5,14 @@ from datetime import timedelta
 from hashlib import blake2b
 from typing import Final
 
-from pymongo import UpdateOne
+from pymongo import UpdateOne, WriteConcern
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors, upsert_if
 
 KEPT_FOR: Final = timedelta(days=30)
 """How long a size stays after its last use. Behind a CDN, even popular sizes are rarely read."""
+CLAIMED_FOR: Final = timedelta(seconds=20)  # then another worker replaces one that has died
 
 
 class MongoSizeUses:
@@ -23,6 +24,7 @@ class MongoSizeUses:
 
     def __init__(self, database: Database) -> None:
         self._collection = database["size_uses"]
+        self._claims = self._collection.with_options(write_concern=WriteConcern(w=1))  # no sync
 
     async def ensure_indexes(self) -> None:
         await expire(self._collection, "expires_at", timedelta())
@@ -33,6 +35,14 @@ class MongoSizeUses:
         writes = [UpdateOne({"_id": _hash(key)}, update, upsert=True) for key in keys]
         with mongo_errors():
             await self._collection.bulk_write(writes, ordered=False)
+
+    async def claim(self, key: str, worker: str) -> bool:
+        """Reserve the making of a size for *worker*; return False if another worker has done so."""
+        now = utc_now()
+        free = [{"worker": worker}, {"claimed_at": {"$not": {"$gt": now - CLAIMED_FOR}}}]
+        claim = {"worker": worker, "claimed_at": now}
+        update = {"$set": claim, "$max": {"expires_at": now + CLAIMED_FOR}}
+        return await upsert_if(self._claims, {"_id": _hash(key), "$or": free}, update)
 
     async def used(self, keys: Collection[str]) -> set[str]:
         """Return the *keys* that were recorded within KEPT_FOR."""

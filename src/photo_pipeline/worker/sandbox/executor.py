@@ -60,7 +60,7 @@ class Sandbox:
 
         Files among the inputs must stay open until the last output arrives. A step starts before
         the caller takes the previous output, so that storing it does not delay the next step.
-        Set *upload* to False for an on-demand size, so that it does not count for ``is_busy``.
+        Set *upload* to False for an on-demand size, which counts as the pool's other work.
 
         Raises the stage's own error, DecoderCrashedError if the child process died, or
         StageTimeoutError if the step exceeded the time limit.
@@ -86,9 +86,6 @@ class Sandbox:
         exchange = self.pools[RESIZE].responses(request, 1, [original], upload=False)
         async with aclosing(exchange) as responses:
             return _TEXTS.validate_python((await anext(responses)).header["embedded"])
-
-    def is_busy(self, stage: str) -> bool:
-        return self.pools[stage].is_busy
 
     async def check(
         self, step: Step, inputs: Mapping[str, bytes], outputs: Mapping[str, bytes]

@@ -20,8 +20,6 @@ from photo_pipeline.worker.sandbox.protocol import SandboxPacket
 # A memory error leaves the child's address space fragmented, so that child is replaced too.
 _FATAL: Final = (DecoderCrashedError, MemoryLimitError, StageTimeoutError)
 
-BUSY_AFTER_UPLOAD_S: Final = 2.0
-
 
 class ChildPool:
     """Child processes for *stages*, each of which works on one photo at a time.
@@ -36,7 +34,8 @@ class ChildPool:
         self._free: asyncio.Queue[asyncio.Task[ChildProcess]] = asyncio.Queue()
         self._slots: set[asyncio.Task[ChildProcess]] = set()
         self._stopping: set[asyncio.Task[None]] = set()
-        self._last_upload_at = self._renewed_at = float("-inf")
+        self.last_upload_at = self._renewed_at = float("-inf")
+        self.other_work_s = 0.0  # how long the child processes have worked on anything but uploads
         for _ in range(settings.concurrency):
             self._free.put_nowait(self._start())
 
@@ -45,12 +44,6 @@ class ChildPool:
         slot = asyncio.create_task(starting)
         self._slots.add(slot)
         return slot
-
-    @property
-    def is_busy(self) -> bool:
-        """Whether all processes are in use, or an upload asked for one a moment ago."""
-        now = asyncio.get_running_loop().time()
-        return self._free.empty() or now - self._last_upload_at < BUSY_AFTER_UPLOAD_S
 
     async def ready(self) -> frozenset[str]:
         """Wait until every child process is warm; raise if one cannot start.
@@ -75,12 +68,12 @@ class ChildPool:
         """Send a request to a free child process and yield its *count* responses.
 
         The child may read *files*, and has the time limit for each response. It is free again after
-        the last response, or after an error of the stage. Only an *upload* counts for ``is_busy``.
+        the last response, or after an error of the stage.
         """
         if upload:
-            self._last_upload_at = asyncio.get_running_loop().time()
+            self.last_upload_at = time.monotonic()
         slot, child = await self._take_child()
-        pending = count
+        pending, started = count, time.monotonic()
         try:
             child.send(request, files)
             while pending:
@@ -101,6 +94,9 @@ class ChildPool:
             usable = isinstance(error, PhotoPipelineError) and not isinstance(error, _FATAL)
             self._free.put_nowait(slot if usable else self._replace(slot))
             raise
+        finally:
+            if not upload:
+                self.other_work_s += time.monotonic() - started
 
     @asynccontextmanager
     async def _in_time(self) -> AsyncIterator[None]:

@@ -33,7 +33,7 @@ from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.urls.signed_urls import Signer
 from photo_pipeline.worker.on_demand import Sizes
 from support.api import api_over
-from support.fakes.stores import FakeSessions
+from support.fakes.stores import FakeSessions, FakeSizeUses
 from support.hdr_photos import hidden_in_gain_map, stored_gain_map, with_gain_map
 from support.paths import SAMPLES
 from support.pictures import raw_png, save
@@ -220,11 +220,11 @@ def make_world(monkeypatch):
         return world.executor.run_all(inputs, steps)
 
     executor = SimpleNamespace(run_all=run_all)
-    sizes = Sizes(photos=world.photos, blobs=world.blobs, executor=executor)
-    monkeypatch.setattr(world.publisher, "size", lambda request, **_: sizes._make(request))
+    sizes = Sizes(world.photos, world.blobs, executor, FakeSizeUses())
+    monkeypatch.setattr(world.publisher, "size", lambda request, **_: sizes.make(request))
     monkeypatch.setattr(detect, "faces_to_hide", _memoized_faces_to_hide)
     monkeypatch.setattr(faces_to_blur, "ENLARGED_TO", 320)  # the portrait has no tiny face
-    monkeypatch.setattr(sizing, "_FIRST_POLL_S", 0)
+    monkeypatch.setattr(sizing, "_MIN_POLL_S", 0.0001)
     return world
 
 

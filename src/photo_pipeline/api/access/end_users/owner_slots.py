@@ -28,7 +28,7 @@ FEEDS: Final = Limit("streams of all photos", 20)  # a web page needs only one
 STREAMS: Final = Limit("streams and downloads", 100)  # a web page may open one per upload
 POLLS: Final = Limit("status requests", 100, waiting=1000)
 SEARCHES: Final = Limit("searches", 4, waiting=1000)
-SIZES: Final = Limit("new sizes", 4, waiting=1000)  # applied where on-demand sizes are made
+SIZES: Final = Limit("new sizes", 4, waiting=100)  # applied where on-demand sizes are made
 
 LIMITS: Final[Mapping[str, Limit]] = {
     "GET /ws": FEEDS,

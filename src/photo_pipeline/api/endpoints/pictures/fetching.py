@@ -80,18 +80,19 @@ async def get_reviewed_picture(request: web.Request) -> web.StreamResponse:
 async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
     make_purgeable(request)
     services, photo_id = request.app[SERVICES], request.match_info["id"]
-    file = await _file(request, find, await services.served.get(photo_id), Lookup.ASSUME)
+    served = await services.served.get(photo_id)
+    file = await _file(request, find, served, Lookup.ASSUME)
     try:
         response = await _send(request, file)
     except errors.MissingBlobError:
-        # Look again: an on-demand size may not exist yet, a new run may have replaced the file, or
-        # a request deleted the photo.
-        served = await services.served.get(photo_id)
-        if served.stale:
-            current = await _file(request, find, served, Lookup.SUBSTITUTE)
-        else:  # read the whole document, so that the API derives the same file name as the worker
-            whole = Served(await services.stores.photos.get(photo_id))
-            current = await _file(request, find, whole, Lookup.WAIT)
+        current = None
+        with suppress(errors.OverloadedError):  # an on-demand size may not exist yet
+            lookup = Lookup.SUBSTITUTE if served.stale else Lookup.WAIT
+            current = await _file(request, find, served, lookup)
+        # Meanwhile a run may have replaced the file, or a request may have taken the photo down.
+        if (await services.served.get(photo_id)).photo.revision > served.photo.revision:
+            return await _respond(request, find)
+        current = current or await _file(request, find, served, Lookup.SUBSTITUTE)
         if current == file:  # nothing has changed, so another attempt would fail too
             if served.stale:
                 raise errors.StoreUnavailableError(NEEDS_PRIMARY) from None

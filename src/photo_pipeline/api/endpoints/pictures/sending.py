@@ -7,12 +7,12 @@ from typing import Final
 from aiohttp import hdrs, web
 
 from photo_pipeline import errors
-from photo_pipeline.api.endpoints.pictures.stored_file import UNKNOWN_SIZE, StoredFile, stored_size
+from photo_pipeline.api.endpoints.pictures.stored_file import UNKNOWN_SIZE, StoredFile
 from photo_pipeline.api.http.ranges import ByteRange, not_modified, requested_part
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.provenance import tdm_headers
 from photo_pipeline.http.cache_policy import with_policy
-from photo_pipeline.storage.blobs import LINK_VALID_S, PictureLinks
+from photo_pipeline.storage.blobs import LINK_VALID_S, PictureLinks, stored_size
 
 _FETCH_MODE: Final = "Sec-Fetch-Mode"
 

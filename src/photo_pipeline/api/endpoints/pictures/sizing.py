@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from fractions import Fraction
-from functools import partial
+from itertools import accumulate
 from typing import Final
 
 import structlog
@@ -23,14 +23,19 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.on_demand import EXTENSIONS, Size, SizedPicture
 from photo_pipeline.http.cache_policy import CachePolicy
 from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.storage.blobs import size_key
+from photo_pipeline.storage.blobs import size_key, stored_size
 
 log = structlog.get_logger()
 
-_FIRST_POLL_S: Final = 0.03
-_POLL_BACKOFF: Final = 1.4
-_CROP_ATTEMPTS: Final = 14  # of SIZE_TIMEOUT_S each, because browsers never retry a failed image
-_NOT_SENT: Final = (errors.BrokerUnavailableError, errors.UnroutableError, errors.OverloadedError)
+MAX_PENDING: Final = 300  # sizes that one API process has requested, and that are not made yet
+MAX_LARGE: Final = 200  # while this many sizes are pending, the API requests only small ones
+SMALL_PIXELS: Final = 500_000
+_REPEAT_AFTER_S: Final = (2, 2, 4, 8, 8, 12, 12, 12, 12)
+"""RabbitMQ soon drops a request that no worker takes, and a worker that stops forgets its requests.
+So the API repeats a request for a minute."""
+_MIN_POLL_S: Final = 0.03
+_MAX_POLL_S: Final = 2.0
+_CROP_FACTOR: Final = 14  # clients wait longer for a crop: browsers never retry a failed image
 
 
 class Lookup(Enum):
@@ -86,7 +91,9 @@ async def find_sized(
     """Return the file of *picture*, or its larger source if no worker makes it in time."""
     if picture.source_suffices:
         file = stored_file.rendition_file(picture.photo, picture.source, cache)
-    elif (size := await _file_size(picture, request.app, lookup)) is not None:
+    elif lookup is Lookup.ASSUME:
+        file = stored_file.sized_file(picture, stored_file.UNKNOWN_SIZE, cache)
+    elif lookup is Lookup.WAIT and (size := await _wait_for(picture, request.app)):
         file = stored_file.sized_file(picture, size, cache)
     elif picture.is_public_crop:  # its source has another shape, which would break the layout
         raise errors.OverloadedError(f"no worker has made the crop {picture.size.name} in time")
@@ -96,41 +103,47 @@ async def find_sized(
     return replace(file, by_accept=picture.size.format is None)
 
 
-async def _file_size(picture: SizedPicture, app: web.Application, lookup: Lookup) -> int | None:
-    match lookup:
-        case Lookup.ASSUME:
-            return stored_file.UNKNOWN_SIZE
-        case Lookup.SUBSTITUTE:
-            return None
-        case Lookup.WAIT:
-            # Requests for the same picture take turns, so only the first one waits for a worker.
-            key, wait = ("size", size_key(picture)), partial(_wait_for, picture, app)
-            for _ in range(_CROP_ATTEMPTS if picture.is_public_crop else 1):
-                if (size := await app[SERVICES].recent.share(key, wait)) is not None:
-                    return size
-            return None
-
-
 async def _wait_for(picture: SizedPicture, app: web.Application) -> int | None:
     """Return the size of the picture's file in bytes, or None if it is not there in time."""
     services, key = app[SERVICES], size_key(picture)
-    if (found := await stored_file.stored_size(services.blobs, key)) is not None:
+    if found := await stored_size(services.blobs, key):
         return found
+    # All clients of a picture share one request, which continues after they have gone.
+    pending, name = services.pending_sizes, (key, picture.photo.revision)
+    if name not in pending:
+        if len(pending) >= (MAX_PENDING if picture.size.pixels <= SMALL_PIXELS else MAX_LARGE):
+            log.info("size.refused", photo_id=picture.photo.id, size=picture.size.name)
+            return None
+        pending[name] = asyncio.create_task(_request(picture, app))
+        pending[name].add_done_callback(lambda _: pending.pop(name))
+    timeout_s = SIZE_TIMEOUT_S * (_CROP_FACTOR if picture.is_public_crop else 1)
     try:
-        await app[UPLOAD_LIMITER].check_space()
-    except errors.StorageFullError:  # keep the remaining space for the photos in progress
-        return None
-    request = SizeMessage(photo_id=picture.photo.id, size=picture.size.name, format=picture.format)
-    # A custom size takes one of its owner's slots, so that no owner can fill the queue.
-    owner = picture.photo.owner if picture.size.is_custom(picture.photo) else None
+        async with asyncio.timeout(timeout_s):
+            return await asyncio.shield(pending[name])
+    except TimeoutError:
+        log.info("size.late", photo_id=picture.photo.id, size=picture.size.name)
+        return await stored_size(services.blobs, key)
+
+
+async def _request(picture: SizedPicture, app: web.Application) -> int | None:
+    """Ask the workers for *picture* until it exists or its photo changes; return its file size."""
+    services, photo, key = app[SERVICES], picture.photo, size_key(picture)
+    message = SizeMessage(photo_id=photo.id, size=picture.size.name, format=picture.format)
+    # A custom size takes one of its owner's slots, so that no owner can keep the workers busy.
+    owner = photo.owner if picture.size.is_custom(photo) else None
     try:
-        async with asyncio.timeout(SIZE_TIMEOUT_S), app[OWNER_SLOTS].hold(SIZES, owner):
-            await services.publisher.size(request, trace=picture.photo.trace)
-            pause_s = _FIRST_POLL_S
-            while found is None:
-                await asyncio.sleep(pause_s)
-                pause_s *= _POLL_BACKOFF
-                found = await stored_file.stored_size(services.blobs, key)
-    except (TimeoutError, *_NOT_SENT) as error:
-        log.info("size.late", photo_id=picture.photo.id, size=picture.size.name, error=str(error))
-    return found
+        await app[UPLOAD_LIMITER].check_space()  # keep the rest for the photos in progress
+        async with app[OWNER_SLOTS].hold(SIZES, owner):
+            waited_s = 0.0
+            for repeat_at_s in accumulate(_REPEAT_AFTER_S):
+                await services.publisher.size(message, trace=photo.trace)
+                while waited_s < repeat_at_s:
+                    await asyncio.sleep(pause_s := min(max(waited_s / 5, _MIN_POLL_S), _MAX_POLL_S))
+                    waited_s += pause_s
+                    if found := await stored_size(services.blobs, key):
+                        return found
+                if (await services.served.get(photo.id)).photo.revision > photo.revision:
+                    break
+    except errors.PhotoPipelineError as error:
+        log.info("size.not_requested", photo_id=photo.id, size=message.size, error=str(error))
+    return None

@@ -1,6 +1,5 @@
 """The stored files of a photo, with the headers that they are served with."""
 
-from contextlib import aclosing, suppress
 from dataclasses import dataclass
 from pathlib import PurePath
 from typing import Final
@@ -13,9 +12,8 @@ from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE, EXT
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.uploads.file_names import with_extension, without_extension
-from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.http.cache_policy import CachePolicy
-from photo_pipeline.storage.blobs import Blobs, safe_name, size_key
+from photo_pipeline.storage.blobs import safe_name, size_key
 
 UNKNOWN_SIZE: Final = -1
 """The file size of an on-demand picture that has not been looked up in the storage."""
@@ -114,15 +112,6 @@ def manifest_file(
         content_type=CONTENT_TYPE,
         cache=cache,
     )
-
-
-async def stored_size(blobs: Blobs, key: str) -> int | None:
-    """Return the file's size, or None if it is missing (``Blobs.size`` would query MongoDB)."""
-    with suppress(MissingBlobError):
-        async with aclosing(blobs.fetch(key, 0, 0)) as chunks:  # an empty range
-            _, size = await anext(chunks)
-            return size
-    return None
 
 
 def _download_name(filename: str, rendition: Rendition) -> str:
