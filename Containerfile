@@ -6,6 +6,11 @@
 #
 # It runs as user 10001 and writes only to its two volumes and /tmp:
 #   docker run --read-only --tmpfs /tmp …
+#
+# Build arguments (--build-arg):
+#   UNDERSTANDING=tags             omits the text model (290 MB); off also omits the image model (117 MB)
+#   PHOTO_UNSAFE_MODEL=owner/name  includes that model; also give containers the setting
+#   BASE=…                         pins the base image; by default, each rebuild gets its latest security updates
 
 ARG PYTHON_VERSION=3.13
 ARG BASE=docker.io/library/python:${PYTHON_VERSION}-slim-trixie

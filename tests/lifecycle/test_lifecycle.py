@@ -1,4 +1,17 @@
-"""A photo's whole life, in random and in scripted steps."""
+"""A photo's whole life, in random and in scripted steps.
+
+A Hypothesis state machine finds faults where features meet. It acts in random order, while the
+cache and the webhook receiver fail and recover, and compares the real service with a model after
+each step. To add an action, write a rule in machine.py that sends a request and changes the model.
+Write the expected behaviour in model.py from the manual, without importing the product's code.
+
+Each seed gives one sequence of steps. To try other seeds:
+
+    LIFECYCLE_SEED=7000 LIFECYCLE_STEPS=20000 .venv/bin/python -m pytest tests/lifecycle -m long
+
+A failure prints its seed and its steps. Run that seed with LIFECYCLE_SHRINK=1 to shorten the steps,
+which is slow, and keep them as a test in this file.
+"""
 
 import os
 

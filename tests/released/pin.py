@@ -4,7 +4,8 @@
 of the release: what it offers, the names of ``sdk``, ``client`` and ``testing``, the stages and
 subscribers of its manual, its presets, what its processes store, and which requests it accepts.
 
-For a release that is pinned already, it only adds requests and documents.
+For a release that is pinned already, it only adds requests and documents. After you add a request
+to request_cases.py, run the script again for each release, oldest first.
 """
 
 import io

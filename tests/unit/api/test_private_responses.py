@@ -28,7 +28,7 @@ SAME_FOR_EVERYBODY = {
     *("GET /", "GET /page/{version}/{file:.+}", "GET /docs", "GET /docs/{asset}"),
     *("GET /openapi.json", "GET /asyncapi.json", "GET /photos/{id}/{rendition}"),
 }
-"""The endpoints whose responses a CDN may keep, as docs/guides/cdn.md lists them."""
+"""The endpoints whose responses a CDN may keep, as docs/guides/cdn.md says."""
 VARIABLES = {"owner": "ada", "rendition": "one", "asset": "init.js", "file": "app.css"}
 NO_STORE = "private, no-store"
 PRIVATE = (NO_STORE, "private, no-cache")

@@ -1,4 +1,10 @@
-"""Tags, extra tags and rules, by the real models."""
+"""Tags, extra tags and rules, by the real models.
+
+Scores depend on the processor. Debian's qemu-user emulates one without VNNI, but very slowly, and
+not for child processes:
+
+    qemu-x86_64 -cpu Haswell .venv/bin/python -m pytest --timeout=0 tests/unit/stages/test_tags.py
+"""
 
 import re
 from functools import cache
