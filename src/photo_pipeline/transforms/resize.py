@@ -166,6 +166,7 @@ class _Source:
     kept: Mapping[str, str]
     reference: Reference
     is_graphic: bool
+    may_be_scaled: bool  # the source of an on-demand size may be a scaled picture already
     plans: Sequence[Framed]
 
     def expected(self, data: bytes, plan: Framed, first_frame: Image.Image | None) -> Expected:
@@ -215,6 +216,7 @@ def _read(original: bytes, parameters: ResizeParameters) -> _Source:
         kept=upload.fields_to_write(parameters.metadata),
         reference=Reference(opened.image),
         is_graphic=graphic,
+        may_be_scaled=parameters.size_of is not None,
         plans=plans,
     )
 
@@ -257,7 +259,8 @@ class _Stills:
         rendition, source, fields = plan.rendition, self._source, self._source.fields(plan)
         scaled = plan.region != WHOLE or image.size != source.displayed
         if source.is_graphic:
-            picture = encode_graphic(rendition.name, image, rendition, fields, scaled=scaled)
+            soft = scaled or source.may_be_scaled
+            picture = encode_graphic(rendition.name, image, rendition, fields, scaled=soft)
         else:
             capped = rendition if scaled else no_better_than(source.data, rendition, image)
             picture = encode_photo(rendition.name, image, capped, fields)

@@ -323,6 +323,17 @@ def test_graphic_stays_crisp_if_avif_is_accepted(has_fact: bool) -> None:
     assert get_sampling(Image.open(BytesIO(download(photo, files, 256, ("jpeg",))))) == 0  # 4:4:4
 
 
+def test_scaled_graphic_becomes_a_lossless_webp() -> None:
+    """A watermarked crop reaches its last encoding like this."""
+    chart = Image.new("RGB", (600, 400), "white")
+    for n in range(20):
+        ImageDraw.Draw(chart).line((30 * n, 0, 600 - 17 * n, 400), ("red", "blue")[n % 2], 2)
+    scaled = save(chart.resize((320, 213), Image.Resampling.LANCZOS), "PNG")
+    size = {"name": "w320", "width": 320, "format": "webp"}
+    parameters = {"sizes": (), "renditions": [size], "size_of": "graphic"}
+    assert is_lossless_webp(resize(scaled, ResizeParameters(**parameters)).pictures[0].data)
+
+
 def test_graphic_that_is_stored_as_jpeg_is_never_a_lossy_webp() -> None:
     photo = with_slot(photo_of(LARGE), "resize", facts={"graphic": True})
     assert [served(photo, Size(width))[1] for width in (640, 1280)] == ["avif", "jpeg"]

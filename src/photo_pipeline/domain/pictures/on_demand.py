@@ -220,9 +220,10 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
     if plain.format in accepted and _is_better_unconverted(plain):
         return plain
     if plain.is_graphic and "webp" in accepted:
-        # Near-lossless WebP is smaller and crisper than AVIF. But a graphic that is stored as JPEG
-        # may become a lossy WebP, which smudges coloured text.
-        unsuitable = "webp" if all(r.format == "jpeg" for r in sources) else "avif"
+        # Near-lossless WebP is smaller and crisper than AVIF. But a graphic that is too detailed
+        # for it is stored as JPEG, and would become a lossy WebP, which smudges coloured text.
+        formats = {r.format for r in sources if r.width >= plain.source.width}
+        unsuitable = "webp" if formats == {"jpeg"} else "avif"
         accepted = [format_ for format_ in accepted if format_ != unsuitable]
     longest = max(plain.dimensions)
     for format_ in accepted:  # look for a modern format that the client prefers to the plain one

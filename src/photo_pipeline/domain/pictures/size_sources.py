@@ -6,7 +6,7 @@ find each other's files.
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from math import inf, prod
+from math import prod
 from typing import Any, Final
 
 from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
@@ -19,10 +19,10 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.texts.fields import with_texts
 from photo_pipeline.domain.views.uncropped import whole_pictures
 
-AVIF_QUALITY: Final = 68
+AVIF_QUALITY: Final = 69
 """Gives about the same SSIMULACRA2 score as the JPEG of quality 82 that the AVIF replaces."""
-AVIF_QUALITY_FROM_ORIGINAL: Final = 66  # the same score, because no artefacts add up
-MIN_REDUCTION: Final = 2  # scaling a rendition down by more than this removes its artefacts
+MIN_REDUCTION: Final = 2  # scaling a file down by more than this removes its artefacts
+CLEAN_AVIF_QUALITY: Final = 67  # gives the same score after such a reduction
 MAX_SOURCE_PIXELS: Final = 25_000_000  # such a JPEG is decoded in a quarter of a second
 MAX_WATERMARK_GROWTH: Final = 1.1  # a watermark's share of the width varies, because of rounding
 
@@ -43,21 +43,25 @@ def sources(picture: SizedPicture) -> Iterator[SizeSource]:
     """
     photo, source, (width, height) = picture.photo, picture.source, picture.dimensions
     share = max(width / source.width, height / source.height)
+    enough = MIN_REDUCTION * share * source.width
+
+    def quality(file_width: int) -> int:
+        return CLEAN_AVIF_QUALITY if file_width > enough else AVIF_QUALITY
+
     # If a box exceeds the source, a larger file would reveal more detail than the preset does.
     if picture.format != "jpeg" and share <= 1:
         larger = [r for r in whole_pictures(photo) if _is_larger_copy(r, picture)]
         options = sorted([source, *larger], key=lambda r: r.width)
-        # A graphic is crispest at its largest size.
-        enough = inf if picture.is_graphic else MIN_REDUCTION * share * source.width
-        best = next((r for r in options if r.width > enough), options[-1])
-        if best.width <= enough and _is_original_better(picture):
-            parameters = _parameters(picture, AVIF_QUALITY_FROM_ORIGINAL)
+        clean = [r for r in options if r.width > enough and not picture.is_graphic]
+        best = clean[0] if clean else options[-1]  # a graphic is crispest at its largest size
+        if not clean and _is_original_better(picture):
+            parameters = _parameters(picture, quality(photo.width))
             yield SizeSource(photo.original, _of_original(photo, parameters))
         if best is not source:
-            yield SizeSource(best.key, _parameters(picture, AVIF_QUALITY))
+            yield SizeSource(best.key, _parameters(picture, quality(best.width)))
     # If no quality is set, ``resize`` caps the quality of a mere conversion at its source's.
     is_scaled = (width, height) != (source.width, source.height)
-    yield SizeSource(source.key, _parameters(picture, AVIF_QUALITY if is_scaled else None))
+    yield SizeSource(source.key, _parameters(picture, quality(source.width) if is_scaled else None))
 
 
 def _is_larger_copy(other: Rendition, picture: SizedPicture) -> bool:
@@ -69,8 +73,8 @@ def _is_larger_copy(other: Rendition, picture: SizedPicture) -> bool:
     is_larger = other.width > source.width and other.width * other.height <= MAX_SOURCE_PIXELS
     if other.stage != source.stage or not is_larger:
         return False
-    if other.format != source.format and is_transparent(photo):  # a JPEG has a background
-        return False
+    if other.format != source.format and (other.format == "jpeg" or is_transparent(photo)):
+        return False  # a JPEG has artefacts and a background
     if source.stage != WATERMARK:
         return source.stage == RESIZE
     facts, listed = photo.facts(WATERMARK), photo.preset.stages.get(WATERMARK, {}).get("renditions")
