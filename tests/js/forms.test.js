@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FORMS } from "#page/sharing/forms.js";
+import { FORMS, onDemandSizes } from "#page/sharing/forms.js";
 
 const BASE = "https://example.com/prefix/photos/1";
 
@@ -38,6 +38,22 @@ test("srcset has only unsigned sizes of the same variant, format and crop", () =
     rendition("2048", { url: "/photos/1/2048?sig=x" }),
   ];
   assert.equal(FORMS.html([pair({}, ...others)]).match(/srcset="(.*?)"/)[1], `${BASE}/320 320w, ${BASE}/640 640w`);
+});
+
+const srcsetAuto = "/photos/1/w160?v=a 160w, /photos/1/w320?v=a 320w, /photos/1/w480?v=b 451w";
+const small = { width: 902, height: 600, picture_version: "p", srcset_auto: srcsetAuto };
+
+test("uncropped sizes are those of srcset_auto", () => {
+  assert.deepEqual(onDemandSizes(small).at(-1), { url: "/photos/1/w480?v=b", width: 451, height: 300 });
+  assert.deepEqual(onDemandSizes({ ...small, srcset_auto: null }, "1:1"), []);
+});
+
+test("crops have the picture version, and end with the largest that the photo allows", () => {
+  assert.deepEqual(onDemandSizes(small, "1:1"), [
+    { url: "/photos/1/w160-1x1?v=p", width: 160, height: 160 },
+    { url: "/photos/1/w320-1x1?v=p", width: 300, height: 300 },
+  ]);
+  assert.deepEqual(onDemandSizes(small, "16:9").at(-1), { url: "/photos/1/w480-16x9?v=p", width: 451, height: 254 });
 });
 
 for (const [filename, cell] of [

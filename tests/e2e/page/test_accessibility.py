@@ -65,7 +65,9 @@ async def _fill(fleet: Fleet, api: RoleProcess, folder: Path) -> list[View]:
         assert response.ok
     return [
         View("photos?color=pink&status=failed", "No matching photos"),
-        View(f"photos/{ready}", "Renditions"),
+        View(f"photos/{ready}", "Renditions", shows=".collapsible.time"),
+        View(f"photos/{ready}", "Credits", "unfold", ".collapsible.time[open]"),
+        View(f"photos/{ready}", "Copy as HTML", "h", DIALOG),
         View(f"photos/{failed}", "The file is damaged"),
         View(f"photos/{held}", "Awaiting review"),
         View("photos/unknown", "Photo not found"),
@@ -80,6 +82,7 @@ async def _fill(fleet: Fleet, api: RoleProcess, folder: Path) -> list[View]:
         View("photos", "Today", "Escape x Shift+ArrowRight", "[type=checkbox]:checked"),
         View("photos", "Links to 2 photos", "l", DIALOG),
         View("photos", "Alt text for 2 photos", "Escape t", DIALOG),
+        View("photos", "Tag and credit 2 photos", "Escape k", DIALOG),
         View("photos", "2 photos", "Escape c", DIALOG),
         View("photos", "Today", "Escape Escape / c", "#suggestions [role=option]"),
         View("sign-in", "Photo Pipeline"),
@@ -95,6 +98,10 @@ async def _open(page: Page, url: str, view: View, language: str) -> None:
     await expect(page.locator("main :is(h1, h2)").first).to_be_attached()
     await expect(page.locator(".skeleton")).to_have_count(0)
     for key in view.keys.split():
+        if key == "unfold":
+            for summary in await page.locator(".collapsible summary").all():
+                await summary.click()
+            continue
         if key == "x":
             await page.locator(".tile.ready").first.focus()
         await page.keyboard.press(key)

@@ -39,6 +39,11 @@ async def test_photos_are_grouped_by_local_day_with_undated_ones_last(
     await expect(days).to_have_text(["14 July 2019", "5 May 2005", "1 March 1998", "No date"])
 
     await page.get_by_role("link", name="dawn.jpg").click()
+    await expect(page.get_by_label("Date taken")).to_have_value("2019-07-14 00:30:00+13:00")
+    await expect(page.get_by_role("link", name="Photos by Ada")).to_be_visible()
+    reader = {"name": "reader", "scopes": ["read"]}
+    await page.route("**/session", lambda route: route.fulfill(json=reader))
+    await page.reload()
     shown = ["<i>Dawn</i>", "Ada", "14 July 2019 at 00:30", "NIKON D750"]
     await expect(page.locator(".credits dd")).to_have_text(shown)
     assert await violations(page) == []

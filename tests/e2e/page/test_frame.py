@@ -119,6 +119,7 @@ async def test_url_is_copied_without_https(service: PageService, page: Page) -> 
     )
     await page.goto(f"{service.url}/#/photos/{photo['id']}")
     name = photo["renditions"][0]["name"]
+    await page.get_by_role("heading", name="Renditions").click()
     await page.get_by_role("button", name=f"Copy the URL of {name}", exact=True).click()
     await expect(page.get_by_role("status").filter(has_text="Copied")).to_be_visible()
     copied = await page.evaluate("window.copied")

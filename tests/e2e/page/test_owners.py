@@ -5,6 +5,7 @@ import re
 from playwright.async_api import Page, expect
 
 from support.browser import Seen, drop, violations
+from support.gallery import gallery
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.servers.processes import Fleet
@@ -26,7 +27,7 @@ async def test_token_opens_its_owners_gallery(
     tiles = page.locator(".tile.ready .caption")
     async with http_session() as http:
         operator = Caller(http, api.url, OPERATOR)
-        ada, grace = await operator.token("ada"), await operator.token("grace")
+        ada, grace = await operator.token("ada", creator="Ada"), await operator.token("grace")
         await grace.upload(CAT.read_bytes(), filename="grace.jpg")
         await _sign_in(page, ada)
         await expect(page.get_by_role("heading", name="Drop photos anywhere")).to_be_visible()
@@ -45,13 +46,17 @@ async def test_token_opens_its_owners_gallery(
         await page.get_by_label("Caption").fill("Asleep")
         await page.keyboard.press("Enter")
         await expect(page.get_by_text("Saved", exact=True)).to_be_visible()
-        await expect(page.locator(".facts footer > *")).to_have_text(
-            ["Edit", "Replace", "Original", "Delete"]
+        await expect(page.get_by_label("Creator")).not_to_be_editable()  # the token fixes it
+        await expect(page.locator(".toolbar div > :visible")).to_have_text(
+            ["Edit", "Replace", "Copy as HTML", "Original", "Delete"]
         )
         await page.get_by_role("button", name="Delete").click()
-        question = page.get_by_role("dialog", name="Delete 1 photo?")
         assert await violations(page) == []
-        await question.get_by_role("button", name="Delete").click()
+        await (
+            page.get_by_role("dialog", name="Delete 1 photo?")
+            .get_by_text("Delete", exact=True)
+            .click()
+        )
         await expect(page.get_by_text("1 photo deleted.")).to_be_visible()
 
         await page.goto(f"{api.url}/#/operations")
@@ -80,7 +85,24 @@ async def test_token_opens_its_owners_gallery(
         await expect(page.get_by_role("group", name="Recent searches")).to_have_count(0)
         await page.locator("#search").fill("grace")
         await page.get_by_role("group", name="Owner").get_by_role("option").click()
-        await expect(page.get_by_role("button", name="Without Owner grace")).to_be_visible()
+        await expect(
+            page.get_by_role("button", name="Remove the filter Owner grace")
+        ).to_be_visible()
         await expect(tiles).to_have_text(["grace.jpg"])
         await page.get_by_role("link", name="grace.jpg").click()
         await expect(page.get_by_role("link", name="grace", exact=True)).to_be_visible()
+
+
+async def test_owner_is_changed_and_offered_by_an_empty_search(page: Page, seen: Seen) -> None:
+    async with gallery(2) as service:
+        await page.goto(f"{service.url}/#/photos/{service.ids[1]}")
+        await page.get_by_role("button", name="Change the owner").click()
+        await page.get_by_label("Owner ID").fill("user-7")
+        assert await violations(page) == []
+        await page.keyboard.press("Enter")
+        await expect(page.get_by_role("link", name="user-7")).to_be_visible()
+
+        await page.goto(f"{service.url}/#/photos?q=user-7")
+        await page.get_by_role("button", name="Show 1 photo of the owner user-7").click()
+        await expect(page.locator(".tile .caption")).to_have_text(["IMG_0001.jpg"])
+        assert seen.complaints == []

@@ -1,5 +1,7 @@
 """One photo: on a phone, with its texts, and with the photos beside it."""
 
+import json
+import re
 from collections.abc import AsyncIterator, Awaitable, Callable
 from datetime import timedelta
 
@@ -7,7 +9,7 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from photo_pipeline.domain.changes import photo_edited
-from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.runs.job import JobState
 from support.browser import swipe, watch
 from support.gallery import Gallery, gallery
@@ -37,7 +39,8 @@ async def open_photo(browser: Browser) -> AsyncIterator[Open]:
     for context in contexts:
         await context.close()
     complaints = [text for seen in watched for text in seen.complaints]
-    assert [text for text in complaints if "net::ERR" not in text] == []  # a test cuts the line
+    # Tests cut the line, and type invalid values.
+    assert [text for text in complaints if not re.search("net::ERR|status of 400", text)] == []
 
 
 async def _shows(page: Page, number: int) -> None:
@@ -70,14 +73,20 @@ async def test_swipe_changes_the_photo_and_other_gestures_do_not(open_photo: Ope
         await _shows(page, 10)
 
 
-async def test_a_phone_shows_links_first_and_large_enough(open_photo: Open) -> None:
+async def test_phone_shows_actions_first_and_large_enough(open_photo: Open) -> None:
     async with gallery(2) as service:
         page = await open_photo(service, 0, **PHONE)
         await expect(page.get_by_role("heading", name="Duplicates")).to_be_visible()  # drawn last
+        await page.get_by_role("button", name="More").tap()
+        await page.get_by_role("dialog").get_by_role("button", name="Reprocess").tap()
+        await expect(page.get_by_role("dialog")).to_have_accessible_name("Reprocess IMG_0000.jpg")
+        await page.keyboard.press("Escape")
+        for name in ("Edit", "Replace", "Copy as HTML", "Reject", "More"):
+            await expect(page.get_by_role("button", name=name)).to_be_in_viewport(ratio=1)
         table = page.get_by_role("table")
-        top = "one => one.getBoundingClientRect().top"
-        copy = page.get_by_role("button", name="Copy the URL of").first
-        assert await copy.evaluate(top) < await table.evaluate(top)
+        await expect(table).to_be_hidden()
+        for summary in await page.locator(".collapsible summary").all():
+            await summary.tap()
         targets = "article :is(button, summary, textarea, a)"
         small = f"""[...document.querySelectorAll({targets!r})]
             .filter(one => one.checkVisibility())
@@ -146,6 +155,39 @@ async def test_texts_are_saved_and_survive_changes_of_the_photo(open_photo: Open
         await page.unroute("**/photos/*")
         await page.evaluate("dispatchEvent(new Event('online'))")
         await has("caption", "Noon")
+
+
+async def test_credits_date_and_metadata_are_edited(open_photo: Open) -> None:
+    metadata = {"id": 2**60 + 1, "album": "Iceland", "draft": True}
+    async with gallery(1, changes={0: {"metadata": metadata}}) as service:
+        page = await open_photo(service, 0)
+
+        async def stored() -> Photo:
+            return await service.world.photos.get(service.ids[0])
+
+        async def write(label: str, text: str, status: str = "Saved") -> None:
+            field = page.get_by_role("textbox", name=label, exact=True)
+            await field.fill(text)
+            await field.blur()
+            await expect(field).to_have_accessible_description(re.compile(status))
+
+        await write("Title", "Dawn")
+        await write("Creator", "Ada")
+        await write("Copyright", "© Ada")
+        await write("Date taken", "last summer", "use a date such as")
+        await write("Date taken", "2019-07-14 18:30")
+        photo = await stored()
+        assert (photo.title, photo.creator, photo.copyright) == ("Dawn", "Ada", "© Ada")
+        assert photo.taken_at == "2019-07-14T18:30:00"
+
+        await page.get_by_role("heading", name="Custom metadata").click()
+        shown = await page.get_by_role("textbox", name="Custom metadata").input_value()
+        await write("Custom metadata", "{album", "use a JSON object")
+        await service.change(photo.id, metadata=metadata | {"order": 7})  # as a program does
+        edited = json.loads(shown) | {"album": "Norway"}
+        del edited["draft"]
+        await write("Custom metadata", json.dumps(edited))
+        assert (await stored()).metadata == {"id": 2**60 + 1, "album": "Norway", "order": 7}
 
 
 async def test_old_photo_has_neighbours_and_deletion_shows_the_next(

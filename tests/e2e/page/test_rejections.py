@@ -161,6 +161,14 @@ async def test_all_matches_are_rejected_up_to_a_limit(site: Site, page: Page) ->
     assert not site.world.blocklist.pictures
 
 
+async def test_replacing_an_approved_photo_warns_of_review(site: Site, page: Page) -> None:
+    await site.open(f"photos/{await site.add('a.jpg', 'approve')}")
+    async with page.expect_file_chooser() as chooser:
+        await page.get_by_role("button", name="Replace").click()
+    await (await chooser.value).set_files({"name": "b.jpg", "mimeType": "", "buffer": b"b"})
+    await expect(page.get_by_role("dialog")).to_contain_text("goes back to review")
+
+
 async def test_rejecting_needs_the_scope_review(site: Site, page: Page) -> None:
     photo = await site.add("a.jpg", gate=False)
     await site.open(f"photos/{photo}", "read edit")

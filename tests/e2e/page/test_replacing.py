@@ -1,7 +1,9 @@
-"""The photo view replaces a photo's file, and says why a file could not be used."""
+"""The photo view replaces a photo's file, says why a file could not be used, and embeds it."""
 
 import re
+from io import BytesIO
 
+from PIL import Image
 from playwright.async_api import Browser, Page, expect
 
 from support.browser import violations
@@ -9,7 +11,12 @@ from support.paths import SAMPLES
 from support.servers.processes import Fleet
 
 PRESETS = "[default]\ndetect = false\nwatermark = false\nresize.sizes = [640]\n"
+CLIPBOARD = ["clipboard-read", "clipboard-write"]
 CAT = (SAMPLES / "cat-small.jpg").read_bytes()
+COPIED_ATTRIBUTES = """async () => {
+  const html = new DOMParser().parseFromString(await navigator.clipboard.readText(), "text/html");
+  return Object.fromEntries([...html.images[0].attributes].map(one => [one.name, one.value]));
+}"""
 
 
 async def _replace(page: Page, data: bytes) -> None:
@@ -20,7 +27,7 @@ async def _replace(page: Page, data: bytes) -> None:
     await page.get_by_role("dialog").get_by_role("button", name="Replace").click()
 
 
-async def test_replace_a_file(fleet: Fleet, browser: Browser, tmp_path):
+async def test_replace_a_file_and_embed_it(fleet: Fleet, browser: Browser, tmp_path):
     (presets := tmp_path / "presets.toml").write_text(PRESETS)
     environment = {"PHOTO_PRESETS_FILE": str(presets)}
     api = await fleet.start_api("api", environment=environment)
@@ -28,7 +35,7 @@ async def test_replace_a_file(fleet: Fleet, browser: Browser, tmp_path):
     photo_id = await fleet.upload(api, SAMPLES / "coffee-gps.jpg")
     old = (await fleet.outcome(api, photo_id))["renditions"][0]["url"]
 
-    async with await browser.new_context() as context:
+    async with await browser.new_context(permissions=CLIPBOARD) as context:
         page = await context.new_page()
         await page.goto(f"{api.url}/#/photos/{photo_id}")
         await _replace(page, b"no picture, only a text that is long enough")
@@ -48,3 +55,23 @@ async def test_replace_a_file(fleet: Fleet, browser: Browser, tmp_path):
         await expect(page.locator(f'.picture img[src$="{new}"]')).to_be_visible()
         await expect(page.locator(".facts .notice")).to_have_count(0)
         await expect(page.get_by_label("Caption")).not_to_have_value(re.compile("Coffee"))
+        await expect(page.get_by_text("is being processed")).to_have_count(0)
+
+        await page.get_by_label("Alt text").fill('A "cat" <3')
+        await page.keyboard.press("Enter")
+        await expect(page.get_by_text("Saved", exact=True)).to_be_visible()
+        await page.get_by_role("button", name="Copy as HTML").click()
+        await page.get_by_role("radio", name="16:9").check()
+        await page.get_by_role("dialog").get_by_role("button", name="Copy").click()
+        await expect(page.get_by_text("Copied: HTML code")).to_be_visible()
+        image = await page.evaluate(COPIED_ATTRIBUTES)
+
+    assert image["alt"] == 'A "cat" <3'
+    candidates = dict(each.split() for each in image["srcset"].split(", "))
+    for url, width in candidates.items():
+        async with fleet.http.get(url, allow_redirects=False) as response:
+            assert "immutable" in response.headers["Cache-Control"]
+            size = Image.open(BytesIO(await response.read())).size
+        assert f"{size[0]}w" == width
+    assert (image["src"], (int(image["width"]), int(image["height"]))) == (url, size)
+    assert size[1] == round(size[0] * 9 / 16)

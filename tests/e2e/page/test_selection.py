@@ -9,6 +9,7 @@ import pytest
 from playwright.async_api import Browser, Page, Route, WebSocketRoute, expect
 
 from photo_pipeline.domain.photo import PhotoError, utc_now
+from photo_pipeline.domain.presets.metadata import MAX_KEYWORDS
 from photo_pipeline.domain.runs.job import JobState
 from photo_pipeline.domain.status import PhotoStatus
 from support.browser import watch
@@ -40,13 +41,49 @@ async def open_page(browser: Browser) -> AsyncIterator[Open]:
         await context.close()
     complaints = [text for seen in watched for text in seen.complaints]
     # The service of a test ends before its page, which may still be loading pictures.
-    expected = ("status of 503", "ERR_CONNECTION_", "ERR_EMPTY_RESPONSE")
+    expected = (
+        "status of 503",
+        "status of 400",
+        "status of 412",
+        "ERR_CONNECTION_",
+        "ERR_EMPTY_RESPONSE",
+    )
     assert [text for text in complaints if not any(each in text for each in expected)] == []
 
 
 async def _copied(page: Page) -> list[str]:
     text: str = await page.evaluate("navigator.clipboard.readText()")
     return text.split("\n")
+
+
+async def test_keywords_are_added_and_credits_set_on_a_phone(open_page: Open) -> None:
+    full = tuple(f"k{n}" for n in range(MAX_KEYWORDS))
+    changes = {0: {"keywords": ("Sea", "Doe, Jane"), "copyright": "© Old"}, 2: {"keywords": full}}
+    async with gallery(6, changes=changes) as service:
+        page = await open_page(service.url, **PHONE)
+
+        async def overtake(route: Route) -> None:
+            if "meanwhile" not in route.request.post_data:
+                await service.change(service.ids[1], keywords=("meanwhile",))
+            await route.continue_()
+
+        await page.route(f"**/photos/{service.ids[1]}", overtake)
+        await page.get_by_role("checkbox", name="Select Today").check()
+        await page.get_by_role("button", name="More").tap()
+        await page.get_by_role("dialog").get_by_role("button", name="Tag and credit").tap()
+        await page.get_by_label("Add keywords").fill("sea, harbour")
+        await page.get_by_label("Creator").fill("Ada")
+        await page.get_by_role("button", name="Save").tap()
+        await expect(page.locator("#toast")).to_contain_text("5 photos updated. 1 photo could not")
+        await expect(page.get_by_text("1 selected")).to_be_visible()
+        photos = [await service.world.photos.get(each) for each in service.ids[:4]]
+        assert [(photo.keywords, photo.creator) for photo in photos] == [
+            (("Sea", "Doe, Jane", "harbour"), "Ada"),
+            (("meanwhile", "sea", "harbour"), "Ada"),
+            (full, None),
+            (("sea", "harbour"), "Ada"),
+        ]
+        assert photos[0].copyright == "© Old"
 
 
 async def test_links_to_60_photos_take_three_actions(open_page: Open) -> None:

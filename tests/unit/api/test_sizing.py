@@ -194,6 +194,13 @@ async def test_unknown_extension_is_refused_with_the_known(photo: Photo, client:
     assert ".avif, .webp, .jpg, .jpeg, .png" in problem["detail"]
 
 
+async def test_ratio_with_a_colon_gets_the_right_spelling(photo: Photo, client: Client) -> None:
+    async with client.get(f"/photos/{photo.id}/w640-16:9.webp") as response:
+        problem = await response.json()
+    assert (response.status, problem["code"]) == (404, "unknown_rendition")
+    assert problem["detail"].endswith("w640-16x9.webp")
+
+
 async def test_arbitrary_sizes_need_a_signed_url(photo: Photo, client: Client) -> None:
     for name in ("h600", "800x600.webp"):
         async with client.get(f"/photos/{photo.id}/{name}") as response:

@@ -40,10 +40,11 @@ class PresetDocument(BaseModel):
 
 
 class PresetsDocument(BaseModel):
-    """All presets, sorted by name, and the limit for every upload."""
+    """All presets, sorted by name, and the settings that apply to all of them."""
 
     presets: list[PresetDocument] = Field(description="Built-in presets and your own.")
     max_upload_bytes: int = Field(description="Larger photos are refused, with any preset.")
+    aspect_ratios: tuple[str, ...] = Field((), description="The ratios of public crops.")
 
 
 @Endpoint("GET /presets", for_owners(ANY_KEY), PHOTOS)
@@ -58,6 +59,7 @@ async def get_presets(request: web.Request) -> web.Response:
     document = PresetsDocument(
         presets=[_document(preset, default) for preset in presets],
         max_upload_bytes=services.settings.http.max_upload_bytes,
+        aspect_ratios=services.settings.http.aspect_ratios,
     )
     return json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
 

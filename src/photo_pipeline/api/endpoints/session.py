@@ -36,6 +36,9 @@ class CallerDocument(BaseModel):
     owner: str | None = Field(
         None, exclude_if=lambda owner: owner is None, description="The owner of a token."
     )
+    fixed: list[str] = Field(
+        [], exclude_if=lambda names: not names, description="The fields that a token cannot edit."
+    )
     notice: str | None = Field(
         None,
         exclude_if=lambda notice: notice is None,
@@ -77,7 +80,9 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
     scopes = [scope for scope in Scope if scope in caller.scopes]
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
     document = CallerDocument(name=caller.name, scopes=scopes, owner=caller.owner, notice=notice)
-    return json_response(visible(document, caller.end_user) if caller.end_user else document)
+    if user := caller.end_user:
+        document.fixed = sorted(user.fixed.keys() - {"owner", "preset"})
+    return json_response(visible(document, user) if user else document)
 
 
 def _cookie(description: str, value: str, *, required: bool) -> Json:

@@ -2,6 +2,7 @@
 
 import { showFrame } from "./parts/frame.js";
 import { handleKeys } from "./parts/keys.js";
+import { sendingEach } from "./parts/send-each.js";
 import { t } from "./parts/text.js";
 import { setAlarms, setTitle } from "./parts/title.js";
 import { button, count, el, emptyView, exactClock, focusedIn, icon, linkButton } from "./parts/ui.js";
@@ -21,7 +22,6 @@ import { galleryView } from "./views/gallery/gallery.js";
 import { readFilters } from "./views/gallery/terms.js";
 import { operationsView } from "./views/operations/operations.js";
 import { photoView } from "./views/photo/photo.js";
-import { sendingRejections } from "./views/review/rejections.js";
 import { reviewView } from "./views/review/review.js";
 import { sendingVerdicts } from "./views/review/verdicts.js";
 import { signInView } from "./views/sign-in.js";
@@ -138,7 +138,7 @@ async function start() {
     content.focus();
   });
   addEventListener("beforeunload", (event) => {
-    if (sending() || sendingVerdicts() || sendingRejections()) event.preventDefault();
+    if (sending() || sendingVerdicts() || sendingEach()) event.preventDefault();
   });
   onKeyNeeded(() => {
     // Several requests may be refused before the view changes.

@@ -65,7 +65,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "BatchDocument": "id created_at photos estimated",
     "Counts": "photos estimated",
     "PhotoCounts": "queued processing done failed",
-    "PresetsDocument": "presets max_upload_bytes",
+    "PresetsDocument": "presets max_upload_bytes aspect_ratios",
     "PresetDocument": "name version description default stages gate serve withheld reserved",
     # Other responses
     **dict.fromkeys(("Accepted", "AcceptedFromPage"), "id status filename links ignored"),
@@ -74,7 +74,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "UploadTextsResult": "changed kept renditions_outdated ignored",
     "Deleted": "id status job ignored",
     "DownloadDocument": "url photos expires_at",
-    "CallerDocument": "name scopes owner",
+    "CallerDocument": "name scopes owner fixed",
 }
 """The visible fields of each model. Models are named by strings to avoid import cycles."""
 

@@ -140,7 +140,7 @@ async def _missing_rendition(
     """Return NotReadyError if the rendition may still be made, else UnknownRenditionError."""
     is_size = False
     if photo.preset.on_demand:
-        sizing.check_extension(wanted.name)
+        sizing.check_spelling(wanted.name)
         is_size = Size.parse(wanted.name) is not None
     unfinished = photo.status not in TERMINAL
     # will_have needs the primary of MongoDB. For a stale photo, assume the rendition may come.

@@ -63,8 +63,10 @@ def redirect_to_step(request: web.Request, photo: Photo, name: str) -> None:
         raise web.HTTPPermanentRedirect(f"{url}?{query}" if query else url)
 
 
-def check_extension(name: str) -> None:
-    """Raise UnknownRenditionError if *name* is a size with an unsupported extension."""
+def check_spelling(name: str) -> None:
+    """Raise UnknownRenditionError if *name* is a size with a misspelt ratio or extension."""
+    if (corrected := name.replace(":", "x")) != name and Size.parse(corrected):
+        raise errors.UnknownRenditionError(f"write the ratio with an x in URLs: {corrected}")
     stem, dot, extension = name.partition(".")
     if dot and extension not in EXTENSIONS and Size.parse(stem):
         raise errors.UnknownRenditionError(

@@ -36,12 +36,15 @@ export const reportKeyNeeded = () => keyNeeded.dispatchEvent(new Event("needed")
 /**
  * Return the JSON of a successful response, else throw ApiError.
  * @param {string} path
- * @param {{method?: string, body?: object, quiet?: boolean, revision?: number}} options
- *   With `quiet`, a 401 does not open the sign-in view. `revision` is sent as If-Match.
+ * @param {{method?: string, body?: object, quiet?: boolean, revision?: number, type?: string}} options
+ *   With `quiet`, a 401 does not open the sign-in view. `revision` is sent as If-Match, `type` as Content-Type.
  */
-export async function fetchJson(path, { method = "GET", body, quiet = false, revision } = {}) {
+export async function fetchJson(
+  path,
+  { method = "GET", body, quiet = false, revision, type = "application/json" } = {},
+) {
   /** @type {Record<string, string>} */
-  const headers = body ? { "Content-Type": "application/json" } : {};
+  const headers = body ? { "Content-Type": type } : {};
   if (revision) headers["If-Match"] = `"${revision}"`;
   let response;
   try {

@@ -23,7 +23,8 @@ export async function saveDraft(id, name) {
   const draft = drafts.get(key);
   if (!draft) return undefined;
   const { text, value } = draft;
-  draft.saving = fetchJson(`/photos/${id}`, { method: "PATCH", body: { [name]: value } });
+  const type = name === "metadata" ? "application/merge-patch+json" : undefined;
+  draft.saving = fetchJson(`/photos/${id}`, { method: "PATCH", body: { [name]: value }, type });
   draft.failed = false;
   const response = await draft.saving.catch((error) => {
     draft.failed = true;

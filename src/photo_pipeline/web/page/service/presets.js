@@ -7,6 +7,7 @@ let known = { presets: [] };
 export const presets = () => known.presets;
 // During an upgrade, an API of 0.1.0 may respond, which does not report the limit.
 export const maxUploadBytes = () => known.max_upload_bytes ?? Infinity;
+export const aspectRatios = () => known.aspect_ratios ?? [];
 export async function readPresets() {
   known = await fetchJson("/presets");
 }

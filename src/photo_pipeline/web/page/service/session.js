@@ -13,6 +13,8 @@ export const notice = () => session.notice ?? "";
 /** @param {Api.Scope} scope */
 export const may = (scope) => session.scopes.includes(scope);
 export const mayEdit = () => may("edit") || may("operate");
+/** Whether the token fixes a field of its photos. The API ignores edits of such a field. */
+export const isFixed = (name) => session.fixed?.includes(name) ?? false;
 
 function take(response) {
   session = response;

@@ -108,7 +108,7 @@ async function findDays(filters, typed) {
 }
 
 /** Suggest the owner whose id is exactly what was typed. */
-async function findOwner(filters, typed) {
+export async function findOwner(filters, typed) {
   if (tokenOwner() || filters.some(({ kind }) => kind === "owner")) return {};
   const owner = { kind: "owner", value: typed };
   const n = await countFound([...filters, owner]);

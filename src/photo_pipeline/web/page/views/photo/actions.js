@@ -1,39 +1,59 @@
-// The actions for a photo: edit, replace, reprocess, download the original, reject, delete.
+// The actions for a photo: edit, replace, copy as HTML, reject, reprocess, download the original, delete.
 
 import { openPresetDialog } from "../../parts/preset-dialog.js";
 import { t } from "../../parts/text.js";
-import { button, el, linkButton, toast } from "../../parts/ui.js";
+import { button, linkButton, openDialog, present, toast } from "../../parts/ui.js";
 import { apiUrl, post } from "../../service/api.js";
 import { held, inProgress, isRejected } from "../../service/photos.js";
 import { may, mayEdit } from "../../service/session.js";
+import { openEmbed } from "../../sharing/embed.js";
 import { openRejectDialog } from "../review/reject-dialog.js";
 import { reject } from "../review/rejections.js";
 import { openEditor } from "./editor/editor.js";
 import { chooseReplacement } from "./replace.js";
 
-/** @param {Api.StatusDocument} photo */
-export const actions = (photo, remove, edited) =>
-  el(
-    "footer",
-    {},
-    !inProgress(photo) &&
-      !held(photo) &&
-      mayEdit() &&
-      button(t("editor.open"), { "data-name": "edit", onclick: () => openEditor(photo, edited) }, "crop"),
-    !inProgress(photo) &&
+/**
+ * The buttons of the bar. In a narrow window, the `second` ones are in a menu.
+ * @param {Api.StatusDocument} photo
+ */
+export function actions(photo, remove, edited) {
+  const isIdle = !inProgress(photo);
+  const action = (name, text, iconName, onclick, kind = "quiet") =>
+    button(text, { kind, "data-name": name, onclick }, iconName);
+  const second = (kind) =>
+    present([
+      isIdle && may("operate") && action("again", t("photo.again"), "again", () => reprocess(photo), kind),
+      photo.links.original &&
+        linkButton(
+          t("photo.original"),
+          apiUrl(photo.links.original),
+          { class: `button ${kind}`, download: photo.filename, "data-name": "original" },
+          "save",
+        ),
+      mayEdit() && action("delete", t("photo.delete"), "trash", remove, `${kind} risky`),
+    ]);
+  const more = { kind: "quiet others", "aria-haspopup": "dialog", "data-name": "more" };
+  const others = second("quiet second");
+  return present([
+    isIdle && !held(photo) && mayEdit() && action("edit", t("editor.open"), "crop", () => openEditor(photo, edited)),
+    isIdle &&
       mayEdit() &&
       may("upload") &&
-      button(t("photo.replace.open"), { "data-name": "replace", onclick: () => chooseReplacement(photo) }, "upload"),
-    !inProgress(photo) &&
-      may("operate") &&
-      button(t("photo.again"), { "data-name": "again", onclick: () => reprocess(photo) }, "again"),
-    photo.links.original &&
-      linkButton(t("photo.original"), apiUrl(photo.links.original), { download: photo.filename }, "save"),
-    !isRejected(photo) &&
-      may("review") &&
-      button(t("review.reject"), { "data-name": "reject", onclick: () => askAndReject(photo) }, "hidden"),
-    mayEdit() && button(t("photo.delete"), { kind: "risky", "data-name": "delete", onclick: remove }, "trash"),
-  );
+      action("replace", t("photo.replace.open"), "upload", () => chooseReplacement(photo)),
+    isIdle &&
+      !held(photo) &&
+      photo.renditions.length > 0 &&
+      action("embed", t("sharing.embed.open"), "code", () => openEmbed(photo)),
+    !isRejected(photo) && may("review") && action("reject", t("review.reject"), "hidden", () => askAndReject(photo)),
+    others,
+    others.length > 0 && button(t("gallery.more"), { ...more, onclick: () => openMenu(second("quiet wide")) }, "down"),
+  ]);
+}
+
+function openMenu(items) {
+  const menu = openDialog({ class: "menu", "aria-label": t("gallery.more") }, items);
+  menu.addEventListener("click", () => menu.close(), true); // before the item opens its own dialog
+}
 
 const askAndReject = ({ id, filename, revision, moderation }) =>
   openRejectDialog(t("review.rejection.title", { n: 1, name: filename }), (body) =>

@@ -1,11 +1,12 @@
 // The title of a photo, who took it, when and with which camera, and who owns it.
 
 import { format, t } from "../../parts/text.js";
-import { el } from "../../parts/ui.js";
+import { button, el } from "../../parts/ui.js";
 import { galleryUrl } from "../../service/lists.js";
-import { tokenOwner } from "../../service/session.js";
+import { may, mayEdit, tokenOwner } from "../../service/session.js";
+import { askOwner } from "./owner.js";
 
-const filterLink = (kind, value) => el("a", { href: galleryUrl([{ kind, value }]) }, value);
+export const filterLink = (kind, value, text = value) => el("a", { href: galleryUrl([{ kind, value }]) }, text);
 
 /** The local time of the shot, whatever the browser's time zone. A bare midnight stands for a whole day. */
 function takenText(takenAt) {
@@ -20,15 +21,28 @@ function cameraText({ make = null, model = null, lens = null }) {
   return [[!repeated && make, model].filter(Boolean).join(" "), lens].filter(Boolean).join(", ");
 }
 
-/** @param {Partial<Omit<Api.StatusDocument, "stages" | "renditions">>} photo */
-export function credits({ title, creator, taken_at: takenAt, camera, owner }) {
-  const rows = Object.entries({
+/**
+ * Users who may edit see the credits in fields instead.
+ * @param {Partial<Omit<Api.StatusDocument, "stages" | "renditions">>} photo
+ * @param {(document: Api.StatusDocument) => void} [saved] With this callback, operators can change the owner.
+ */
+export function credits(photo, saved) {
+  const { title, creator, copyright, taken_at: takenAt, camera, owner } = photo;
+  const editable = {
     title,
     creator: creator?.split("; ").map((name, n) => [n > 0 && "; ", filterLink("creator", name)]),
-    taken: takenAt && el("time", { datetime: takenAt }, takenText(takenAt)),
-    camera: camera && cameraText(camera),
-    owner: owner && !tokenOwner() && filterLink("owner", owner),
-  }).filter(([, value]) => value);
-  const row = ([name, value]) => [el("dt", {}, t(`photo.credits.${name}`)), el("dd", {}, el("bdi", {}, value))];
+    copyright,
+    taken_at: takenAt && el("time", { datetime: takenAt }, takenText(takenAt)),
+  };
+  const change = { kind: "plain", "aria-label": t("photo.owner.title"), "data-name": "owner" };
+  const changeOwner =
+    saved && may("operate") && button(t("photo.owner.change"), { ...change, onclick: () => askOwner(photo, saved) });
+  const ownerName = owner ? filterLink("owner", owner) : changeOwner && t("photo.owner.none");
+  const rows = [
+    ...(mayEdit() ? [] : Object.entries(editable).map(([name, value]) => [t(`photo.texts.${name}.name`), value])),
+    [t("photo.credits.camera"), camera && cameraText(camera)],
+    [t("photo.credits.owner"), !tokenOwner() && ownerName, changeOwner],
+  ].filter(([, value]) => value);
+  const row = ([name, value, action]) => [el("dt", {}, name), el("dd", {}, el("bdi", {}, value), action)];
   return rows.length > 0 && el("dl", { class: "credits" }, rows.map(row));
 }

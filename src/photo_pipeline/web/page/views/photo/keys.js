@@ -22,6 +22,7 @@ export const photoKeys = (state, renderer, { turnTo, remove }) => ({
   f: handled(() => renderer.control("faces")?.click()),
   t: handled(() => renderer.focus("alt_text")),
   e: handled(() => renderer.control("edit")?.click()),
+  h: handled(() => renderer.control("embed")?.click()),
   p: handled(() => renderer.control("again")?.click()),
   r: handled(() => renderer.control("reject")?.click()),
   "ctrl z": undoLatestRejection,

@@ -51,7 +51,7 @@ export function broken(photo, letter) {
       ),
     el(
       "details",
-      {},
+      { "data-fold": "error" },
       el("summary", {}, t("photo.details")),
       el(
         "dl",

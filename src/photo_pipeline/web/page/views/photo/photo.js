@@ -54,7 +54,7 @@ export function photoView(_, id) {
     left() {
       if (/^#\/photos\/./.test(location.hash)) focused ??= focusedIn(renderer.node)?.dataset.name;
       else focused = null;
-      renderer.saveTexts();
+      renderer.leave();
       unlisten();
     },
     keys: photoKeys(state, renderer, { turnTo, remove }),

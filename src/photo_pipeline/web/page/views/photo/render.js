@@ -1,9 +1,9 @@
-// Renders the photo view: the viewer, and the facts beside it.
+// Renders the photo view: the bar with its actions, the viewer, and the facts beside it.
 
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { setTitle } from "../../parts/title.js";
-import { clock, count, day, el, emptyView, focusedIn, icon, linkButton, size } from "../../parts/ui.js";
+import { clock, count, day, el, emptyView, focusedIn, icon, linkButton, present, size } from "../../parts/ui.js";
 import { now } from "../../service/clock.js";
 import { currentList, galleryUrl } from "../../service/lists.js";
 import { held, photos } from "../../service/photos.js";
@@ -24,12 +24,29 @@ import { timeline } from "./timeline.js";
 /** The route of the gallery, with the filters that it had. */
 export const backUrl = () => currentList()?.url ?? "#/photos";
 
+/** The `data-fold` names of the open sections, which stay open for the next photo. */
+const unfolded = new Set();
+
 export class PhotoRenderer {
+  #actions = el("div", { role: "group", "aria-label": t("photo.actions") });
+  #back = linkButton(
+    t("frame.photos"),
+    backUrl(),
+    { class: "button quiet back", "aria-label": t("frame.photos") },
+    "left",
+  );
   viewer = el("div", { class: "viewer" });
   #above = el("div", {}); // the facts above the text fields
   #below = el("div", {});
+  #folded = el("div", {});
   #facts = el("div", { class: "facts", id: "about", tabindex: "0", role: "region", "aria-label": t("photo.about") });
-  node = el("article", { class: "photo" }, this.viewer, this.#facts);
+  node = el(
+    "article",
+    { class: "photo" },
+    el("div", { class: "toolbar" }, this.#back, this.#actions),
+    this.viewer,
+    this.#facts,
+  );
   #state;
   #remove;
   #texts;
@@ -59,7 +76,8 @@ export class PhotoRenderer {
     this.control(name)?.focus({ preventScroll: true });
   }
 
-  saveTexts() {
+  leave() {
+    this.#rememberFolds();
     this.#texts?.save();
   }
 
@@ -73,10 +91,8 @@ export class PhotoRenderer {
     const state = this.#state;
     const photo = state.document ?? photos.get(state.id);
     const before = this.viewer.querySelector(".picture img");
-    const back = { class: "button quiet back", "aria-label": t("frame.photos") };
     this.#keepingFocus(() =>
       this.viewer.replaceChildren(
-        linkButton(t("frame.photos"), backUrl(), back, "left"),
         photo ? picture(photo, state.shownOf(photo), state.faces, before) : el("div", { class: "nothing" }),
         el(
           "div",
@@ -93,37 +109,49 @@ export class PhotoRenderer {
     const photo = state.document;
     if (photo.status === "deleted") return this.node.replaceChildren(notFound());
     setTitle(photo.filename);
-    const open = this.#below.parentNode && this.#facts.querySelector("details")?.open;
+    const saved = (document) => state.accept(document);
+    this.#rememberFolds();
     this.drawViewer();
     this.#keepingFocus(() => {
-      this.#above.replaceChildren(
-        ...[
-          heading(photo),
-          photo.status === "failed" && broken(photo, state.letter),
-          replacement(photo),
-          held(photo) && waiting(photo),
-          renditions(photo, state.shownOf(photo), (name) => state.choose(name)),
-        ].filter(Boolean),
+      this.#actions.replaceChildren(
+        ...actions(photo, this.#remove, (edited) => {
+          saved(edited);
+          this.focus("name"); // the button is hidden during the run
+        }),
       );
-      this.#below.replaceChildren(
-        ...[
-          privacy(photo),
-          shows(photo, this.node, state),
-          !held(photo) && similarNode(state.similar),
-          timeline(photo),
-          !held(photo) && alikeNode(state.alike),
-          actions(photo, this.#remove, (edited) => {
-            state.accept(edited);
-            this.focus("name"); // the button is hidden during the run
-          }),
-        ].filter(Boolean),
+      fill(
+        this.#above,
+        heading(photo, saved),
+        photo.status === "failed" && broken(photo, state.letter),
+        replacement(photo),
+        held(photo) && waiting(photo),
       );
+      fill(
+        this.#below,
+        shows(photo, this.node, state),
+        privacy(photo),
+        !held(photo) && [similarNode(state.similar), alikeNode(state.alike)],
+      );
+      fill(
+        this.#folded,
+        renditions(photo, state.shownOf(photo), (name) => state.choose(name)),
+        timeline(photo),
+      );
+      // A node loses the focus when it is detached, so these are attached only once.
+      if (!this.#above.parentNode) this.#facts.append(this.#above);
+      if (!this.#below.parentNode)
+        this.#facts.append(...present([this.#texts?.sections, this.#below, this.#texts?.metadata, this.#folded]));
+      for (const fold of this.#folds()) fold.open = unfolded.has(fold.dataset.fold);
     });
     this.#texts?.show(photo);
-    // A node loses the focus when it is detached, so these are attached only once.
-    if (!this.#above.parentNode) this.#facts.append(this.#above);
-    if (!this.#below.parentNode) this.#facts.append(...[this.#texts?.node, this.#below].filter(Boolean));
-    if (open) this.#facts.querySelector("details")?.setAttribute("open", "");
+  }
+
+  #folds() {
+    return this.#facts.querySelectorAll("details");
+  }
+
+  #rememberFolds() {
+    for (const { open, dataset } of this.#folds()) unfolded[open ? "add" : "delete"](dataset.fold);
   }
 
   /** Run *change*, and then focus the control with the same name as the focused one before. */
@@ -135,6 +163,8 @@ export class PhotoRenderer {
     if (["reject", "undo", "replace"].includes(name) && !focusedIn(this.node)) this.control("name")?.focus();
   }
 }
+
+const fill = (parent, ...children) => parent.replaceChildren(...present(children));
 
 const neighbourLink = (photo, name, iconName) =>
   photo
@@ -151,8 +181,11 @@ const neighbourLink = (photo, name, iconName) =>
       )
     : "";
 
-/** @param {Partial<Omit<Api.StatusDocument, "stages" | "renditions">>} photo */
-function heading(photo) {
+/**
+ * @param {Partial<Omit<Api.StatusDocument, "stages" | "renditions">>} photo
+ * @param {(document: Api.StatusDocument) => void} [saved]
+ */
+function heading(photo, saved) {
   return el(
     "header",
     {},
@@ -167,7 +200,7 @@ function heading(photo) {
     ),
     photo.folder &&
       el("p", {}, linkButton(photo.folder, galleryUrl([{ kind: "folder", value: photo.folder }]), {}, "folder")),
-    credits(photo),
+    credits(photo, saved),
     plainTexts(photo),
   );
 }

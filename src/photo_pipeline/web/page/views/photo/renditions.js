@@ -41,14 +41,10 @@ export function renditions(photo, shown, choose) {
       ),
     );
   return el(
-    "section",
-    { class: "renditions" },
-    el(
-      "h2",
-      {},
-      t("photo.renditions"),
-      srcset && button(t("photo.copySrcset"), { kind: "plain", onclick: () => copy(srcset, "srcset") }),
-    ),
+    "details",
+    { class: "collapsible renditions", "data-fold": "renditions" },
+    el("summary", { "data-name": "renditions" }, el("h2", {}, t("photo.renditions"))),
     el("ul", {}, photo.renditions.map(row)),
+    srcset && button(t("photo.copySrcset"), { kind: "plain", onclick: () => copy(srcset, "srcset") }),
   );
 }

@@ -19,7 +19,12 @@ function confirm(photo, file) {
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "replace-title", "aria-describedby": "replace-help" },
     el("h2", { id: "replace-title" }, t("photo.replace.title", { name: photo.filename, file: file.name })),
-    el("p", { id: "replace-help" }, t("photo.replace.help")),
+    el(
+      "div",
+      { id: "replace-help" },
+      el("p", {}, t("photo.replace.help")),
+      photo.moderation?.verdict === "approved" && el("p", { class: "warning" }, t("photo.replace.approved")),
+    ),
     el(
       "p",
       { class: "row" },
@@ -37,7 +42,7 @@ async function replace(photo, file) {
   document.getElementById("toast").before(node);
   try {
     await send(photo, file, (share) => progress.setAttribute("value", String(share)));
-    toast(t("photo.replace.pending"));
+    toast(t("photo.replace.sent", { file: file.name })); // the notice in the photo view reports the rest
     refreshQuietly(photo);
   } catch (error) {
     toast(t("photo.replace.refused", { name: photo.filename, reason: error.message }));

@@ -66,9 +66,9 @@ export function timeline(photo) {
     );
   };
   return el(
-    "section",
-    { class: "time" },
-    el("h2", {}, t(`photo.time.${title}`, { time: duration(whole) })),
+    "details",
+    { class: "collapsible time", "data-fold": "time" },
+    el("summary", { "data-name": "time" }, el("h2", {}, t(`photo.time.${title}`, { time: duration(whole) }))),
     el(
       "table",
       {},

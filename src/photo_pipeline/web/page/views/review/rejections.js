@@ -1,7 +1,8 @@
 // Reject photos outside of the review queue, and undo rejections.
 
+import { sendEach } from "../../parts/send-each.js";
 import { t } from "../../parts/text.js";
-import { button, el, toast } from "../../parts/ui.js";
+import { toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { now } from "../../service/clock.js";
 import { latestDeletion } from "../../service/deletion.js";
@@ -9,23 +10,19 @@ import { held, isRejected, merge, refresh } from "../../service/photos.js";
 import { may, userName } from "../../service/session.js";
 import { ANONYMOUS, forget, postVerdict } from "./verdicts.js";
 
-const REQUESTS_AT_ONCE = 4;
 const UNDO_MS = 30_000; // as for a deletion
 const DECISIONS = ["photo.approved", "photo.rejected", "photo.undecided"];
 const RUN_STEPS = ["photo.queued", "stage.done"];
 
 const seenApproved = new Map(); // id: the revision that was approved when this browser rejected it
 let latest = null; // {undo, until}: the rejection that Ctrl Z undoes
-let running = 0;
-
-export const sendingRejections = () => running > 0;
 
 /**
  * Reject *photos* with a request *body*, and offer to undo that. Resolve to the errors by photo.
  * @param {Pick<Photo, "id" | "read" | "moderation" | "stale">[]} photos
  */
 export async function reject(photos, body) {
-  const { done, errors } = await sendEach(photos, async (photo) => {
+  const { done, errors } = await sendEach(photos, t("review.rejection.progress"), async (photo) => {
     const { id, read, moderation } = photo;
     if (isRejected(photo) && !photo.stale) return null;
     if (moderation?.verdict === "approved") seenApproved.set(id, read);
@@ -59,7 +56,7 @@ export function undoLatestRejection() {
 /** Remove all entries from the blocklist first, or the entry of one photo would block its duplicates. */
 async function undoBlocked(photos) {
   latest = null;
-  const { done, errors } = await sendEach(photos, async (photo) => {
+  const { done, errors } = await sendEach(photos, t("review.rejection.progress"), async (photo) => {
     if (hasSameRejection(await refresh(photo.id), photo)) await fetchJson(`/known/${photo.id}`, { method: "DELETE" });
     return photo;
   });
@@ -74,7 +71,7 @@ const hasSameRejection = (current, { moderation }) => isRejected(current) && cur
  */
 export async function undoRejections(photos) {
   latest = null;
-  const { done, errors } = await sendEach(photos, async (photo) => {
+  const { done, errors } = await sendEach(photos, t("review.rejection.progress"), async (photo) => {
     const { id } = photo;
     // Without the status document, an earlier approval cannot be checked, and is not restored.
     const current = may("read") ? await refresh(id) : { ...photo, timeline: [] };
@@ -105,30 +102,6 @@ function wasApproved({ id, timeline }) {
   if (before?.type !== "photo.approved") return false;
   const since = Math.max(before.revision, seenApproved.get(id) ?? 0);
   return !timeline.some(({ type, revision }) => RUN_STEPS.includes(type) && revision > since);
-}
-
-/** Call *send* for each photo, a few at a time. For more than a few, show the progress and a button that stops. */
-async function sendEach(photos, send) {
-  const [left, done, errors] = [[...photos], [], new Map()];
-  const progress = el("progress", { max: photos.length, value: 0, "aria-label": t("review.rejection.progress") });
-  const stop = button(t("operations.stop"), { kind: "plain", onclick: () => left.splice(0) });
-  const node = el("p", { class: "toast work" }, progress, stop);
-  if (photos.length > REQUESTS_AT_ONCE) document.getElementById("toast").before(node);
-  async function work() {
-    for (let photo = left.shift(); photo; photo = left.shift()) {
-      try {
-        done.push(await send(photo));
-      } catch (error) {
-        errors.set(photo, error);
-      }
-      progress.value += 1;
-    }
-  }
-  running += 1;
-  await Promise.all(Array.from({ length: REQUESTS_AT_ONCE }, work));
-  running -= 1;
-  node.remove();
-  return { done, errors };
 }
 
 const sentences = (...texts) => texts.filter(Boolean).join(" ");

@@ -10,6 +10,7 @@ import { openLinks } from "../../../sharing/links.js";
 import { focusedPhoto } from "../grid.js";
 import { writeAltTexts } from "./alt-texts.js";
 import { comparePhotos, MAX_COMPARED } from "./compare.js";
+import { creditChosen } from "./credit.js";
 import { rejectChosen } from "./reject.js";
 import { reprocess } from "./reprocess.js";
 
@@ -21,6 +22,7 @@ export const ACTIONS = {
   links: { key: "l", icon: "copy" },
   download: { key: "d", icon: "save" },
   compare: { key: "c", icon: "photos", second: true },
+  credit: { key: "k", icon: "tag", allowed: mayEdit, second: true },
   altText: { key: "t", icon: "code", allowed: mayEdit, second: true },
   again: { key: "p", icon: "again", allowed: () => may("operate"), second: true },
   reject: { key: "r", icon: "hidden", allowed: () => may("review") },
@@ -45,6 +47,12 @@ export function actionRunner(controller, grid, hasFocus) {
       Array.isArray(photos) && photos.length > 1 && photos.length <= MAX_COMPARED
         ? comparePhotos(photos, (photo) => controller.set([photo], false))
         : toast(t("gallery.compareHelp", { n: MAX_COMPARED })),
+    credit(photos, n) {
+      const { version } = selection;
+      return creditChosen(photos, n, (reasons) =>
+        controller.keep([...reasons.keys()], (photo) => reasons.get(photo), version),
+      );
+    },
     altText: writeAltTexts,
     again(photos, n) {
       const { version } = selection;

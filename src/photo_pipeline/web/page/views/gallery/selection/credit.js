@@ -1,0 +1,81 @@
+// Add keywords to the selected photos, and set their creator and copyright.
+
+import { sendEach } from "../../../parts/send-each.js";
+import { t } from "../../../parts/text.js";
+import { button, el, openDialog, toast } from "../../../parts/ui.js";
+import { ApiError, fetchJson } from "../../../service/api.js";
+import { readChosen } from "../../../service/chosen.js";
+import { addKeywords, fieldValue } from "../../../service/fields.js";
+import { inProgress, merge, refresh } from "../../../service/photos.js";
+import { isFixed } from "../../../service/session.js";
+
+const MAX_PHOTOS = 1000; // the browser sends requests for each photo
+const MAX_LENGTH = 1000; // characters: the API's limit
+const MAX_ATTEMPTS = 5;
+const NAMES = ["keywords", "creator", "copyright"];
+
+/** Ask for the values, and save them in *n* chosen photos (null if unknown). *failed* gets the reasons by photo. */
+export async function creditChosen(chosen, n, failed) {
+  const photos = n > MAX_PHOTOS ? null : await readChosen(chosen, { limit: MAX_PHOTOS + 1 });
+  if (!photos || photos.length > MAX_PHOTOS) return toast(t("gallery.credit.limit", { limit: MAX_PHOTOS }));
+  if (!photos.length || document.querySelector("dialog[open]")) return; // a second click came before the response
+  const inputs = NAMES.filter((name) => !isFixed(name)).map((name) =>
+    el("input", { type: "text", name, maxlength: MAX_LENGTH, dir: "auto", placeholder: t(`photo.texts.${name}.help`) }),
+  );
+  const label = ({ name }) => (name === "keywords" ? t("gallery.credit.keywords") : t(`photo.texts.${name}.name`));
+  function onsubmit(event) {
+    event.preventDefault();
+    const values = inputs
+      .map(({ name, value }) => [name, fieldValue(value, name)])
+      .filter(([, value]) => value?.length);
+    if (!values.length) return inputs[0].focus();
+    dialog.close();
+    saveAll(photos, Object.fromEntries(values), failed);
+  }
+  const dialog = openDialog(
+    { class: "ask", "aria-labelledby": "credit-title", "aria-describedby": "credit-help" },
+    el("h2", { id: "credit-title" }, t("gallery.credit.title", { n: photos.length })),
+    el("p", { id: "credit-help" }, t("gallery.credit.help")),
+    el(
+      "form",
+      { onsubmit },
+      inputs.map((input) => el("label", { class: "stacked" }, label(input), input)),
+      el(
+        "p",
+        { class: "row" },
+        button(t("editor.cancel"), { onclick: () => dialog.close() }),
+        button(t("editor.save"), { kind: "main", type: "submit" }),
+      ),
+    ),
+  );
+}
+
+async function saveAll(photos, values, failed) {
+  const { done, errors, skipped } = await sendEach(photos, t("gallery.credit.progress"), ({ id }) => save(id, values));
+  const reasons = new Map([...errors].map(([photo, error]) => [photo, error.message]));
+  const sentences = [
+    done.length > 0 && t("gallery.credit.done", { n: done.length }),
+    errors.size > 0 && t("gallery.credit.failed", { n: errors.size, reason: [...reasons.values()][0] }),
+    skipped.length > 0 && t("gallery.credit.skipped", { n: skipped.length }),
+  ];
+  toast(sentences.filter(Boolean).join(" "));
+  for (const photo of skipped) reasons.set(photo, t("gallery.credit.stopped"));
+  if (reasons.size) failed(reasons);
+}
+
+const patch = async (id, body, revision) =>
+  merge(await fetchJson(`/photos/${id}`, { method: "PATCH", body, revision }));
+
+/** The API replaces all keywords, so read them first. If-Match protects those that somebody adds in between. */
+async function save(id, values, attempt = 1) {
+  if (!values.keywords) return patch(id, values);
+  const photo = await refresh(id);
+  // The first stage reads the keywords of the file, and an earlier edit would override them.
+  if (inProgress(photo) && photo.stages[0].status !== "done") throw new ApiError(409, { code: "not_finished" });
+  try {
+    return await patch(id, { ...values, keywords: addKeywords(photo.keywords ?? [], values.keywords) }, photo.revision);
+  } catch (error) {
+    if (error.status !== 412 || attempt === MAX_ATTEMPTS) throw error;
+    return save(id, values, attempt + 1);
+  }
+}
