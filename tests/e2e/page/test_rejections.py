@@ -162,7 +162,7 @@ async def test_all_matches_are_rejected_up_to_a_limit(site: Site, page: Page) ->
 
 
 async def test_replacing_an_approved_photo_warns_of_review(site: Site, page: Page) -> None:
-    await site.open(f"photos/{await site.add('a.jpg', 'approve')}")
+    await site.open(f"photos/{await site.add('a.jpg', 'approve')}", "read edit upload")
     async with page.expect_file_chooser() as chooser:
         await page.get_by_role("button", name="Replace").click()
     await (await chooser.value).set_files({"name": "b.jpg", "mimeType": "", "buffer": b"b"})
