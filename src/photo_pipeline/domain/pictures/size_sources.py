@@ -19,7 +19,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.texts.fields import with_texts
 from photo_pipeline.domain.views.uncropped import whole_pictures
 
-AVIF_QUALITY: Final = 69
+AVIF_QUALITY: Final = 70
 """Gives about the same SSIMULACRA2 score as the JPEG of quality 82 that the AVIF replaces."""
 MIN_REDUCTION: Final = 2  # scaling a file down by more than this removes its artefacts
 CLEAN_AVIF_QUALITY: Final = 67  # gives the same score after such a reduction
