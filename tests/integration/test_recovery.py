@@ -57,6 +57,18 @@ async def test_photos_of_another_database_are_not_taken_over(
     assert "status documents created: 1" in capsys.readouterr().out
 
 
+async def test_verify_names_an_empty_database(
+    mistyped: Settings,
+    database: Database,
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(inventory, "MIN_AGE", timedelta(hours=1))  # the photo is new
+    assert await verify(mistyped, photo_id=None, jobs=1, as_json=False, quick=True) == 2
+    message = f"{database.name}-x is empty, but the storage has photos: check PHOTO_MONGO_URL"
+    assert message in capsys.readouterr().err
+
+
 async def test_right_database_needs_no_confirmation(
     settings: Settings, database: Database, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -83,7 +83,7 @@ class Edit(TypedDict, total=False):
     """Flip, then rotate clockwise, then crop to (left, top, width, height), given as fractions."""
 
     flip: bool
-    rotate: Literal[90, 180, 270]
+    rotate: int
     crop: tuple[float, float, float, float]
 
 

@@ -16,7 +16,7 @@ from typing import Any, Final, Literal
 from photo_pipeline.content_credentials.jumbf import MAX_STORE_BYTES, read_contents
 from photo_pipeline.domain.pictures.formats import FORMATS, recognise
 from photo_pipeline.errors import reading_setting
-from photo_pipeline.text.user_input import read_text
+from photo_pipeline.text.user_input import printable, read_text
 
 MAX_SECONDS: Final = 3.0  # Reading takes 5 ms, and up to 500 ms for an upload of 100 MB.
 MAX_TEXT: Final = 200
@@ -135,5 +135,4 @@ def _text(value: Any) -> str | None:
     """Return *value* as one short printable line, or None if it is not a string."""
     if not isinstance(value, str):
         return None
-    printable = "".join(char if char.isprintable() else " " for char in value[:MAX_TEXT])
-    return " ".join(printable.split()) or None
+    return " ".join(printable(value[:MAX_TEXT]).split()) or None

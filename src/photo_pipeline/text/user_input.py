@@ -102,6 +102,13 @@ _DAY: Final = re.compile(r"\d{4}-?\d\d-?\d\d", re.ASCII)
 _ZONE_AFTER_SPACE: Final = re.compile(r"(:[\d.]+) (?=\d\d:?\d\d$)", re.ASCII)
 """Matches the space in ``18:30 01:00``: it was a ``+`` that the client did not URL-encode."""
 
+_SPELLING: Final = re.compile(
+    r"(?<=[^\s./\\\u200c\u200d])[\u200c\u200d]|[\U0001f000-\U0001faff]"
+    r"|(?<=[\U0001f3f4\U000e0061-\U000e007a])[\U000e0061-\U000e007f]"
+)
+"""Joiners, emoji that Python does not know yet, and the parts of flags. macOS ignores a joiner, so
+after a dot it could disguise ``..``."""
+
 
 def decode_text(data: bytes) -> str:
     """Decode the content of a text file.
@@ -143,6 +150,14 @@ def clean(text: str) -> str:
     if len(text) > 1 and quotes in _QUOTES and not set(quotes) & set(text[1:-1]):
         text = _strip(text[1:-1])
     return text
+
+
+def printable(text: str, replacement: str = " ") -> str:
+    """Replace control characters and undecodable bytes; keep what spells a word or an emoji."""
+    return "".join(
+        each if each.isprintable() or _SPELLING.match(text, index) else replacement
+        for index, each in enumerate(text)
+    )
 
 
 def _strip(text: str) -> str:

@@ -12,7 +12,8 @@ from photo_pipeline.api.uploading.fields import (
     parse_metadata,
 )
 from photo_pipeline.api.uploading.file_names import MAX_NAME_LENGTH, plain_name
-from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
+from photo_pipeline.domain.uploads.batch import parse_batch
+from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
 
 
@@ -21,6 +22,7 @@ from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
     [
         *[("", None), ("0,1", (0, 1)), (" 0.5 , 0.25 ", (0.5, 0.25)), ("0;0", (0, 0))],
         *[("0.5 0.4", (0.5, 0.4)), ("[0.5,0.4]", (0.5, 0.4)), ('"(.5, .4)"', (0.5, 0.4))],
+        ("-1e-9,1.0000000002", (0, 1)),
     ],
 )
 def test_focal_point_is_parsed(value: str, point: tuple[float, float] | None) -> None:
@@ -113,6 +115,19 @@ def test_metadata_error_names_its_position() -> None:
         parse_metadata('{"a": x}')
 
 
+SPELT = (
+    "کتاب\u200cها",  # noqa: RUF001
+    "👩\u200d👧",
+    "\U0001fa77",
+    "🏴\U000e0067\U000e0062\U000e0073\U000e0063\U000e0074\U000e007f",
+)
+
+
+@pytest.mark.parametrize("name", SPELT)
+def test_folders_and_batches_keep_joiners_and_emoji(name: str) -> None:
+    assert (plain_folder(f"a/{name}"), parse_batch(name)) == (f"a/{name}", name)
+
+
 @pytest.mark.parametrize(
     ("filename", "plain"),
     [
@@ -123,6 +138,10 @@ def test_metadata_error_names_its_position() -> None:
         ("a\tb\n.jpg", "a b .jpg"),
         ("say %22cheese%22.jpg", 'say "cheese".jpg'),
         ("..", "photo"),
+        *((name, name) for name in SPELT),
+        (".\u200d.", ". ."),
+        ("\u200d", "photo"),
+        ("a\u202egpj.exe", "a gpj.exe"),
         ("", "photo"),
         ("x" * 300, "x" * MAX_NAME_LENGTH),
     ],

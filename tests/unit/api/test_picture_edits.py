@@ -195,6 +195,21 @@ async def test_invalid_edit_is_refused_with_its_cause(client, world, body, cause
     assert cause in (await response.json())["detail"]
 
 
+@pytest.mark.parametrize(
+    ("edit", "stored"),
+    [
+        ({"rotate": -90}, {"rotate": 270}),
+        ({"rotate": 450.00000001}, {"rotate": 90}),
+        ({"rotate": 360, "crop": [-1e-9, 0, 1.0000000002, 1]}, None),
+        ({"crop": [0, -1e-9, 0.5, 1.0000000002]}, {"crop": [0, 0, 0.5, 1]}),
+    ],
+)
+async def test_angles_and_rounded_edges_are_normalized(start, edit, stored):
+    service = await start()
+    _, document = await service.patch({"edit": edit, "focal_point": [-1e-9, 1.0000000002]})
+    assert (document["edit"], document["focal_point"]) == (stored, [0, 1])
+
+
 async def test_edit_that_changes_nothing_starts_no_run(start):
     service = await start()
     before = await service.status()

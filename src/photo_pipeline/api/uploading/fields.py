@@ -7,6 +7,7 @@ import unicodedata
 from typing import Any, Final
 
 from photo_pipeline.domain import owners
+from photo_pipeline.domain.pictures.edit import parse_point
 from photo_pipeline.domain.stage import KEYWORDS
 from photo_pipeline.domain.texts import capture_time
 from photo_pipeline.domain.texts.fields import TAKEN_AT
@@ -28,18 +29,11 @@ _BOOLEANS: Final = {
 
 def parse_focal_point(value: str) -> tuple[float, float] | None:
     """Parse ``x,y``, fractions of width and height from the upper left corner; None if empty."""
-    numbers = split_list(value)
-    if not numbers:
-        return None
-    try:
-        x, y = map(float, numbers)
-    except ValueError:  # also for 0,5,0,4 with decimal commas, which is ambiguous
-        x = y = math.nan  # fails the range check below
-    if not (0 <= x <= 1 and 0 <= y <= 1):
+    if (point := parse_point(value)) is None and split_list(value):
         raise InvalidRequestError(
             "focal_point must be two numbers from 0 to 1 with decimal points, such as 0.5,0.4"
         )
-    return x, y
+    return point
 
 
 def parse_alt_text(value: str) -> str | None:

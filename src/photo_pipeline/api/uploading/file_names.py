@@ -9,6 +9,8 @@ from email.header import decode_header, make_header
 from typing import Final
 from urllib.parse import unquote
 
+from photo_pipeline.text.user_input import printable
+
 MAX_NAME_LENGTH: Final = 255  # characters, the usual limit of file systems
 
 _WORD: Final = r"=\?[\w-]+(?:\*[\w-]+)?\?(?:[Bb]\?[A-Za-z0-9+/]*={0,2}|[Qq]\?[!->@-~]*)\?="
@@ -80,7 +82,5 @@ def plain_name(filename: str) -> str:
     """
     for escaped, character in (("%22", '"'), ("%0A", " "), ("%0D", " ")):
         filename = filename.replace(escaped, character)
-    name = filename.replace("\\", "/").rsplit("/", 1)[-1]
-    printable = "".join(c if c.isprintable() else " " for c in name).strip()
-    is_usable = bool(printable.strip("."))  # not "", "." or ".."
-    return printable[:MAX_NAME_LENGTH] if is_usable else "photo"
+    name = printable(filename.replace("\\", "/").rsplit("/", 1)[-1]).strip()
+    return name[:MAX_NAME_LENGTH] if name.strip(".") else "photo"  # not "", "." or ".."

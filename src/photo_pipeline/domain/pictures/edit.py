@@ -1,25 +1,47 @@
 """The edit of a photo (flip, rotate and crop), and how it maps coordinates."""
 
 from datetime import datetime
-from typing import Annotated, Final, Literal, Self
+from typing import Annotated, Any, Final, Literal, Self
 
-from pydantic import BaseModel, Field, field_validator
+from pydantic import BaseModel, BeforeValidator, Field, field_validator
+
+from photo_pipeline.text.user_input import split_list
 
 Point = tuple[float, float]
 """x and y, as fractions of a picture from its upper left corner."""
 Area = tuple[float, float, float, float]
 """Left, top, right and bottom, as fractions of a picture."""
 Size = tuple[int, int]
-Fraction = Annotated[float, Field(ge=0, le=1)]
 
 UNEDITED_VIEW: Final = "unedited"
 """The name under which detection reports its results for the original of an edited photo."""
 
 QUARTER_TURN: Final = 90
 MAX_OVERHANG: Final = 0.001
-"""How far a crop may reach beyond the picture, because clients round their fractions."""
+"""How far a crop or a point may reach beyond the picture, because clients round their fractions."""
 _WHOLE: Final = (0.0, 0.0, 1.0, 1.0)
 _DIGITS: Final = 6  # rounding a fraction to this many digits moves it by less than a pixel
+
+
+def _clamped(value: Any) -> Any:
+    is_inside = isinstance(value, float) and -MAX_OVERHANG <= value <= 1 + MAX_OVERHANG
+    return min(max(0.0, value), 1.0) if is_inside else value
+
+
+def _angle(value: Any) -> Any:
+    return round(value, 3) % 360 if isinstance(value, int | float) else value
+
+
+Fraction = Annotated[float, Field(ge=0, le=1), BeforeValidator(_clamped)]
+
+
+def parse_point(text: str) -> Point | None:
+    """Parse ``x,y``, two fractions. Return None if *text* is no point in the picture."""
+    try:
+        x, y = (_clamped(float(each)) for each in split_list(text))
+    except ValueError:  # also for 0,5,0,4 with decimal commas, which is ambiguous
+        return None
+    return (x, y) if 0 <= x <= 1 and 0 <= y <= 1 else None
 
 
 class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
@@ -28,8 +50,8 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
     flip: bool = Field(
         default=False, exclude_if=lambda flip: not flip, description="Mirror left and right."
     )
-    rotate: Literal[0, 90, 180, 270] = Field(
-        0, exclude_if=lambda degrees: not degrees, description="Degrees clockwise."
+    rotate: Annotated[Literal[0, 90, 180, 270], BeforeValidator(_angle)] = Field(
+        0, exclude_if=lambda degrees: not degrees, description="Degrees clockwise, modulo 360."
     )
     crop: tuple[Fraction, Fraction, Fraction, Fraction] | None = Field(
         None,

@@ -5,6 +5,8 @@ from typing import Final
 
 from pydantic import BaseModel, Field
 
+from photo_pipeline.text.user_input import printable
+
 MAX_BATCH_LENGTH: Final = 64  # characters: enough for any identifier
 
 
@@ -24,6 +26,6 @@ def parse_batch(text: str) -> str | None:
     batch = unicodedata.normalize("NFC", text.strip())
     if len(batch) > MAX_BATCH_LENGTH:
         raise ValueError(f"has {len(batch)} characters; at most {MAX_BATCH_LENGTH} are allowed")
-    if not batch.isprintable():
+    if printable(batch) != batch:
         raise ValueError("has control characters")
     return batch or None

@@ -7,6 +7,7 @@ from pathlib import PurePath
 from typing import Final
 
 from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.text.user_input import printable
 
 MAX_FOLDER_LENGTH: Final = 1000
 """Enough for the 20 levels of a photo archive, yet small in a status document."""
@@ -22,8 +23,7 @@ def plain_folder(path: str) -> str | None:
     becomes one character, because macOS writes two.
     """
     text = unicodedata.normalize("NFC", re.sub(r"^\s*[A-Za-z]:", "", path).replace("\\", "/"))
-    printable = "".join(c if c.isprintable() else " " for c in text)
-    names = [name.strip() for name in printable.split("/")]
+    names = [name.strip() for name in printable(text).split("/")]
     return posixpath.normpath("/" + "/".join(filter(None, names))).strip("/") or None
 
 

@@ -14,6 +14,8 @@ from rich.measure import Measurement
 from rich.table import Table
 from rich.text import Text
 
+from photo_pipeline.text import user_input
+
 _UNLIMITED: Final = 10_000  # a width in columns that no line reaches
 _ID_WIDTH: Final = 36  # a UUID, which must stay on one line
 _OTHER_WIDTH: Final = 52  # preferred width of all but the first column of a stacked table
@@ -40,7 +42,7 @@ def standard_error() -> Console:
 
 def printable(text: str) -> str:
     """Replace control characters and undecodable bytes, which could harm terminals or headers."""
-    return "".join(c if c.isprintable() else "\N{REPLACEMENT CHARACTER}" for c in text)
+    return user_input.printable(text, "\N{REPLACEMENT CHARACTER}")
 
 
 def print_message(console: Console, text: str) -> None:

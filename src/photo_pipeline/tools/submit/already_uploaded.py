@@ -1,15 +1,15 @@
 """Find the photos that earlier commands have created, however long ago."""
 
 import json
-import operator
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import PurePosixPath
 from typing import Any, Final, NamedTuple
 
 from photo_pipeline.api.uploading.file_names import decode_file_name, plain_name
 from photo_pipeline.client import BusyError, Client, RefusedError, UnexpectedAnswerError
+from photo_pipeline.domain.pictures.edit import parse_point
 from photo_pipeline.domain.uploads.file_names import plain_folder
-from photo_pipeline.text.user_input import find_word, split_list
+from photo_pipeline.text.user_input import find_word
 from photo_pipeline.tools.client.console import printable
 from photo_pipeline.tools.submit.sources.source import Source, short_hash
 
@@ -62,12 +62,11 @@ class UploadedPhotos:
         # A folder from a list must match exactly. A folder derived from the path depends on the
         # command's argument, so only its end must match. Without a folder, any folder matches.
         is_explicit_folder = folder and not source.derived_folder
-        same_folder = operator.eq if is_explicit_folder else _overlap
-        stored_names = {*map(stored_name, names)}
+        same_folder = is_same_name if is_explicit_folder else _overlap
         matches = []
         for photo in photos:
             if (
-                photo["filename"] in stored_names
+                any(is_same_name(photo["filename"], stored_name(name)) for name in names)
                 and find_word(identity["preset"], [photo["preset"]])
                 and same_folder(photo.get("folder"), folder)
                 and self._is_available(photo["id"], source.name)  # first: _match may send a request
@@ -124,6 +123,16 @@ def stored_name(name: str) -> str:
     return plain_name(decode_file_name(printable(name)))
 
 
+def is_same_name(one: str | None, other: str | None) -> bool:
+    return _comparable(one) == _comparable(other)
+
+
+def _comparable(path: str | None) -> str:
+    """Return *path* without joiners, which earlier releases have replaced."""
+    text = "".join(c if c.isprintable() and c != "\ufffd" else " " for c in path or "")
+    return plain_folder(text) or ""
+
+
 def own_metadata(source: Source) -> dict[str, Any]:
     """Return the metadata that an input list, such as a CSV file, gives to *source*."""
     return dict(json.loads(source.fields.get("metadata") or "{}"))
@@ -131,7 +140,7 @@ def own_metadata(source: Source) -> dict[str, Any]:
 
 def _overlap(one: str | None, other: str | None) -> bool:
     """Return whether two relative paths with different roots can name the same folder."""
-    short, long = sorted((f"/{one or ''}", f"/{other or ''}"), key=len)
+    short, long = sorted((f"/{_comparable(one)}", f"/{_comparable(other)}"), key=len)
     return short == "/" or long.endswith(short)  # an empty path matches any folder
 
 
@@ -146,7 +155,7 @@ async def _match(
     equal_values = 0
     if own or identity.keys() & {"metadata", "alt_text", "focal_point"}:
         photo = await service.status(summary["id"])
-        point = tuple(map(float, split_list(identity.get("focal_point", ""))))
+        point = parse_point(identity.get("focal_point", ""))
         required_metadata = json.loads(identity.get("metadata") or "{}")
         if not (
             required_metadata.items() <= photo.metadata.items()

@@ -2,7 +2,6 @@
 
 import asyncio
 import json
-import re
 import signal
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager, nullcontext
@@ -16,6 +15,7 @@ from rich.console import Console
 
 from photo_pipeline.client import UnreachableError
 from photo_pipeline.domain.owners import parse_owner
+from photo_pipeline.domain.pictures.edit import parse_point
 from photo_pipeline.errors import SettingsError, reading_setting
 from photo_pipeline.text.user_input import split_list
 from photo_pipeline.tools.client.connection import shown_url
@@ -38,7 +38,6 @@ from photo_pipeline.tools.submit.upload import UPLOAD_TRIES, Order, unreachable
 NOTHING_TO_UPLOAD: Final = 2
 BACKGROUND_TRIES: Final = 150  # about ten minutes, so that an overnight import survives an upgrade
 MAX_LISTED: Final = 24  # missing files to name in the error message
-_FOCAL_POINT: Final = re.compile(r"(0?\.\d+|[01](\.0*)?),(0?\.\d+|[01](\.0*)?)")
 _SIGNAL_EXIT_BASE: Final = 128  # shells report 128 + number of the signal
 
 
@@ -187,7 +186,7 @@ def form_fields(
     fields = {} if preset is None else {"preset": preset}
     if focal_point is not None:
         fields["focal_point"] = ",".join(split_list(focal_point))
-        if not _FOCAL_POINT.fullmatch(fields["focal_point"]):
+        if parse_point(focal_point) is None:
             raise SettingsError("--focal-point: must be two numbers from 0 to 1, such as 0.5,0.4")
     if metadata is not None:
         try:

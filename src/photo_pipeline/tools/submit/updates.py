@@ -5,12 +5,13 @@ from typing import Any, Final, NamedTuple
 
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.domain.document import StatusDocument
+from photo_pipeline.domain.pictures.edit import parse_point
 from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.domain.stage import ALT_TEXT
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.domain.uploads.file_names import plain_folder
 from photo_pipeline.errors import MissingScopeError, PhotoDeletedError, UnknownPhotoError
-from photo_pipeline.text.user_input import find_word, split_list
+from photo_pipeline.text.user_input import find_word
 from photo_pipeline.tools.submit.already_uploaded import own_metadata, stored_name
 from photo_pipeline.tools.submit.journal import Journal
 from photo_pipeline.tools.submit.sources.source import Source
@@ -136,12 +137,5 @@ def _unchangeable_differences(source: Source, photo: StatusDocument) -> Iterator
         yield "owner"
     if "preset" in fields and not find_word(fields["preset"], [photo.preset]):
         yield "preset"
-    if "focal_point" in fields and _point(fields["focal_point"]) != photo.focal_point:
+    if "focal_point" in fields and parse_point(fields["focal_point"]) != photo.focal_point:
         yield "focal_point"
-
-
-def _point(text: str) -> tuple[float, ...] | None:
-    try:
-        return tuple(map(float, split_list(text)))
-    except ValueError:
-        return None

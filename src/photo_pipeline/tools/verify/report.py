@@ -56,6 +56,10 @@ class VerificationReport:
         return asdict(self) | {"skipped": dict(sorted(self.skipped.items()))}
 
     @property
+    def is_empty(self) -> bool:
+        return not (self.photos or self.skipped or self.changed)
+
+    @property
     def summary(self) -> str:
         skipped = ", ".join(f"{count} {status}" for status, count in sorted(self.skipped.items()))
         parts = [

@@ -3,7 +3,7 @@
 import asyncio
 import json
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager
 from functools import partial
 from typing import Final
@@ -64,30 +64,33 @@ async def verify(
             missing = MissingTakedowns(stores, blobs, shared=bool(other_dbs))
             report.violations += await _check_takedowns(missing, photo_id)
             await check_all(photos, check, report, photo_id=photo_id, jobs=jobs)
-            if photo_id is None:
-                async for _ in unknown_photos(photos, blobs):
+            if photo_id is None:  # new files may be uploads in progress, unless there is no photo
+                async for _ in unknown_photos(photos, blobs, any_age=report.is_empty):
                     report.unknown += 1
     report.violations.sort(key=str)
-    if as_json:
-        print(json.dumps(report.document(), indent=2))  # noqa: T201  # the result
-    else:
-        for violation in report.violations:
-            print(violation)  # noqa: T201
-        print(report.summary)  # noqa: T201
-    if any(each.what == TAKEDOWN for each in report.violations):
-        print("photos that were taken down are back: run photo-pipeline recover", file=sys.stderr)  # noqa: T201
-    if other_dbs and report.unknown:
-        print(  # noqa: T201
-            f"the photos without a status document may belong to another database: "
-            f"{'; '.join(other_dbs)}; PHOTO_MONGO_URL names {database.name}",
-            file=sys.stderr,
-        )
-    elif report.unknown or any(each.what == "missing_blob" for each in report.violations):
-        print("photo-pipeline recover replaces what is missing", file=sys.stderr)  # noqa: T201
+    text = "\n".join(map(str, (*report.violations, report.summary)))
+    print(json.dumps(report.document(), indent=2) if as_json else text)  # noqa: T201  # the result
+    for advice in _advice(report, database.name, other_dbs):
+        print(advice, file=sys.stderr)  # noqa: T201
     if not report.photos and not report.violations:
-        print("nothing was checked: there is no finished photo", file=sys.stderr)  # noqa: T201
         return NOTHING_TO_CHECK
     return 1 if report.violations or report.unknown else 0
+
+
+def _advice(report: VerificationReport, database: str, others: Sequence[str]) -> Iterator[str]:
+    if any(each.what == TAKEDOWN for each in report.violations):
+        yield "photos that were taken down are back: run photo-pipeline recover"
+    if report.unknown and report.is_empty:
+        yield f"the database {database} is empty, but the storage has photos: check PHOTO_MONGO_URL"
+    if others and report.unknown:
+        yield (
+            f"the photos without a status document may belong to another database: "
+            f"{'; '.join(others)}; PHOTO_MONGO_URL names {database}"
+        )
+    elif report.unknown or any(each.what == "missing_blob" for each in report.violations):
+        yield "photo-pipeline recover replaces what is missing"
+    if not report.photos and not report.violations:
+        yield "nothing was checked: there is no finished photo"
 
 
 async def _check_takedowns(missing: MissingTakedowns, photo_id: str | None) -> list[Violation]:

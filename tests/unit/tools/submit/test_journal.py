@@ -10,6 +10,7 @@ import pytest
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.tools.submit import command, records, upload
+from photo_pipeline.tools.submit.already_uploaded import stored_name
 from photo_pipeline.tools.submit.command import submit
 from photo_pipeline.tools.submit.journal import JournalError
 from support.fake_service import DELETED, Fake, files_in, problem, serving
@@ -231,6 +232,20 @@ async def test_the_same_folder_without_a_journal_makes_no_second_photo(tmp_path:
         assert len(fake.names) == 6
         assert await submit([files[2]], url=fake.url, again=True) == 0
         assert len(fake.names) == 7
+
+
+async def test_joiners_are_sent_and_match_the_names_of_an_earlier_release(tmp_path: Path) -> None:
+    name = "👩\u200d👧"
+    files_in(tmp_path, f"{name}/{name}.jpg")
+    async with serving(Fake()) as fake:
+        assert await submit([tmp_path / name], url=fake.url) == 0
+        ((photo_id, fields),) = fake.fields.items()
+        assert fields["folder"] == name
+        assert stored_name(fake.names[photo_id]) == f"{name}.jpg"
+        fake.names[photo_id], fields["folder"] = "👩\ufffd👧.jpg", "👩\ufffd👧"
+        fake.photos.clear()
+        assert await submit([tmp_path / name], url=fake.url) == 0
+        assert len(fake.names) == 1
 
 
 async def test_existing_photo_is_reprocessed_when_its_preset_changed(tmp_path: Path) -> None:
