@@ -95,6 +95,13 @@ def test_icloud_details_hide_photos_and_give_a_fallback_date(library: Library) -
     assert library.skipped == {"B.JPG": "hidden by the owner", "C.JPG": "in the trash"}
 
 
+@pytest.mark.parametrize("encoding", ["utf-16", "cp1252"])
+def test_icloud_details_from_a_spreadsheet_hide_photos(tmp_path: Path, encoding: str) -> None:
+    details = "sep=;\r\nImg Name; Hidden\r\né.jpg ; Yes\r\na.jpg;no\r\n".encode(encoding)
+    write_files(tmp_path, {"Photo Details.csv": details, "é.jpg": "", "a.jpg": ""})
+    assert [photo.location for photo in PhotoFiles([tmp_path])] == [tmp_path / "a.jpg"]
+
+
 def test_every_takeout_name_brings_description_and_date(library: Library) -> None:
     names = {
         "a.jpg": "a.jpg.json",

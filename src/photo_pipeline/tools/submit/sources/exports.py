@@ -14,11 +14,14 @@ from photo_pipeline.domain.stage import CAPTION, KEYWORDS
 from photo_pipeline.domain.texts.capture_time import parse_capture_time
 from photo_pipeline.domain.texts.fields import DIGITIZED_AT, SEPARATOR, TAKEN_AT, TITLE
 from photo_pipeline.settings import MIB
+from photo_pipeline.text.user_input import decode_text, find_word
 from photo_pipeline.tools.submit.sources.folders import MAX_READ_BYTES, Folder, fold_name
 from photo_pipeline.tools.submit.sources.skipping import HIDDEN, TRASH, split_name
 
 FLICKR_FILE: Final = re.compile(r"photo_\d+\.json")
 ICLOUD_FILE: Final = re.compile(r"Photo Details(?:-\d+)?\.csv", re.IGNORECASE)
+_ICLOUD_HEADER: Final = re.compile(r"^.*img.?name.*", re.IGNORECASE | re.MULTILINE)
+_ICLOUD_COLUMNS: Final = ("imgName", "hidden", "deleted", "originalCreationDate")
 
 MAX_TAKEOUT_NAME: Final = 51  # Takeout cuts the stem of a longer name, and then adds a number
 MAX_TAKEOUT_STEM: Final = MAX_TAKEOUT_NAME - len(".json")
@@ -74,7 +77,7 @@ def _cut(text: str, length: int = MAX_TAKEOUT_STEM) -> str:
 
 
 def is_other_photo(title: str, name: str, folder: Folder) -> bool:
-    """Return whether the *title* in a JSON file means another photo than *name* in *folder*."""
+    """Return whether the *title* in a JSON file means another photo of *folder* than *name*."""
     stem, suffix = split_name(_REPLACED.sub("_", fold_name(title)))
     lengths = 2 * len(stem), MAX_TAKEOUT_NAME - len(suffix), MAX_TAKEOUT_STEM + 1
     names = [_cut(stem, length) + suffix for length in lengths]  # as Takeout may save the photo
@@ -139,17 +142,27 @@ def read_icloud(data: bytes) -> Iterator[tuple[str, ExportEntry]]:
     """Yield the lower-case name and the entry of each photo in a ``Photo Details.csv``."""
     if len(data) >= MAX_READ_BYTES:  # the unread part may list hidden photos
         raise ValueError(f"larger than {MAX_READ_BYTES // MIB} MiB: split it")
-    for row in csv.DictReader(io.StringIO(data.decode("utf-8-sig", "replace"), newline="")):
+    try:  # a spreadsheet may have saved the file, with another encoding and separator
+        text = decode_text(data)
+    except ValueError:
+        text = data.decode("cp1252", "replace")
+    if (header := _ICLOUD_HEADER.search(text)) is None:
+        return
+    lines, separator = io.StringIO(text[header.start() :], None), max(",;\t", key=header[0].count)
+    rows = csv.reader(lines, delimiter=separator, skipinitialspace=True)
+    columns = [find_word(name, _ICLOUD_COLUMNS) for name in next(rows)]
+    for cells in rows:
+        row = dict(zip(columns, map(str.strip, cells), strict=False))
         try:
-            date = (row.get("originalCreationDate") or "").replace("\N{NARROW NO-BREAK SPACE}", " ")
+            date = row.get("originalCreationDate", "").replace("\N{NARROW NO-BREAK SPACE}", " ")
             created = datetime.strptime(date, "%A %B %d,%Y %I:%M %p GMT").replace(tzinfo=UTC)
         except ValueError:
             created = None
         # This date is only a fallback: the photo's own date has seconds, and is in local time.
         fields = {DIGITIZED_AT: created.isoformat()} if created else {}
-        flags = {"deleted": TRASH, "hidden": HIDDEN}
-        skipped = next((kind for flag, kind in flags.items() if row.get(flag) == "yes"), None)
-        yield fold_name(row.get("imgName") or ""), ExportEntry(fields, skipped)
+        is_deleted, is_hidden = (row.get(f, "").lower() == "yes" for f in ("deleted", "hidden"))
+        skipped = TRASH if is_deleted else HIDDEN if is_hidden else None
+        yield fold_name(row.get("imgName", "")), ExportEntry(fields, skipped)
 
 
 def _object(data: bytes) -> Mapping[str, Any]:

@@ -75,7 +75,7 @@ class Sidecars:
         base = exports.split_number(stem)[0]
         for original, number in exports.takeout_originals(stem):
             for series in self._series(original, suffix):
-                # Edited copies are numbered apart, so the original is known only if all are edited.
+                # Edited copies have their own numbers, which fit only if all photos have a copy.
                 last = max(series, default=0) if base.startswith(f"{original}-") else number
                 is_known = number == last or self._folder.find(f"{base}({last}){suffix}")
                 if number in series and is_known and (entry := self._json(series[number])):
@@ -84,7 +84,7 @@ class Sidecars:
         return None
 
     def _skipped_original(self, name: str) -> str | None:
-        """Return why a photo is skipped of which *name*, without JSON, may be an edited copy.
+        """If *name*, which has no JSON, may be a copy of a skipped photo, return the reason.
 
         The copy's suffix may be unknown or cut off, or several photos may have the original's name.
         """
@@ -99,31 +99,34 @@ class Sidecars:
         Takeout numbers photos and JSON files separately, and the name of a JSON file is shorter.
         So other photos may have some of the numbers, which only their titles show.
         """
-        found = []
+        found, name = [], stem + suffix
         for start in exports.takeout_stems(stem, suffix):
             series, others = dict[int, str](), 0
             for number in self._numbers.get(fold_name(start), ()):
                 file = self._folder.find(f"{start}({number}).json" if number else f"{start}.json")
-                if file and exports.is_other_photo(self._title(file), stem + suffix, self._folder):
+                if file and not start.startswith(name) and self._is_other(file, name):
                     others += 1
                 elif file:
                     series[number - others] = file
             found.append(series)
         return found
 
-    def _title(self, file: str) -> str:
+    def _is_other(self, file: str, name: str) -> bool:
         with suppress(UnreadableSidecarError):  # only the photo with its number fails
-            return (self._json(file) or ExportEntry()).title
-        return ""
+            entry = self._json(file)
+            return entry is not None and exports.is_other_photo(entry.title, name, self._folder)
+        return False
 
     @cached_property
     def _numbers(self) -> dict[str, list[int]]:
         """The numbers of the JSON files by folded stem, in order; 0 stands for no number."""
-        numbers: dict[str, set[int]] = {}
-        for stem, suffix in map(split_name, map(fold_name, self._folder.files)):
-            for start, number in [(stem, 0), exports.split_number(stem)] * (suffix == ".json"):
-                numbers.setdefault(start, set()).add(number)
-        return {start: sorted(each) for start, each in numbers.items()}
+        names = map(split_name, map(fold_name, self._folder.files))
+        stems = [stem for stem, suffix in names if suffix == ".json"]
+        numbers = {stem: [0] for stem in stems}
+        for stem, number in sorted(set(map(exports.split_number, stems))):
+            if number:
+                numbers.setdefault(stem, []).append(number)
+        return numbers
 
     def _read_json(self, file: str) -> ExportEntry | None:
         with _reading(file):
