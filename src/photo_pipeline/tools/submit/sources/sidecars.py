@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from functools import cached_property, lru_cache
+from functools import cached_property, lru_cache, partial
 from pathlib import Path
 from typing import Final
 
@@ -45,8 +45,9 @@ class Sidecars:
     ) -> None:
         self._folder = folder
         self._flickr_folders = flickr_folders
-        self._json = lru_cache(maxsize=10_000)(self._read_json)
-        self._series = lru_cache(maxsize=16)(self._find_series)
+        # A cached method would form a reference cycle, and keep finished folders in memory.
+        self._json = lru_cache(maxsize=10_000)(partial(_read_json, folder))
+        self._known_series: dict[str, list[dict[int, str]]] = {}
         self.used: set[str] = set()
         self.with_json: set[str] = set()  # the photos that have a JSON file of an export
         self.without_json: list[str] = []
@@ -76,7 +77,7 @@ class Sidecars:
         for original, number in exports.takeout_originals(stem):
             for series in self._series(original, suffix):
                 # Edited copies have their own numbers, which fit only if all photos have a copy.
-                last = max(series, default=0) if base.startswith(f"{original}-") else number
+                last = max(series) if base.startswith(f"{original}-") else number
                 is_known = number == last or self._folder.find(f"{base}({last}){suffix}")
                 if number in series and is_known and (entry := self._json(series[number])):
                     self.used.add(series[number])
@@ -93,13 +94,15 @@ class Sidecars:
         files = (f for each in suffixes for s in self._series(stem, each) for f in s.values())
         return next((e.skipped for e in map(self._json, files) if e and e.skipped), None)
 
-    def _find_series(self, stem: str, suffix: str) -> list[dict[int, str]]:
+    def _series(self, stem: str, suffix: str) -> list[dict[int, str]]:
         """Return the JSON files of the photos STEM, STEM(1) … by number, for each way to name them.
 
         Takeout numbers photos and JSON files separately, and the name of a JSON file is shorter.
         So other photos may have some of the numbers, which only their titles show.
         """
-        found, name = [], stem + suffix
+        if (name := stem + suffix) in self._known_series:
+            return self._known_series[name]
+        found = self._known_series[name] = []
         for start in exports.takeout_stems(stem, suffix):
             series, others = dict[int, str](), 0
             for number in self._numbers.get(fold_name(start), ()):
@@ -108,7 +111,8 @@ class Sidecars:
                     others += 1
                 elif file:
                     series[number - others] = file
-            found.append(series)
+            if series:
+                found.append(series)
         return found
 
     def _is_other(self, file: str, name: str) -> bool:
@@ -127,10 +131,6 @@ class Sidecars:
             if number:
                 numbers.setdefault(stem, []).append(number)
         return numbers
-
-    def _read_json(self, file: str) -> ExportEntry | None:
-        with _reading(file):
-            return exports.read_takeout(self._folder.read(file))
 
     def _flickr(self, name: str) -> ExportEntry | None:
         for wanted in exports.flickr_names(name):
@@ -151,6 +151,11 @@ class Sidecars:
                     if name not in entries or not entries[name].skipped:
                         entries[name] = entry
         return entries
+
+
+def _read_json(folder: Folder, file: str) -> ExportEntry | None:
+    with _reading(file):
+        return exports.read_takeout(folder.read(file))
 
 
 @contextmanager
