@@ -1,0 +1,86 @@
+// The state of "Several at once": the harmless-looking photos on offer, and what the moderator has done with each.
+
+import { NEW_WATERMARK } from "../facts.js";
+import { allSent, recall } from "../verdicts.js";
+import { readWaiting } from "../waiting.js";
+
+const MAX_PHOTOS = 20;
+const MAX_PAGES = 10; // of the queue, to find harmless photos
+
+/** Unsafe, blocklisted, animated and unchecked photos, and new watermarks, must be reviewed one by one. */
+const isHarmless = ({ moderation: { verdict, band, score, reason } }) =>
+  verdict === "review" && score !== null && !["block", "ok"].includes(band) && !reason?.startsWith(NEW_WATERMARK);
+
+const setAside = new Set(); // ids; it outlives the view
+
+/**
+ * @typedef {object} Entry
+ * @property {Api.ReviewItem} item
+ * @property {boolean} aside Whether the moderator has set the photo aside.
+ * @property {number} seenAt When the moderator had seen the photo; Infinity until then.
+ */
+
+export class SeveralState {
+  /** @type {Entry[]} */
+  entries = [];
+  #reads = 0;
+
+  /**
+   * Read the queue, then call *done* or *failed* unless a later read has begun.
+   * @param {() => void} done
+   * @param {(error: Error) => void} failed
+   */
+  async read(done, failed) {
+    this.#reads += 1;
+    const number = this.#reads;
+    let items;
+    try {
+      items = await readHarmless();
+    } catch (error) {
+      if (number === this.#reads) failed(error);
+      return;
+    }
+    if (number !== this.#reads) return;
+    this.#fill(items);
+    done();
+  }
+
+  /** The entries that were seen before *moment* and are not set aside. */
+  approvable(moment = Infinity) {
+    return this.entries.filter(({ aside, seenAt }) => !aside && seenAt < moment);
+  }
+
+  /** Remove the *approved* entries, and leave the photos that are set aside to the single review. */
+  remove(approved) {
+    for (const { item, aside } of this.entries) if (aside) setAside.add(item.id);
+    this.entries = this.entries.filter((entry) => !entry.aside && !approved.includes(entry));
+  }
+
+  /** Put photos at the front after an undo. */
+  restore(items) {
+    const ids = items.map((item) => item.id);
+    for (const id of ids) setAside.delete(id);
+    const others = this.entries.map(({ item }) => item).filter((item) => !ids.includes(item.id));
+    this.#fill([...items.filter(isHarmless), ...others]);
+  }
+
+  /** A photo that is already shown keeps its entry, but gets the new item: a verdict names the current revision. */
+  #fill(items) {
+    this.entries = items.slice(0, MAX_PHOTOS).map((item) => {
+      const entry = this.entries.find((one) => one.item.id === item.id);
+      return Object.assign(entry ?? { aside: false, seenAt: Infinity }, { item });
+    });
+  }
+}
+
+async function readHarmless() {
+  await Promise.all([allSent(), recall()]);
+  const items = [];
+  let next = null;
+  for (let page = 0; page < MAX_PAGES && items.length < MAX_PHOTOS && (next || !page); page += 1) {
+    const found = await readWaiting(next);
+    items.push(...found.items.filter((item) => isHarmless(item) && !setAside.has(item.id)));
+    next = found.next;
+  }
+  return items;
+}
