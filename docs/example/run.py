@@ -44,7 +44,7 @@ def main(data: Path, port: int, service_port: int) -> None:
             if not any(line.startswith(b"ready") for line in service.stdout):
                 sys.exit("the service did not start")
             os.environ.update(shared, PHOTO_API_KEY=key["key"], SITE_DATABASE=str(data / "site.db"))
-            print(f"the site is on http://localhost:{port}; stop with ^C", flush=True)
+            print(f"the site is on http://localhost:{port}; stop with Ctrl+C", flush=True)
             uvicorn.run("app:app", app_dir=str(HERE), port=port, log_level="warning")
         finally:
             service.terminate()

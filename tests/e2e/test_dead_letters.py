@@ -203,7 +203,7 @@ async def _over_the_command_line(fleet: Fleet, api: RoleProcess, refusing: str, 
     replayed = json.loads((await _command(api, "list", "--state", "replayed", "--json"))[1])
     closed = replayed["items"][0]["id"]
     status, out, err = await _command(api, "discard", closed)
-    assert (status, out, err) == (1, "", f"{closed}: not discarded: it was replayed before\n")
+    assert (status, out, err) == (1, "", f"{closed}: not discarded: it was already replayed\n")
     status, out, err = await _command(api, "replay", group["example"])
     assert (status, out) == (1, "")
     assert "dead_letter_closed" in err

@@ -156,8 +156,8 @@ async def test_missing_files_are_replaced_from_the_archive_and_by_another_run(
     assert status == 1
     assert report == (
         "originals copied from the archive: 1\n"
-        "photos to process again, because renditions were missing: 1\n"
-        "photos that have lost their original: 1\n"
+        "photos to reprocess because renditions were missing: 1\n"
+        "photos whose original is lost: 1\n"
     )
     async with _running(fleet) as api:
         after = await fleet.outcome(api, gone)

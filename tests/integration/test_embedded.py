@@ -195,7 +195,7 @@ async def test_a_failed_start_leaves_nothing_running(
         script(fakes / "rabbitmq-env")
         monkeypatch.setattr(rabbitmq, "PACKAGE_FOLDER", fakes)
     with pytest.raises(
-        EmbeddedServerError, match=r"(?s)ended during its start with status 3, .*no luck today"
+        EmbeddedServerError, match=r"(?s)exited during startup with status 3, .*no luck today"
     ):
         async with asyncio.timeout(START_S), embedded_servers(data):
             pytest.fail("served without a server")
@@ -427,7 +427,7 @@ async def test_other_processes_find_the_servers(tmp_path: Path) -> None:
         _, output = await asyncio.wait_for(verify.communicate(), START_S)
         assert (verify.returncode, output) == (
             2,
-            b"nothing was checked: there is no finished photo\n",
+            b"nothing was checked: there are no finished photos\n",
         )
     finally:
         running.terminate()

@@ -39,7 +39,7 @@ def test_an_empty_path_is_refused(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], arguments: tuple[str, ...]
 ) -> None:
     assert run(monkeypatch, *arguments) == 2
-    assert re.search("an empty (path|value); is a variable not set", capsys.readouterr().err)
+    assert re.search("an empty (path|value); is a variable unset", capsys.readouterr().err)
 
 
 @pytest.mark.parametrize("flag", ["--fingerprint", "--url"])

@@ -45,7 +45,7 @@ def _convert(kind: type, tokens: Sequence[Token]) -> Any:
     """Convert an argument, but reject an empty value, which suggests an unset shell variable."""
     if not all(token.value.strip() for token in tokens):
         what = "an empty path" if kind is Path else "an empty value"
-        raise ValueError(f"{what}; is a variable not set?")
+        raise ValueError(f"{what}; is a variable unset?")
     return convert(kind, tokens)
 
 
@@ -56,5 +56,5 @@ app = App(
     default_parameter=Parameter(converter=_convert),
     help="Resize, watermark, moderate, search and serve photos.\n\n"
     "Run a command, or run pipeline roles with --role until SIGINT or SIGTERM.\n\n"
-    "The service describes its API at /docs. The manual is in the folder docs of the source.",
+    "The service describes its API at /docs. The manual is in the docs folder of the source.",
 )

@@ -11,7 +11,7 @@ from photo_pipeline.cli.environment import run_async, service
 known = App(name="known", help="List, add or remove the pictures on the blocklist.")
 
 _Files = Annotated[
-    Path, Parameter(name="FILE", help="A picture, or a text file with hashes of pictures.")
+    Path, Parameter(name="FILE", help="A picture, or a text file of picture hashes.")
 ]
 _Ids = Annotated[str, Parameter(name="ID", help="Id of an entry; `photo-pipeline known` lists it.")]
 

@@ -73,7 +73,7 @@ def dead_replay(
     Parameters
     ----------
     dry_run
-        Let a worker try one of the selected photos, but store and change nothing.
+        Test one of the selected photos on a worker, without storing or changing anything.
     """
     from photo_pipeline.tools.client.dead_letters.commands import CaseChoice, replay_dead
 

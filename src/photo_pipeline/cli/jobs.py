@@ -13,11 +13,11 @@ _Terms = Annotated[
     Parameter(
         name="TERMS",
         allow_leading_hyphen=True,
-        help="Which photos: the parameters of `GET /photos`, written as `--preset web --label dog` "
+        help="Photos to select: parameters of `GET /photos`, written as `--preset web --label dog` "
         "or as `preset=web label=dog`. Default: all.",
     ),
 ]
-_Id = Annotated[str, Parameter(help="Number of the job; `photo-pipeline jobs` prints it.")]
+_Id = Annotated[str, Parameter(help="Id of the job; `photo-pipeline jobs` prints it.")]
 
 
 def reprocess(
@@ -27,7 +27,7 @@ def reprocess(
     url: Url = None,
     json: Json = False,
 ) -> int:
-    """Process photos again, without delaying new uploads.
+    """Reprocess photos without delaying new uploads.
 
     The command shows the progress. Ctrl+C stops the display, but not the job.
 
@@ -69,7 +69,7 @@ def archive(*terms: _Terms, missing: Flag = False, url: Url = None, json: Json =
     from photo_pipeline.tools.client.jobs import run_job
 
     if not missing:
-        raise SettingsError("--missing is missing: it copies the photos that the archive lacks")
+        raise SettingsError("--missing is required: it copies the photos that the archive lacks")
     return run_job("archive", terms, **service(url), as_json=json)
 
 
@@ -108,7 +108,7 @@ def jobs_pause(id: _Id, *, url: Url = None) -> int:  # noqa: A002  # --help show
 
 @jobs.command(name="resume")
 def jobs_resume(id: _Id, *, url: Url = None) -> int:  # noqa: A002  # --help shows this name
-    """Resume a job that was paused or has stopped by itself."""
+    """Resume a job that was paused or stopped automatically."""
     return _change(id, "running", url)
 
 

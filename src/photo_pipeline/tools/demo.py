@@ -66,7 +66,9 @@ async def run_demo(
                     status = await submit(paths, url=url, again=has_run_before, headers=headers)
                     if keep_serving and not stop.is_set():
                         _write_env_file(embedded, data, url)
-                        _print(f"serving on {url}, API documentation on {url}/docs; stop with ^C")
+                        _print(
+                            f"serving on {url}, API documentation on {url}/docs; stop with Ctrl+C"
+                        )
                         _print(f"see the photos in a browser: {url}")
                         await stop.wait()
             finally:
@@ -79,12 +81,12 @@ async def _download_first(settings: Settings) -> None:
     """Download the models that the photos would wait for, and announce the text model."""
     if ModelProblem.NOT_DOWNLOADED in problems().values():
         size = _megabytes(model for model in detector_models() if model.problem())
-        print(f"downloading detection models, once: {size} MB", file=sys.stderr)  # noqa: T201
+        print(f"downloading detection models (first run only): {size} MB", file=sys.stderr)  # noqa: T201
         await download_missing_models(show_bars=True, log_failures=False)  # detect logs them
     needs_text_model = settings.work.understanding == "search"
     if needs_text_model and text_model_problem() is ModelProblem.NOT_DOWNLOADED:
         size = _megabytes(TEXT_MODELS)
-        text = f"search by description needs {size} MB more, which download in the background"
+        text = f"search by description needs another {size} MB: downloading in the background"
         print(text, file=sys.stderr)  # noqa: T201
 
 

@@ -49,7 +49,7 @@ class Report:
         line.append(console.printable(finding.text))
         if finding.remedy:
             indent = " " * (_SUBJECT_WIDTH + _VERDICT_WIDTH + 2)
-            line.append(f"\n{indent}to correct it: {console.printable(finding.remedy)}")
+            line.append(f"\n{indent}to fix: {console.printable(finding.remedy)}")
         console.print_parts(self._console, line)
 
     def finish(self, roles: Sequence[str]) -> int:

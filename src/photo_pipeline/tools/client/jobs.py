@@ -54,7 +54,7 @@ def run_job(
     body = {"action": action, "photos": parse_terms(terms)}
     body |= {name: value for name, value in fields.items() if value is not None}
     if ask and not sys.stdin.isatty():
-        raise SettingsError("--yes is missing: there is no terminal to ask for a confirmation")
+        raise SettingsError("--yes is required: cannot ask for confirmation without a terminal")
     out, err = standard_output(), standard_error()
     if ask:  # a paused job counts its photos, but changes none
         body["state"] = "paused"
@@ -71,7 +71,7 @@ def run_job(
         job = asyncio.run(_follow(url, headers, job, err))
     except KeyboardInterrupt:
         print_message(
-            err, f"job {job['id']} continues; end it: photo-pipeline jobs stop {job['id']}"
+            err, f"job {job['id']} continues; to stop it: photo-pipeline jobs stop {job['id']}"
         )
         return INTERRUPTED
     if as_json:
@@ -163,7 +163,7 @@ def _row(job: Json) -> Sequence[Sequence[str]]:
     began = job.get("begins_at") or job["created_at"]
     unsent = job.get("purges_owed")  # the number of CDN purges that have yet to be sent
     return (
-        (job["id"], f"{job['state']}, {unsent:,} purges owed" if unsent else job["state"]),
+        (job["id"], f"{job['state']}, {unsent:,} purges pending" if unsent else job["state"]),
         (job["action"], terms or "all"),
         (f"{job['total'] - job['left']} of {job['total']}", str(job["failed"])),
         (minute(began), f"{estimate_prefix}{minute(end)}" if end else "-"),
@@ -181,7 +181,7 @@ def _photo_count(number: int) -> str:
 def _start_message(job: Json) -> str:
     text = f"job {job['id']}: {_photo_count(job['total'])}"
     if job["total"] and job["action"] == "reprocess":
-        text += "; new uploads go first; each photo gets an outcome event again"
+        text += "; new uploads go first; each photo gets a new outcome event"
     return text
 
 
@@ -206,7 +206,7 @@ def _result(job: Json) -> str:
     counts = [f"{job[name]:,} {name}" for name in ("done", "failed", "skipped", "left")]
     if job["reason"]:
         return f"{', '.join(counts)}; stopped: {job['reason']}"
-    last = f"; the last failure: {job['last_error']}" if job["last_error"] else ""
+    last = f"; last failure: {job['last_error']}" if job["last_error"] else ""
     return ", ".join(counts) + last
 
 
@@ -227,7 +227,7 @@ def parse_terms(words: Sequence[str]) -> dict[str, list[str]]:
         elif not equals or not name:
             raise SettingsError(f"unexpected argument {word!r}; write terms as --label dog")
         if not value.strip():
-            raise SettingsError(f"{word}: an empty value; is a variable not set?")
+            raise SettingsError(f"{word}: an empty value; is a variable unset?")
         terms[name].append(value)
     return dict(terms)
 

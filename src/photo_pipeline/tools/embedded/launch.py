@@ -142,7 +142,7 @@ def exit_problem(launch: Launch, status: int) -> str:
         return f"cannot run on this machine: it needs {launch.needs}"
     if status == -signal.SIGILL:
         return f"cannot run on this machine (illegal instruction): it needs {launch.processor}"
-    return f"ended during its start with status {status}"
+    return f"exited during startup with status {status}"
 
 
 def failure(launch: Launch, problem: str, log_from: int) -> EmbeddedServerError:

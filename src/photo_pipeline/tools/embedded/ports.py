@@ -26,7 +26,7 @@ def free_ports(count: int, first: int = 0) -> Sequence[int]:
     drawn = secrets.SystemRandom().sample(candidates, k=len(candidates))
     free = list(islice(filter(is_free, drawn), count))
     if len(free) < count:
-        raise OSError(f"no {count} free ports between {candidates[0]} and {candidates[-1]}")
+        raise OSError(f"fewer than {count} free ports between {candidates[0]} and {candidates[-1]}")
     return free
 
 

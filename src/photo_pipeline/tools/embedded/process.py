@@ -98,7 +98,7 @@ class Server:
             if size != last_size or cpu_s - last_cpu_s >= MIN_PROGRESS_CPU_S:
                 progress_at_s, last_size, last_cpu_s = waited_s, size, cpu_s
             elif waited_s - progress_at_s >= MAX_STALLED_S:
-                return f"did not start: it has made no progress for {MAX_STALLED_S:g} s"
+                return f"did not start: no progress for {MAX_STALLED_S:g} s"
             print(f"{launch.name} is still starting after {waited_s:g} s", file=sys.stderr)  # noqa: T201
         return f"did not start within {MAX_START_S:g} s"
 

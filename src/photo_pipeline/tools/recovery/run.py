@@ -67,16 +67,16 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
         where = "here and in the archive" if archive else "and PHOTO_ARCHIVE_URL is not set"
         print(f"{photo.id}: {photo.original} is missing {where}", file=sys.stderr)  # noqa: T201
     results = {
-        "erasures of owners repeated": owners_erased,
-        "takedowns of photos repeated": repeated,
+        "owner erasures reapplied": owners_erased,
+        "takedowns reapplied": repeated,
         "deleted photos whose files were removed again": removed,
         "originals copied from the archive": replaced.originals,
-        "photos to process again, because renditions were missing": replaced.runs,
-        "photos to process again, because their vector was missing": without_vector,
-        "photos that have lost their original": len(replaced.lost),
+        "photos to reprocess because renditions were missing": replaced.runs,
+        "photos to reprocess because their vector was missing": without_vector,
+        "photos whose original is lost": len(replaced.lost),
         "status documents created": created,
         "stored photos that cannot be read": failed,
-        "stored photos without a status document; create it with --preset NAME": unknown,
+        "stored photos without a status document; create them with --preset NAME": unknown,
     }
     found = [f"{what}: {count}" for what, count in results.items() if count]
     print("\n".join(found or ["nothing to recover"]))  # noqa: T201  # the result
@@ -87,5 +87,5 @@ def _shared_storage_error(database: Database, others: list[str]) -> WrongStorage
     return WrongStorageError(
         f"the photo storage belongs to another database too ({'; '.join(others)}), and "
         f"PHOTO_MONGO_URL names {database.name}. Correct it; or, if the other database is lost "
-        "and its photos belong here, repeat this with --yes"
+        "and its photos belong here, run again with --yes"
     )

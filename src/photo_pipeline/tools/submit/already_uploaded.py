@@ -81,8 +81,8 @@ class UploadedPhotos:
                 return match.id
         if unusable := next((match for match in matches if not any(match.rank)), None):
             notify(
-                f"{source.shown}: becomes a new photo, because {unusable.id} has other metadata; "
-                "with --journal, corrected metadata update the photo"
+                f"{source.shown}: becomes a new photo, because {unusable.id} has different "
+                "metadata; with --journal, corrected metadata updates the photo"
             )
         return None
 

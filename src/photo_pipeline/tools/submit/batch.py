@@ -33,9 +33,7 @@ CONCURRENCY: Final = 4  # enough uploads to saturate a link without overloading 
 MAX_FOLLOWED: Final = 50  # photos polled at a time; the service stores the other outcomes
 MAX_ACCEPTED: Final = 10_000  # accepted photos without an outcome; at this limit uploads pause
 
-_LOST_NOTICE: Final = (
-    "this service does not have some photos of earlier commands: they are uploaded again"
-)
+_LOST_NOTICE: Final = "some photos from earlier runs are not in this service: uploading them again"
 
 Watch = Callable[[int, Progress], None]
 """Called with the index of a file and its latest progress."""

@@ -97,7 +97,7 @@ def open_journal(path: Path, uploaded: UploadedPhotos, service: str) -> Iterator
             if record.get("id"):
                 uploaded.assign(str(record["id"]), record[SOURCE])
         if len(records) == 0 and path.stat().st_size > 0:  # content, but no record
-            raise SettingsError(f"--journal: {path} is another file: choose a new name")
+            raise SettingsError(f"--journal: {path} is not a journal: choose a different name")
         yield Journal(path, records, service)
     except BlockingIOError as error:
         raise SettingsError(f"--journal: another command is using {path}") from error

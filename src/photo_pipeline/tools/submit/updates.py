@@ -52,7 +52,7 @@ async def update(
         if error.problem_code == MissingScopeError.code:
             notify(f"{_NOT_UPDATED}: {error.message}")
         elif error.problem_code in _NO_ENDPOINT:
-            notify(f"{_NOT_UPDATED}: upgrade the service for that")
+            notify(f"{_NOT_UPDATED}: this needs a newer version of the service")
         elif error.problem_code not in (UnknownPhotoError.code, PhotoDeletedError.code):
             raise
         # A missing or deleted photo is no error here: the caller sees it in the status.
@@ -98,7 +98,7 @@ async def _correct_texts(
     query = {"dry_run": "true"} if dry_run else {}
     response = await service.call("PATCH", "photos", photo_id, "upload", query=query, body=body)
     if kept := response["kept"]:
-        notify(f"{source.shown}: kept what was edited in the service: {', '.join(kept)}")
+        notify(f"{source.shown}: kept edits made in the service: {', '.join(kept)}")
     for each in response.get("ignored", ()):
         notify(f"the service ignored {each['field']!r}: {each['reason']}")
     return Update(bool(response["changed"]), response["renditions_outdated"])
@@ -122,7 +122,7 @@ def _merged_metadata(
         else:
             kept.append(f"metadata.{name}")
     if kept:
-        notify(f"{source.shown}: kept what may have been edited in the service: {', '.join(kept)}")
+        notify(f"{source.shown}: kept possible edits made in the service: {', '.join(kept)}")
     return merged
 
 

@@ -66,7 +66,7 @@ class VerificationReport:
             f"{self.photos} photos with {self.renditions} renditions checked",
             f"skipped: {skipped}" if skipped else "",
             f"{self.changed} changed during the check" if self.changed else "",
-            f"{self.older} renditions by another version of their stage" if self.older else "",
+            f"{self.older} renditions made by another version of their stage" if self.older else "",
             f"{self.unknown} stored photos without a status document" if self.unknown else "",
             f"{len(self.violations)} violations",
         ]

@@ -79,7 +79,7 @@ async def verify(
 
 def _advice(report: VerificationReport, database: str, others: Sequence[str]) -> Iterator[str]:
     if any(each.what == TAKEDOWN for each in report.violations):
-        yield "photos that were taken down are back: run photo-pipeline recover"
+        yield "the database lacks some takedowns: run photo-pipeline recover"
     if report.unknown and report.is_empty:
         yield f"the database {database} is empty, but the storage has photos: check PHOTO_MONGO_URL"
     if others and report.unknown:
@@ -88,9 +88,9 @@ def _advice(report: VerificationReport, database: str, others: Sequence[str]) ->
             f"{'; '.join(others)}; PHOTO_MONGO_URL names {database}"
         )
     elif report.unknown or any(each.what == "missing_blob" for each in report.violations):
-        yield "photo-pipeline recover replaces what is missing"
+        yield "run photo-pipeline recover to restore what is missing"
     if not report.photos and not report.violations:
-        yield "nothing was checked: there is no finished photo"
+        yield "nothing was checked: there are no finished photos"
 
 
 async def _check_takedowns(missing: MissingTakedowns, photo_id: str | None) -> list[Violation]:

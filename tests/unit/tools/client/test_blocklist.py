@@ -88,7 +88,7 @@ async def test_wrong_files_add_nothing(url: str, world: World, tmp_path: Path) -
         ([good, broken], "broken.jpg: "),
         ([empty], "no hashes in"),
         ([tmp_path / "none.txt"], "cannot read .*none.txt: No such file"),
-        ([], "FILE is missing"),
+        ([], "FILE is required"),
     ):
         with pytest.raises(SettingsError, match=message):
             await add_known(files, url, None, label="a", as_json=False)
@@ -97,5 +97,5 @@ async def test_wrong_files_add_nothing(url: str, world: World, tmp_path: Path) -
 
 async def test_a_removal_needs_ids_or_a_label(url: str) -> None:
     for ids, label in (([], None), (DCT_HASHES, "a")):
-        with pytest.raises(SettingsError, match="by their ids, or all of a list by --label"):
+        with pytest.raises(SettingsError, match="by id, or a whole list with --label"):
             await remove_known(ids, url, None, label=label)

@@ -88,7 +88,7 @@ async def test_the_result_has_the_numbers_and_the_last_error(
 ) -> None:
     assert await _run(url) == 1
     out, err = capsys.readouterr()
-    assert out == "2 done, 1 failed, 0 skipped, 0 left; the last failure: too large\n"
+    assert out == "2 done, 1 failed, 0 skipped, 0 left; last failure: too large\n"
     assert err == "job 1: 3 photos\n"
     assert await _run(url, "--status", "failed") == 0
     assert capsys.readouterr().out == "0 done, 0 failed, 0 skipped, 0 left\n"
@@ -111,7 +111,7 @@ async def test_a_deletion_asks_with_the_number(
 
 async def test_confirmation_requires_a_terminal(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys.stdin, "isatty", lambda: False)
-    with pytest.raises(SettingsError, match="--yes is missing"):
+    with pytest.raises(SettingsError, match="--yes is required"):
         await _run(url, ask=True)
 
 

@@ -138,7 +138,7 @@ async def test_photos_of_another_installation_are_uploaded(
     latest = {line["source"]: line["id"] for line in lines_of(journal)}
     assert [real.names.get(str(latest[str(file)])) for file in files] == ["a.jpg", "b.jpg", "c.jpg"]
     assert len(real.keys) == 3
-    assert capsys.readouterr().err.count("they are uploaded again") == 1
+    assert capsys.readouterr().err.count("uploading them again") == 1
 
 
 async def test_upload_only_key_trusts_the_journal_only_at_its_url(
@@ -175,7 +175,7 @@ async def test_a_journal_that_cannot_be_used_is_refused_unchanged(tmp_path: Path
     photo, other = files_in(tmp_path, "a.jpg", "b.jpg")
     journal = tmp_path / "import.jsonl"
     async with serving(Fake()) as fake:
-        with pytest.raises(SettingsError, match="is another file"):
+        with pytest.raises(SettingsError, match="is not a journal"):
             await submit([photo], url=fake.url, journal=other)
         with pytest.raises(SettingsError, match=r"cannot write to .*: Is a directory"):
             await submit([photo], url=fake.url, journal=tmp_path)

@@ -86,7 +86,7 @@ def test_photos_that_moderation_holds_are_named() -> None:
     ]
     screen = StringIO()
     print_table(Console(file=screen, width=200), _tally(results))
-    assert "held  b.jpg: until approved" in screen.getvalue().splitlines()
+    assert "held  b.jpg: awaiting review" in screen.getvalue().splitlines()
 
 
 def test_a_very_narrow_terminal_gets_the_counts_alone() -> None:

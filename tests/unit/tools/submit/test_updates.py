@@ -107,7 +107,7 @@ async def test_correction_keeps_edits(library: Library, journal: str | None) -> 
     output = await library.run("path,title,caption\na.jpg,Harbour,Ships\n", journal=journal)
     photo = await library.photo()
     assert (photo.title, photo.caption) == ("Kiel", "Ships")
-    assert "a.jpg: kept what was edited in the service: title" in output
+    assert "a.jpg: kept edits made in the service: title" in output
 
 
 @with_and_without_journal
@@ -125,13 +125,15 @@ async def test_journal_separates_corrected_from_edited_metadata(library: Library
     for value in "23":
         output = await library.run(f"{header}\na.jpg,{value},2,2\n", journal="j")
         assert (await library.photo()).metadata == {"a": value, "b": "x", "d": 4}
-        assert "edited in the service: metadata.b, metadata.c" in output
+        assert "edits made in the service: metadata.b, metadata.c" in output
 
 
 async def test_other_metadata_make_no_second_photo_of_a_folder(library: Library) -> None:
     await library.run()
     await library.run("path,metadata.a\na.jpg,1\n")
-    assert "edited in the service: metadata.a" in await library.run("path,metadata.a\na.jpg,2\n")
+    assert "edits made in the service: metadata.a" in await library.run(
+        "path,metadata.a\na.jpg,2\n"
+    )
     assert (await library.photo()).metadata == {"a": "1"}
 
 

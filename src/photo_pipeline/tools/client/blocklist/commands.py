@@ -76,7 +76,7 @@ async def add_known(
 async def _read_hashes(files: Sequence[Path]) -> list[Hashes]:
     """Return the hashes of all pictures in *files*; raise SettingsError if there are none."""
     if not files:
-        raise SettingsError("FILE is missing: a picture, or a text file with hashes")
+        raise SettingsError("FILE is required: a picture, or a text file of hashes")
     pictures: list[Hashes] = []
     image_files: list[Path] = []
     for path in files:
@@ -110,7 +110,7 @@ async def _read_hashes(files: Sequence[Path]) -> list[Hashes]:
 
 async def remove_known(ids: Sequence[str], url: str, headers: Headers, *, label: str | None) -> int:
     if bool(ids) == bool(label):  # both or neither
-        raise SettingsError("select pictures by their ids, or all of a list by --label")
+        raise SettingsError("select pictures by id, or a whole list with --label")
     out, status = standard_output(), 0
     async with open_service(url, headers) as service:
         if label:

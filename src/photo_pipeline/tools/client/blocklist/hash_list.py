@@ -61,7 +61,7 @@ def read_hash_list(path: Path) -> list[Hashes]:
         problems = heading_problems[1:]  # skip the header: a list without rows is valid
     if problems:
         more = len(problems) - MAX_LISTED
-        also = [f"{path.name}: {more} more wrong lines"] if more > 0 else []
+        also = [f"{path.name}: {more} more invalid lines"] if more > 0 else []
         raise SettingsError("\n".join((*problems[:MAX_LISTED], *also, "nothing was added")))
     return found
 
@@ -99,10 +99,10 @@ def _problem(words: list[str], line: str, *, may_be_heading: bool) -> str | None
         unusable = next((word for word in words if word in _BAD_COLUMNS), None)
         if unusable is None or any(word in _GOOD_COLUMNS for word in words):
             return None
-        return f"{unusable} cannot be compared; needs sha256 or dct_hash"
+        return f"{unusable} is not supported; use sha256 or dct_hash"
     for word in words:
         if (other := _OTHER_HASHES.get(len(word))) and re.fullmatch("[0-9a-f]+", word):
-            return f"{other} cannot be compared; needs SHA-256 or dct_hash"
+            return f"{other} is not supported; use SHA-256 or dct_hash"
     text = line.strip()
     shown = text if len(text) <= 80 else f"{text[:79]}…"  # noqa: PLR2004  # a line of a terminal
     return f"{shown!r} has neither a SHA-256 (64 hexadecimal digits) nor a 64-bit hash (16)"

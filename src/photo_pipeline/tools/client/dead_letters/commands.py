@@ -34,7 +34,7 @@ class CaseChoice:
     def problem(self) -> str | None:
         """The usage error, or None if exactly one field is set."""
         if sum((bool(self.ids), self.fingerprint is not None, self.everything)) != 1:
-            return "select dead letters by their ids, by --fingerprint or with --all"
+            return "select dead letters by id, with --fingerprint or with --all"
         return None
 
 
@@ -77,7 +77,7 @@ async def replay_dead(
     output = _Output(as_json)
     problem = selection.problem
     if problem is None and dry_run and selection.ids:
-        problem = "--dry-run tries one of a group: use it with --fingerprint or --all, without ids"
+        problem = "--dry-run tests one of a group: use it with --fingerprint or --all, not with ids"
     if problem is not None:
         output.error(problem)
         return WRONG_USE
@@ -161,6 +161,6 @@ async def _call_each(
                 print_message(output.out, f"{letter['id']}: {state}")
     for letter in letters:
         if letter["state"] != state:  # it was already closed, so the request changed nothing
-            output.error(f"{letter['id']}: not {state}: it was {letter['state']} before")
+            output.error(f"{letter['id']}: not {state}: it was already {letter['state']}")
             status = FAILED
     return status

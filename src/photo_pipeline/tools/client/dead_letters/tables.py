@@ -43,7 +43,7 @@ def print_list(console: Console, page: Json) -> None:
     headers = ("ID", "State", "Stage", "Fingerprint", "Photo", "Failed")
     print_parts(console, _table(console, headers, *rows))
     if page["next_cursor"]:
-        print_message(console, f"these are the newest {len(rows)}; --limit lists more")
+        print_message(console, f"showing the newest {len(rows)}; use --limit for more")
 
 
 def print_case_file(console: Console, letter: Json) -> None:
@@ -58,7 +58,7 @@ def print_dry_run(console: Console, dry_run: Json, fingerprint: str | None) -> N
     if (error := dry_run["error"]) is None:
         result = f"succeeded: {photo}, {dry_run['work_ms']} ms ({worker})"
     else:
-        which = "the same error" if error["fingerprint"] == fingerprint else "another error"
+        which = "the same error" if error["fingerprint"] == fingerprint else "a different error"
         how = f"with {which}" if fingerprint else f"with fingerprint {error['fingerprint']}"
         result = f"failed {how}: {photo} ({worker}): {_error(dry_run)}"
     print_message(console, result)

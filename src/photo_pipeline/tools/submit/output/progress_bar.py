@@ -18,7 +18,7 @@ RATE_WINDOW_S: Final = 30.0  # long enough to even out photos of different sizes
 DELAY_NOTES: Final = {
     Phase.RECONNECTING: "reconnecting",
     Phase.BUSY: "service is busy",
-    Phase.THROTTLED: "a host asks for a pause",
+    Phase.THROTTLED: "rate-limited by a host",
 }
 
 

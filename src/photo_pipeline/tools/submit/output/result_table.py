@@ -116,7 +116,7 @@ def _held(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
     """Yield a line about the photos whose renditions await a moderator's approval."""
     if tally.held.count:
         files = _file_names(tally.held, names, tally.finished)
-        yield Text.assemble(("held", "yellow"), f"  {files}: until approved")
+        yield Text.assemble(("held", "yellow"), f"  {files}: awaiting review")
 
 
 def _file_names(group: ResultGroup, names: Mapping[int, str], total: int) -> str:
