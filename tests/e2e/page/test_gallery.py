@@ -113,11 +113,11 @@ async def test_missing_alt_text_falls_back_to_a_tag_or_label(page: Page, seen: S
     async with gallery(3, changes=changes) as service:
         await page.goto(service.url)
         await expect(page.get_by_role("link", name="may show kitten")).to_be_visible()
-        tile = page.get_by_role("link", name="perhaps Egyptian cat")
+        tile = page.get_by_role("link", name="may show Egyptian cat")
         await expect(tile).to_have_attribute("href", f"#/photos/{service.ids[1]}")
         await page.get_by_role("checkbox", name="Select IMG_0001.jpg").check(force=True)
         await expect(
-            page.get_by_role("link", name="Selected: perhaps Egyptian cat")
+            page.get_by_role("link", name="Selected: may show Egyptian cat")
         ).to_be_visible()
         assert seen.complaints == []
 
@@ -168,12 +168,12 @@ async def test_filters_are_typed_and_deleted_one_after_the_other(
     for typed, tiles in (("cat", 1), ("brown", 1), ("failed", 0)):
         await page.keyboard.type(typed)
         await page.keyboard.press("Enter")
-        await expect(page.get_by_role("button", name=f"Remove the filter {typed}")).to_be_visible()
+        await expect(page.get_by_role("button", name=f"Remove filter: {typed}")).to_be_visible()
         await expect(page.locator(".tile")).to_have_count(tiles)
         await expect(page.get_by_role("listbox", name="Filters")).to_be_hidden()
     for left in (2, 1, 0):
         await page.keyboard.press("Backspace")
-        await expect(page.get_by_role("button", name="Remove the filter")).to_have_count(left)
+        await expect(page.get_by_role("button", name="Remove filter")).to_have_count(left)
     await expect(page.locator(".tile")).to_have_count(2)
 
 
@@ -193,7 +193,7 @@ async def test_photos_are_found_by_name_folder_and_day(
     await expect(page.get_by_role("heading", name="1 photo")).to_be_visible()
     await page.locator(".tile").click()
     await page.get_by_role("link", name="Iceland/day 1").click()
-    await expect(page.get_by_role("button", name="Without in Iceland/day 1")).to_be_visible()
+    await expect(page.get_by_role("button", name="Remove filter: in Iceland/day 1")).to_be_visible()
     await expect(page.locator(".tile")).to_have_count(1)
     await page.goto(f"{api.url}/#/photos?folder=iceland")
     await expect(page.locator(".tile")).to_have_count(2)

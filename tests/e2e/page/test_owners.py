@@ -85,9 +85,7 @@ async def test_token_opens_its_owners_gallery(
         await expect(page.get_by_role("group", name="Recent searches")).to_have_count(0)
         await page.locator("#search").fill("grace")
         await page.get_by_role("group", name="Owner").get_by_role("option").click()
-        await expect(
-            page.get_by_role("button", name="Remove the filter Owner grace")
-        ).to_be_visible()
+        await expect(page.get_by_role("button", name="Remove filter: Owner grace")).to_be_visible()
         await expect(tiles).to_have_text(["grace.jpg"])
         await page.get_by_role("link", name="grace.jpg").click()
         await expect(page.get_by_role("link", name="grace", exact=True)).to_be_visible()

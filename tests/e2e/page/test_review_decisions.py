@@ -169,8 +169,8 @@ async def test_decisions_can_be_undone_after_a_reload(
     held.waiting.remove("photo-3")
 
     await page.reload()
-    await page.get_by_role("button", name="Undo photo-1.jpg").click()
-    await expect(page.get_by_role("button", name="Undo photo-0.jpg")).to_be_visible()
+    await page.get_by_role("button", name="Undo decision on photo-1.jpg").click()
+    await expect(page.get_by_role("button", name="Undo decision on photo-0.jpg")).to_be_visible()
     await _decided(held, 3)
     assert held.verdicts[-1] == ("photo-1", "undecided")
 

@@ -138,7 +138,7 @@ async def test_a_double_click_decides_one_photo(held: PageService, page: Page) -
     await page.get_by_role("button", name="Violence").dblclick()
     await _shown(page, "photo-2")
     await _waiting(page, 4)
-    await page.get_by_role("button", name="Undo photo-1.jpg").dblclick()
+    await page.get_by_role("button", name="Undo decision on photo-1.jpg").dblclick()
     await _shown(page, "photo-1")
     await _verdicts(held, ("photo-0", "approve"), ("photo-1", "reject"), ("photo-1", "undecided"))
 

@@ -280,7 +280,7 @@ async def test_compared_photos_share_zoom_and_pan(open_page: Open) -> None:
         shown = "images => images.map(image => getComputedStyle(image).transform)"
         (transform,) = set(await images.evaluate_all(shown))
         assert transform.startswith("matrix(1.5, 0, 0, 1.5, -")
-        await page.get_by_role("button", name="Leave IMG_0002.jpg out").click()
+        await page.get_by_role("button", name="Remove IMG_0002.jpg from the comparison").click()
         await expect(images).to_have_count(3)
         await page.keyboard.press("Escape")
         await expect(page.get_by_text("3 selected")).to_be_visible()
