@@ -108,9 +108,8 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             )
             resources.metrics.sizes_waiting.set_function(lambda: len(sizes.waiting))
             await stack.enter_async_context(run_in_background(sizes.run()))
-            await stack.enter_async_context(
-                consuming_queue(resources, SIZES, queue, sizes, prefetch=16)
-            )
+            consuming_sizes = consuming_queue(resources, SIZES, queue, sizes, prefetch=16)
+            await stack.enter_async_context(consuming_sizes)
             await stack.enter_async_context(reading_metadata(executor, resources))
         if to_download:  # start the download last, so that a shutdown cancels it first
             download = _download_and_use(to_download, executor, pauses)

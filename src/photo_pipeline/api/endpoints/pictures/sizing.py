@@ -33,7 +33,7 @@ SMALL_PIXELS: Final = 500_000
 _REPEAT_AFTER_S: Final = (2, 2, 4, 8, 8, 12, 12, 12, 12)
 """RabbitMQ soon drops a request that no worker takes, and a worker that stops forgets its requests.
 So the API repeats a request for a minute."""
-_MIN_POLL_S: Final = 0.03
+_MIN_POLL_S: Final = 0.05  # hardly any size is ready sooner
 _MAX_POLL_S: Final = 2.0
 _CROP_FACTOR: Final = 14  # clients wait longer for a crop: browsers never retry a failed image
 
@@ -98,7 +98,7 @@ async def find_sized(
     elif lookup is Lookup.WAIT and (size := await _wait_for(picture, request.app)):
         file = stored_file.sized_file(picture, size, cache)
     elif picture.is_public_crop:  # its source has another shape, which would break the layout
-        raise errors.OverloadedError(f"no worker has made the crop {picture.size.name} in time")
+        raise errors.OverloadedError(f"no worker was free to make the crop {picture.size.name}")
     else:
         larger = stored_file.rendition_file(picture.photo, picture.source, substitute_cache(cache))
         file = replace(larger, too_large=True)
@@ -140,7 +140,7 @@ async def _request(picture: SizedPicture, app: web.Application) -> int | None:
             for repeat_at_s in accumulate(_REPEAT_AFTER_S):
                 await services.publisher.size(message, trace=photo.trace)
                 while waited_s < repeat_at_s:
-                    await asyncio.sleep(pause_s := min(max(waited_s / 5, _MIN_POLL_S), _MAX_POLL_S))
+                    await asyncio.sleep(pause_s := min(max(waited_s / 4, _MIN_POLL_S), _MAX_POLL_S))
                     waited_s += pause_s
                     if found := await stored_size(services.blobs, key):
                         return found
