@@ -26,10 +26,12 @@ from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 log = structlog.get_logger()
 
 MAX_WAITING: Final = 1000  # beyond this, the largest size is dropped
-MIN_PIXELS: Final = 50_000  # smaller pictures are hardly quicker to make
-PAUSE_FACTOR: Final = 3  # while there are uploads, sizes get a quarter of a child process's time
-MIN_QUIET_S: Final = 2.0  # after this time without uploads, sizes get all the time
-MAX_QUIET_S: Final = 10.0
+MIN_PIXELS: Final = 150_000  # the unit of cost: smaller pictures are hardly quicker to make
+SHARE: Final = 0.25  # of a child process's time, while there are uploads
+CREDIT_S: Final = 3.0  # the smallest sizes may postpone this much of a pause, larger ones less
+QUIET_S: Final = 2.0  # after this time without uploads, sizes get all the time
+FLOOD_S: Final = 10.0  # the same in a flood: after this long without a break, or with FLOOD_SIZES
+FLOOD_SIZES: Final = 50
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,39 +47,42 @@ class Sizes:
     uses: MongoSizeUses
     owners: MongoOwners | None = None
     worker: str = ""
-    waiting: dict[SizeMessage, tuple[float, int]] = field(default_factory=dict)  # arrival, pixels
+    waiting: dict[SizeMessage, tuple[float, float]] = field(default_factory=dict)  # arrival, cost
     _arrival: asyncio.Event = field(default_factory=asyncio.Event)
 
     async def __call__(self, delivery: Delivery) -> Settlement:
         with suppress(MalformedMessageError):
             request = SizeMessage.decode(delivery.body)
-            pixels = max((Size.parse(request.size) or Size()).pixels, MIN_PIXELS)
-            self.waiting.setdefault(request, (time.monotonic(), pixels))
+            cost = max((Size.parse(request.size) or Size()).pixels / MIN_PIXELS, 1)
+            self.waiting.setdefault(request, (time.monotonic(), cost))
             self._arrival.set()
         if len(self.waiting) > MAX_WAITING:
             del self.waiting[max(self.waiting, key=lambda each: self.waiting[each][1])]
         return Settlement.ACK
 
     async def run(self) -> Never:
-        pool = self.executor.pools[RESIZE]
+        pool, resume_at = self.executor.pools[RESIZE], 0.0
         while True:
             await self._arrival.wait()
             busy_since = time.monotonic()
             while self.waiting:
-                worked_s = pool.other_work_s
-                await self._make_next()
-                # Leave time for the next uploads. In a long flood, even rare uploads count.
-                now = time.monotonic()
-                quiet_s = max(MIN_QUIET_S, min((now - busy_since) / 4, MAX_QUIET_S))
-                if now - pool.last_upload_at < quiet_s:
-                    await asyncio.sleep(PAUSE_FACTOR * (pool.other_work_s - worked_s))
+                # Small sizes overtake large ones, but the waiting time keeps those from starving.
+                now, worked_s = time.monotonic(), pool.other_work_s
+                urgency = {each: (now - at) / cost**2 for each, (at, cost) in self.waiting.items()}
+                request = max(urgency, key=urgency.__getitem__)
+                is_flood = len(self.waiting) > FLOOD_SIZES or now - busy_since > FLOOD_S
+                quiet_s = FLOOD_S if is_flood else QUIET_S
+                if now - pool.last_upload_at > quiet_s or resume_at < now:
+                    resume_at = now
+                if resume_at - now > CREDIT_S / self.waiting[request][1]:
+                    await asyncio.sleep(0.1)  # then choose again
+                else:
+                    await self._try(request)
+                    resume_at += (pool.other_work_s - worked_s) / SHARE
             self._arrival.clear()
 
-    async def _make_next(self) -> None:
-        """Choose the longest wait per pixel: small sizes overtake large ones, but starve none."""
-        now = time.monotonic()
-        urgency = {each: (now - since) / pixels for each, (since, pixels) in self.waiting.items()}
-        del self.waiting[request := max(urgency, key=urgency.__getitem__)]
+    async def _try(self, request: SizeMessage) -> None:
+        del self.waiting[request]
         try:
             await self.make(request)
         except Exception as error:  # noqa: BLE001  # the other sizes must still be made

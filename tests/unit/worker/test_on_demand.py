@@ -32,7 +32,7 @@ from support.waiting import until
 
 @dataclass
 class QuickSandbox:
-    """Finishes a picture after awaiting *meanwhile*, and counts that as a second of work."""
+    """Finishes a picture after awaiting *meanwhile*, and counts that as half a second of work."""
 
     meanwhile: Callable[[], Awaitable[object]] | None = None
     made: list[str] = field(default_factory=list)
@@ -45,7 +45,7 @@ class QuickSandbox:
 
     async def run_all(self, _: Any, steps: list[Step], **__: Any) -> AsyncIterator[Output]:
         self.made.append(steps[0].parameters["renditions"][0]["name"])
-        self.other_work_s += 1
+        self.other_work_s += 0.5
         if self.meanwhile:
             await self.meanwhile()
         yield Output(pictures=(Picture(name="w1", data=b"x", width=1, height=1, format="png"),))
@@ -98,8 +98,7 @@ async def test_small_sizes_overtake_large_ones(world: World, photo: Photo) -> No
     sizes = worker(world, sandbox := QuickSandbox())
     await deliver(sizes, photo, ["w960", "w828", "w160", "w960", "w160"])
     await run_until_stored(sizes, world, "w960")
-    assert sandbox.made[0] == "w160"
-    assert len(sandbox.made) == len(set(sandbox.made))
+    assert sandbox.made == ["w160", "w828", "w960"]
 
 
 async def test_small_sizes_do_not_starve_a_large_one(
@@ -122,19 +121,23 @@ async def test_full_queue_drops_the_largest_size(
 
 
 @pytest.mark.usefixtures("clock")
-@pytest.mark.parametrize(("last_upload_at", "pauses_s"), [(-1, [3]), (-3, [])])
-async def test_sizes_pause_only_after_a_recent_upload(
-    world: World,
-    photo: Photo,
-    monkeypatch: pytest.MonkeyPatch,
-    last_upload_at: float,
-    pauses_s: list[float],
+async def test_after_an_upload_large_sizes_pause_but_a_small_one_passes(
+    world: World, photo: Photo, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    sizes, sleep = worker(world, QuickSandbox(last_upload_at=last_upload_at)), AsyncMock()
-    monkeypatch.setattr(on_demand, "asyncio", SimpleNamespace(sleep=sleep))
-    await deliver(sizes, photo, ["w160", "w320"])
-    await run_until_stored(sizes, world, "w320")
-    assert [call.args[0] for call in sleep.call_args_list[:1]] == pauses_s
+    sizes = worker(world, sandbox := QuickSandbox(last_upload_at=0))
+    pauses: list[list[str]] = []
+
+    async def pause(_: float) -> None:
+        pauses.append([*sandbox.made])
+        if len(pauses) == 1:
+            await deliver(sizes, photo, ["w160"])
+        elif "w160" in sandbox.made:
+            sandbox.last_upload_at = -60
+
+    monkeypatch.setattr(on_demand, "asyncio", SimpleNamespace(sleep=pause))
+    await deliver(sizes, photo, ["w828", "w960"])
+    await run_until_stored(sizes, world, "w960")
+    assert (pauses[0], pauses[-1]) == (["w828"], ["w828", "w160"])
 
 
 @pytest.mark.usefixtures("clock")
