@@ -27,6 +27,10 @@ MEMORY_MIB: Final = {"resize": 151, "watermark": 159, "detect": 456, "api": 87, 
 """The PSS of a process and its child after the sample photos; 154 MiB of detect are its model."""
 TARGET_WAIT_S: Final = 10.0
 """The autoscaler adds a replica for as many waiting photos as one processes in this time."""
+WITH_VNNI: Final = "with VNNI"
+WITHOUT_VNNI: Final = "without VNNI"
+DETECT_FACTORS: Final = {WITH_VNNI: 1, WITHOUT_VNNI: 2}
+"""The relative CPU time of ``detect`` on each kind of processor; the page gives the method."""
 
 Figures = dict[str, float]
 
@@ -37,30 +41,49 @@ def inputs(page: str) -> Figures:
     return {name: float(value.replace(",", "")) for name, value in rows}
 
 
-def measured(results: Mapping[str, Any]) -> Figures:
-    """Return the inputs that ``make bench`` measures."""
+def processor_kind(part: Mapping[str, Any]) -> str:
+    """Return the kind of processor that measured the results *part*."""
+    return WITH_VNNI if part["conditions"]["vnni"] else WITHOUT_VNNI
+
+
+def on_processor(given: Figures, kind: str) -> Figures:
+    """Return *given* with the time that ``detect`` takes on this *kind* of processor."""
+    return given | {"`detect` per photo": given[f"`detect` per photo, {kind}"]}
+
+
+def measured(results: Mapping[str, Any]) -> dict[str, str]:
+    """Return the cells of the inputs that follow from ``make bench``."""
     stages, way = results["stages"]["M"]["cpu_ms"], "ours, separate, tags"
     messages = results["messages"]["ways"]["ours, separate"]["cpu_ms"] / len(STAGES)
     photo, view = results["models"]["ways"][way], results["delivery"]["cases"]["library"]["ours"]
-    return {
+    own_kind = processor_kind(results["stages"])
+    detect = stages["detect: and its models"] / DETECT_FACTORS[own_kind]
+    size = results["first-view"]["ours"]["sizes"]["cpu_ms"]["ours, watermarked"]
+    times = {
         "`resize` per photo": round(stages["resize"] + messages),
         "`watermark` per photo": round(stages["watermark"] + messages),
-        "`detect` per photo": round(stages["detect: and its models"] + messages),
+        "`resize` per size": round(size),
         "`api` per photo": round(results["models"]["latency"][way]["upload_p50_ms"]),
         "RabbitMQ per photo": round(photo["broker_ms"]),
         "MongoDB per photo": round(photo["database_ms"]),
         "`api` per view": round(view["server_ms"], 2),
         "MongoDB per view": round(view["database_ms"], 2),
     }
+    cells = {name: f"{ms:g} ms" for name, ms in times.items()}
+    for kind, factor in DETECT_FACTORS.items():
+        note = "" if kind == own_kind else ", estimated"
+        cells[f"`detect` per photo, {kind}"] = f"{detect * factor + messages:.0f} ms{note}"
+    return cells
 
 
 def needs(given: Figures, uploads_per_day: float) -> Figures:
-    """Return a column of the table."""
+    """Return a column of the table, for one kind of processor."""
     uploads = uploads_per_day / DAY_S * given["Peak factor"]
     views = uploads * given["Views per upload"] * (1 - given["Cache hit rate"] / 100)
+    rates = {"photo": uploads, "size": uploads * given["Sizes per upload"], "view": views}
 
     def cores(name: str) -> float:
-        busy_ms = uploads * given[f"{name} per photo"] + views * given.get(f"{name} per view", 0)
+        busy_ms = sum(rate * given.get(f"{name} per {work}", 0) for work, rate in rates.items())
         return busy_ms / 1000 / (given["Utilization"] / 100)
 
     processes = {role: max(least, ceil(cores(f"`{role}`"))) for role, least in MINIMUM.items()}
@@ -85,13 +108,19 @@ def shown(value: float) -> str:
     return f"{value:,.{digits}f}"
 
 
-def updated(page: str, times: Figures) -> str:
+def plan(given: Figures, uploads_per_day: float) -> dict[str, str]:
+    """Return the cells of a column; a cell has two figures if the kind of processor matters."""
+    kinds = [needs(on_processor(given, kind), uploads_per_day) for kind in DETECT_FACTORS]
+    return {name: " / ".join(dict.fromkeys(shown(k[name]) for k in kinds)) for name in kinds[0]}
+
+
+def updated(page: str, times: Mapping[str, str]) -> str:
     """Return *page* with these *times*, and with the table that follows from them."""
-    for name, value in times.items():
-        page = _with_row(page, name, f"{value:g} ms")
-    columns = [needs(inputs(page), uploads) for uploads in COLUMNS]
+    for name, cell in times.items():
+        page = _with_row(page, name, cell)
+    columns = [plan(inputs(page), uploads) for uploads in COLUMNS]
     for name in columns[0]:
-        page = _with_row(page, name, " | ".join(shown(column[name]) for column in columns))
+        page = _with_row(page, name, " | ".join(column[name] for column in columns))
     return page
 
 
@@ -104,6 +133,7 @@ def _with_row(page: str, name: str, cells: str) -> str:
 
 def with_queue_lengths(manifest: str, given: Figures) -> str:
     """Return *manifest* with queue lengths of a little less than TARGET_WAIT_S of work."""
+    given = on_processor(given, WITHOUT_VNNI)  # so that no processor needs longer
 
     def adjust(found: re.Match[str]) -> str:
         most = TARGET_WAIT_S * 1000 / given[f"`{found[2]}` per photo"]
@@ -119,9 +149,10 @@ def main() -> None:
     parser.add_argument("--uploads", type=float, help="photos a day")
     parser.add_argument("--views", type=float, help="views a day, of all photos together")
     parser.add_argument("--hit-rate", type=float, help="the percentage that caches serve")
+    parser.add_argument("--sizes", type=float, help="on-demand sizes that are made of each photo")
     arguments, page = parser.parse_args(), PAGE.read_text(encoding="utf-8")
     if not arguments.uploads:
-        if arguments.views is not None or arguments.hit_rate is not None:
+        if any(each is not None for each in (arguments.views, arguments.hit_rate, arguments.sizes)):
             parser.error("a plan needs --uploads")
         page = updated(page, measured(json.loads(RESULTS.read_bytes())))
         PAGE.write_text(page, encoding="utf-8")
@@ -133,8 +164,11 @@ def main() -> None:
         given["Views per upload"] = arguments.views / arguments.uploads
     if arguments.hit_rate is not None:
         given["Cache hit rate"] = arguments.hit_rate
-    for name, value in needs(given, arguments.uploads).items():
-        print(f"{shown(value):>10}  {name}")
+    if arguments.sizes is not None:
+        given["Sizes per upload"] = arguments.sizes
+    for name, cell in plan(given, arguments.uploads).items():
+        print(f"{cell:>14}  {name}")
+    print(f"A pair means {' / '.join(DETECT_FACTORS)}.")
 
 
 if __name__ == "__main__":

@@ -32,7 +32,7 @@ from PIL import Image
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.load import CONNECTIONS, Cost, Load, View
-from bench.ours import create_indexes, in_space, outcome, upload
+from bench.ours import BROWSER, create_indexes, fetch, in_space, outcome, processed
 from bench.peers.picture_servers import BARE, download, picture_server
 from bench.photos import photo_files
 from bench.processes import SOURCE, Role, running
@@ -51,7 +51,6 @@ PAGED: Final = 2 * MAX_KEPT
 LIBRARY: Final = 100_000
 RENDITION: Final = "1280"
 WIDTH: Final = 800
-BROWSER: Final = {"Accept": "image/avif,image/webp,image/apng,image/*,*/*;q=0.8"}
 REQUESTS: Final = 2000  # per turn
 LIST_SHARE: Final = 20  # a list costs about as much as this many pictures
 WARM_UP: Final = 200  # requests
@@ -104,13 +103,9 @@ class Library:
         return path
 
     async def _size(self, url: str) -> View:
-        async with asyncio.timeout(120):
-            while True:  # until a worker has made the size, the API sends a substitute
-                async with self.http.get(url, headers=BROWSER, raise_for_status=True) as response:
-                    if response.headers["Cache-Control"] != "no-store":
-                        body = await response.read()
-                        assert Image.open(io.BytesIO(body)).width == WIDTH
-                        return View(url, body, BROWSER)
+        body = await fetch(url, self.http, BROWSER["Accept"])
+        assert Image.open(io.BytesIO(body)).width == WIDTH
+        return View(url, body, BROWSER)
 
     async def multiply(self, count: int, viewed: int) -> list[tuple[str, bytes]]:
         """Copy the photos until there are *count*; return path and picture of *viewed* of them.
@@ -148,11 +143,7 @@ async def process_photos(
     counts = {preset: PHOTOS for preset in ("signed", "gated") if preset in cases}
     counts["default"] = LISTED if "list" in cases else PHOTOS
     files = await asyncio.to_thread(photo_files, "S", LISTED, folder)
-    found = {}
-    for preset, count in counts.items():
-        ids = [await upload(api, file, http, preset) for file in files[:count]]
-        found[preset] = [await outcome(api, each, http) for each in ids]
-    return found
+    return {preset: await processed(api, files[:n], http, preset) for preset, n in counts.items()}
 
 
 async def compare(case: str, loads: Mapping[str, Load], requests: int, rounds: int) -> Document:

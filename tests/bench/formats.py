@@ -4,7 +4,7 @@
 
 Each sample that is wider than the width is uploaded, and fetched with the Accept header of each
 browser. SSIMULACRA2 compares the response with a PNG that was made directly of the upload. The
-JPEG's bytes at the same score are interpolated between its own and another quality. A score takes
+JPEG's bytes at the same score follow from the slope between two JPEGs of that PNG. A score takes
 a second per megapixel or more, so ``--cache`` keeps them.
 """
 
@@ -14,7 +14,7 @@ import hashlib
 import io
 import json
 import sys
-from collections.abc import Mapping, MutableMapping
+from collections.abc import MutableMapping
 from contextlib import AsyncExitStack
 from pathlib import Path
 from statistics import geometric_mean, mean
@@ -27,7 +27,7 @@ from ssimulacra2 import compute_ssimulacra2
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from bench.ours import in_space, outcome, upload
+from bench.ours import BROWSER, fetch, in_space, outcome, upload
 from bench.processes import Role, running
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.imaging.encode import encode
@@ -39,10 +39,10 @@ PHOTOS: Final = (
     *("dandelion-16mp", "drum-orientation-5"),
 )
 BROWSERS: Final = {
-    "avif": "image/avif,image/webp,image/apng,image/svg+xml,image/*,*/*;q=0.8",
+    "avif": BROWSER["Accept"],
     "webp": "image/webp,image/png,image/svg+xml,image/*;q=0.8,*/*;q=0.5",
 }
-OTHER_QUALITY: Final = 74
+QUALITIES: Final = (74, 84)  # around that of our JPEG
 PRESETS: Final = """
 [default]
 watermark = false
@@ -69,32 +69,26 @@ def score(reference: bytes, picture: bytes, cache: Scores) -> float:
     return cache[key]
 
 
-async def fetch(url: str, http: aiohttp.ClientSession, accept: str = "*/*") -> bytes:
-    """Return the picture at *url*; ask again while the API sends a substitute."""
-    async with asyncio.timeout(60):
-        while True:
-            async with http.get(url, headers={"Accept": accept}, raise_for_status=True) as response:
-                if response.headers["Cache-Control"] != "no-store":
-                    return await response.read()
+def bytes_per_point(reference: bytes, cache: Scores) -> float:
+    """Return the factor by which a JPEG of *reference* grows for one more point of score."""
+    image = Image.open(io.BytesIO(reference)).convert("RGB")
+    low, high = (encode("", image, Encoding(format="jpeg", quality=q)).data for q in QUALITIES)
+    points = score(reference, high, cache) - score(reference, low, cache)
+    return float((len(high) / len(low)) ** (1 / points))
 
 
 async def compare(
-    url: str, photo: Mapping[str, Any], reference: bytes, http: aiohttp.ClientSession, cache: Scores
+    url: str, reference: bytes, http: aiohttp.ClientSession, cache: Scores
 ) -> dict[str, dict[str, float]]:
     """Return bytes and score of each format at *url*, relative to the JPEG there."""
     jpeg = await fetch(url, http)
-    is_rendition = hashlib.sha256(jpeg).hexdigest() in {r["sha256"] for r in photo["renditions"]}
-    with Image.open(
-        io.BytesIO(reference if is_rendition else await fetch(f"{url}.png", http))
-    ) as i:
-        other = encode("", i.convert("RGB"), Encoding(format="jpeg", quality=OTHER_QUALITY)).data
-    own, lower = (score(reference, each, cache) for each in (jpeg, other))
+    own, growth = score(reference, jpeg, cache), bytes_per_point(reference, cache)
     found = {}
     for format_, accept in BROWSERS.items():
         picture = await fetch(url, http, accept)
         assert Image.open(io.BytesIO(picture)).format == format_.upper()
         loss = own - score(reference, picture, cache)
-        equal_jpeg = len(jpeg) * (len(other) / len(jpeg)) ** (loss / (own - lower))
+        equal_jpeg = len(jpeg) / growth**loss
         found[format_] = {
             "bytes": len(picture) / len(jpeg),
             "score": -loss,
@@ -132,7 +126,7 @@ async def measure(
         for width in (each for each in widths if each < photo["width"]):
             reference = await fetch(f"{api.url}/photos/{references['id']}/png{width}", http)
             url = f"{api.url}/photos/{photo['id']}/w{width}"
-            cases.append(await compare(url, photo, reference, http, cache))
+            cases.append(await compare(url, reference, http, cache))
             summarize(f"{name} w{width}", cases[-1:])
     return {"formats": summarize("all", cases), "widths": widths, "pictures": len(cases)}
 

@@ -3,7 +3,7 @@
 import asyncio
 import statistics
 import time
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -30,6 +30,7 @@ ALONE: Final = 15  # photos uploaded to the idle system one by one
 LANES: Final = 8  # concurrent uploads
 WITHOUT_MODELS: Final = "[default.detect]\ndetectors = []\n"
 OUTCOME_WITHIN_S: Final = 120
+BROWSER: Final = {"Accept": "image/avif,image/webp,image/apng,image/svg+xml,image/*,*/*;q=0.8"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -116,6 +117,28 @@ async def outcome(api: Role, photo_id: str, http: aiohttp.ClientSession) -> Mapp
                 return document
             if document["status"] == "failed":
                 raise RuntimeError(f"a photo failed: {document['error']}")
+
+
+async def processed(
+    api: Role, photos: Iterable[Path], http: aiohttp.ClientSession, preset: str = ""
+) -> list[Mapping[str, Any]]:
+    """Upload *photos*, and return their status documents when all are done."""
+    ids = [await upload(api, photo, http, preset) for photo in photos]
+    return [await outcome(api, each, http) for each in ids]
+
+
+def is_substitute(response: aiohttp.ClientResponse) -> bool:
+    """Return whether the API sent a larger rendition, because no worker has made the size yet."""
+    return "no-store" in response.headers["Cache-Control"]
+
+
+async def fetch(url: str, http: aiohttp.ClientSession, accept: str = "*/*") -> bytes:
+    """Return the picture at *url*; ask again while the API sends a substitute."""
+    async with asyncio.timeout(OUTCOME_WITHIN_S):
+        while True:
+            async with http.get(url, headers={"Accept": accept}, raise_for_status=True) as response:
+                if not is_substitute(response):
+                    return await response.read()
 
 
 async def latency(

@@ -1,7 +1,7 @@
-"""Generate photos of 1.5 (S), 12 (M) and 24 (L) megapixels.
+"""Generate photos of 1.5 (S), 12 (M) and 24 (L) megapixels, a mosaic and a chart.
 
-They are enlarged crops of real photographs with added sensor noise: softer than a camera's own
-photos, but with as many bytes to decode. The same seed gives the same photos.
+The photos are enlarged crops of real photographs with added sensor noise: softer than a camera's
+own photos, but with as many bytes to decode. The same seed gives the same photos.
 """
 
 import io
@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 import numpy as np
-from PIL import Image
+from PIL import Image, ImageDraw, ImageOps
 
 SAMPLES: Final = Path(__file__).parents[2] / "samples"
 SOURCES: Final = (
@@ -58,6 +58,34 @@ def photo_files(name: str, count: int, folder: Path) -> list[Path]:
         made.append(folder / f"{name}-{i}.jpg")
         made[-1].write_bytes(data)
     return [made[i % len(made)] for i in range(count)]
+
+
+def make_mosaic() -> bytes:
+    """Return a JPEG like those of the set M, but with real detail: four photographs as tiles."""
+    kind = SETS["M"]
+    mosaic, tile = Image.new("RGB", (kind.width, kind.height)), (kind.width // 2, kind.height // 2)
+    for i, source in enumerate(SOURCES):
+        image = ImageOps.fit(Image.open(SAMPLES / source), tile, Image.Resampling.LANCZOS)
+        mosaic.paste(image, (i % 2 * tile[0], i // 2 * tile[1]))
+    out = io.BytesIO()
+    mosaic.save(out, "JPEG", quality=kind.quality)
+    return out.getvalue()
+
+
+def make_chart(size: tuple[int, int]) -> bytes:
+    """Return a PNG of a bar chart with a grid, and with red and blue text."""
+    image, (width, height) = Image.new("RGB", size, "white"), size
+    draw, chance = ImageDraw.Draw(image), np.random.default_rng(1)
+    for y in range(60, height - 40, 60):
+        draw.line((60, y, width - 20, y), "lightgray")
+        draw.text((15, y - 8), str(height - y), "black", font_size=14)
+    for week, x in enumerate(range(80, width - 80, 75), 1):
+        top, colour = int(chance.integers(60, height - 100)), ("red", "blue")[week % 2]
+        draw.rectangle((x, top, x + 50, height - 60), colour)
+        draw.text((x, top - 20), f"Week {week}", colour, font_size=14)
+    out = io.BytesIO()
+    image.save(out, "PNG")
+    return out.getvalue()
 
 
 def _photo(

@@ -111,6 +111,16 @@ def cpu_ms(pids: Iterable[int]) -> float:
     return seconds * 1000
 
 
+def family_cpu_ms(roots: Iterable[int]) -> float:
+    """Return the CPU time of *roots* and their descendants so far, also of those that ended."""
+    pids, ended_s = [pid for root in roots for pid in family(root)], 0.0
+    for pid in pids:
+        with suppress(psutil.NoSuchProcess):
+            times = psutil.Process(pid).cpu_times()
+            ended_s += times.children_user + times.children_system
+    return cpu_ms(pids) + ended_s * 1000
+
+
 async def load_of_others() -> float:
     """Return the CPU share of all programs that this process has not started."""
     own = family(os.getpid())

@@ -28,7 +28,7 @@ def main() -> None:
     for part in PARTS:
         file = folder / f"{part}.json"
         results[part] = json.loads(file.read_bytes()) if file.exists() else published[part]
-        print(f"{part:10}{file if file.exists() else 'NOT MEASURED, the earlier results stay'}")
+        print(f"{part:12}{file if file.exists() else 'NOT MEASURED, the earlier results stay'}")
     pages = {page: with_results(page.read_text(encoding="utf-8"), results) for page in PAGES}
     plot(results, PLOT)
     RESULTS.write_text(json.dumps(results, indent=1) + "\n", encoding="utf-8")

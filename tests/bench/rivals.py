@@ -1,8 +1,9 @@
-"""Make the same renditions with plain Pillow and with libvips, for comparison."""
+"""Make the same pictures with plain Pillow and with libvips, for comparison."""
 
 import io
 import os
 from collections.abc import Iterable, Mapping
+from pathlib import Path
 from typing import Any, Final
 
 from PIL import Image, ImageOps
@@ -10,6 +11,7 @@ from PIL import Image, ImageOps
 SIZES: Final = (2048, 1280, 640, 320)
 QUALITY: Final = 82
 WATERMARKED: Final = ("2048", "1280")
+AVIF_SPEED: Final = 8
 
 # Read at import: restrict every library to one core, as in a process of the pipeline.
 os.environ.update({"VIPS_CONCURRENCY": "1", "OPENBLAS_NUM_THREADS": "1"})
@@ -68,6 +70,19 @@ def vips_resize(photo: bytes, suffix: str = f".jpg[Q={QUALITY},strip]") -> dict[
         image = image.copy_memory()
         made[str(side)] = image.write_to_buffer(suffix)
     return made
+
+
+def vips_avif(photo: Path, dimensions: tuple[int, int], quality: int) -> bytes:
+    """Make an AVIF with these *dimensions* from the original, in sRGB and without metadata."""
+    import pyvips  # noqa: PLC0415
+
+    pyvips.cache_set_max(0)  # a new size cannot reuse an earlier result
+    width, height = dimensions
+    image: Any = pyvips.Image.thumbnail(str(photo), width, height=height, size="force")
+    if image.get_typeof("icc-profile-data"):
+        image = image.icc_transform("srgb")
+    options = f"Q={quality},effort={9 - AVIF_SPEED},bitdepth=8,subsample-mode=on,keep=none"
+    return bytes(image.write_to_buffer(f".avif[{options}]"))
 
 
 def _upright(photo: bytes) -> Image.Image:

@@ -21,12 +21,15 @@ import psutil
 
 BENCH: Final = Path(__file__).parent
 FOLDER: Final = BENCH.parents[1] / "data" / "bench"
-PART_TIMEOUT_S: Final = 1800  # several times the longest part on two cores
+PART_TIMEOUT_S: Final = 1200  # twice the longest part on two cores
 STOP_TIMEOUT_S: Final = 60
+VNNI_FLAGS: Final = frozenset({"avx512_vnni", "avx_vnni", "asimddp"})
+"""The flags of the int8 dot products that the models use; the last is ARM's."""
 
 _FEW: Final = "--rounds 1 --photos 8"
 PARTS: Final = {
     "delivery": ("delivery.py", "--rounds 1 --requests 200 --library 1000"),
+    "first-view": ("first_view.py", "--rounds 1 --photos 1 --widths 640 --uploads 3"),
     "pipeline": ("system.py pipeline", _FEW),
     "models": ("system.py models", _FEW),
     "stages": ("stages.py", "--rounds 1 --photos 1"),
@@ -38,9 +41,9 @@ PARTS: Final = {
 """The command of each part, and its arguments for ``--quick``."""
 
 
-def conditions() -> dict[str, str]:
-    """Describe this machine and today."""
-    lines = Path("/proc/cpuinfo").read_text(encoding="utf-8").splitlines()
+def conditions(cpuinfo: str) -> dict[str, Any]:
+    """Describe today and this machine, whose /proc/cpuinfo has the text *cpuinfo*."""
+    lines = cpuinfo.splitlines()
     models = (line.partition(": ")[2] for line in lines if line.startswith("model name"))
     processor = next(models, platform.machine())
     memory_gib = psutil.virtual_memory().total / 2**30
@@ -48,6 +51,7 @@ def conditions() -> dict[str, str]:
         "date": datetime.now(UTC).date().isoformat(),
         "machine": f"{os.cpu_count()} cores ({processor}), {memory_gib:.0f} GiB of memory and "
         f"Python {platform.python_version()}",
+        "vnni": not VNNI_FLAGS.isdisjoint(cpuinfo.split()),
     }
 
 
@@ -70,7 +74,8 @@ def run_part(name: str, folder: Path, *, quick: bool) -> bool:
     if process.returncode:
         return False
     found: dict[str, Any] = json.loads(unfinished.read_text(encoding="utf-8"))
-    unfinished.write_text(json.dumps({**found, "conditions": conditions()}), encoding="utf-8")
+    found["conditions"] = conditions(Path("/proc/cpuinfo").read_text(encoding="utf-8"))
+    unfinished.write_text(json.dumps(found), encoding="utf-8")
     unfinished.replace(folder / f"{name}.json")
     return True
 

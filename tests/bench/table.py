@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
+from bench.capacity import WITH_VNNI, WITHOUT_VNNI, processor_kind
 from bench.report import BY_CPU, TIMES_AS_FAST
 
 ROOT: Final = Path(__file__).parents[2]
@@ -38,6 +39,7 @@ def _conditions(results: Results) -> str:
     runs: dict[str, list[str]] = {}
     for part, found in results.items():
         when = "on {date}, with {machine}".format_map(found["conditions"])
+        when += f", {processor_kind(found)}"
         runs.setdefault(when, []).append(f"`{part}`")
     sentences = [
         f"{'All figures' if len(runs) == 1 else ', '.join(parts)} were measured {when}."
@@ -72,6 +74,38 @@ def _delivery(results: Results) -> str:
         for title, c in delivery_rows(results).items()
     )
     return _table(("CPU per request", "Server, ms", "MongoDB, ms", "Times bare aiohttp"), rows)
+
+
+def _first_view(results: Results) -> str:
+    found = results["first-view"]["ours"]
+    sizes, gallery, flood = found["sizes"], found["gallery"], found["flood"]
+    ratios = {
+        name: (f"{each['cpu']:.2f}", f"{each['bytes']:.2f}")
+        for name, each in sizes["ours_to"].items()
+    }
+    rows = (
+        (title, f"{sizes['cpu_ms'][name]:.0f}", *ratios.get(name, ("", "")))
+        for name, title in _SIZERS.items()
+    )
+    first, second = gallery["ready"]
+    others = _paragraph(
+        f"Of {gallery['sizes']} sizes `w{gallery['width']}` requested at once, {first} are ready "
+        f"at the first view, and {second} at the second, {gallery['pause_s']} s later.",
+        f"While {flood['clients']} clients request new sizes, the median upload "
+        f"without models takes {flood['times_idle']:.1f} times as long.",
+        f"In Chrome, a chart takes {found['chart']['times_stored']:.0%} of the bytes of its "
+        "lossless rendition.",
+    )
+    heads = ("New size", "CPU, ms", "Our relative CPU", "Our relative bytes")
+    return f"{_table(heads, rows)}\n\n{others}"
+
+
+_SIZERS: Final = {
+    "ours": "Ours",
+    "ours, watermarked": "Ours, default preset",
+    "libvips": "libvips",
+    "thumbor": "thumbor",
+}
 
 
 def _formats(results: Results) -> str:
@@ -188,13 +222,23 @@ def _headlines(results: Results) -> str:
         for name in ("none", "tags")
     )
     ours, thumbor = (served[name]["cpu_ms"] for name in ("ours", "thumbor"))
+    sized = results["first-view"]["ours"]["sizes"]["ours_to"]["libvips"]
+    kind = processor_kind(results["models"])
+    other = {WITH_VNNI: "twice the CPU time without", WITHOUT_VNNI: "half the CPU time with"}[kind]
     rows = (
         ("Processing without models", f"{without} photos a second"),
         ("Compared with Celery and plain Pillow", f"{plain} times as fast"),
         ("The same comparison at 1.5 megapixels", f"{small} times as fast"),
         ("Compared with crash-safe Celery running our own stages", f"{durable} times as fast"),
-        ("Processing with all models", f"{with_all} photos a second"),
+        (
+            f"Processing with all models, on a processor {kind}",
+            f"{with_all} photos a second; the models take about {other} it",
+        ),
         ("Serving a stored picture", f"{ours:.2f} ms of CPU (thumbor: {thumbor:.2f} ms)"),
+        (
+            "A new AVIF size (1.5 to 16 megapixels), compared with libvips at equal quality",
+            f"{sized['cpu']:.2f} times the CPU time, {sized['bytes']:.2f} times the bytes",
+        ),
     )
     return _table(("Measurement", "Result"), rows, align="---")
 
@@ -219,6 +263,7 @@ def _table(heads: Sequence[str], rows: Iterable[Sequence[str]], align: str = "--
 BLOCKS: Final[Mapping[str, Callable[[Results], str]]] = {
     "conditions": _conditions,
     "delivery": _delivery,
+    "first_view": _first_view,
     "formats": _formats,
     "pipeline": _pipeline,
     "messages": _messages,

@@ -20,13 +20,37 @@ from support.paths import ROOT
 
 TEXT: Final = capacity.PAGE.read_text()
 PROSE: Final = " ".join(TEXT.split())
-GIVEN: Final = capacity.inputs(TEXT)
+GIVEN: Final = capacity.on_processor(capacity.inputs(TEXT), capacity.WITHOUT_VNNI)
 
 
 def test_table_follows_from_the_inputs() -> None:
     measured = capacity.measured(json.loads(capacity.RESULTS.read_bytes()))
     assert capacity.updated(TEXT, measured) == TEXT, "run python tests/bench/capacity.py"
     assert f"| Uploads a day | {' | '.join(f'{n:,}' for n in capacity.COLUMNS)} |" in TEXT
+
+
+@pytest.mark.parametrize(
+    ("vnni", "cells"),
+    [(True, ["300 ms", "600 ms, estimated"]), (False, ["150 ms, estimated", "300 ms"])],
+)
+def test_other_kind_of_processor_is_estimated(vnni: bool, cells: list[str]) -> None:
+    results = json.loads(capacity.RESULTS.read_bytes())
+    results["stages"]["conditions"]["vnni"] = vnni
+    results["stages"]["M"]["cpu_ms"]["detect: and its models"] = 300
+    results["messages"]["ways"]["ours, separate"]["cpu_ms"] = 0
+    page = capacity.updated(TEXT, capacity.measured(results))
+    assert re.findall(r"\| `detect` per photo, with\w* VNNI \| (.*) \|", page) == cells
+    assert f" | {'25 / 50' if vnni else '13 / 25'} |\n| `api` processes" in page
+
+
+def test_first_views_need_resize_processes() -> None:
+    given = GIVEN | {"Peak factor": 1, "Utilization": 50}
+    given |= {"`resize` per photo": 100, "`resize` per size": 200}
+    processes = [
+        capacity.needs(given | {"Sizes per upload": n}, 100 * capacity.DAY_S)["`resize` processes"]
+        for n in (0, 2)
+    ]
+    assert processes == [20, 100]
 
 
 def test_only_uncached_views_cost_anything() -> None:

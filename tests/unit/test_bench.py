@@ -10,7 +10,9 @@ from aiohttp import web
 from pytest_aiohttp import AiohttpServer
 
 from bench.load import Load, View
+from bench.rate_curve import match_score
 from bench.report import compared
+from bench.run import conditions
 from bench.table import BLOCKS, PAGES, RESULTS, with_results
 from bench.turns import Turn
 from support.paths import ROOT
@@ -26,10 +28,47 @@ def test_manual_and_readme_show_the_last_results() -> None:
 
 def test_parts_of_different_runs_name_their_own_conditions() -> None:
     results = json.loads(RESULTS.read_text())
-    results["s3"]["conditions"] = {"date": "2020-01-02", "machine": "another machine"}
+    results["s3"]["conditions"] = {"date": "2020-01-02", "machine": "another machine", "vnni": True}
     text = " ".join(BLOCKS["conditions"](results).split())
-    assert "`s3` were measured on 2020-01-02, with another machine." in text
+    assert "`s3` were measured on 2020-01-02, with another machine, with VNNI." in text
     assert "All figures" not in text
+
+
+@pytest.mark.parametrize(
+    ("cpuinfo", "kind", "factor"),
+    [
+        ("flags\t: avx2 avx512f", "without VNNI", "half"),
+        ("flags\t: avx2 avx512_vnni", "with VNNI", "twice"),
+        ("flags\t: avx_vnni avx2", "with VNNI", "twice"),
+        ("Features\t: asimd asimddp", "with VNNI", "twice"),
+    ],
+)
+def test_headline_names_the_kind_of_processor(cpuinfo: str, kind: str, factor: str) -> None:
+    results = json.loads(RESULTS.read_text())
+    results["models"]["conditions"] = conditions(cpuinfo)
+    (row,) = (line for line in BLOCKS["headlines"](results).splitlines() if "all models" in line)
+    assert f"on a processor {kind}" in row
+    assert f"about {factor} the CPU time" in row
+
+
+@pytest.mark.parametrize("quality", [30, 63, 64, 71, 95])
+async def test_bytes_at_equal_score_are_interpolated(quality: int) -> None:
+    async def probe(quality: int) -> tuple[int, float]:
+        return round(5000 * 1.03**quality), 100 - 70 * 0.982**quality
+
+    size, score = await probe(quality)
+    match = await match_score(probe, score)
+    assert match.quality == pytest.approx(quality, abs=1)
+    assert match.bytes == pytest.approx(size, rel=0.04)
+
+
+async def test_unreachable_score_gives_about_the_largest_file() -> None:
+    async def probe(quality: int) -> tuple[int, float]:
+        return 1000 * quality, 70 + quality / 1000
+
+    match = await match_score(probe, 80)
+    assert match.quality == 100
+    assert 100_000 <= match.bytes < 130_000
 
 
 @pytest.mark.parametrize(("status", "body"), [(503, b"picture"), (200, b"another")])

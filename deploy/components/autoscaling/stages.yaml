@@ -65,7 +65,7 @@ metadata:
 spec:
   scaleTargetRef: {name: detect}
   minReplicaCount: 2
-  maxReplicaCount: 25
+  maxReplicaCount: 50
   pollingInterval: 15
   # If KEDA cannot reach RabbitMQ, keep the current replicas, and at least the usual number.
   fallback: {failureThreshold: 4, replicas: 2, behavior: currentReplicasIfHigher}
@@ -81,4 +81,4 @@ spec:
         protocol: amqp
         queueName: detect
         mode: QueueLength
-        value: "40"
+        value: "20"

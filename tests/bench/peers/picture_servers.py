@@ -2,7 +2,7 @@
 
 import shutil
 import sys
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Final
@@ -11,6 +11,7 @@ import aiohttp
 
 from bench.load import Load, View
 from bench.processes import started, until_ready
+from bench.rivals import AVIF_SPEED
 from photo_pipeline.tools.embedded.ports import free_ports
 
 BARE: Final = "bare aiohttp"
@@ -44,6 +45,13 @@ RESULT_STORAGE_FILE_STORAGE_ROOT_PATH = "{files}-results"
 RESULT_STORAGE_STORES_UNSAFE = True
 QUALITY = 82
 """
+_RESIZING_THUMBOR_CONF: Final = """
+LOADER = "thumbor.loaders.file_loader"
+FILE_LOADER_ROOT_PATH = "{files}"
+STORAGE = "thumbor.storages.no_storage"
+RESPECT_ORIENTATION = True
+AVIF_SPEED = {speed}
+"""
 
 
 @asynccontextmanager
@@ -73,6 +81,30 @@ async def picture_server(
             views = [View(view.url, await download(view.url, http)) for view in views]
             shutil.rmtree(files)  # from now on, only its result storage has the pictures
         yield Load([process.pid], views)
+
+
+@asynccontextmanager
+async def resizing_thumbor(
+    photos: Sequence[Path], folder: Path, http: aiohttp.ClientSession
+) -> AsyncIterator[tuple[int, Callable[[Path, tuple[int, int], int], Awaitable[bytes]]]]:
+    """Run thumbor without result storage; yield its process id, and a function to get an AVIF."""
+    (port,) = free_ports(1)
+    files, log, conf = (folder / "thumbor" / name for name in ("files", "log", "conf"))
+    files.mkdir(parents=True)
+    for number, photo in enumerate(photos):
+        shutil.copy(photo, files / f"{number}.jpg")
+    conf.write_text(_RESIZING_THUMBOR_CONF.format(files=files, speed=AVIF_SPEED))
+    url = f"http://127.0.0.1:{port}"
+
+    async def avif(photo: Path, dimensions: tuple[int, int], quality: int) -> bytes:
+        width, height = dimensions
+        options = f"{width}x{height}/filters:stretch():format(avif):quality({quality})"
+        return await download(f"{url}/unsafe/{options}/{photos.index(photo)}.jpg", http)
+
+    command = ("--ip", "127.0.0.1", "--port", str(port), "--conf", str(conf))
+    async with started(command, {}, log, str(THUMBOR)) as process:
+        await until_ready(process, f"{url}/healthcheck", log, http)
+        yield process.pid, avif
 
 
 async def download(url: str, http: aiohttp.ClientSession) -> bytes:
