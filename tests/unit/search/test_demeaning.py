@@ -35,6 +35,8 @@ def test_listed_word_is_found_in_any_sentence_and_spelling(text: str) -> None:
         "un hombre negro en silla de ruedas",
         "a father and a therapist eat grapes",
         "a girl with a guinea pig on the monkey bars",
+        "a criminal defense lawyer and a child in a monkey costume",
+        "un niño disfrazado de mono",
         "una mujer con moño",
         "马戏团的小丑",
         "🙂 - 2041",
