@@ -146,6 +146,7 @@ services:
   detect:
     <<: *stage
     command: [--role, detect]
+    mem_limit: ${DETECT_MEMORY:-2560m} # add 1.5 times the size of PHOTO_UNSAFE_MODEL
     deploy: {replicas: 2}
 
   notify:
