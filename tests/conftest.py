@@ -10,8 +10,9 @@ import psutil
 import pytest
 import structlog
 
-from photo_pipeline.detectors.inference.model_settings import ModelSettings, use_model_settings
+from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.running.garbage import collect_seldom, keep_freed_memory
+from photo_pipeline.settings import WorkSettings
 from support.models import change_model_settings, download_models
 from support.servers.template import end_templates
 
@@ -71,7 +72,7 @@ def no_understanding() -> Iterator[None]:
     """Turn SigLIP off in this process, because it doubles the CPU time of ``detect``."""
     change_model_settings(understanding="off")
     yield
-    use_model_settings(ModelSettings(understanding="off"))  # also what the test has changed
+    use_model_settings(WorkSettings(understanding="off"))  # also what the test has changed
 
 
 @pytest.fixture

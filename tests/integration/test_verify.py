@@ -15,6 +15,7 @@ import pytest
 from PIL import Image, ImageOps
 
 from photo_pipeline.content_credentials.certificate import read_certificate
+from photo_pipeline.detectors.models import chosen
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.imaging.metadata.file_metadata import save_options
@@ -27,6 +28,7 @@ from photo_pipeline.storage.photos import Photos
 from photo_pipeline.tools.verify.run import _photo_check
 from support import stored_photos
 from support.certificates import make_certificate
+from support.classifiers import colour_classifier, write_files
 from support.pipeline import make_photo
 from support.servers.commands import NO_UNDERSTANDING, run_command
 from support.servers.processes import Space
@@ -102,11 +104,15 @@ async def test_one_leak_and_one_inverted_rendition_among_200_are_reported(
     assert any(violation["value"].startswith("gps: ") for violation in report["violations"])
 
 
-async def test_child_processes_do_not_load_siglip(blobs: Blobs) -> None:
-    before = set(psutil.Process().children())
-    async with _photo_check(blobs, ANY, WorkSettings(understanding="search"), jobs=1):
+async def test_needs_neither_siglip_nor_the_nsfw_model(blobs: Blobs, tmp_path: Path) -> None:
+    folder, before = tmp_path / "model", set(psutil.Process().children())
+    work = WorkSettings(understanding="search", unsafe_model=str(folder), unsafe_labels=("red",))
+    async with _photo_check(blobs, ANY, work, jobs=1):
         (child,) = set(psutil.Process().children()) - before
-        assert "--understanding=off" in child.cmdline()
+        assert '"understanding": "off"' in " ".join(child.cmdline())
+        assert chosen(["unsafe"]) == {}
+        write_files(folder, colour_classifier())
+        assert chosen(["unsafe"]), "with the model, recipes match those of the workers"
 
 
 async def test_an_intact_store_has_no_violation(

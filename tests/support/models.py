@@ -1,7 +1,6 @@
 """Select and download the models of this process."""
 
 import asyncio
-from dataclasses import replace
 from typing import Any
 
 from photo_pipeline.detectors.inference.model_settings import model_settings, use_model_settings
@@ -9,8 +8,8 @@ from photo_pipeline.model_download.download import all_missing, all_models, down
 
 
 def change_model_settings(**changes: Any) -> None:
-    """Change some fields of ``ModelSettings``; ``conftest.py`` resets them after each test."""
-    use_model_settings(replace(model_settings(), **changes))
+    """Change some fields of ``model_settings()``; ``conftest.py`` resets them after each test."""
+    use_model_settings(model_settings().model_copy(update=changes))
 
 
 def download_models() -> None:

@@ -62,7 +62,7 @@ def set_up(*, quiet: bool = False, plain: bool = False) -> "Settings":
 
 
 def prepare_process(settings: "Settings", *, quiet: bool = False, plain: bool = False) -> None:
-    from photo_pipeline.detectors.inference.model_settings import ModelSettings, use_model_settings
+    from photo_pipeline.detectors.inference.model_settings import use_model_settings
     from photo_pipeline.running.lifecycle import raise_open_files_limit
     from photo_pipeline.running.log import set_up_logging
 
@@ -71,7 +71,7 @@ def prepare_process(settings: "Settings", *, quiet: bool = False, plain: bool = 
         process = process.model_copy(update={"log_level": "warning"})
     set_up_logging(process, plain=plain and "log_format" not in process.model_fields_set)
     raise_open_files_limit()
-    use_model_settings(ModelSettings.without_objects(settings.work))
+    use_model_settings(settings.work, objects=False)
 
 
 def check_start(roles: Collection[str], settings: "Settings") -> None:

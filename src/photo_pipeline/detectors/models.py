@@ -8,16 +8,17 @@ three digits; it exists for x86-64 Linux and Python 3.11 to 3.13.
 """
 
 from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
 from functools import cache, partial
 from importlib.util import find_spec
 from pkgutil import resolve_name
 from typing import Final
 
-from photo_pipeline.detectors.inference.classifier_files import classifier_fingerprint
+from photo_pipeline.detectors.inference.classifier_files import classifier_fingerprint, sha256_of
 from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.model_files import Model, missing_runtime
 from photo_pipeline.detectors.inference.model_settings import model_settings
-from photo_pipeline.detectors.inference.object_model import check_class_names, object_model_sha256
+from photo_pipeline.detectors.inference.object_model import check_class_names
 from photo_pipeline.detectors.inference.problems import (
     ModelFileError,
     ModelProblem,
@@ -244,11 +245,14 @@ def chosen(wanted: Collection[str]) -> dict[str, str]:
 
     The other models change only with their detector's version.
     """
-    sources: dict[str, Callable[[], str | None]]
-    sources = {
-        OBJECTS: object_model_sha256,
+    object_model, hashes = model_settings().object_model, dict[str, str]()
+    sources: dict[str, Callable[[], str | None]] = {
+        OBJECTS: lambda: sha256_of(object_model) if object_model else None,
         "faces": face_model_sha256,
         "unsafe": classifier_fingerprint,
     }
-    hashes = {name: get_sha256() for name, get_sha256 in sources.items() if name in wanted}
-    return {name: sha256 for name, sha256 in hashes.items() if sha256}
+    for name, get_sha256 in sources.items():
+        with suppress(OSError):  # the operator's files may be missing on this machine
+            if name in wanted and (sha256 := get_sha256()):
+                hashes[name] = sha256
+    return hashes

@@ -133,7 +133,7 @@ async def download_classifier() -> None:
 
 def copy_packaged_models() -> None:
     """Copy the models of installed packages to ``PHOTO_MODELS_DIR``; may raise OSError."""
-    if not model_settings().folder:
+    if not model_settings().models_dir:
         return
     for model in (UNSAFE_MODEL, PACKAGED_FACE_MODEL):
         with suppress(ModelUnavailableError):  # ``missing()`` reports the model if it is needed
@@ -194,7 +194,7 @@ async def _download(name: str) -> DownloadError | None:
     try:
         process = await asyncio.create_subprocess_exec(
             *(sys.executable, "-m", "photo_pipeline.model_download.hub_download"),
-            *(name, str(PROGRESS_INTERVAL_S), model_settings().folder or ""),
+            *(name, str(PROGRESS_INTERVAL_S), model_settings().models_dir or ""),
             stdin=DEVNULL,
             stdout=PIPE,
             start_new_session=True,  # Ctrl-C must not look like a failed download

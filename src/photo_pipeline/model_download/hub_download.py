@@ -38,11 +38,12 @@ from photo_pipeline.detectors.inference.classifier_files import (
 )
 from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.model_folder import prepare_path
-from photo_pipeline.detectors.inference.model_settings import ModelSettings, use_model_settings
+from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.models import verification_problem
 from photo_pipeline.http.retry_after import retry_after_s
 from photo_pipeline.model_download.download import MODELS, DownloadError
+from photo_pipeline.settings import WorkSettings
 
 MIN_PROGRESS_BYTES: Final = 256 * 1024  # in 30 s, about 70 kbit/s
 RECONNECT_DELAY_S: Final = 0.5
@@ -246,5 +247,5 @@ def _requiring_progress(interval_s: float) -> Iterator[Callable[[int], None]]:
 
 
 if __name__ == "__main__":
-    use_model_settings(ModelSettings(folder=Path(sys.argv[3]) if sys.argv[3] else None))
+    use_model_settings(WorkSettings(models_dir=Path(sys.argv[3]) if sys.argv[3] else None))
     sys.exit(main(sys.argv[1], float(sys.argv[2])))

@@ -11,9 +11,10 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.detectors.inference.model_settings import ModelSettings, use_model_settings
+from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.inference.siglip import load_text_model, text_vector
+from photo_pipeline.settings import WorkSettings
 
 MAX_CACHED: Final = 1000  # each page of a search asks for the same text
 
@@ -22,7 +23,7 @@ def main() -> None:
     """Serve texts; the only argument is PHOTO_MODELS_DIR, if that is set."""
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.SIG_IGN)  # the parent ends this process when it is done
-    use_model_settings(ModelSettings(folder=Path(sys.argv[1]) if sys.argv[1:] else None))
+    use_model_settings(WorkSettings(models_dir=Path(sys.argv[1]) if sys.argv[1:] else None))
     try:
         load_text_model()
     except (ModelUnavailableError, ImportError) as reason:

@@ -23,8 +23,8 @@ from photo_pipeline.stages import load
 from support.models import change_model_settings
 from support.paths import SAMPLES
 
-OTHER_MODELS = ("--models-dir", "--object-", "--unsafe-model")
-"""Arguments of a child process that needs other models than the template has loaded."""
+OTHER_MODELS = ('"models_dir"', '"object_model"', '"unsafe_model"')
+"""Settings of a child process that needs other models than the template has loaded."""
 MODELS_FOLDER = cache_folder()
 """The folder of the template's models. A fork with another home folder has its own."""
 
@@ -65,7 +65,7 @@ def load_siglip() -> list[object]:
 def forget_models_unless_usual(arguments: Sequence[str], *, is_text_model: bool) -> None:
     """Leave each model only to a child process that would load the same one."""
     same_folder = cache_folder() == MODELS_FOLDER
-    is_usual = same_folder and not any(each.startswith(OTHER_MODELS) for each in arguments)
+    is_usual = same_folder and not any(name in " ".join(arguments) for name in OTHER_MODELS)
     if not (is_usual and "--stage=detect" in arguments):
         for cached in (
             *(detector._load_once, siglip._image_session),

@@ -50,7 +50,7 @@ def folder(tmp_path: Path) -> Iterator[Path]:
     """An empty folder of models, which this process uses."""
     path = tmp_path / "models"
     path.mkdir()
-    change_model_settings(folder=path)
+    change_model_settings(models_dir=path)
     _forget_model()
     yield path
     _forget_model()

@@ -206,7 +206,7 @@ def test_configured_folder_replaces_the_cache_and_others_can_read_it(
 ) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     model_folder.store("model", b"abc")
-    change_model_settings(folder=tmp_path / "models")
+    change_model_settings(models_dir=tmp_path / "models")
     assert model_folder.read_stored("model", ABC) is None
     model_folder.store("model", b"abc")
     assert (tmp_path / "models/model").stat().st_mode & 0o777 == 0o644

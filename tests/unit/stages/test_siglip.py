@@ -72,7 +72,7 @@ def test_model_runs_once_per_picture() -> None:
 
 @pytest.mark.usefixtures("understanding")
 def test_damaged_model_is_not_loaded(tmp_path: Path) -> None:
-    change_model_settings(folder=tmp_path)
+    change_model_settings(models_dir=tmp_path)
     (tmp_path / models.IMAGE_MODEL.stored_name).write_bytes(b"damaged")
     with pytest.raises(ModelUnavailableError, match="another sha256"):
         models.IMAGE_MODEL.path()

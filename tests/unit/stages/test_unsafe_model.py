@@ -149,7 +149,7 @@ def test_labels_may_contain_spaces_and_need_a_model() -> None:
 @pytest.fixture
 async def hub(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[MockHub]:
     """A hub that this process uses, and the setting for its repository ``a/b``."""
-    change_model_settings(folder=tmp_path / "models", unsafe_model="a/b@v1")
+    change_model_settings(models_dir=tmp_path / "models", unsafe_model="a/b@v1")
     async with mock_hub() as hub:
         template = hub.url + "/{repo_id}/resolve/{revision}/{filename}"
         monkeypatch.setattr(constants, "HUGGINGFACE_CO_URL_TEMPLATE", template)

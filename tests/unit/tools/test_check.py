@@ -103,7 +103,7 @@ async def test_refused_formats_are_shown() -> None:
 async def test_search_reports_what_works_without_the_text_model(
     level: str, verdict: Severity, text: str, tmp_path: Path
 ) -> None:
-    change_model_settings(folder=tmp_path)
+    change_model_settings(models_dir=tmp_path)
     finding = await dict(checks(["search"], read_settings({"PHOTO_UNDERSTANDING": level})))[
         "search"
     ]()

@@ -44,7 +44,7 @@ COMMAND = (sys.executable, "-m", "photo_pipeline", "download-models")
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
     path = tmp_path / "models"
-    change_model_settings(folder=path)
+    change_model_settings(models_dir=path)
     path.mkdir()
     return path
 

@@ -59,7 +59,7 @@ class Model:
     def _locate(self) -> Path:
         if problem := missing_runtime():
             raise ModelFileError(problem)
-        folder = model_settings().folder
+        folder = model_settings().models_dir
         if folder and (path := folder / self.file).is_file():
             return path
         try:

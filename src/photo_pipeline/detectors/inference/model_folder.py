@@ -16,7 +16,7 @@ READABLE: Final = 0o644  # One user may fill the folder of models for another us
 
 def stored_path(name: str) -> Path | None:
     """Return where the file *name* is stored, or None if there is no folder for models."""
-    folder = model_settings().folder or cache_folder()
+    folder = model_settings().models_dir or cache_folder()
     return folder / name if folder else None
 
 
@@ -41,7 +41,7 @@ def prepare_path(name: str) -> Path:
     """Create the folder of models, and return the path of *name* in it; may raise OSError."""
     if (path := stored_path(name)) is None:
         raise OSError("no folder for models: set PHOTO_MODELS_DIR, XDG_CACHE_HOME or HOME")
-    mode = SHARED if model_settings().folder else PRIVATE
+    mode = SHARED if model_settings().models_dir else PRIVATE
     path.parent.mkdir(mode=mode, parents=True, exist_ok=True)
     return path
 

@@ -1,22 +1,11 @@
-"""Read the hash and the class names of the operator's object model."""
+"""Read the class names of the operator's object model."""
 
 from functools import cache
 from pathlib import Path
 from unicodedata import normalize
 
-from photo_pipeline.detectors.inference.classifier_files import sha256_of
-from photo_pipeline.detectors.inference.model_settings import model_settings
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.text.user_input import read_text, split_lines
-
-
-def object_model_sha256() -> str | None:
-    """Return the SHA-256 of the object model, or None if there is none or it cannot be read."""
-    path = model_settings().object_model
-    try:
-        return None if path is None else sha256_of(path)
-    except OSError:
-        return None
 
 
 def read_class_names(path: Path) -> tuple[str, ...]:

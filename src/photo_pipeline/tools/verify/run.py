@@ -11,6 +11,7 @@ from typing import Final
 from rich.console import Console
 from rich.progress import Progress, SpinnerColumn, TextColumn, TimeElapsedColumn
 
+from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.removal.takedowns import TakedownKind
 from photo_pipeline.domain.status import PhotoStatus
@@ -114,9 +115,11 @@ async def _photo_check(
     blobs: Blobs, owners: MongoOwners, settings: WorkSettings, jobs: int
 ) -> AsyncIterator[PhotoCheck]:
     stages = {name: stage for name in stage_names() if (stage := load(name)).check is not None}
-    # Tags are not checked, so the child processes need not load SigLIP.
-    work = settings.model_copy(update={"concurrency": jobs, "understanding": "off"})
+    # Tags and NSFW scores are not checked, so the child processes need neither model.
+    kept = settings.model_dump(exclude={"unsafe_model", "unsafe_labels"})
+    work = WorkSettings.model_construct(**kept | {"concurrency": jobs, "understanding": "off"})
     async with sandbox(tuple(stages), work) as executor:
+        use_model_settings(settings)  # recipes include the hash of the NSFW model
         yield PhotoCheck(blobs=blobs, stages=stages, sandbox=executor, owners=owners)
 
 

@@ -7,6 +7,7 @@ it may read. It confines itself (``barrier.py``) before it reads the first packe
 import argparse
 import ctypes
 import gc
+import json
 import os
 import resource
 import signal
@@ -15,13 +16,12 @@ import sys
 import traceback
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from dataclasses import fields
 from pathlib import Path
 from typing import Any, BinaryIO, Final
 
 from photo_pipeline.content_credentials.embedding import removed
 from photo_pipeline.content_credentials.reading import use_trust_list
-from photo_pipeline.detectors.inference.model_settings import ModelSettings, use_model_settings
+from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.domain.dead_letters.error_origin import origin_of
 from photo_pipeline.domain.stage import ORIGINAL, Stage
 from photo_pipeline.errors import (
@@ -33,6 +33,7 @@ from photo_pipeline.errors import (
 from photo_pipeline.imaging.decode.out_of_memory import is_out_of_memory
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.imaging.metadata.upload import read_upload
+from photo_pipeline.settings import WorkSettings
 from photo_pipeline.stages import load
 from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.worker.sandbox import memory, protocol
@@ -52,13 +53,7 @@ def main() -> None:
     parser.add_argument("--confined", action="store_true")
     parser.add_argument("--memory-bytes", type=int, required=True)
     parser.add_argument("--max-pixels", type=int, required=True)
-    parser.add_argument("--understanding", default="off")
-    parser.add_argument("--models-dir", dest="folder", type=Path)
-    parser.add_argument("--object-model", type=Path)
-    parser.add_argument("--object-labels", type=Path)
-    parser.add_argument("--unsafe-model")
-    parser.add_argument("--unsafe-label", dest="unsafe_labels", action="append")
-    parser.add_argument("--trust-list", type=Path)
+    parser.add_argument("--settings", type=json.loads, required=True)
     arguments = parser.parse_args()
     for number in (signal.SIGINT, signal.SIGTERM):
         # These signals may go to a whole group of processes, but only the parent may stop a child.
@@ -68,9 +63,9 @@ def main() -> None:
     _set_limits(arguments.memory_bytes)
     memory.report_out_of_memory_crashes()
     limit_pixels(arguments.max_pixels)
-    models = {field.name: getattr(arguments, field.name) for field in fields(ModelSettings)}
-    use_model_settings(ModelSettings(**models))
-    use_trust_list(arguments.trust_list)
+    settings = WorkSettings(**arguments.settings)
+    use_model_settings(settings)
+    use_trust_list(settings.c2pa_trust_file)
     stages = {name: load(name) for name in arguments.stage}
     try:
         for stage in stages.values():

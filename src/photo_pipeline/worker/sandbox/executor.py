@@ -11,7 +11,7 @@ access. Such stages get separate child processes.
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import groupby
 from typing import Any, BinaryIO, Final, NamedTuple
 
@@ -19,7 +19,7 @@ import structlog
 from pydantic import TypeAdapter
 
 from photo_pipeline.content_credentials.reading import use_trust_list
-from photo_pipeline.detectors.inference.model_settings import ModelSettings, use_model_settings
+from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Output
@@ -105,10 +105,7 @@ async def sandbox(stages: Sequence[str], settings: WorkSettings) -> AsyncIterato
     stages can be confined, the confined and the unconfined stages each get that many.
     """
     # The worker runs no model, but needs these settings to decide whether to reuse a detection.
-    models = ModelSettings.without_objects(settings)
-    use_model_settings(
-        replace(models, object_model=settings.object_model, object_labels=settings.object_labels)
-    )
+    use_model_settings(settings)
     use_trust_list(settings.c2pa_trust_file)  # report an invalid file before any child starts
     confined = {name: load(name).confined for name in stages}
     if undeclared := [name for name in stages if confined[name] is None]:
