@@ -81,9 +81,9 @@ async def test_on_demand_sizes_are_served_by_url(
     photo_id = await fleet.upload(api, SAMPLES / "fig-cutout-alpha.png", preset="small")
     await fleet.outcome(api, photo_id)
     for accept, format_ in ((CHROME, "AVIF"), ("image/webp", "WEBP"), ("*/*", "PNG")):
-        for width in (16, 3840):
+        for width, expected in ((16, format_), (3840, format_.replace("AVIF", "WEBP"))):
             _, cutout = await fetch(f"/photos/{photo_id}/w{width}", accept)
-            assert (cutout.format, cutout.mode) == (format_, "RGBA")
+            assert (cutout.format, cutout.mode) == (expected, "RGBA")
 
 
 async def _sizes_outlast_their_clients(

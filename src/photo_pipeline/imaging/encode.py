@@ -27,7 +27,6 @@ forward_moved_names(__name__)
 QUALITY: Final = {"jpeg": 82, "webp": 82, "avif": 60}
 MIN_QUALITY: Final = 60
 """The minimum JPEG quality: below it, blocks become visible in a photograph that had none."""
-COARSE_QUALITY: Final = 70  # At 60, an AVIF has 0.9 times the bytes of the JPEG; at 40, 1.1 times.
 JPEG_EXCESS: Final = {"jpeg": 1.0, "webp": 1.2, "avif": 1.7}
 """How many times larger a JPEG is than each format, for a photograph that is re-encoded."""
 
@@ -119,11 +118,6 @@ def no_better_than(source: bytes, encoding: E, image: Image.Image) -> E:
     return encoding.model_copy(update={"quality": min(quality, QUALITY[format_])})
 
 
-def is_coarse(picture: Picture) -> bool:
-    """Return whether *picture* is a JPEG that a conversion to AVIF or WebP would hardly shrink."""
-    return picture.format == "jpeg" and _quality_of_jpeg(picture.data) < COARSE_QUALITY
-
-
 def _quality_of_jpeg(source: bytes) -> int:
     """Return the quality at which the encoder is about as coarse as the JPEG *source*."""
     with only_our_errors():
@@ -195,10 +189,8 @@ def no_larger_than(
     is_free = encoding.quality is None and encoding.format in (AUTO, "jpeg")
     if len(picture.data) <= len(source) or not is_free or sniff(source[:HEAD_BYTES]) != "jpeg":
         return picture
-    quality, settings = (
-        _quality_of_jpeg(source),
-        encoding.model_dump(include={"progressive", "chroma"}),
-    )
+    quality = _quality_of_jpeg(source)
+    settings = encoding.model_dump(include={"progressive", "chroma"})
     if encoding.format == AUTO and _jpeg_settings(source)["chroma"] == "4:4:4":
         settings["chroma"] = "4:4:4"
     trials = [{"quality": quality, "effort": OPTIMIZED_JPEG}]  # the same pixels in fewer bytes

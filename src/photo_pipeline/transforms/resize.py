@@ -19,7 +19,6 @@ from photo_pipeline.domain.stage import (
     ALT_TEXT,
     ANIMATED,
     CAPTION,
-    COMPRESSED,
     CREDENTIALS,
     DATA_MINING,
     EDITED,
@@ -39,13 +38,7 @@ from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
 from photo_pipeline.imaging.decode import animation
 from photo_pipeline.imaging.decode.opening import Opened, displayed_size, open_noted
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
-from photo_pipeline.imaging.encode import (
-    encode,
-    encode_animation,
-    is_coarse,
-    no_better_than,
-    no_larger_than,
-)
+from photo_pipeline.imaging.encode import encode, encode_animation, no_better_than, no_larger_than
 from photo_pipeline.imaging.gain_map.renditions import GainMaps
 from photo_pipeline.imaging.graphics import encode_graphic, encode_photo, is_graphic
 from photo_pipeline.imaging.metadata.upload import Upload, fitted, read_upload
@@ -72,7 +65,7 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
     receipt. The facts are:
 
     - ``width`` and ``height`` in pixels, as displayed, and ``placeholder``, a tiny WebP as data URI
-    - ``animated``, ``transparent``, ``graphic`` and ``compressed``, only if true
+    - ``animated``, ``transparent`` and ``graphic``, only if true
     - ``hdr``: the highlights of renditions with a gain map, in stops above white
     - ``notes``: the code and message of each deviation from the preset
     - ``origin``, ``data_mining``, ``alt_text``, ``headline``, ``caption``, ``keywords``, if present
@@ -113,7 +106,7 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
     box = parameters.watermark_box
     return Output(
         pictures=checked,
-        facts=_facts(source, stills.smallest, checked, notes)
+        facts=_facts(source, stills.smallest, notes)
         | ({WATERMARK_SHARE: shown_share(box, source.plans[0].region)} if box else {})
         | hdr
         | _labels(source.upload, parameters.metadata)
@@ -304,9 +297,7 @@ def _is_animation(original: bytes, plan: Framed, notes: list[Note]) -> bool:
     return False
 
 
-def _facts(
-    source: _Source, smallest: Image.Image, pictures: Sequence[Picture], notes: Sequence[Note]
-) -> dict[str, Any]:
+def _facts(source: _Source, smallest: Image.Image, notes: Sequence[Note]) -> dict[str, Any]:
     tiny = shrink(smallest, fit(smallest.size, PLACEHOLDER_SIDE))
     data = b64encode(encode("placeholder", tiny, PLACEHOLDER).data).decode()
     facts: dict[str, Any] = {
@@ -317,7 +308,6 @@ def _facts(
         ANIMATED: animation.is_animated(source.data),
         TRANSPARENT: is_transparent(source.image),
         GRAPHIC: source.is_graphic,
-        COMPRESSED: any(is_coarse(each) for each in pictures if each.width == source.displayed[0]),
         "notes": [asdict(note) for note in notes],
     }
     return {name: value for name, value in facts.items() if value}

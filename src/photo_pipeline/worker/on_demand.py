@@ -12,7 +12,7 @@ from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, sized_picture
-from photo_pipeline.domain.pictures.size_sources import SizeSource, sources
+from photo_pipeline.domain.pictures.size_sources import sources
 from photo_pipeline.domain.stage import ORIGINAL, Output
 from photo_pipeline.errors import MalformedMessageError, PhotoPipelineError
 from photo_pipeline.storage.blobs import Blobs, size_key, stored_size
@@ -97,11 +97,9 @@ class Sizes:
         key = size_key(picture)
         if await stored_size(self.blobs, key) or not await self.uses.claim(key, self.worker):
             return
-        source, data = await self._read(picture)
-        data = await watermarked_crop(picture, self._run, self.blobs, self.owners) or data
-        (made,) = (await self._run(Step(RESIZE, source.parameters), {ORIGINAL: data})).pictures
+        data = await self._render(picture)
         await self._make_room(picture)
-        await self.blobs.write(key, made.data)
+        await self.blobs.write(key, data)
         current = sized_picture(await self.photos.get(photo.id), picture.size, picture.format)
         if not current or size_key(current) != key or current.photo.last_edit != photo.last_edit:
             await self.blobs.delete(key)  # the cleanup after a deletion or edit may have missed it
@@ -116,9 +114,13 @@ class Sizes:
         if picture.size.is_custom(picture.photo):
             await trim_sizes(picture.photo, size_key(picture), self.blobs, self.uses)
 
-    async def _read(self, picture: SizedPicture) -> tuple[SizeSource, bytes]:
-        *preferred, fallback = sources(picture)
-        for source in preferred:
-            with suppress(PhotoPipelineError):  # an original may have moved to cold storage
-                return source, await self.blobs.read(source.key)
-        return fallback, await self.blobs.read(fallback.key)
+    async def _render(self, picture: SizedPicture) -> bytes:
+        crop = await watermarked_crop(picture, self._run, self.blobs, self.owners)
+        for key, parameters in sources(picture):
+            try:
+                inputs = {ORIGINAL: crop or await self.blobs.read(key)}
+                return (await self._run(Step(RESIZE, parameters), inputs)).pictures[0].data
+            except PhotoPipelineError:  # a better source may be archived, or exceed a limit
+                if key == picture.source.key:
+                    raise
+        raise AssertionError("the picture's own source comes last")

@@ -67,8 +67,10 @@ async def test_concurrent_requests_make_a_size_once(photo: Photo, client: Client
     ("name", "accept", "content_type", "varies"),
     [
         ("w320", "image/avif,image/webp,*/*", "image/avif", True),
-        ("w3840", "image/avif,image/webp,image/apng,image/*,*/*;q=0.8", "image/avif", True),
-        ("w3840", "image/webp,image/png,image/*;q=0.8", "image/webp", True),
+        ("w320", "image/avif,image/webp,image/apng,image/*,*/*;q=0.8", "image/avif", True),
+        ("w3840", "image/avif,image/webp,*/*", "image/jpeg", True),
+        ("w3840.avif", "*/*", "image/avif", False),
+        ("w320", "image/webp,image/png,image/*;q=0.8", "image/webp", True),
         ("w320", "image/avif;q=0.5, IMAGE/WEBP", "image/webp", True),
         ("w320", "image/avif; q=0,image/webp;q=0.0,*/*", "image/jpeg", True),
         ("w320", "image/jpeg,image/avif;q=0.9", "image/jpeg", True),
@@ -90,8 +92,8 @@ async def test_extension_or_accept_selects_the_format(
         assert response.content_type == content_type
         assert ("Vary" in response.headers) is varies
         extension = re.sub("jpeg", "jpg", content_type.partition("/")[2])
-        width = 1000 if name == "w3840" else 320
-        assert f'filename="photo-w{width}.{extension}"' in response.headers["Content-Disposition"]
+        stem = {"w3840": "one", "w3840.avif": "w1000"}.get(name, "w320")
+        assert f'filename="photo-{stem}.{extension}"' in response.headers["Content-Disposition"]
 
 
 async def test_larger_picture_is_served_without_a_worker(

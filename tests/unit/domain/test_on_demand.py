@@ -180,6 +180,7 @@ def test_the_fallback_format_keeps_transparency(alpha: int, expected: str, has_f
 
 
 CHROME = ("avif", "webp", "jpeg", "png")
+DONE = {"original": "original", "format": "jpeg", "status": PhotoStatus.DONE}
 
 
 def served(photo: Photo, size: Size, accepted: tuple[str, ...] = CHROME) -> tuple[str, str]:
@@ -192,8 +193,8 @@ def served(photo: Photo, size: Size, accepted: tuple[str, ...] = CHROME) -> tupl
 
 def test_sizes_above_the_largest_rendition_share_one_picture() -> None:
     photo = photo_of(LARGE, SMALL)
-    assert {served(photo, Size(width)) for width in (1280, 1600, 3840)} == {("w1280", "avif")}
-    assert {served(photo, Size(None, height)) for height in (960, 3840)} == {("h960", "avif")}
+    assert {served(photo, Size(width)) for width in (1280, 1600, 3840)} == {("w1280", "jpeg")}
+    assert {served(photo, Size(None, height)) for height in (960, 3840)} == {("h960", "jpeg")}
 
 
 def test_hdr_photo_stays_jpeg_where_that_has_a_gain_map() -> None:
@@ -207,7 +208,7 @@ def test_rendition_with_embedded_credentials_is_not_converted(kind: str, format_
     signed = Credentials(
         kind=kind, bytes=1, sha256="a", parent="none", signer="b", unsigned_sha256="c"
     )
-    photo = photo_of(LARGE.model_copy(update={"credentials": signed}))
+    photo = photo_of(LARGE.model_copy(update={"credentials": signed})).model_copy(update=DONE)
     assert served(photo, Size(3840)) == ("w1280", format_)
     assert served(photo, Size(960)) == ("w960", "avif")
 
@@ -244,20 +245,18 @@ def test_avif_of_a_transparent_photo_is_not_made_from_its_jpeg() -> None:
 def test_worker_prefers_a_larger_file_only_if_it_shows_the_same(
     renditions: tuple[Rendition, ...], preset: dict[str, object], width: int, keys: list[str]
 ) -> None:
-    done = {"original": "original", "format": "jpeg", "status": PhotoStatus.DONE}
-    photo = photo_of(*renditions, **preset).model_copy(update=done)
+    photo = photo_of(*renditions, **preset).model_copy(update=DONE)
     picture = sized_picture(photo, Size(width), "avif")
     assert picture
-    assert [source.key for source in sources(picture)] == keys
+    assert [key for key, _ in sources(picture)] == keys
 
 
 def test_box_gets_no_more_detail_than_the_largest_rendition() -> None:
-    done = {"original": "original", "format": "jpeg", "status": PhotoStatus.DONE}
-    photo = photo_of(LARGE).model_copy(update=done)
+    photo = photo_of(LARGE).model_copy(update=DONE)
     for size, keys in ((Size(900, 900), ["original", "1280"]), (Size(1200, 1200), ["1280"])):
         picture = sized_picture(photo, size, "avif")
         assert picture
-        assert [source.key for source in sources(picture)] == keys
+        assert [key for key, _ in sources(picture)] == keys
 
 
 MARK = {"box": [0.7, 0.9, 0.2, 0.05]}
@@ -285,7 +284,8 @@ def test_larger_source_must_have_the_same_watermark(
     photo = with_slot(photo, "watermark", facts={"text": "Ana", "marks": marks})
     picture = sized_picture(photo.model_copy(update={"preset": preset}), Size(480), "avif")
     assert picture
-    assert next(sources(picture)).key == key
+    assert next(sources(picture))[0] == key
+    assert served(picture.photo, Size(640))[1] == ("avif" if key.startswith("1280") else "jpeg")
 
 
 def uploaded(data: bytes) -> tuple[Photo, dict[str, bytes]]:
@@ -304,8 +304,8 @@ def download(photo: Photo, files: dict[str, bytes], width: int, accepted: tuple[
     assert picture
     if picture.source_suffices:
         return files[picture.source.key]
-    source = next(sources(picture))
-    output = resize(files[source.key], ResizeParameters.model_validate(source.parameters))
+    key, parameters = next(sources(picture))
+    output = resize(files[key], ResizeParameters.model_validate(parameters))
     assert not output.facts
     return output.pictures[0].data
 
@@ -340,11 +340,57 @@ def test_graphic_that_is_stored_as_jpeg_is_never_a_lossy_webp() -> None:
     assert served(photo, Size(640), CHROME[1:]) == ("w640", "jpeg")
 
 
-@pytest.mark.parametrize(("quality", "format_"), [(40, "jpeg"), (80, "avif")])
-def test_conversion_never_enlarges_a_jpeg(quality: int, format_: str) -> None:
-    photo, files = uploaded(save(Image.open(SAMPLES / "cat-small.jpg"), "JPEG", quality=quality))
-    assert [served(photo, Size(width))[1] for width in (256, 640)] == ["avif", format_]
-    assert len(download(photo, files, 640, CHROME)) <= len(files["640"])
+def test_small_photo_is_not_converted_at_its_own_size() -> None:
+    photo, _ = uploaded(save(Image.open(SAMPLES / "cat-small.jpg"), "JPEG", quality=40))
+    photo = photo.model_copy(update=DONE | {"bytes": 1_000_000})  # mostly metadata
+    assert [served(photo, Size(width))[1] for width in (256, 640)] == ["avif", "jpeg"]
+
+
+WEBP = rendition("1280", "resize", 1280, 960, format="webp")
+PNG = rendition("1280", "resize", 1280, 960, format="png")
+NO_ORIGINAL = {"format": "heic"}
+
+
+@pytest.mark.parametrize(
+    ("renditions", "changes", "format_"),
+    [
+        ((LARGE,), {}, "avif"),
+        ((LARGE,), NO_ORIGINAL, "jpeg"),
+        ((LARGE, rendition("2048", "resize", 2048, 1536)), NO_ORIGINAL, "avif"),
+        ((LARGE, rendition("2048", "resize", 1400, 1050)), NO_ORIGINAL, "jpeg"),
+        ((LARGE, WATERMARKED), {}, "jpeg"),
+        ((LARGE,), {"preset": Preset(name="p", stages={"resize": {"quality": 50}})}, "jpeg"),
+        ((WEBP,), {}, "webp"),
+        ((PNG,), {}, "png"),
+        ((PNG.model_copy(update={"bytes": 1_000_000}),), {}, "avif"),
+    ],
+)
+def test_stored_file_is_converted_only_from_a_better_source(
+    renditions: tuple[Rendition, ...], changes: dict, format_: str
+) -> None:
+    photo = photo_of(*renditions).model_copy(update=DONE | changes)
+    assert served(photo, Size(1280)) == ("w1280", format_)
+    assert served(photo, Size(1280, format="avif")) == ("w1280", "avif")
+
+
+@pytest.mark.parametrize(
+    ("table", "facts", "key"),
+    [
+        ({}, {}, "big"),
+        ({"quality": 20}, {}, "1280"),
+        ({"format": "avif"}, {}, "1280"),
+        ({"background": "#000000"}, {"transparent": True}, "1280"),
+    ],
+)
+def test_larger_source_must_not_be_coarser_or_on_another_background(
+    table: dict[str, object], facts: dict[str, bool], key: str
+) -> None:
+    big = rendition("big", "resize", 2048, 1536, format=table.get("format", "jpeg"))
+    preset = Preset(name="p", stages={"resize": {"renditions": [{"name": "big"} | table]}})
+    photo = with_slot(photo_of(LARGE, big), "resize", facts=facts)
+    picture = sized_picture(photo.model_copy(update={"preset": preset}), Size(960), "avif")
+    assert picture
+    assert next(sources(picture))[0] == key
 
 
 def test_srcset_auto_is_signed_and_skips_names_of_renditions() -> None:

@@ -16,8 +16,10 @@ from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.runs.editing import with_edit
 from photo_pipeline.domain.stage import Output, Picture
+from photo_pipeline.errors import MemoryLimitError
 from photo_pipeline.outbox import erase_bytes
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.blobs import is_size
@@ -145,6 +147,15 @@ async def test_failure_does_not_stop_other_sizes(world: World, photo: Photo) -> 
     sizes = worker(world, QuickSandbox(AsyncMock(side_effect=[ValueError, None])))
     await deliver(sizes, photo, ["w160", "w320"])
     await run_until_stored(sizes, world, "w320")
+
+
+async def test_size_is_made_from_its_rendition_if_a_better_source_fails(
+    world: World, photo: Photo, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(SizedPicture, "has_better_original", True)
+    sandbox = QuickSandbox(AsyncMock(side_effect=[MemoryLimitError("too large"), None]))
+    await worker(world, sandbox).make(message(photo, "w960"))
+    assert (sandbox.made, stored(world)) == (["w960", "w960"], {"w960"})
 
 
 async def test_two_workers_make_a_size_once(world: World, photo: Photo) -> None:

@@ -10,15 +10,20 @@ from base64 import b64decode
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
+from itertools import takewhile
+from math import prod
 from typing import Any, Final, Self
 
 from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
 from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
 from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.pictures.personal_watermark import WATERMARK, drawn_texts
 from photo_pipeline.domain.presets.rendition import MAX_SIDE, RenditionParameters, scaled
 from photo_pipeline.domain.presets.resize import ResizeParameters
-from photo_pipeline.domain.presets.stored import on_demand_options
-from photo_pipeline.domain.stage import COMPRESSED, GRAPHIC, HDR, PLACEHOLDER, TRANSPARENT
+from photo_pipeline.domain.presets.stored import on_demand_options, sets_quality
+from photo_pipeline.domain.presets.visibility import Access
+from photo_pipeline.domain.stage import GRAPHIC, HDR, ORIGINAL, PLACEHOLDER, TRANSPARENT
+from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.views.uncropped import whole_pictures
 
 SRCSET_WIDTHS: Final = (160, 320, 480, 640, 960, 1280, 1600, 1920, 2560, 3840)
@@ -28,6 +33,10 @@ WIDTHS: Final = tuple(sorted({240, 800, *SRCSET_WIDTHS, *_NEXT_JS_WIDTHS}))
 """The widths that need no signature. The list is short, so that caches get hits and clients cannot
 fill the storage."""
 EXTENSIONS: Final = {"avif": "avif", "webp": "webp", "jpg": "jpeg", "jpeg": "jpeg", "png": "png"}
+MAX_SOURCE_PIXELS: Final = 25_000_000  # such a JPEG is decoded in a quarter of a second
+MAX_WATERMARK_GROWTH: Final = 1.1  # a watermark's share of the width varies, because of rounding
+MIN_ENLARGEMENT: Final = 1.5  # an AVIF from a JPEG that is this much larger equals a stored JPEG
+MAX_PNG_BYTES: Final = 65_536  # a larger PNG is converted, unless it is a graphic
 
 _SIDE: Final = r"([1-9]\d{0,8})"
 _BOX, _EXTENSION = f"{_SIDE}x{_SIDE}", "|".join(EXTENSIONS)
@@ -128,11 +137,27 @@ class SizedPicture:
         that are not JPEG.
         """
         photo = self.photo
-        if GRAPHIC in photo.facts(RESIZE):
-            return True
         has_only_sizes = not photo.preset.stages.get(RESIZE, {}).get("renditions")
         has_webp = any((r.stage, r.format) == (RESIZE, "webp") for r in photo.renditions)
-        return has_only_sizes and has_webp and not is_transparent(photo)
+        is_unrecorded = has_only_sizes and has_webp and not is_transparent(photo)
+        return GRAPHIC in photo.facts(RESIZE) or is_unrecorded
+
+    @property
+    def larger_copies(self) -> list[Rendition]:
+        """The public renditions that are larger than the source, and show the same."""
+        return [r for r in whole_pictures(self.photo) if _is_larger_copy(r, self)]
+
+    @property
+    def has_better_original(self) -> bool:
+        """Whether the original shows the same in more pixels, is cheap to read, and is as public.
+
+        Only a JPEG qualifies. Other formats may have transparent pixels that a rendition hides.
+        """
+        photo = self.photo
+        is_same = self.source.stage == RESIZE and photo.status is PhotoStatus.DONE
+        is_cheap = photo.format == "jpeg" and prod(photo.original_size) <= MAX_SOURCE_PIXELS
+        is_public = photo.access(ORIGINAL) in (Access.PUBLIC, Access.SIGNED)
+        return is_same and is_cheap and is_public and photo.width > self.dimensions[0]
 
     @cached_property
     def unwatermarked(self) -> Rendition | None:
@@ -217,7 +242,7 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
     if size.format:
         return _in_format(photo, size, closest, size.format)
     plain = _in_format(photo, size, closest, _plain_format(photo, closest, accepted))  # JPEG or PNG
-    if plain.format in accepted and _is_better_unconverted(plain):
+    if plain.format in accepted and _has_extras(plain):
         return plain
     if plain.is_graphic and "webp" in accepted:
         # Near-lossless WebP is smaller and crisper than AVIF. But a graphic that is too detailed
@@ -225,13 +250,11 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
         formats = {r.format for r in sources if r.width >= plain.source.width}
         unsuitable = "webp" if formats == {"jpeg"} else "avif"
         accepted = [format_ for format_ in accepted if format_ != unsuitable]
-    longest = max(plain.dimensions)
-    for format_ in accepted:  # look for a modern format that the client prefers to the plain one
-        if format_ == plain.format:
-            break
-        if format_ not in _UNIVERSAL_FORMATS and longest <= FORMATS[format_].max_side:
-            return _in_format(photo, size, closest, format_)
-    return plain
+    longest, preferred = max(plain.dimensions), takewhile(lambda f: f != plain.format, accepted)
+    modern = (f for f in preferred if f in ("avif", "webp") and longest <= FORMATS[f].max_side)
+    options = [*(_in_format(photo, size, closest, format_) for format_ in modern), plain]
+    stored = next((p for p in options if p.source_suffices and p.format in accepted), None)
+    return stored if stored and _is_better_unconverted(stored) else options[0]
 
 
 def srcset_sizes(
@@ -291,18 +314,47 @@ def _plain_format(photo: Photo, closest: Sequence[Rendition], accepted: Sequence
     return allowed[0] if len(allowed) == 1 else format_
 
 
-def _is_better_unconverted(plain: SizedPicture) -> bool:
-    """Return whether converting *plain* would enlarge it, or lose a gain map or a signature.
+def _has_extras(plain: SizedPicture) -> bool:
+    """Return whether *plain* has a gain map or Content Credentials, which a conversion loses."""
+    credentials = plain.source.credentials
+    is_signed = plain.source_suffices and credentials is not None and credentials.kind == "embedded"
+    is_hdr = HDR in plain.photo.facts(RESIZE) and plain.format == plain.source.format == "jpeg"
+    return is_signed or (is_hdr and max(plain.dimensions) >= MIN_HDR_SIDE)
 
-    Only JPEG can have a gain map, and on-demand sizes have no Content Credentials.
-    """
-    facts, credentials = plain.photo.facts(RESIZE), plain.source.credentials
-    is_signed = credentials is not None and credentials.kind == "embedded"
-    is_compressed = COMPRESSED in facts and plain.source.width == plain.photo.width
-    if plain.source_suffices and (is_signed or is_compressed or plain.is_graphic):
+
+def _is_better_unconverted(stored: SizedPicture) -> bool:
+    """Return whether a *stored* rendition would be worse or larger in another format."""
+    source = stored.source
+    if stored.is_graphic or sets_quality(stored.photo.preset.stages, source.name):
         return True
-    is_hdr = HDR in facts and plain.format == plain.source.format == "jpeg"
-    return is_hdr and max(plain.dimensions) >= MIN_HDR_SIDE
+    if source.format != "jpeg":
+        return source.format != "png" or source.bytes <= MAX_PNG_BYTES
+    has_better_copy = any(r.width >= MIN_ENLARGEMENT * source.width for r in stored.larger_copies)
+    return not (has_better_copy or stored.has_better_original)
+
+
+def _is_larger_copy(other: Rendition, picture: SizedPicture) -> bool:
+    """Only ``resize`` and ``watermark`` qualify: other stages may change more than the size."""
+    photo, source = picture.photo, picture.source
+    is_larger = other.width > source.width and _pixels(other) <= MAX_SOURCE_PIXELS
+    if other.stage != source.stage or not is_larger:
+        return False
+    stages, formats = photo.preset.stages, {source.format, other.format}
+    is_coarser = other.format in ("jpeg", "avif") and other.format != source.format
+    is_coarser |= sets_quality(stages, other.name) and not sets_quality(stages, source.name)
+    if is_coarser or ("jpeg" in formats and is_transparent(photo)):  # each JPEG has its background
+        return False
+    if source.stage != WATERMARK:
+        return source.stage == RESIZE
+    facts, listed = photo.facts(WATERMARK), stages.get(WATERMARK, {}).get("renditions")
+    small, large = (r.name.rpartition("-watermarked")[0] for r in (source, other))
+    texts = drawn_texts(facts)  # lacks a watermark that was omitted as illegible
+    has_own_styles = any(isinstance(each, Mapping) for each in listed or ())
+    if has_own_styles or not {small, large} <= texts.keys() or texts[small] != texts[large]:
+        return False
+    # A small watermark is enlarged to be legible. The box of a tiled one does not show that.
+    width, other_width = (facts["marks"][name].get("box", (0, 0, 1))[2] for name in (small, large))
+    return bool(width < 1 and width <= MAX_WATERMARK_GROWTH * other_width)
 
 
 def is_transparent(photo: Photo) -> bool:

@@ -39,6 +39,13 @@ def on_demand_options(stages: StoredStages) -> dict[str, Any]:
     return {name: resize[name] for name in ("metadata", "hdr") if name in resize}
 
 
+def sets_quality(stages: StoredStages, name: str) -> bool:
+    """Return whether the preset sets a quality for the rendition *name*, or for its source."""
+    resize, name = stages.get("resize", {}), name.removesuffix("-watermarked")
+    table = next((each for each in resize.get("renditions", ()) if each["name"] == name), resize)
+    return table.get("quality") is not None
+
+
 def credentials_choice(stages: StoredStages, name: str) -> Choice:
     """Return where the C2PA manifest of the rendition *name* goes. A copy follows its source."""
     tables = {table["name"]: table for table in stages.get("resize", {}).get("renditions", ())}

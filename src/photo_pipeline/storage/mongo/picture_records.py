@@ -44,7 +44,6 @@ LEFT_OUT: Final = (
     *("embedded", "text_layers", "texts", "candidate", "replacement"),
     *(f"stages.{stage}.{field}" for stage in PIPELINE for field in _STAGE_FIELDS),
     *(f"stages.detect.facts.{fact}" for fact in _DETECT_FACTS),
-    "stages.watermark.facts.marks",
 )
 """Serving a picture does not need these fields. All other fields are read, including new ones."""
 

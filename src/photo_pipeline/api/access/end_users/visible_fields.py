@@ -84,7 +84,7 @@ FOR_OWNERS_ONLY: Final = frozenset(
 """Users of an upload URL see neither these status document fields nor the watermark's text."""
 
 FACTS: Final[Mapping[str, str]] = {
-    "resize": "width height animated transparent graphic compressed hdr notes credentials",
+    "resize": "width height animated transparent graphic hdr notes credentials",
     "resize.credentials": "state signer generator failures source_type",
     "watermark": "text marks notes",
     "watermark.marks.*": "text tone opacity contrast box",
