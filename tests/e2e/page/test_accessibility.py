@@ -38,7 +38,8 @@ ALL: Checks = {language: dict.fromkeys((*WIDTHS, DARK)) for language in ESSENTIA
 class View(NamedTuple):
     """A route, keys to press there, and an English heading that appears once it has loaded.
 
-    The keys continue from the view before. Its element ``shows`` appears in every language.
+    The keys continue from the view before. The key ``unfold`` opens all folded sections.
+    Its element ``shows`` appears in every language.
     """
 
     route: str
@@ -66,8 +67,8 @@ async def _fill(fleet: Fleet, api: RoleProcess, folder: Path) -> list[View]:
     return [
         View("photos?color=pink&status=failed", "No matching photos"),
         View(f"photos/{ready}", "Renditions", shows=".collapsible.time"),
-        View(f"photos/{ready}", "Credits", "unfold", ".collapsible.time[open]"),
         View(f"photos/{ready}", "Copy as HTML", "h", DIALOG),
+        View(f"photos/{ready}", "Credits", "Escape unfold", ".collapsible.time[open]"),
         View(f"photos/{failed}", "The file is damaged"),
         View(f"photos/{held}", "Awaiting review"),
         View("photos/unknown", "Photo not found"),

@@ -43,7 +43,8 @@ async def test_photos_are_grouped_by_local_day_with_undated_ones_last(
     await expect(page.get_by_role("link", name="Photos by Ada")).to_be_visible()
     reader = {"name": "reader", "scopes": ["read"]}
     await page.route("**/session", lambda route: route.fulfill(json=reader))
-    await page.reload()
+    await page.goto(f"{api.url}/?reader#/photos?order=taken")
+    await page.get_by_role("link", name="dawn.jpg").click()
     shown = ["<i>Dawn</i>", "Ada", "14 July 2019 at 00:30", "NIKON D750"]
     await expect(page.locator(".credits dd")).to_have_text(shown)
     assert await violations(page) == []

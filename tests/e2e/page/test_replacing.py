@@ -58,9 +58,10 @@ async def test_replace_a_file_and_embed_it(fleet: Fleet, browser: Browser, tmp_p
         await expect(page.get_by_text("is being processed")).to_have_count(0)
 
         await page.get_by_label("Alt text").fill('A "cat" <3')
-        await page.keyboard.press("Enter")
+        await page.get_by_role("button", name="Copy as HTML").hover()
+        await page.mouse.down()  # saves the alt text, whose response must not cancel the click
         await expect(page.get_by_text("Saved", exact=True)).to_be_visible()
-        await page.get_by_role("button", name="Copy as HTML").click()
+        await page.mouse.up()
         await page.get_by_role("radio", name="16:9").check()
         await page.get_by_role("dialog").get_by_role("button", name="Copy").click()
         await expect(page.get_by_text("Copied: HTML code")).to_be_visible()

@@ -4,6 +4,7 @@ import { openPresetDialog } from "../../parts/preset-dialog.js";
 import { t } from "../../parts/text.js";
 import { button, linkButton, openDialog, present, toast } from "../../parts/ui.js";
 import { apiUrl, post } from "../../service/api.js";
+import { draftOf } from "../../service/drafts.js";
 import { held, inProgress, isRejected } from "../../service/photos.js";
 import { may, mayEdit } from "../../service/session.js";
 import { openEmbed } from "../../sharing/embed.js";
@@ -14,15 +15,17 @@ import { chooseReplacement } from "./replace.js";
 
 /**
  * The buttons of the bar. In a narrow window, the `second` ones are in a menu.
- * @param {Api.StatusDocument} photo
+ * @param {import("./state.js").PhotoState} state
  */
-export function actions(photo, remove, edited) {
+export function actions(state, remove, edited) {
+  const photo = state.document;
   const isIdle = !inProgress(photo);
-  const action = (name, text, iconName, onclick, kind = "quiet") =>
-    button(text, { kind, "data-name": name, onclick }, iconName);
+  // Pressing a button saves the field that had the focus, so the click may find a newer status document.
+  const action = (name, text, iconName, run, kind = "quiet") =>
+    button(text, { kind, "data-name": name, onclick: () => run(state.document) }, iconName);
   const second = (kind) =>
     present([
-      isIdle && may("operate") && action("again", t("photo.again"), "again", () => reprocess(photo), kind),
+      isIdle && may("operate") && action("again", t("photo.again"), "again", reprocess, kind),
       photo.links.original &&
         linkButton(
           t("photo.original"),
@@ -35,16 +38,13 @@ export function actions(photo, remove, edited) {
   const more = { kind: "quiet others", "aria-haspopup": "dialog", "data-name": "more" };
   const others = second("quiet second");
   return present([
-    isIdle && !held(photo) && mayEdit() && action("edit", t("editor.open"), "crop", () => openEditor(photo, edited)),
-    isIdle &&
-      mayEdit() &&
-      may("upload") &&
-      action("replace", t("photo.replace.open"), "upload", () => chooseReplacement(photo)),
     isIdle &&
       !held(photo) &&
-      photo.renditions.length > 0 &&
-      action("embed", t("sharing.embed.open"), "code", () => openEmbed(photo)),
-    !isRejected(photo) && may("review") && action("reject", t("review.reject"), "hidden", () => askAndReject(photo)),
+      mayEdit() &&
+      action("edit", t("editor.open"), "crop", (latest) => openEditor(latest, edited)),
+    isIdle && mayEdit() && may("upload") && action("replace", t("photo.replace.open"), "upload", chooseReplacement),
+    isIdle && !held(photo) && photo.renditions.length > 0 && action("embed", t("sharing.embed.open"), "code", embed),
+    !isRejected(photo) && may("review") && action("reject", t("review.reject"), "hidden", askAndReject),
     others,
     others.length > 0 && button(t("gallery.more"), { ...more, onclick: () => openMenu(second("quiet wide")) }, "down"),
   ]);
@@ -54,6 +54,9 @@ function openMenu(items) {
   const menu = openDialog({ class: "menu", "aria-label": t("gallery.more") }, items);
   menu.addEventListener("click", () => menu.close(), true); // before the item opens its own dialog
 }
+
+/** The alt text may still be on its way to the API. */
+const embed = (photo) => openEmbed({ ...photo, alt_text: draftOf(photo.id, "alt_text") ?? photo.alt_text });
 
 const askAndReject = ({ id, filename, revision, moderation }) =>
   openRejectDialog(t("review.rejection.title", { n: 1, name: filename }), (body) =>

@@ -24,6 +24,8 @@ import { timeline } from "./timeline.js";
 /** The route of the gallery, with the filters that it had. */
 export const backUrl = () => currentList()?.url ?? "#/photos";
 
+const PRESSED_INTERVAL_MS = 50;
+
 /** The `data-fold` names of the open sections, which stay open for the next photo. */
 const unfolded = new Set();
 
@@ -105,6 +107,9 @@ export class PhotoRenderer {
   }
 
   draw() {
+    // Replacing a control while it is pressed would lose the click.
+    if (this.node.querySelector(":is(a, button, summary):active"))
+      return void setTimeout(() => this.node.isConnected && this.draw(), PRESSED_INTERVAL_MS);
     const state = this.#state;
     const photo = state.document;
     if (photo.status === "deleted") return this.node.replaceChildren(notFound());
@@ -114,7 +119,7 @@ export class PhotoRenderer {
     this.drawViewer();
     this.#keepingFocus(() => {
       this.#actions.replaceChildren(
-        ...actions(photo, this.#remove, (edited) => {
+        ...actions(state, this.#remove, (edited) => {
           saved(edited);
           this.focus("name"); // the button is hidden during the run
         }),
