@@ -8,7 +8,8 @@ from pymongo import ASCENDING, DESCENDING, IndexModel, ReplaceOne
 from photo_pipeline.domain.moderation import blocklist_label_of
 from photo_pipeline.domain.photo import DETECT, Photo
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness, approved, likenesses
-from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, mongo_errors
+from photo_pipeline.storage.mongo import client
+from photo_pipeline.storage.mongo.client import Database, Document
 
 _BATCH: Final = 1000
 """Batches are small, because decoding blocks the event loop and writes have a time limit."""
@@ -29,7 +30,7 @@ class MongoBlocklist:
     async def ensure_indexes(self) -> None:
         by_label = IndexModel([("label", ASCENDING), ("place", DESCENDING)])
         indexes = [_BY_KEY, IndexModel(_UNEDITED_KEYS, sparse=True), IndexModel("place"), by_label]
-        await create_indexes(self._collection, indexes)
+        await client.create_indexes(self._collection, indexes)
 
     async def label_of(self, likeness: Likeness, ignore: str | None = None) -> str | None:
         """Return the label of the most similar entry except the id *ignore*, or None."""
@@ -37,7 +38,7 @@ class MongoBlocklist:
         similar: Document = {"keys": {"$in": list(likeness.similar_keys)}}
         if ignore is not None:
             similar["_id"] = {"$ne": ignore}
-        with mongo_errors():
+        with client.mongo_errors():
             candidates = self._collection.find(similar, _HASHES).batch_size(_BATCH)
             async for other in candidates:
                 distance = likeness.distance(Likeness(other["sha256"], other["hash"]))
@@ -65,14 +66,14 @@ class MongoBlocklist:
                 ReplaceOne({"_id": each.id}, _document(each), upsert=True)
                 for each in pictures[start : start + _BATCH]
             ]
-            with mongo_errors():
+            with client.mongo_errors():
                 result = await self._collection.bulk_write(writes, ordered=False)
             added += result.upserted_count
         return added
 
     async def remove(self, picture_id: str) -> bool:
         """Remove an entry; return whether it existed."""
-        with mongo_errors():
+        with client.mongo_errors():
             result = await self._collection.delete_one({"_id": picture_id})
         return result.deleted_count == 1
 
@@ -81,7 +82,7 @@ class MongoBlocklist:
         removed: list[str] = []
         while len(removed) < limit:
             batch_size = min(limit - len(removed), _BATCH)
-            with mongo_errors():
+            with client.mongo_errors():
                 cursor = self._collection.find({"label": label}, {"_id": True}).limit(batch_size)
                 ids = [each["_id"] for each in await cursor.to_list(batch_size)]
                 await self._collection.delete_many({"_id": {"$in": ids}, "label": label})
@@ -92,13 +93,12 @@ class MongoBlocklist:
 
     async def entries(self, ids: Sequence[str]) -> Mapping[str, BlocklistEntry]:
         """Return the entries with these *ids* by id. Unknown ids are omitted."""
-        with mongo_errors():
-            found = await self._collection.find({"_id": {"$in": list(ids)}}).to_list(None)
+        found = await client.find_all(self._collection, {"_id": {"$in": list(ids)}})
         return {each["_id"]: BlocklistEntry.model_validate(each) for each in found}
 
     async def count(self) -> int:
         """Return the estimated number of entries."""
-        with mongo_errors():
+        with client.mongo_errors():
             return await self._collection.estimated_document_count()
 
     async def page(
@@ -111,9 +111,9 @@ class MongoBlocklist:
         matching: Document = {} if before is None else {"place": {"$lt": before}}
         if label is not None:
             matching["label"] = label
-        with mongo_errors():
-            found = self._collection.find(matching).sort("place", DESCENDING).limit(limit)
-            return [BlocklistEntry.model_validate(each) for each in await found.to_list(limit)]
+        newest = [("place", DESCENDING)]
+        found = await client.find_all(self._collection, matching, sort=newest, limit=limit)
+        return [BlocklistEntry.model_validate(each) for each in found]
 
 
 def _document(picture: BlocklistEntry) -> Document:

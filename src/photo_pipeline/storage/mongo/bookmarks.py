@@ -5,7 +5,7 @@ from datetime import timedelta
 from pymongo.errors import DuplicateKeyError
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.mongo.client import Database, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, mongo_errors, update_one
 
 
 class MongoBookmark:
@@ -33,8 +33,7 @@ class MongoBookmark:
 
     async def move(self, position: str) -> None:
         """Let the next round begin at *position*."""
-        with mongo_errors():
-            await self._collection.update_one(self._by_id, {"$set": {"position": position}})
+        await update_one(self._collection, self._by_id, {"$set": {"position": position}})
 
     async def reset(self) -> None:
         with mongo_errors():

@@ -3,7 +3,7 @@
 import asyncio
 import re
 from collections.abc import AsyncIterator, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager, nullcontext
+from contextlib import asynccontextmanager, contextmanager, nullcontext, suppress
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any, Final, Never
@@ -56,6 +56,8 @@ _DOCUMENT_ERROR_CODES: Final = frozenset({10334, 17419, 121})
 Document = dict[str, Any]
 Database = AsyncIOMotorDatabase[Document]
 Collection = AsyncIOMotorCollection[Document]
+Fields = Document | Sequence[str] | None  # a projection
+Order = Sequence[tuple[str, int]] | None
 
 
 @contextmanager
@@ -95,6 +97,33 @@ def one_or_any(value: object) -> object:
     return {"$in": list(value)} if isinstance(value, tuple) else value
 
 
+async def find_one(
+    collection: Collection, query: Document, fields: Fields = None, *, sort: Order = None
+) -> Document | None:
+    with mongo_errors():
+        return await collection.find_one(query, fields, sort=sort)
+
+
+async def find_all(
+    collection: Collection,
+    query: Document,
+    fields: Fields = None,
+    *,
+    sort: Order = None,
+    limit: int | None = None,
+) -> list[Document]:
+    with mongo_errors():
+        return await collection.find(query, fields, sort=sort, limit=limit or 0).to_list(limit)
+
+
+async def update_one(
+    collection: Collection, matching: Document, update: Document, *, upsert: bool = False
+) -> bool:
+    """Update a *matching* document; return whether there was one."""
+    with mongo_errors():
+        return (await collection.update_one(matching, update, upsert=upsert)).matched_count == 1
+
+
 async def insert(collection: Collection, document: Document) -> bool:
     """Insert *document* unless its id exists; return whether it was inserted."""
     try:
@@ -106,17 +135,17 @@ async def insert(collection: Collection, document: Document) -> bool:
 
 
 async def upsert(collection: Collection, id_: str, update: Document | list[Document]) -> Document:
+    options: Document = {"upsert": True, "return_document": ReturnDocument.AFTER}
     with mongo_errors():
-        return await collection.find_one_and_update(
-            {"_id": id_}, update, upsert=True, return_document=ReturnDocument.AFTER
-        )
+        with suppress(DuplicateKeyError):  # a concurrent upsert was first, so now the id exists
+            return await collection.find_one_and_update({"_id": id_}, update, **options)
+        return await collection.find_one_and_update({"_id": id_}, update, **options)
 
 
 async def upsert_if(collection: Collection, matching: Document, update: Document) -> bool:
     """Update or create the document with the id in *matching*; False if it does not match."""
     try:
-        with mongo_errors():
-            await collection.update_one(matching, update, upsert=True)
+        await update_one(collection, matching, update, upsert=True)
     except DuplicateKeyError:  # the filter did not match, and the upsert hit the existing id
         return False
     return True

@@ -38,6 +38,7 @@ _INDEXES: Final = (
     IndexModel("finished_at", expireAfterSeconds=int(JOBS_KEPT.total_seconds())),
 )
 _WITHOUT_PLAN: Final = {"plan": False}
+_NEWEST: Final = [("_id", DESCENDING)]
 _LATEST: Final = "latest"
 
 
@@ -106,33 +107,31 @@ class MongoJobs:
 
     async def get(self, job_id: int) -> StoredJob:
         """Return a job or raise UnknownJobError."""
-        with client.mongo_errors():
-            document = await self._jobs.find_one({"_id": job_id}, _WITHOUT_PLAN)
-        if document is None:
+        return _job(await self._read(job_id, _WITHOUT_PLAN))
+
+    async def _read(self, job_id: int, fields: client.Document) -> client.Document:
+        if (document := await client.find_one(self._jobs, {"_id": job_id}, fields)) is None:
             raise UnknownJobError(f"no job {job_id}")
-        return _job(document)
+        return document
 
     async def latest_by_owner(self, photos: Mapping[str, Any]) -> StoredJob | None:
         """Return the latest erasure that an owner requested with the search terms *photos*."""
         same = {"by_owner": True, "photos": json.dumps(photos)}
-        with client.mongo_errors():
-            document = await self._jobs.find_one(same, _WITHOUT_PLAN, sort=[("_id", DESCENDING)])
+        document = await client.find_one(self._jobs, same, _WITHOUT_PLAN, sort=_NEWEST)
         return _job(document) if document else None
 
     async def page(self, before: int | None, limit: int) -> list[StoredJob]:
         """Return at most *limit* jobs, newest first, that are older than the job *before*."""
         older = {} if before is None else {"_id": {"$lt": before}}
-        with client.mongo_errors():
-            found = self._jobs.find(older, _WITHOUT_PLAN).sort("_id", DESCENDING).limit(limit)
-            return [_job(document) for document in await found.to_list(limit)]
+        found = await client.find_all(self._jobs, older, _WITHOUT_PLAN, sort=_NEWEST, limit=limit)
+        return [_job(document) for document in found]
 
     async def save(self, job: StoredJob) -> StoredJob | None:
         """Store the next state of a job; return None if it has changed since it was read."""
         saved = job.model_copy(update={"revision": job.revision + 1})
         unchanged = {"_id": job.id, "revision": job.revision}
-        with client.mongo_errors():
-            result = await self._jobs.update_one(unchanged, {"$set": _state(saved)})
-        return saved if result.modified_count else None
+        is_saved = await client.update_one(self._jobs, unchanged, {"$set": _state(saved)})
+        return saved if is_saved else None
 
     async def begin_due(self) -> None:
         """Start the waiting jobs that are due. Several processes may call this at once."""
@@ -149,9 +148,8 @@ class MongoJobs:
     async def to_do(self) -> list[StoredJob]:
         """Return the jobs that need work, oldest first."""
         to_do = {"needs_work": True, "waiting": {"$ne": True}}
-        with client.mongo_errors():
-            found = self._jobs.find(to_do, _WITHOUT_PLAN).sort("_id", ASCENDING)
-            return [_job(document) for document in await found.to_list(None)]
+        found = await client.find_all(self._jobs, to_do, _WITHOUT_PLAN, sort=[("_id", ASCENDING)])
+        return [_job(document) for document in found]
 
     async def next_photos(self, job: StoredJob, limit: int) -> list[str]:
         """Return the ids of at most *limit* photos that are next in *job*.
@@ -160,25 +158,20 @@ class MongoJobs:
         """
         number, first = divmod(job.begun, PHOTOS_PER_LIST)
         projection = {_PHOTOS: {"$slice": [first, limit]}}
-        with client.mongo_errors():
-            found = await self._lists.find_one({"_id": f"{job.id}/{number}"}, projection)
+        found = await client.find_one(self._lists, {"_id": f"{job.id}/{number}"}, projection)
         return found[_PHOTOS] if found else []
 
     async def photo_ids(self, job: StoredJob) -> list[str]:
         """Return the ids of all photos of *job*. The list is deleted after the job ends."""
         photo_ids = []
         for list_id in _list_ids(job):
-            with client.mongo_errors():
-                found = await self._lists.find_one({"_id": list_id}) or {}
+            found = await client.find_one(self._lists, {"_id": list_id}) or {}
             photo_ids += found.get(_PHOTOS, [])
         return photo_ids
 
     async def plan(self, job_id: int) -> RerunPlan:
         """Return the presets of a job."""
-        with client.mongo_errors():
-            document = await self._jobs.find_one({"_id": job_id}, {"plan": True})
-        if document is None:
-            raise UnknownJobError(f"no job {job_id}")
+        document = await self._read(job_id, {"plan": True})
         await self._long_values.attach(_planned(document["plan"]))
         return RerunPlan.model_validate(document["plan"])
 

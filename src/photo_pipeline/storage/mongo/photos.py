@@ -28,14 +28,8 @@ from photo_pipeline.domain.views.summary import Listed
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.moved_names import renamed
 from photo_pipeline.storage.estimates import Incomplete
-from photo_pipeline.storage.mongo.client import (
-    Collection,
-    Database,
-    Document,
-    create_indexes,
-    insert,
-    mongo_errors,
-)
+from photo_pipeline.storage.mongo import client
+from photo_pipeline.storage.mongo.client import Collection, Database, Document
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.mongo.photo_changes import filter_for, search_fields, update_for
@@ -136,7 +130,7 @@ class MongoPhotos:
 
     async def ensure_indexes(self) -> None:
         await self.vectors.ensure_indexes()
-        await create_indexes(self._collection, INDEXES)
+        await client.create_indexes(self._collection, INDEXES)
 
     async def insert(self, photo: Photo) -> bool:
         document = photo.model_dump(mode="python", by_alias=True)
@@ -146,20 +140,20 @@ class MongoPhotos:
         del document["owed_since"]
         if not photo.background:  # a background upload gets its first message later
             document["owed_since"] = photo.created_at
-        return await insert(self._collection, document)
+        return await client.insert(self._collection, document)
 
     async def remove(self, photo_id: str) -> bool:
-        with mongo_errors():
+        with client.mongo_errors():
             result = await self._collection.delete_one({"_id": photo_id})
         return result.deleted_count == 1
 
     async def get(self, photo_id: str) -> Photo:
-        with mongo_errors():
+        with client.mongo_errors():
             document = await self._collection.find_one({"_id": photo_id})
         return await self._photo(document, photo_id)
 
     async def get_all(self, photo_ids: Sequence[str]) -> list[Photo]:
-        with mongo_errors():
+        with client.mongo_errors():
             found = self._collection.find({"_id": {"$in": list(photo_ids)}})
             return await self._readable(await found.to_list(None))
 
@@ -182,7 +176,7 @@ class MongoPhotos:
             update = update_for(changes, seen)
             if preset := update["$set"].get("preset"):
                 update["$set"]["preset"] = await self._long_values.detach(preset)
-            with mongo_errors():
+            with client.mongo_errors():
                 document: Document | None = await self._collection.find_one_and_update(
                     expected | matching, update, return_document=ReturnDocument.AFTER
                 )
@@ -246,18 +240,13 @@ class MongoPhotos:
 
     async def runs(self, photo_ids: Sequence[str]) -> Mapping[str, tuple[int, PhotoStatus]]:
         fields = {"run": True, "status": True}
-        with mongo_errors():
-            found = self._collection.find({"_id": {"$in": list(photo_ids)}}, fields)
-            return {
-                document["_id"]: (document["run"], PhotoStatus(document["status"]))
-                async for document in found
-            }
+        found = await client.find_all(self._collection, {"_id": {"$in": list(photo_ids)}}, fields)
+        return {each["_id"]: (each["run"], PhotoStatus(each["status"])) for each in found}
 
     async def picture_keys(self, photo_ids: Sequence[str]) -> Mapping[str, set[str]]:
         fields = {"status": True, "original": True, "keys": _RENDITION_KEYS}
-        with mongo_errors():
-            found = self._collection.find({"_id": {"$in": list(photo_ids)}}, fields)
-            return {each["_id"]: _picture_keys(each) for each in await found.to_list(None)}
+        found = await client.find_all(self._collection, {"_id": {"$in": list(photo_ids)}}, fields)
+        return {each["_id"]: _picture_keys(each) for each in found}
 
     async def exact_duplicates(self, photo: Photo, limit: int) -> list[Photo]:
         duplicates: Document = {
@@ -265,9 +254,7 @@ class MongoPhotos:
             "_id": {"$ne": photo.id},
             "status": {"$ne": PhotoStatus.DELETED},
         }
-        with mongo_errors():
-            cursor = self._collection.find(duplicates).sort("_id", DESCENDING).limit(limit)
-            return await self._readable(await cursor.to_list(limit))
+        return await self._find(duplicates, [("_id", DESCENDING)], limit)
 
     async def near_duplicates(
         self, photo: Photo, limit: int, *, owners: tuple[str, ...] | None = None
@@ -283,9 +270,7 @@ class MongoPhotos:
             ids = similar[start : start + limit]
             other_files: Document = {"_id": {"$in": ids}, "sha256": {"$ne": photo.sha256}}
             other_files |= owned_by(owners)
-            with mongo_errors():
-                documents = await self._collection.find(other_files).to_list(limit)
-            by_id = {other.id: other for other in await self._readable(documents)}
+            by_id = {other.id: other for other in await self._find(other_files, None, limit)}
             photos += [by_id[photo_id] for photo_id in ids if photo_id in by_id]
             if len(photos) >= limit:
                 break
@@ -304,7 +289,7 @@ class MongoPhotos:
                 yield document["_id"], document["revision"]
 
     async def standings(self) -> Standings:
-        with mongo_errors():
+        with client.mongo_errors():
             groups = await self._collection.aggregate(list(_COUNT_ACTIVE_BY_STAGE)).to_list(None)
         return {
             (group["_id"]["stage"], StageStatus(group["_id"]["status"])): group["photos"]
@@ -324,8 +309,8 @@ class MongoPhotos:
             "status": {"$in": list(UNFINISHED)},
         }
         fields = {"position.since": True, "_id": False}  # in the index, so no document is read
-        with mongo_errors():
-            first = await self._collection.find_one(pending, fields, sort=[("position.since", 1)])
+        oldest = [("position.since", ASCENDING)]
+        first = await client.find_one(self._collection, pending, fields, sort=oldest)
         return first["position"]["since"] if first else None
 
     def pending_outbox(self, before: datetime) -> AsyncIterator[Photo]:
@@ -342,13 +327,11 @@ class MongoPhotos:
             later_events = {"$slice": ["$timeline.type", seen, {"$size": "$timeline"}]}
             later_verdicts = {"$setIntersection": [later_events, list(VERDICT_EVENTS)]}
             unchanged["$expr"] = {"$eq": [later_verdicts, []]}
-        with mongo_errors():
+        with client.mongo_errors():
             await self._collection.update_one(unchanged, {"$unset": {"owed_since": ""}})
 
     async def background(self, limit: int) -> list[Photo]:
-        with mongo_errors():
-            cursor = self._collection.find({"background": True}).sort("_id", ASCENDING).limit(limit)
-            return await self._readable(await cursor.to_list(limit))
+        return await self._find({"background": True}, [("_id", ASCENDING)], limit)
 
     async def end_background(self, photo: Photo, at: datetime) -> Photo | None:
         stage = photo.pipeline[0]
@@ -358,7 +341,7 @@ class MongoPhotos:
             "position": position.model_dump(),
             f"stages.{stage}.queued_at": at,
         }
-        with mongo_errors():
+        with client.mongo_errors():
             document: Document | None = await self._collection.find_one_and_update(
                 {"_id": photo.id, "background": True},
                 {"$set": started, "$unset": {"background": ""}},
@@ -370,9 +353,7 @@ class MongoPhotos:
         matching = dict(UNDER_REVIEW)
         if after is not None:
             matching["_id"] = {"$gt": after}
-        with mongo_errors():
-            cursor = self._collection.find(matching).sort("_id", ASCENDING).limit(limit)
-            return await self._readable(await cursor.to_list(limit))
+        return await self._find(matching, [("_id", ASCENDING)], limit)
 
     async def decided(self, selection: DecisionSelection, limit: int) -> list[Photo]:
         matching: Document = {"moderation.verdict": {"$in": list(selection.verdicts)}}
@@ -384,21 +365,16 @@ class MongoPhotos:
             matching["moderation.at"] = {"$lte": at}
             matching["$or"] = [{"moderation.at": {"$lt": at}}, {"_id": {"$lt": photo_id}}]
         latest_first = [("moderation.at", DESCENDING), ("_id", DESCENDING)]
-        with mongo_errors():
-            cursor = self._collection.find(matching).sort(latest_first).limit(limit)
-            return await self._readable(await cursor.to_list(limit))
+        return await self._find(matching, latest_first, limit)
 
     async def note_refusal(self, photo: Photo, refusal: Replacement) -> None:
         idle = {"_id": photo.id, "run": photo.run, "status": {"$nin": list(UNFINISHED)}}
-        with mongo_errors():
-            await self._collection.update_one(idle, {"$set": {"replacement": refusal.model_dump()}})
+        update = {"$set": {"replacement": refusal.model_dump()}}
+        await client.update_one(self._collection, idle, update)
 
     async def queued_again(self, photo_id: str, run: int, at: datetime) -> None:
-        with mongo_errors():
-            await self._collection.update_one(
-                {"_id": photo_id, "run": run, "position.status": StageStatus.PENDING},
-                {"$set": {"position.since": at}},
-            )
+        pending = {"_id": photo_id, "run": run, "position.status": StageStatus.PENDING}
+        await client.update_one(self._collection, pending, {"$set": {"position.since": at}})
 
     async def begun(self, stage: str) -> list[datetime]:
         running = {"position.stage": stage, "position.status": StageStatus.RUNNING}
@@ -406,10 +382,8 @@ class MongoPhotos:
             f"stages.{stage}.attempts": {"$gt": 0},
             "updated_at": {"$gt": utc_now() - RECENT},
         }
-        queued_at = f"stages.{stage}.queued_at"
-        with mongo_errors():
-            found = self._collection.find({"$or": [running, started]}, {queued_at: True})
-            documents = await found.to_list(None)
+        fields = [f"stages.{stage}.queued_at"]
+        documents = await client.find_all(self._collection, {"$or": [running, started]}, fields)
         times = (document["stages"].get(stage, {}).get("queued_at") for document in documents)
         return [time for time in times if time is not None]
 
@@ -430,11 +404,8 @@ class MongoPhotos:
             "revision": photo.revision,
             "owed_since": {"$exists": False},
         }
-        with mongo_errors():
-            result = await self._collection.update_one(
-                unchanged, {"$set": {"owed_since": at, "position.since": at}}
-            )
-        return result.modified_count == 1
+        update = {"$set": {"owed_since": at, "position.since": at}}
+        return await client.update_one(self._collection, unchanged, update)
 
     same_upload = renamed(exact_duplicates)
     alike = renamed(near_duplicates)
@@ -457,6 +428,10 @@ class MongoPhotos:
                 break
             after = TakenKey(documents[-1].get("taken_at") or "", documents[-1]["_id"])
         return photos
+
+    async def _find(self, matching: Document, sort: client.Order, limit: int) -> list[Photo]:
+        found = await client.find_all(self._collection, matching, sort=sort, limit=limit)
+        return await self._readable(found)
 
     async def _sorted(self, matching: Document, field: str) -> AsyncIterator[Photo]:
         async for page in read_pages(self._collection, matching, [(field, ASCENDING)]):

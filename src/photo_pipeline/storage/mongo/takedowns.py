@@ -9,7 +9,7 @@ from pymongo import ASCENDING
 from photo_pipeline.domain.changes import NO_TEXTS
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
-from photo_pipeline.storage.mongo.client import Database, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, find_all, mongo_errors
 from photo_pipeline.storage.mongo.photo_changes import changed_keys
 from photo_pipeline.storage.mongo.queries.paging import read_pages
 
@@ -66,9 +66,8 @@ class MongoTombstones:
     async def ids(self, after: str, limit: int) -> list[str]:
         """Return the ids of the first *limit* deleted photos that follow the id *after*."""
         following = {"status": PhotoStatus.DELETED, "_id": {"$gt": after}}
-        with mongo_errors():
-            found = self._collection.find(following, ["_id"]).sort("_id").limit(limit)
-            return [each["_id"] for each in await found.to_list(limit)]
+        found = await find_all(self._collection, following, ["_id"], sort=[("_id", 1)], limit=limit)
+        return [each["_id"] for each in found]
 
     async def clear_texts(self, deleted: Sequence[str]) -> int:
         """Clear the texts of the *deleted* photos; return how many photos had texts."""

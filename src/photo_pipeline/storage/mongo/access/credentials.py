@@ -75,9 +75,7 @@ class MongoTokens:
         await client.create_indexes(self._collection, [IndexModel("owner")])
 
     async def add(self, token: StoredToken) -> None:
-        """Store a new token."""
-        with client.mongo_errors():
-            await self._collection.insert_one(token.model_dump(by_alias=True))
+        await client.insert(self._collection, token.model_dump(by_alias=True))
 
     async def find(self, digest: str) -> StoredToken | None:
         """Return a token, or None if it is unknown, expired or revoked."""
@@ -130,9 +128,7 @@ class MongoUploadUrls:
         await client.create_indexes(self._collection, [by_owner])
 
     async def add(self, upload_url: StoredUploadUrl) -> None:
-        """Store a new upload URL."""
-        with client.mongo_errors():
-            await self._collection.insert_one(upload_url.model_dump(by_alias=True))
+        await client.insert(self._collection, upload_url.model_dump(by_alias=True))
 
     async def find(self, photo_id: str) -> StoredUploadUrl | None:
         """Return the upload URL for the photo *photo_id*, or None if it is unknown or removed."""
@@ -151,8 +147,7 @@ class MongoDownloads:
         await client.create_indexes(self._collection, [IndexModel("owner_hash")])
 
     async def add(self, download: Download) -> None:
-        with client.mongo_errors():
-            await self._collection.insert_one(download.model_dump(by_alias=True))
+        await client.insert(self._collection, download.model_dump(by_alias=True))
         if download.owner_hash:
             own = {"owner_hash": download.owner_hash}
             await client.keep_newest(self._collection, own, "expires_at", MAX_DOWNLOADS_PER_OWNER)
@@ -166,5 +161,4 @@ async def _find_unexpired(
     collection: client.Collection, id_: str, field: str, lifetime: timedelta
 ) -> client.Document | None:
     # MongoDB removes expired documents only about once a minute.
-    with client.mongo_errors():
-        return await collection.find_one({"_id": id_, field: {"$gt": utc_now() - lifetime}})
+    return await client.find_one(collection, {"_id": id_, field: {"$gt": utc_now() - lifetime}})

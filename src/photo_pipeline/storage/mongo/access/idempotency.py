@@ -8,10 +8,8 @@ key gets a separate record, whose id includes the sender.
 from datetime import timedelta
 from typing import Final
 
-from pymongo.errors import DuplicateKeyError
-
 from photo_pipeline.errors import KeyReusedError
-from photo_pipeline.storage.mongo.client import Database, Document, expire, mongo_errors, upsert
+from photo_pipeline.storage.mongo.client import Database, Document, expire, find_all, upsert
 
 _CLAIMED: Final[Document] = {"fingerprint": {"$ne": None}}
 """Matches claimed keys. Release 0.1.0 created a record without a fingerprint when an upload began.
@@ -39,8 +37,7 @@ class MongoIdempotencyKeys:
         Raises KeyReusedError if another upload of this sender has claimed it.
         """
         ids = [key, _own_id(key, sender)]
-        with mongo_errors():
-            records = await self._collection.find({"_id": {"$in": ids}, **_CLAIMED}).to_list(2)
+        records = await find_all(self._collection, {"_id": {"$in": ids}, **_CLAIMED})
         own = [record for record in records if _belongs(record, fingerprint, sender)]
         return _photo_id(own[0], fingerprint) if own else None
 
@@ -64,10 +61,7 @@ class MongoIdempotencyKeys:
             "created_at": {"$ifNull": ["$created_at", "$$NOW"]},
             "sender": {"$cond": [is_new, {"$literal": sender}, "$sender"]},
         }
-        try:
-            return await upsert(self._collection, id_, [{"$set": keep_or_set}])
-        except DuplicateKeyError:  # a concurrent claim inserted the record first, so now it exists
-            return await upsert(self._collection, id_, [{"$set": keep_or_set}])
+        return await upsert(self._collection, id_, [{"$set": keep_or_set}])
 
 
 def _own_id(key: str, sender: str) -> str:

@@ -10,7 +10,7 @@ from pymongo import IndexModel
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo import client
-from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, Document
 
 UPLOAD_LIFETIME: Final = timedelta(days=1)  # the sweep for orphans deletes older parts anyway
 MAX_UNFINISHED: Final = 2000  # per owner; this bounds the holds in the owner's document
@@ -58,30 +58,27 @@ class MongoResumableUploads:
         await client.insert(self._uploads, upload.model_dump(by_alias=True))
 
     async def find(self, upload_id: str, holder: str) -> ResumableUpload | None:
-        with mongo_errors():
-            found = await self._uploads.find_one({"_id": upload_id, **_held_by(holder)})
+        found = await client.find_one(self._uploads, {"_id": upload_id, **_held_by(holder)})
         return ResumableUpload.model_validate(found) if found else None
 
     async def unfinished(self, holder: str) -> int:
-        with mongo_errors():
+        with client.mongo_errors():
             return await self._uploads.count_documents({**_held_by(holder), "finished": False})
 
     async def change(self, upload: ResumableUpload, **values: Any) -> bool:
         """Set *values*, unless the upload has ended or changed. A new writer replaces any other."""
         unchanged = {"_id": upload.id, "parts": upload.parts, "finished": False}
         unchanged |= {} if values.get("writer") else {"writer": upload.writer}
-        with mongo_errors():
-            update = self._uploads.update_one(unchanged | _held_by(upload.holder), {"$set": values})
-            return bool((await update).matched_count)
+        unchanged |= _held_by(upload.holder)
+        return await client.update_one(self._uploads, unchanged, {"$set": values})
 
     async def release(self, id_: str, owner: str | None) -> None:
         """Remove the upload's hold on the quota of *owner*."""
-        with mongo_errors():
-            await self._owners.update_one({"_id": owner}, {"$pull": {"holds": {"photo": id_}}})
+        await client.update_one(self._owners, {"_id": owner}, {"$pull": {"holds": {"photo": id_}}})
 
     async def discard(self, upload_id: str, blobs: Blobs) -> None:
         """Remove an upload, its hold and its parts. ``reconcile`` completes a partial removal."""
-        with mongo_errors():
+        with client.mongo_errors():
             if found := await self._uploads.find_one_and_update({"_id": upload_id}, end_upload()):
                 await self.release(upload_id, found["owner"])
                 await asyncio.gather(*map(blobs.delete, found["parts"]))
@@ -90,7 +87,7 @@ class MongoResumableUploads:
     async def discard_expired(self, blobs: Blobs, stop: asyncio.Event) -> int:
         """Remove the expired uploads, the latest first. Return 0, because no photo is repaired."""
         expired, order = {"expires_at": {"$lte": utc_now()}}, [("expires_at", -1)]
-        with mongo_errors():
+        with client.mongo_errors():
             while not stop.is_set() and (each := await self._uploads.find_one(expired, sort=order)):
                 await self.discard(each["_id"], blobs)
         return 0

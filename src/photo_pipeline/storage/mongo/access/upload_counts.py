@@ -4,7 +4,8 @@ from datetime import timedelta
 from typing import Final
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.mongo.client import Database, expire, mongo_errors, upsert_if
+from photo_pipeline.storage.mongo import client
+from photo_pipeline.storage.mongo.client import Database
 
 KEPT: Final = timedelta(days=2)
 
@@ -16,12 +17,11 @@ class MongoUploadCounts:
         self._collection = database["upload_counts"]
 
     async def ensure_indexes(self) -> None:
-        await expire(self._collection, "created_at", KEPT)
+        await client.expire(self._collection, "created_at", KEPT)
 
     async def today(self, sender: str) -> int:
         """Return how many photos *sender* has uploaded today."""
-        with mongo_errors():
-            found = await self._collection.find_one({"_id": _id(sender)})
+        found = await client.find_one(self._collection, {"_id": _id(sender)})
         return int(found["photos"]) if found else 0
 
     async def add(self, sender: str, limit: int) -> bool:
@@ -33,18 +33,16 @@ class MongoUploadCounts:
     async def _add(self, sender: str, limit: int) -> bool:
         below_limit = {"_id": _id(sender), "photos": {"$lt": limit}}
         update = {"$inc": {"photos": 1}, "$setOnInsert": {"created_at": utc_now()}}
-        return await upsert_if(self._collection, below_limit, update)
+        return await client.upsert_if(self._collection, below_limit, update)
 
     async def undo_add(self, sender: str) -> None:
         """Undo ``add`` for a photo that was not accepted after all."""
-        with mongo_errors():
-            await self._collection.update_one(
-                {"_id": _id(sender), "photos": {"$gt": 0}}, {"$inc": {"photos": -1}}
-            )
+        counted = {"_id": _id(sender), "photos": {"$gt": 0}}
+        await client.update_one(self._collection, counted, {"$inc": {"photos": -1}})
 
     async def erase(self, sender: str) -> None:
         ids = [_id(sender, days_ago) for days_ago in range(KEPT.days + 2)]  # with a margin
-        with mongo_errors():
+        with client.mongo_errors():
             await self._collection.delete_many({"_id": {"$in": ids}})
 
 

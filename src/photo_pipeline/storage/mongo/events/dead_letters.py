@@ -13,14 +13,8 @@ from photo_pipeline.domain.dead_letters.case_file import ERASED, CaseEntry, Case
 from photo_pipeline.errors import UnknownDeadLetterError
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.estimates import Estimate
-from photo_pipeline.storage.mongo.client import (
-    Database,
-    Document,
-    create_indexes,
-    insert,
-    mongo_errors,
-    one_or_any,
-)
+from photo_pipeline.storage.mongo import client
+from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.queries.paging import read_pages
 
 KEPT: Final = timedelta(days=90)
@@ -72,30 +66,28 @@ class MongoDeadLetters:
         self._collection = database["dead_letters"]
 
     async def ensure_indexes(self) -> None:
-        await create_indexes(self._collection, _INDEXES)
+        await client.create_indexes(self._collection, _INDEXES)
 
     async def file(self, case: CaseFile) -> bool:
         """Store *case*, unless its id exists; return whether it was stored."""
-        return await insert(self._collection, _document(case))
+        return await client.insert(self._collection, _document(case))
 
     async def get(self, case_id: str) -> CaseFile:
         """Return the case or raise UnknownDeadLetterError."""
-        with mongo_errors():
-            document = await self._collection.find_one({"_id": case_id})
+        document = await client.find_one(self._collection, {"_id": case_id})
         if document is None:
             raise UnknownDeadLetterError(f"no dead letter {case_id}")
         return _case(document)
 
     async def page(self, selection: CaseSelection, limit: int) -> list[CaseFile]:
         """Return at most *limit* cases, newest first."""
-        with mongo_errors():
-            cursor = self._collection.find(_filter(selection)).sort(_NEWEST).limit(limit)
-            return [_case(document) for document in await cursor.to_list(limit)]
+        matching = _filter(selection)
+        found = await client.find_all(self._collection, matching, sort=_NEWEST, limit=limit)
+        return [_case(document) for document in found]
 
     async def count_open(self) -> int:
-        """Count the open cases."""
         query = {"state": CaseState.OPEN}
-        with mongo_errors():
+        with client.mongo_errors():
             count = await self._collection.count_documents(query, limit=estimates.EXACT_UP_TO + 1)
         return Estimate(count) if count > estimates.EXACT_UP_TO else count
 
@@ -129,7 +121,7 @@ class MongoDeadLetters:
             {"$sort": {"count": DESCENDING, "last": DESCENDING, "_id": ASCENDING}},
             {"$limit": GROUPS},
         ]
-        with mongo_errors():
+        with client.mongo_errors():
             found = await self._collection.aggregate(pipeline).to_list(GROUPS)
             counted_all = len(found) < GROUPS and sum(group["count"] for group in found) < limit
             exceeds_limit = False
@@ -162,10 +154,8 @@ class MongoDeadLetters:
 
         A closed case does not change. Raises UnknownDeadLetterError.
         """
-        with mongo_errors():
-            await self._collection.update_one(
-                {"_id": case_id, "state": CaseState.OPEN}, _closing(entry)
-            )
+        open_case = {"_id": case_id, "state": CaseState.OPEN}
+        await client.update_one(self._collection, open_case, _closing(entry))
         return await self.get(case_id)
 
     async def close_all(self, case_ids: Sequence[str], entry: CaseEntry) -> list[CaseFile]:
@@ -175,7 +165,7 @@ class MongoDeadLetters:
         closed some cases with another state.
         """
         by_id = {"_id": {"$in": list(case_ids)}}
-        with mongo_errors():
+        with client.mongo_errors():
             await self._collection.update_many({**by_id, "state": CaseState.OPEN}, _closing(entry))
             found = await self._collection.find({**by_id, "state": entry.action}).to_list(None)
         return [_case(document) for document in found]
@@ -195,7 +185,7 @@ class MongoDeadLetters:
             "error.traceback": None,
             "photo": {"$cond": ["$photo", no_uploader, None]},
         }
-        with mongo_errors():
+        with client.mongo_errors():
             result = await self._collection.update_many(intact, [{"$set": erased}])
         return result.modified_count
 
@@ -222,7 +212,7 @@ def _closing(entry: CaseEntry) -> Document:
 
 def _filter(selection: CaseSelection) -> Document:
     matching: Document = {
-        name: one_or_any(value)
+        name: client.one_or_any(value)
         for name in ("state", "stage", "fingerprint", "photo_id")
         if (value := getattr(selection, name)) is not None
     }

@@ -47,11 +47,9 @@ class MongoRetries:
         """Start counting an event. In case ``remove`` is never called, it expires at *until*."""
         id_ = f"{subscriber} {message_id}"
         waiting = {"subscriber": subscriber, "until": until}
-        with client.mongo_errors():
-            await self._collection.update_one({"_id": id_}, {"$set": waiting}, upsert=True)
+        await client.update_one(self._collection, {"_id": id_}, {"$set": waiting}, upsert=True)
 
     async def remove(self, subscriber: str, message_id: str) -> None:
-        """Stop counting an event."""
         with client.mongo_errors():
             await self._collection.delete_one({"_id": f"{subscriber} {message_id}"})
 

@@ -71,7 +71,6 @@ class MongoPurges:
         self._installation = database["installation"]
 
     async def ensure_indexes(self) -> None:
-        """Create the indexes for the queries below; idempotent."""
         indexes = [
             IndexModel([(_WAITING, ASCENDING), *_TAKEDOWNS_FIRST], partialFilterExpression=_OWED),
             IndexModel("purge.at", partialFilterExpression=_OWED),
@@ -125,11 +124,10 @@ class MongoPurges:
         return list(dict.fromkeys(purges))[:limit]
 
     async def _find(
-        self, query: client.Document, limit: int, order: list[tuple[str, int]] | None
+        self, query: client.Document, limit: int, order: client.Order
     ) -> list[OwedPurge]:
-        with client.mongo_errors():
-            cursor = self._photos.find(query, ["purge.at"], sort=order, limit=limit)
-            return [OwedPurge(each["_id"], each["purge"]["at"]) for each in await cursor.to_list()]
+        found = await client.find_all(self._photos, query, ["purge.at"], sort=order, limit=limit)
+        return [OwedPurge(each["_id"], each["purge"]["at"]) for each in found]
 
     async def settle(
         self, cache: str, purges: Sequence[OwedPurge], repeat_before: datetime
@@ -145,9 +143,7 @@ class MongoPurges:
             await self._photos.bulk_write(updates, ordered=False)
 
     async def backlog(self) -> PurgeBacklog:
-        """Describe all owed purges."""
-        with client.mongo_errors():
-            lease = await self._installation.find_one(_LEASE)
+        lease = await client.find_one(self._installation, _LEASE)
         oldest = await self._find(_OWED, 1, [("purge.at", ASCENDING)]) if lease else []
         if lease is None or not oldest:
             return PurgeBacklog()

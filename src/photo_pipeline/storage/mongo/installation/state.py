@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.mongo.client import Database, Document, insert, mongo_errors, upsert
+from photo_pipeline.storage.mongo.client import Database, find_one, insert, mongo_errors, upsert
 from photo_pipeline.storage.mongo.installation.first_defaults import began_strict
 
 PHOTO_STORAGE: Final = "photo storage"
@@ -87,8 +87,7 @@ class MongoSubscriberUses:
         await self._put(f"subscriber {subscriber}", host=host)
 
     async def last(self, subscriber: str) -> SubscriberUse | None:
-        with mongo_errors():
-            found = await self._collection.find_one({"_id": f"subscriber {subscriber}"})
+        found = await find_one(self._collection, {"_id": f"subscriber {subscriber}"})
         return None if found is None else SubscriberUse(found["host"], found["used_at"])
 
     async def is_running(self, subscriber: str) -> bool:
@@ -111,9 +110,7 @@ class MongoSubscriberUses:
             return {main_queue_by_id[each["_id"]]: each["queues"] async for each in records}
 
     async def _put(self, id_: str, **fields: object) -> None:
-        record = {**fields, "used_at": utc_now()}
-        with mongo_errors():
-            await self._collection.update_one({"_id": id_}, {"$set": record}, upsert=True)
+        await upsert(self._collection, id_, {"$set": {**fields, "used_at": utc_now()}})
 
 
 class MongoTopologyPrefixes:
@@ -135,19 +132,13 @@ class MongoStagePauses:
         self._collection = database["installation"]
 
     async def paused(self) -> frozenset[str]:
-        """Return the paused stages."""
-        with mongo_errors():
-            record = await self._collection.find_one({"_id": _PAUSES})
+        record = await find_one(self._collection, {"_id": _PAUSES})
         return frozenset((record or {}).get("stages", ()))
 
     async def pause(self, stage: str) -> None:
         """Pause *stage*: photos wait in its queue until ``resume``."""
-        await self._update({"$addToSet": {"stages": stage}})
+        await upsert(self._collection, _PAUSES, {"$addToSet": {"stages": stage}})
 
     async def resume(self, stage: str) -> None:
         """Resume *stage*; without effect if it is not paused."""
-        await self._update({"$pull": {"stages": stage}})
-
-    async def _update(self, update: Document) -> None:
-        with mongo_errors():
-            await self._collection.update_one({"_id": _PAUSES}, update, upsert=True)
+        await upsert(self._collection, _PAUSES, {"$pull": {"stages": stage}})

@@ -69,8 +69,7 @@ class MongoErasures:
 
     async def remembered_owner(self, owner_hash: str) -> datetime | None:
         """Return the time of the owner's latest recorded erasure, or None."""
-        with client.mongo_errors():
-            found = await self._installation.find_one({"_id": f"erased owner {owner_hash}"})
+        found = await client.find_one(self._installation, {"_id": f"erased owner {owner_hash}"})
         return found["at"] if found else None
 
     async def storage_id(self) -> str | None:
@@ -121,8 +120,7 @@ class MongoErasures:
 
     async def state_of(self, photo_id: str) -> tuple[Erasure | None, str | None]:
         """Return the erasure and the owner of a photo, without reading its whole document."""
-        with client.mongo_errors():
-            found = await self._photos.find_one({"_id": photo_id}, ["erasure", "owner"]) or {}
+        found = await client.find_one(self._photos, {"_id": photo_id}, ["erasure", "owner"]) or {}
         erasure = found.get("erasure")
         return erasure and Erasure.model_validate(erasure), found.get("owner")
 
@@ -140,15 +138,13 @@ class MongoErasures:
 
     async def pending_in_archive(self, limit: int) -> list[str]:
         """Return the ids of at most *limit* erased photos that the archive may still have."""
-        with client.mongo_errors():
-            found = await self._photos.find(_IN_ARCHIVE, ["_id"]).limit(limit).to_list(limit)
+        found = await client.find_all(self._photos, _IN_ARCHIVE, ["_id"], limit=limit)
         return [each["_id"] for each in found]
 
     async def record_archive(self, photo: Photo, error: str | None) -> None:
         """Record that the archive has erased *photo*, or the *error* that says what remains."""
         result = {"erasure.in_archive": False, **({"erasure.error": error} if error else {})}
-        with client.mongo_errors():
-            await self._photos.update_one({"_id": photo.id, **_IN_ARCHIVE}, {"$set": result})
+        await client.update_one(self._photos, {"_id": photo.id, **_IN_ARCHIVE}, {"$set": result})
 
     async def finish(self, photo: Photo, *, complete: bool) -> None:
         """Detach an erased photo from its batch and, if the erasure is *complete*, its owner."""

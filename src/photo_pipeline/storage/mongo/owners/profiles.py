@@ -6,7 +6,8 @@ from typing import Any, Final
 
 from photo_pipeline.domain.owners import StoredOwner, Usage, owner_hash
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.mongo.client import Database, Document, expire, mongo_errors
+from photo_pipeline.storage.mongo import client
+from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.owners.usage import WITHOUT_LOGO, OwnerUsage, is_busy
 
 REVOCATION_LIFETIME: Final = timedelta(days=1)  # longer than any upload takes
@@ -23,11 +24,11 @@ class MongoOwners:
         self.reserve, self.hold = self._usage.reserve, self._usage.hold
 
     async def ensure_indexes(self) -> None:
-        await expire(self._revocations, "at", REVOCATION_LIFETIME)
+        await client.expire(self._revocations, "at", REVOCATION_LIFETIME)
 
     async def get(self, owner: str) -> StoredOwner | None:
         """Return an owner's record as it is stored, or None."""
-        with mongo_errors():
+        with client.mongo_errors():
             found = await self._collection.find_one({"_id": owner})
         return None if found is None else StoredOwner.model_validate(found)
 
@@ -40,17 +41,16 @@ class MongoOwners:
     async def page(self, after: str | None, limit: int) -> list[StoredOwner]:
         """Return at most *limit* owners as ``describe`` does, sorted by id."""
         matching: Document = {} if after is None else {"_id": {"$gt": after}}
-        with mongo_errors():
-            cursor = self._collection.find(matching, WITHOUT_LOGO).sort("_id").limit(limit)
-            found = await cursor.to_list(limit)
+        found = await client.find_all(
+            self._collection, matching, WITHOUT_LOGO, sort=[("_id", 1)], limit=limit
+        )
         return [StoredOwner.model_validate(await self._usage.verify(each)) for each in found]
 
     async def put(self, owner: str, fields: Mapping[str, Any]) -> None:
         """Set these *fields* of an owner, and keep the others."""
         await self._usage.create(owner)
         if fields:
-            with mongo_errors():
-                await self._collection.update_one({"_id": owner}, {"$set": dict(fields)})
+            await client.update_one(self._collection, {"_id": owner}, {"$set": dict(fields)})
 
     async def max_per_day(self, owner: str) -> int | None:
         """Return the daily limit that was set for *owner*, or None."""
@@ -66,7 +66,7 @@ class MongoOwners:
 
         An upload that is already being stored continues; ``busy`` is true until it ends.
         """
-        with mongo_errors():
+        with client.mongo_errors():
             for collection in self._credentials:
                 await collection.delete_many({"owner": owner})
             # Take the time after the deletion, so every request that was let in began before it.
@@ -76,8 +76,7 @@ class MongoOwners:
     async def revoked_since(self, owner: str, since: datetime) -> bool:
         """Return whether ``revoke`` was called at *since* or later."""
         revoked = {"_id": owner_hash(owner), "at": {"$gte": since}}
-        with mongo_errors():
-            return await self._revocations.find_one(revoked) is not None
+        return await client.find_one(self._revocations, revoked) is not None
 
     async def busy(self, owner: str) -> bool:
         """Return whether a reservation for the owner is in progress."""

@@ -17,7 +17,7 @@ from photo_pipeline.domain.search.index_keys import (
 )
 from photo_pipeline.domain.search.words import has_word
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, Document, find_all
 from photo_pipeline.storage.mongo.queries.horizon import up_to, upload_horizon
 from photo_pipeline.storage.mongo.queries.library import Library
 from photo_pipeline.storage.mongo.queries.paging import PAGE_SIZE, read_pages
@@ -71,8 +71,7 @@ class MongoPhotoIds:
     async def _check_long_texts(self, selection: Selection, ids: list[str]) -> list[str]:
         """Return *ids* without the photos that have an excluded word beyond the indexed words."""
         query = {"_id": {"$in": ids}, f"{KEYS}.{MAX_KEYS}": {"$exists": True}}
-        with mongo_errors():
-            long = await self._collection.find(query, list(_sources(selection))).to_list(None)
+        long = await find_all(self._collection, query, list(_sources(selection)))
         unwanted = {each["_id"] for each in long} - set(await self._matching(selection, long))
         return [each for each in ids if each not in unwanted]
 

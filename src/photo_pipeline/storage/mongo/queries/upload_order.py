@@ -11,7 +11,7 @@ from typing import Any, Final
 from pymongo import DESCENDING
 from pymongo.errors import OperationFailure
 
-from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, Document, find_all, find_one, mongo_errors
 from photo_pipeline.storage.mongo.photo_changes import short_sort_key
 from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS, LATE_PHOTOS, SHORT_SORT_KEY
 from photo_pipeline.storage.mongo.queries.sharding import for_counting
@@ -87,10 +87,7 @@ class UploadOrder:
         """Return the sort key for *cursor*; they differ only if it is a direct upload's id."""
         if not await self._is_indexed():
             return cursor
-        with mongo_errors():
-            direct = await self._collection.find_one(
-                {_ID: cursor, _LISTED: {"$gt": ""}}, {_LISTED: 1}
-            )
+        direct = await find_one(self._collection, {_ID: cursor, _LISTED: {"$gt": ""}}, [_LISTED])
         return sort_key_of(direct) if direct else cursor
 
     async def count_between(self, matching: Document, begin: str, end: str) -> int:
@@ -113,9 +110,8 @@ class UploadOrder:
     ) -> list[Document]:
         if bounds:
             matching = {**matching, field: bounds}
-        with mongo_errors():
-            found = self._collection.find(matching, fields).sort(field, direction).limit(limit)
-            return await found.to_list(limit)
+        order = [(field, direction)]
+        return await find_all(self._collection, matching, fields, sort=order, limit=limit)
 
     async def _count(self, matching: Document) -> int:
         with mongo_errors():
