@@ -5,7 +5,6 @@ from typing import Final
 
 from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.status import TERMINAL
-from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.jobs.throttle import MAX_ACTIVE, Throttle
 from photo_pipeline.outbox import start_background
 from photo_pipeline.running.lifecycle import wait_for_stop
@@ -28,7 +27,7 @@ async def start_waiting(
         ended = await _ended(active, photos)
         active -= ended
         throttle.add_ended(len(ended))
-        free = min(await _free(throttle, len(active)), MAX_ACTIVE - len(active))
+        free = min(await throttle.may_start(len(active)), MAX_ACTIVE - len(active))
         if free > 0:
             waiting = await photos.background(free)
             starts = (start_background(photo, photos, publisher) for photo in waiting)
@@ -36,13 +35,6 @@ async def start_waiting(
             active |= {photo.id for photo in waiting}
         await wait_for_stop(stop, STEP_S)
     return started
-
-
-async def _free(throttle: Throttle, active: int) -> int:
-    try:
-        return await throttle.may_start(active)
-    except BrokerUnavailableError:
-        return 0
 
 
 async def _ended(active: set[str], photos: Photos) -> set[str]:

@@ -28,7 +28,7 @@ from photo_pipeline.domain.runs.job import (
     StoredJob,
 )
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.errors import BrokerUnavailableError, RetryableError
+from photo_pipeline.errors import RetryableError
 from photo_pipeline.jobs.actions import SKIPPED, Action
 from photo_pipeline.jobs.throttle import MAX_ACTIVE, Throttle
 from photo_pipeline.running.lifecycle import only_first_error, wait_for_stop
@@ -102,10 +102,7 @@ class JobRunner:
         active = [len(job.active) for job in jobs if job.action in WORKER_ACTIONS]
         if not active or self.throttle is None:
             return 0
-        try:
-            return await self.throttle.may_start(sum(active)) / len(active)
-        except BrokerUnavailableError:  # start nothing, but keep counting the active photos
-            return 0
+        return await self.throttle.may_start(sum(active)) / len(active)
 
     async def _step(self, job: StoredJob, capacity: float) -> None:
         # Round at random, so that jobs that share one slot take turns.

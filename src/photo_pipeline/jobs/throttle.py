@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection
 from typing import Final
 
 from photo_pipeline.broker.queue_counts import CountQueues
+from photo_pipeline.errors import BrokerUnavailableError
 
 AHEAD_S: Final = 0.1
 """Keep this many seconds of work queued, so that the workers stay busy until the next poll. The
@@ -52,8 +53,11 @@ class Throttle:
         self._ended += photos
 
     async def may_start(self, active: int) -> int:
-        """Return how many photos may start besides *active* ones; raise BrokerUnavailableError."""
-        counts = await self._count_queues(self._queues)
+        """Return how many photos may start besides *active* ones; none without RabbitMQ."""
+        try:
+            counts = await self._count_queues(self._queues)
+        except BrokerUnavailableError:
+            return 0
         ready = sum(count.ready for count in counts.values())
         self._measure()
         if ready:

@@ -21,8 +21,8 @@ from photo_pipeline.api.access.end_users.visible_fields import visible_message
 from photo_pipeline.api.access.keyless import KeylessAccess
 from photo_pipeline.api.access.proxies import TrustedProxies
 from photo_pipeline.api.access.rules import PUBLIC, READ, Rule, rule_of
-from photo_pipeline.api.access.signatures import seconds_left
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.errors import (
     AccessError,
     InvalidSignatureError,
@@ -31,6 +31,7 @@ from photo_pipeline.errors import (
     SignatureExpiredError,
     StoreUnavailableError,
 )
+from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import ERROR_DETAIL, map_json
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 from photo_pipeline.urls.signed_urls import SIGNATURE
@@ -227,3 +228,13 @@ def sent_key(headers: Mapping[str, str]) -> str:
         return key
     scheme, _, credentials = headers.get(hdrs.AUTHORIZATION, "").strip().partition(" ")
     return credentials.strip() if scheme.lower() == _BEARER else ""
+
+
+def seconds_left(request: web.Request) -> int:
+    """Return how long the signed URL of a picture is valid.
+
+    Raises InvalidSignatureError or SignatureExpiredError.
+    """
+    match = request.match_info
+    path = f"/photos/{match['id']}/{match.get('rendition', ORIGINAL)}"
+    return request.app[PUBLIC_URL].signer.seconds_left(path, request.query)

@@ -1,7 +1,7 @@
 """Set up the access control from the settings."""
 
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, nullcontext
 
 from photo_pipeline.api.access.api_keys.key_file import following_key_file
 from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
@@ -49,8 +49,5 @@ async def open_access(
     if settings.api_keys:
         with reading_setting("PHOTO_API_KEYS"):
             keyring.keys = parse_keys(settings.api_keys)
-    if access.enabled:
-        yield access
-        return
-    async with serving_without_keys(keyless):
+    async with nullcontext() if access.enabled else serving_without_keys(keyless):
         yield access

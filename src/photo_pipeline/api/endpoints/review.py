@@ -17,9 +17,9 @@ from photo_pipeline.api.contract import parts
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import PhotoPageQuery, page_response, read_page
+from photo_pipeline.api.http.ranges import require_match
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.review_items import review_items
-from photo_pipeline.api.services.revisions import require_match
 from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.messages import latest_event

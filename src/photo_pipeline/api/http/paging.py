@@ -80,18 +80,13 @@ def page_response(
     request: web.Request, path: str, page: BaseModel, cursor: str | None
 ) -> web.Response:
     """Return a page of the list at *path*; *cursor* leads to the next one."""
-    response = json_response(page, headers=_headers(request, path, cursor))
-    if response.content_length and response.content_length >= MIN_COMPRESSED_BYTES:
-        response.enable_compression()  # if the client accepts it
-    response.headers[hdrs.VARY] = hdrs.ACCEPT_ENCODING
-    return response
-
-
-def _headers(request: web.Request, path: str, cursor: str | None) -> dict[str, str]:
-    headers = {str(hdrs.CACHE_CONTROL): "no-cache"}
+    response = json_response(page, headers={hdrs.CACHE_CONTROL: "no-cache"})
     if cursor is not None:
         others = [(name, value) for name, value in request.query.items() if name != "cursor"]
         query = urlencode([*others, ("cursor", cursor)])
         url = request.app[PUBLIC_URL].http(f"{path}?{query}")
-        headers[str(hdrs.LINK)] = f'<{url}>; rel="next"'  # RFC 8288
-    return headers
+        response.headers[hdrs.LINK] = f'<{url}>; rel="next"'  # RFC 8288
+    if response.content_length and response.content_length >= MIN_COMPRESSED_BYTES:
+        response.enable_compression()  # if the client accepts it
+    response.headers[hdrs.VARY] = hdrs.ACCEPT_ENCODING
+    return response

@@ -64,7 +64,7 @@ class UploadLimiter:
         self._slots.add(slot)
         try:
             # Reserve no more than the upload limit: a larger body is refused later anyway.
-            await self._reserve(min(body_bytes or 0, self._http.max_upload_bytes))
+            await self.check_space(min(body_bytes or 0, self._http.max_upload_bytes))
             yield incoming
         finally:
             slot.ended.set()
@@ -102,11 +102,7 @@ class UploadLimiter:
         self._slots.discard(slot)
 
     async def check_space(self, upload_bytes: int = 0) -> None:
-        """Raise StorageReserveError while there is no space for another upload."""
-        await self._reserve(upload_bytes)
-
-    async def _reserve(self, upload_bytes: int) -> None:
-        """Subtract an upload from the free space; raise if too little remains for renditions."""
+        """Reserve *upload_bytes*; raise StorageReserveError if renditions would lack space."""
         now = asyncio.get_running_loop().time()
         needed = self._http.storage_reserve_bytes + upload_bytes
         if now >= self._checked_at + CHECK_SPACE_INTERVAL_S or self._free_bytes < needed:

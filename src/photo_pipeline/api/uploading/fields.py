@@ -4,6 +4,7 @@ import json
 import math
 import re
 import unicodedata
+from collections.abc import Iterable
 from typing import Any, Final
 
 from photo_pipeline.domain import owners
@@ -15,11 +16,21 @@ from photo_pipeline.domain.uploads import batch
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
 from photo_pipeline.imaging.metadata.items import join_keywords, one_line
-from photo_pipeline.text.user_input import clean, split_list
+from photo_pipeline.text.user_input import clean, find_similar, split_list
 
 FIELD_BYTES: Final = 16 * 1024  # the size limit of one field; enough for metadata
 MAX_ALT_TEXT_LENGTH: Final = 1000  # characters; renditions have the same limit
 MAX_METADATA_DEPTH: Final = 32  # MongoDB allows 100 levels, including the enclosing document
+
+MIN_FIELD_SIMILARITY: Final = 0.85
+"""``backgroud`` is a misspelt ``background``; ``backgroundColor`` is not."""
+
+_AUTOMATIC: Final = re.compile(
+    r"(_|dz|qq|flow|resumable|chunk).*|.*(csrf|xsrf|token|captcha|nonce).*"
+    r"|filename|name|type|size|submit|commit|utf8|max_file_size",
+    re.IGNORECASE,
+)
+"""Fields that browsers, web frameworks and upload widgets add by themselves."""
 
 _BOOLEANS: Final = {
     **dict.fromkeys(("true", "1", "yes", "on"), True),
@@ -140,3 +151,15 @@ def check_metadata(value: Any, levels_left: int = MAX_METADATA_DEPTH) -> None:
 def _check_text(text: str) -> None:
     if "\0" in text or any("\ud800" <= character <= "\udfff" for character in text):
         raise InvalidRequestError("metadata has a text with a NUL or an unpaired surrogate")
+
+
+def explain_unknown(name: str, known: Iterable[str]) -> str | None:
+    """Return why the field *name* is ignored, or None if software adds it automatically."""
+    if _AUTOMATIC.fullmatch(name):
+        return None
+    if similar := find_similar(name, known, cutoff=MIN_FIELD_SIMILARITY):
+        return f"unknown field; did you mean {similar!r}?"
+    return (
+        "unknown field; the preset decides how a photo is processed, "
+        "and 'keywords' and 'metadata' take your own data"
+    )

@@ -12,7 +12,6 @@ from photo_pipeline.api.uploading.file_names import plain_name
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.multipart import STALL_S, MultipartReader, Part
 from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, load_sidecar, parse_sidecar
-from photo_pipeline.api.uploading.unknown_fields import explain_unknown
 from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.domain.uploads.file_names import folder_of
 from photo_pipeline.errors import (
@@ -160,7 +159,7 @@ async def _read_field(part: Part, form: Form) -> None:
         form.folder_of_file = folder_of(await _read_text(part)) or form.folder_of_file
     else:
         had_value = await _skip_field(part)
-        if had_value and (reason := explain_unknown(part.name, _LENIENT)):
+        if had_value and (reason := fields.explain_unknown(part.name, _LENIENT)):
             form.ignore(part.name, reason)
 
 

@@ -19,11 +19,6 @@ _SYNC_FILE_RANGE: Final = getattr(ctypes.CDLL(None), "sync_file_range", None)  #
 _SYNC_FILE_RANGE_WRITE: Final = 2
 
 
-def inside(root: Path, key: str) -> Path:
-    """Return the path of *key*; raise ValueError if it leads out of *root*."""
-    return root / checked_key(key)
-
-
 def write(descriptor: int, chunks: Sequence[bytes]) -> None:
     """Write all *chunks* with one system call, because each call has to reacquire the GIL."""
     total = sum(map(len, chunks))
@@ -42,7 +37,7 @@ def write_durably(root: Path, blobs: Mapping[str, bytes]) -> None:
     """
     folder = root / TEMPORARY
     folder.mkdir(parents=True, exist_ok=True)
-    temporary_paths = {inside(root, key): folder / uuid4().hex for key in blobs}
+    temporary_paths = {root / checked_key(key): folder / uuid4().hex for key in blobs}
     unsynced = _make_folders(target.parent for target in temporary_paths)
     try:
         with ExitStack() as stack:

@@ -30,7 +30,6 @@ from photo_pipeline.storage.blobs import (
 from photo_pipeline.storage.buffered_upload import BufferedUpload
 from photo_pipeline.storage.local.durable import (
     TEMPORARY,
-    inside,
     rename_durably,
     sync_folder,
     write_durably,
@@ -112,7 +111,7 @@ class FileBlobs:
         return None
 
     def _path(self, key: str) -> Path:
-        return inside(self._root, key)
+        return self._root / checked_key(key)
 
     async def why_deleted_remain(self) -> str | None:
         return None

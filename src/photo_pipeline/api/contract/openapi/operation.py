@@ -155,15 +155,12 @@ def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
     }
     implied = [error for error, applies in conditions.items() if applies]
     raised = dict.fromkeys([*implied, *endpoint.errors])
+    examples = [_problem(error.http_status, error.code, error.meaning()) for error in raised]
     handshake = [_NO_HANDSHAKE] if is_websocket else []
     by_status: defaultdict[int, list[Problem]] = defaultdict(list)
-    for each in (*map(_example, raised), *handshake, INTERNAL):
+    for each in (*examples, *handshake, INTERNAL):
         by_status[each.status].append(each)
     return {str(status): _problem_response(status, each) for status, each in by_status.items()}
-
-
-def _example(error: type[errors.PhotoPipelineError]) -> Problem:
-    return _problem(error.http_status, error.code, error.meaning())
 
 
 def _problem_response(status: int, problems: list[Problem]) -> Json:

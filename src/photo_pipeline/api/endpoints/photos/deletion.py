@@ -9,8 +9,7 @@ from pydantic import BaseModel, Field
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
-from photo_pipeline.api.contract.parts import ID, PHOTOS
-from photo_pipeline.api.contract.schemas import Json
+from photo_pipeline.api.contract.parts import ID, PHOTOS, in_query
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.erasure import start_photo_erasure
@@ -78,17 +77,14 @@ def _wants_erasure(request: web.Request) -> tuple[bool, list[IgnoredField]]:
         return False, [IgnoredField(field="erase", reason="must be true or false")]
 
 
-_ERASE: Final[Json] = {
-    "name": "erase",
-    "in": "query",
-    "description": (
-        "`true`: a job also erases the archived copies and all data except the id, including the "
-        "file name and the checksum. With an owner's token, it erases only what the owner "
-        "supplied: moderators' decisions, the blocklist entry and jobs stay, and the archive "
-        "follows `PHOTO_ARCHIVE_ERASE`."
-    ),
-    "schema": {"type": "boolean"},
-}
+_ERASE: Final = in_query(
+    "erase",
+    "`true`: a job also erases the archived copies and all data except the id, including the "
+    "file name and the checksum. With an owner's token, it erases only what the owner "
+    "supplied: moderators' decisions, the blocklist entry and jobs stay, and the archive "
+    "follows `PHOTO_ARCHIVE_ERASE`.",
+    {"type": "boolean"},
+)
 
 API_DOCS[delete_photo] = EndpointDoc(
     "Delete a photo in any state. From then on, only its status document is served; its files "

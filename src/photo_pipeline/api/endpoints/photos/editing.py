@@ -17,9 +17,9 @@ from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
+from photo_pipeline.api.http.ranges import require_match
 from photo_pipeline.api.services import SERVICES, Services, picture_edits
 from photo_pipeline.api.services.owner_limits import update_within_limits
-from photo_pipeline.api.services.revisions import require_match
 from photo_pipeline.api.services.runs import start_processing
 from photo_pipeline.api.uploading import fields
 from photo_pipeline.domain.changes import Change, has_edits, photo_edited

@@ -13,9 +13,8 @@ import structlog
 from aiohttp import hdrs, web
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.control import has_key_to_read
+from photo_pipeline.api.access.control import has_key_to_read, seconds_left
 from photo_pipeline.api.access.rules import PUBLIC, READ_OR_SIGNED, REVIEW, for_owners
-from photo_pipeline.api.access.signatures import seconds_left
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import ID, PHOTOS, TEXT, header, in_path, in_query
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
