@@ -1,4 +1,4 @@
-"""Declare which caches may keep a response, and for how long.
+"""Declare which caches may keep a response, for how long, and by which tag a CDN purges it.
 
 A response is private unless its handler gives it a shared policy. A private response always says
 ``private``, because Fastly would otherwise cache it despite credentials or ``no-cache``, and in
@@ -75,3 +75,20 @@ def make_private_by_default(response: web.StreamResponse) -> None:
     if _HAS_POLICY not in response:
         revalidates = response.headers.get(hdrs.CACHE_CONTROL, "").endswith("no-cache")
         with_policy(response, PRIVATE_NO_CACHE if revalidates else PRIVATE_NO_STORE)
+
+
+TAG_HEADERS: Final = ("Cache-Tag", "Surrogate-Key")
+"""Cloudflare reads Cache-Tag. Fastly and the Varnish setup in ``deploy/`` read Surrogate-Key."""
+
+_TAG: Final = web.RequestKey("cache_tag", str)
+
+
+def tag_response(request: web.Request, tag: str) -> None:
+    """Give the response to *request* this *tag*, even if it is a redirect or an error."""
+    request[_TAG] = tag
+
+
+async def set_tag_headers(request: web.Request, response: web.StreamResponse) -> None:
+    if tag := request.get(_TAG):
+        for name in TAG_HEADERS:
+            response.headers[name] = tag

@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable
 from typing import Final
 
 import structlog
+from cachetools import FIFOCache
 
 from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.messages import outcome_of_run
@@ -51,7 +52,7 @@ class Reprocess:
         self._photos = photos
         self._blocklist = blocklist
         self._publisher = publisher
-        self._plans: dict[int, RerunPlan] = {}
+        self._plans = FIFOCache[int, RerunPlan](MAX_PLANS)
 
     async def __call__(
         self, job: StoredJob, active: ActivePhoto, state: tuple[int, PhotoStatus] | None
@@ -99,8 +100,6 @@ class Reprocess:
 
     async def _plan_of(self, job: StoredJob) -> RerunPlan:
         if job.id not in self._plans:
-            if len(self._plans) >= MAX_PLANS:
-                self._plans.clear()
             self._plans[job.id] = await self._jobs.plan(job.id)
         return self._plans[job.id]
 

@@ -27,17 +27,11 @@ from photo_pipeline.settings import Settings
 from photo_pipeline.storage.delivery_log import DeliveryLog, delivery_key
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
 from photo_pipeline.subscribers import ALL_EVENTS, Handle, Subscriber, Tools
+from photo_pipeline.webhooks import signing
 from photo_pipeline.webhooks.addresses import ALL_NETWORKS
 from photo_pipeline.webhooks.purge import Purge, outdates_pictures
 from photo_pipeline.webhooks.receiver import MAX_CALLS, Receiver
 from photo_pipeline.webhooks.sender import Send, open_sender, place
-from photo_pipeline.webhooks.signing import (
-    KEY_PREFIX,
-    RECIPE,
-    is_plain,
-    signed_headers,
-    signing_keys,
-)
 
 NAME: Final = "notify"
 
@@ -77,7 +71,9 @@ class WebhookTarget:
             now = int(time.time())
             headers = {
                 "Content-Type": "application/json",
-                **signed_headers(*self.keys, webhook_id=event.event_id, timestamp=now, body=body),
+                **signing.signed_headers(
+                    *self.keys, webhook_id=event.event_id, timestamp=now, body=body
+                ),
                 **trace_headers(),
             }
             started = time.monotonic()
@@ -151,13 +147,13 @@ async def _open_webhooks(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
         yield {}
         return
     with errors.reading_setting("PHOTO_WEBHOOK_SECRET"):
-        keys = signing_keys(settings.webhook_secret.get_secret_value())
-    if is_plain(settings.webhook_secret.get_secret_value()):
+        keys = signing.signing_keys(settings.webhook_secret.get_secret_value())
+    if signing.is_plain(settings.webhook_secret.get_secret_value()):
         log.warning(
             "webhooks.plain_secret",
             reason="libraries of Standard Webhooks read every secret as base64, and refuse calls "
             "that are signed with plain text",
-            remedy=f'PHOTO_WEBHOOK_SECRET="{KEY_PREFIX}$({RECIPE})"',
+            remedy=f'PHOTO_WEBHOOK_SECRET="{signing.KEY_PREFIX}$({signing.RECIPE})"',
         )
     urls = tuple(dict.fromkeys(settings.webhook_urls))
     log.info(

@@ -14,13 +14,7 @@ from photo_pipeline.api.access.rules import OPERATE, READ
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_CACHE, OWNERS, documented_page, in_path, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
-from photo_pipeline.api.http.paging import (
-    CURSOR,
-    EXPECTED_CURSOR,
-    PageQuery,
-    page_response,
-    read_page,
-)
+from photo_pipeline.api.http import paging
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.erasure import start_owner_erasure
 from photo_pipeline.api.services.job_document import JobDocument
@@ -120,13 +114,15 @@ def _parse_cursor(cursor: str) -> str:
     try:
         return urlsafe_b64decode(f"{cursor}==").decode()  # surplus padding is ignored
     except ValueError:
-        raise ValueError(f"must be {EXPECTED_CURSOR}") from None
+        raise ValueError(f"must be {paging.EXPECTED_CURSOR}") from None
 
 
-class OwnerQuery(PageQuery):
+class OwnerQuery(paging.PageQuery):
     """The query parameters of the list of owners."""
 
-    cursor: Annotated[str | None, BeforeValidator(_parse_cursor)] = Field(None, description=CURSOR)
+    cursor: Annotated[str | None, BeforeValidator(_parse_cursor)] = Field(
+        None, description=paging.CURSOR
+    )
 
 
 def owner_in_path(request: web.Request) -> str:
@@ -142,9 +138,9 @@ async def list_owners(request: web.Request) -> web.Response:
     """List owners."""
     query = read_query(request, OwnerQuery)
     read = partial(request.app[SERVICES].stores.owners.page, query.cursor)
-    shown, cursor = await read_page(read, query.limit, _cursor)
+    shown, cursor = await paging.read_page(read, query.limit, _cursor)
     page = OwnerPage(items=list(map(OwnerDocument.of, shown)), next_cursor=cursor)
-    return page_response(request, "/owners", page, cursor)
+    return paging.page_response(request, "/owners", page, cursor)
 
 
 @Endpoint("GET /owners/{owner}", READ, OWNERS)

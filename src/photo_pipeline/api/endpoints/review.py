@@ -6,7 +6,7 @@ from functools import partial
 from typing import Annotated, Final
 
 import structlog
-from aiohttp import ETag, hdrs, web
+from aiohttp import web
 from pydantic import BaseModel, Field, StringConstraints
 
 from photo_pipeline import errors
@@ -20,8 +20,9 @@ from photo_pipeline.api.http.paging import PhotoPageQuery, page_response, read_p
 from photo_pipeline.api.http.ranges import require_match
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.review_items import review_items
+from photo_pipeline.api.services.runs import changed_response
 from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
-from photo_pipeline.domain.document import StatusDocument, status_document
+from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict, decided
 from photo_pipeline.domain.photo import Photo
@@ -30,8 +31,6 @@ from photo_pipeline.domain.removal.takedowns import blocking_of, decision_time, 
 from photo_pipeline.domain.runs.editing import awaits_pictures
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
 from photo_pipeline.domain.views.review_item import ReviewItem
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body, read_query
 from photo_pipeline.outbox import send_verdicts
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, find_label
@@ -118,10 +117,7 @@ async def review_photo(request: web.Request) -> web.Response:
     elif body.verdict != "reject":  # without a rejection, the picture leaves the blocklist
         await services.stores.blocklist.remove(photo.id)
     await try_to_record(takedowns_of(photo, entry), services.blobs)
-    document = status_document(photo, request.app[PUBLIC_URL])
-    response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
-    response.etag = ETag(str(photo.revision))
-    return response
+    return changed_response(request, photo)
 
 
 async def _detach_old_entry(photo: Photo, services: Services) -> None:

@@ -14,7 +14,7 @@ from aiohttp import hdrs, web
 from aiohttp.typedefs import Handler
 
 from photo_pipeline.errors import ForeignOriginError
-from photo_pipeline.http.cache_tags import TAG_HEADERS
+from photo_pipeline.http.cache_policy import TAG_HEADERS
 from photo_pipeline.http.middleware import REQUEST_ID
 
 log = structlog.get_logger()
@@ -63,7 +63,8 @@ class CrossOriginRules:
         )
         if is_preflight and origin in self.allowed:
             return _preflight_response(request)
-        only_reads = request.method in READING and not (is_preflight or _opens_websocket(request))
+        is_websocket = request.headers.get(hdrs.UPGRADE, "").lower() == "websocket"
+        only_reads = request.method in READING and not (is_preflight or is_websocket)
         if origin is None or only_reads or origin in self.allowed or self._is_own(request, origin):
             return await handler(request)
         # Log it too, because a browser does not show why a WebSocket was refused.
@@ -102,10 +103,6 @@ class CrossOriginRules:
         port = _DEFAULT_PORTS.get(scheme, "")
         host_header = request.headers.get(hdrs.HOST, "").lower()
         return bool(host) and host.removesuffix(port) == host_header.removesuffix(port)
-
-
-def _opens_websocket(request: web.Request) -> bool:
-    return request.headers.get(hdrs.UPGRADE, "").lower() == "websocket"
 
 
 def _preflight_response(request: web.Request) -> web.Response:

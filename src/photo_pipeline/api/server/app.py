@@ -23,8 +23,7 @@ from photo_pipeline.api.server.routes import routes, rules
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER, UploadLimiter
 from photo_pipeline.http.addresses import local_url
-from photo_pipeline.http.cache_policy import make_private_by_default
-from photo_pipeline.http.cache_tags import set_tag_headers
+from photo_pipeline.http.cache_policy import make_private_by_default, set_tag_headers
 from photo_pipeline.http.listening import listen
 from photo_pipeline.http.middleware import METRICS, observe, set_common_headers
 from photo_pipeline.http.path_prefix import PUBLIC_URL, PrefixedRoutes

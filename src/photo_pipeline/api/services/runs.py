@@ -1,13 +1,13 @@
-"""Start a run of a photo, and respond with 202."""
+"""Start a run of a photo, and respond to the requests that create or change photos."""
 
 from collections.abc import Sequence
 from typing import Annotated
 
-from aiohttp import hdrs, web
+from aiohttp import ETag, hdrs, web
 from pydantic import BaseModel, Field
 
 from photo_pipeline.api.services import Services
-from photo_pipeline.domain.document import LinksDocument, links
+from photo_pipeline.domain.document import LinksDocument, links, status_document
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Presets
 from photo_pipeline.domain.status import PhotoStatus
@@ -69,3 +69,10 @@ def accepted_response(request: web.Request, photo: Photo, ignored: Ignored = ())
         ignored=ignored,
     )
     return json_response(accepted, status=202, headers={hdrs.LOCATION: accepted.links.self})
+
+
+def changed_response(request: web.Request, photo: Photo) -> web.Response:
+    document = status_document(photo, request.app[PUBLIC_URL])
+    response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
+    response.etag = ETag(str(photo.revision))
+    return response

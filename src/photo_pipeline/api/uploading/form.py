@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from aiohttp import hdrs, web
 
+from photo_pipeline import errors
 from photo_pipeline.api.uploading import fields
 from photo_pipeline.api.uploading.file_names import plain_name
 from photo_pipeline.api.uploading.incoming import Body
@@ -14,13 +15,6 @@ from photo_pipeline.api.uploading.multipart import STALL_S, MultipartReader, Par
 from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, load_sidecar, parse_sidecar
 from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.domain.uploads.file_names import folder_of
-from photo_pipeline.errors import (
-    BodyTooLargeError,
-    FieldTooLargeError,
-    InvalidRequestError,
-    StalledUploadError,
-    UnsupportedFormatError,
-)
 from photo_pipeline.http.validation import body_errors
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.settings import MIB
@@ -91,7 +85,7 @@ async def read_form(
     """
     check_size((request.content_length or 0) - FORM_OVERHEAD_BYTES, limits.bytes)
     if request.content_type != "multipart/form-data":
-        raise InvalidRequestError("send multipart/form-data with a part called 'file'")
+        raise errors.InvalidRequestError("send multipart/form-data with a part called 'file'")
     _limit_reads(request.transport)
     try:
         with body_errors():
@@ -99,9 +93,9 @@ async def read_form(
             while part := await parts.next():
                 await _read_part(part, form, upload, limits)
     except TimeoutError:
-        raise StalledUploadError(f"no data received for {STALL_S:g} s") from None
+        raise errors.StalledUploadError(f"no data received for {STALL_S:g} s") from None
     if not form.filename:
-        raise InvalidRequestError("the part 'file' is missing")
+        raise errors.InvalidRequestError("the part 'file' is missing")
 
 
 async def read_tus_metadata(header: str) -> Form:
@@ -123,7 +117,7 @@ async def _from_base64(value: str) -> AsyncIterator[bytes]:
     try:
         yield b64decode(value.strip(), validate=True)
     except ValueError:
-        raise InvalidRequestError("the values in Upload-Metadata must be base64") from None
+        raise errors.InvalidRequestError("the values in Upload-Metadata must be base64") from None
 
 
 def _limit_reads(transport: Any) -> None:
@@ -139,10 +133,10 @@ def _limit_reads(transport: Any) -> None:
 async def _read_part(part: Part, form: Form, upload: Upload, limits: FileLimits) -> None:
     form.received.append(part.name)
     if len(form.received) > MAX_PARTS:
-        raise InvalidRequestError(f"the form has more than {MAX_PARTS} parts")
+        raise errors.InvalidRequestError(f"the form has more than {MAX_PARTS} parts")
     if part.name in _FILE_FIELDS:
         if form.filename:
-            raise InvalidRequestError("send one file per request")
+            raise errors.InvalidRequestError("send one file per request")
         if await _receive_file(part, upload, limits):
             form.filename = plain_name(part.filename)
             form.folder_of_file = form.folder_of_file or folder_of(part.filename)
@@ -166,14 +160,16 @@ async def _read_field(part: Part, form: Form) -> None:
 async def _skip_field(part: Part) -> bool:
     """Skip an unknown field and return whether it had a value. Raise for a likely mistake."""
     if similar := find_similar(part.name, STRICT, cutoff=MIN_SIMILARITY):
-        raise InvalidRequestError(f"unknown field {part.name!r}; did you mean {similar!r}?")
+        raise errors.InvalidRequestError(f"unknown field {part.name!r}; did you mean {similar!r}?")
     value = bytearray()
     async for chunk in part.chunks:
         value += chunk
         if part.filename or len(value) > fields.FIELD_BYTES:  # a photo under another name
-            raise InvalidRequestError(f"unknown field {part.name!r}; send the photo as 'file'")
+            raise errors.InvalidRequestError(
+                f"unknown field {part.name!r}; send the photo as 'file'"
+            )
     if part.name.lower() in _CHUNK_COUNTS and bytes(value) not in _SINGLE_CHUNK:
-        raise InvalidRequestError("send a photo in one piece: switch off chunked uploads")
+        raise errors.InvalidRequestError("send a photo in one piece: switch off chunked uploads")
     return bool(value)
 
 
@@ -202,10 +198,10 @@ def _check_format(part: Part, head: bytes, limits: FileLimits) -> None:
     """Raise UnsupportedFormatError or EmptyFileError unless *head* starts a supported image."""
     try:
         sniff(head, limits.refused_formats)
-    except UnsupportedFormatError:
+    except errors.UnsupportedFormatError:
         if part.filename:
             raise
-        raise UnsupportedFormatError(
+        raise errors.UnsupportedFormatError(
             "the part 'file' contains text instead of a file; in curl, @ comes before the path: "
             "-F file=@photo.jpg"
         ) from None
@@ -214,7 +210,7 @@ def _check_format(part: Part, head: bytes, limits: FileLimits) -> None:
 def check_size(size: int, max_bytes: int) -> None:
     if size > max_bytes:
         limit = f"{max_bytes} bytes" if max_bytes % MIB else f"{max_bytes // MIB} MiB"
-        raise BodyTooLargeError(f"file too large: more than {limit}")
+        raise errors.BodyTooLargeError(f"file too large: more than {limit}")
 
 
 async def _read_text(part: Part) -> str:
@@ -223,18 +219,18 @@ async def _read_text(part: Part) -> str:
     async for chunk in part.chunks:
         value += chunk
         if len(value) > limit:
-            raise FieldTooLargeError(f"field {part.name!r} is longer than {limit} bytes")
+            raise errors.FieldTooLargeError(f"field {part.name!r} is longer than {limit} bytes")
     try:
         return value.decode()
     except UnicodeDecodeError:
         if part.name in STRICT:
-            raise InvalidRequestError(f"field {part.name!r} is not UTF-8") from None
+            raise errors.InvalidRequestError(f"field {part.name!r} is not UTF-8") from None
         return value.decode("cp1252", "replace")  # legacy web forms send this encoding
 
 
 def _set_strict(form: Form, name: str, value: str) -> None:
     if form.received.count(name) > 1:
-        raise InvalidRequestError(f"field {name!r} was sent twice")
+        raise errors.InvalidRequestError(f"field {name!r} was sent twice")
     match name:
         case "preset":
             form.preset = clean(value) or None
@@ -251,7 +247,7 @@ def _set_lenient(form: Form, name: str, value: str) -> None:
         return
     try:
         _parse_lenient(form, name, value)
-    except (InvalidRequestError, FieldTooLargeError) as error:
+    except (errors.InvalidRequestError, errors.FieldTooLargeError) as error:
         form.ignore(name, error.message)
         return
     if name in form.used:

@@ -28,12 +28,7 @@ from photo_pipeline.storage.blobs import (
     without_sizes,
 )
 from photo_pipeline.storage.buffered_upload import BufferedUpload
-from photo_pipeline.storage.local.durable import (
-    TEMPORARY,
-    rename_durably,
-    sync_folder,
-    write_durably,
-)
+from photo_pipeline.storage.local import durable
 from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.storage.local.thread_batches import ThreadBatches
 
@@ -50,7 +45,7 @@ class FileBlobs:
         self._reads = ThreadBatches[tuple[FileIO, bytes, int]]()
 
     def upload(self) -> BufferedUpload:
-        create = partial(_create_temporary, self._root / TEMPORARY)
+        create = partial(_create_temporary, self._root / durable.TEMPORARY)
         return BufferedUpload(create=create, commit=self._commit, discard=_discard)
 
     async def _commit(self, upload: BufferedUpload, key: str) -> None:
@@ -86,7 +81,7 @@ class FileBlobs:
 
     async def write_all(self, blobs: Mapping[str, bytes]) -> None:
         with os_errors(", ".join(blobs)):
-            await asyncio.to_thread(write_durably, self._root, blobs)
+            await asyncio.to_thread(durable.write_durably, self._root, blobs)
 
     async def delete(self, key: str) -> None:
         path = self._path(key)
@@ -117,7 +112,7 @@ class FileBlobs:
         return None
 
     async def check(self) -> None:
-        folder = self._root / TEMPORARY
+        folder = self._root / durable.TEMPORARY
         with os_errors("the storage folder"):
             await aiofiles.os.makedirs(folder, exist_ok=True)
             if not await aiofiles.os.access(folder, os.W_OK):
@@ -147,7 +142,7 @@ class FileBlobs:
 
     async def drop_stale(self, before: datetime) -> int:
         with os_errors("the temporary folder"):
-            return await asyncio.to_thread(_drop_stale, self._root / TEMPORARY, before)
+            return await asyncio.to_thread(_drop_stale, self._root / durable.TEMPORARY, before)
 
     async def free_bytes(self) -> int:
         with os_errors("the storage folder"):
@@ -183,7 +178,7 @@ def _create_temporary(folder: Path) -> FileIO:
 def _store(key: str, target: Path, file: FileIO) -> None:
     with os_errors(key):
         os.fsync(file.fileno())
-        rename_durably(Path(file.name), target)
+        durable.rename_durably(Path(file.name), target)
         file.close()  # not after an error: the upload deletes only a file that is still open
 
 
@@ -219,7 +214,7 @@ def _remove_tree(folder: Path) -> None:
             if error.errno != errno.ENOTEMPTY or not attempts_left:
                 raise
     if folder.parent.exists():
-        sync_folder(folder.parent)
+        durable.sync_folder(folder.parent)
 
 
 def _next_names(folders: Sequence[Path], after: str) -> list[str]:

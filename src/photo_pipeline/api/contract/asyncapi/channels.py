@@ -7,26 +7,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Final
 
-from photo_pipeline.api.contract.asyncapi.messages import (
-    DEAD_OUTCOME,
-    DEAD_WORK,
-    DRY_RUN,
-    DRY_RUN_REPLY,
-    MALFORMED,
-    OUTCOME,
-    PHOTO_FRAME,
-    REPEATED_OUTCOME,
-    SEARCH_REPLY,
-    SEARCH_REQUEST,
-    SIZE,
-    SNAPSHOT_FRAME,
-    SNAPSHOT_OF_ALL_FRAME,
-    STATUS,
-    STATUS_FRAME,
-    WORK,
-    MessageSpec,
-    amqp,
-)
+from photo_pipeline.api.contract.asyncapi import messages as specs
+from photo_pipeline.api.contract.asyncapi.messages import MessageSpec, amqp
 from photo_pipeline.api.contract.endpoint import SWITCHING_PROTOCOLS, Endpoint
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.broker.topology import SEARCH, SIZES, Exchange, Names, Queue, Topology
@@ -36,7 +18,7 @@ API: Final = "api"
 FEED_QUEUE: Final = "queue.feed"
 REPLY_QUEUE: Final = "queue.trial.answer"
 SEARCH_REPLY_QUEUE: Final = "queue.search.response"
-_FRAMES_OF_ALL: Final = (SNAPSHOT_OF_ALL_FRAME, STATUS_FRAME, PHOTO_FRAME)
+_FRAMES_OF_ALL: Final = (specs.SNAPSHOT_OF_ALL_FRAME, specs.STATUS_FRAME, specs.PHOTO_FRAME)
 _DURABLE: Final = {"durable": True, "exclusive": False, "autoDelete": False}
 _TEMPORARY: Final = {"durable": False, "exclusive": True, "autoDelete": True}
 
@@ -65,16 +47,17 @@ def _routed_messages(names: Names, exchange: str, key: str) -> tuple[MessageSpec
     """Return the messages that *exchange* routes to a queue with this binding key."""
     to_subscriber = key.startswith(names.subscriber_key(""))  # the prefix of every subscriber's key
     if exchange == names.work and key in {SIZES, SEARCH}:
-        return (SIZE if key == SIZES else SEARCH_REQUEST,)
+        return (specs.SIZE if key == SIZES else specs.SEARCH_REQUEST,)
     if exchange == names.work:
-        return (REPEATED_OUTCOME,) if to_subscriber else (WORK, DRY_RUN)
+        return (specs.REPEATED_OUTCOME,) if to_subscriber else (specs.WORK, specs.DRY_RUN)
     if exchange == names.dead:
-        return (DEAD_OUTCOME if to_subscriber else DEAD_WORK, MALFORMED)
+        return (specs.DEAD_OUTCOME if to_subscriber else specs.DEAD_WORK, specs.MALFORMED)
     if exchange == names.outcomes:
-        return (OUTCOME,)
+        return (specs.OUTCOME,)
     if exchange == names.status:
-        return (STATUS,)
-    return (WORK, REPEATED_OUTCOME)  # all other exchanges delay retries of stages and subscribers
+        return (specs.STATUS,)
+    # All other exchanges delay the retries of stages and subscribers.
+    return (specs.WORK, specs.REPEATED_OUTCOME)
 
 
 def exchange_id(names: Names, exchange: str) -> str:
@@ -92,21 +75,21 @@ def broker_channels(names: Names, topology: Topology) -> list[Channel]:
         *(_queue(names, queue) for queue in topology.queues),
         _temporary_queue(
             FEED_QUEUE,
-            STATUS,
+            specs.STATUS,
             "Status hints for one API process",
             "RabbitMQ names the queue and deletes it with the connection.",
             {"x-bindings": [{"exchange": names.status, "routingKey": "#"}]},
         ),
         _temporary_queue(
             REPLY_QUEUE,
-            DRY_RUN_REPLY,
+            specs.DRY_RUN_REPLY,
             "The reply to one dry run",
             "RabbitMQ names the queue and deletes it with the connection of the API. The property "
             "`reply_to` of the request has the name; publish the reply to the default exchange.",
         ),
         _temporary_queue(
             SEARCH_REPLY_QUEUE,
-            SEARCH_REPLY,
+            specs.SEARCH_REPLY,
             "The responses of the role search to one process",
             "RabbitMQ names the queue and deletes it with the connection. A response has the "
             "`request_id` of its request.",
@@ -187,7 +170,7 @@ def _stream(endpoint: Endpoint) -> Channel:
     return _channel(
         endpoint.operation_id,
         API,
-        (SNAPSHOT_FRAME, STATUS_FRAME) if follows_one_photo else _FRAMES_OF_ALL,
+        (specs.SNAPSHOT_FRAME, specs.STATUS_FRAME) if follows_one_photo else _FRAMES_OF_ALL,
         title=endpoint.summary,
         description=endpoint.text,
         address=endpoint.path,

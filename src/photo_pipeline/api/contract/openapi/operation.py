@@ -140,7 +140,7 @@ def _problems(endpoint: Endpoint, *, with_keys: bool) -> Json:
     needs_scope = bool(endpoint.access.scopes)
     is_websocket = SWITCHING_PROTOCOLS in endpoint.responses
     checks_key = needs_scope or errors.NotAuthenticatedError in endpoint.errors
-    conditions = {
+    conditions: dict[type[errors.PhotoPipelineError], object] = {
         errors.InvalidRequestError: endpoint.query or endpoint.body,
         errors.BodyTooLargeError: endpoint.body,
         errors.UnknownPhotoError: ID in endpoint.parameters,

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Annotated, Any, Final, Self
 
 import structlog
-from aiohttp import ETag, hdrs, web
+from aiohttp import web
 from pydantic import Field
 
 from photo_pipeline import errors
@@ -18,20 +18,18 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, JSON, NO_CACHE, PHOTOS, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.ranges import require_match
-from photo_pipeline.api.services import SERVICES, Services, picture_edits
+from photo_pipeline.api.services import SERVICES, picture_edits
 from photo_pipeline.api.services.owner_limits import update_within_limits
-from photo_pipeline.api.services.runs import start_processing
+from photo_pipeline.api.services.runs import changed_response, start_processing
 from photo_pipeline.api.uploading import fields
 from photo_pipeline.domain.changes import Change, has_edits, photo_edited
-from photo_pipeline.domain.document import StatusDocument, status_document
+from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
 from photo_pipeline.domain.removal.takedowns import takedowns_of
 from photo_pipeline.domain.texts.fields import PLAIN
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.imaging.metadata.items import unique_keywords
 from photo_pipeline.storage.sizes import remove_sizes
@@ -149,25 +147,18 @@ async def edit_photo(request: web.Request) -> web.Response:
     photo = result.photo
     if result.applied:
         log.info("photo.edited", photo_id=photo.id, fields=sorted(body.model_fields_set))
-        _publish(services, photo, starts_run=run is not None)
+        if run is not None:
+            # If this fails, a periodic task removes the outdated on-demand sizes.
+            removal = remove_sizes(photo.id, services.blobs, services.stores.size_uses)
+            services.background.spawn(f"remove sizes {photo.id}", removal)
+            start_processing(services, photo)
+        else:
+            publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
+            services.background.spawn(f"edit {photo.id}", publishing)
     edits_picture = bool(body.model_fields_set & picture_edits.PictureEdits.model_fields.keys())
     if edits_picture:  # a crop may hide something, so it must survive a restore of the database
         await try_to_record(takedowns_of(photo), services.blobs)
-    document = status_document(photo, request.app[PUBLIC_URL])
-    response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
-    response.etag = ETag(str(photo.revision))
-    return response
-
-
-def _publish(services: Services, photo: Photo, *, starts_run: bool) -> None:
-    if starts_run:
-        # If this fails, a periodic task removes the outdated on-demand sizes.
-        removal = remove_sizes(photo.id, services.blobs, services.stores.size_uses)
-        services.background.spawn(f"remove sizes {photo.id}", removal)
-        start_processing(services, photo)
-    else:
-        publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
-        services.background.spawn(f"edit {photo.id}", publishing)
+    return changed_response(request, photo)
 
 
 _REPLACING: Final = json_body(

@@ -1,7 +1,7 @@
 """List the labels that photos have, for autocompletion."""
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Annotated, Final
 
@@ -106,16 +106,10 @@ async def _find(
     }
     if selection is None or selection == Selection(statuses=NOT_DELETED, owners=owners):
         return found  # the search has no terms except owners, which by_tag has applied
-    return await _recount(services, found, selection)
-
-
-async def _recount(
-    services: Services, found: Mapping[str, int], selection: Selection
-) -> Mapping[str, int]:
-    names: Sequence[str] = sorted(found, key=lambda name: -found[name])[:MAX_RECOUNTED]
-    narrowed = (replace(selection, tags=(*selection.tags, name)) for name in names)
-    counts = await asyncio.gather(*map(services.stores.photos.counts.selected, narrowed))
-    return {name: photos for name, photos in zip(names, counts, strict=True) if photos}
+    frequent = sorted(found, key=lambda name: -found[name])[:MAX_RECOUNTED]
+    narrowed = (replace(selection, tags=(*selection.tags, name)) for name in frequent)
+    recounted = await asyncio.gather(*map(services.stores.photos.counts.selected, narrowed))
+    return {name: photos for name, photos in zip(frequent, recounted, strict=True) if photos}
 
 
 API_DOCS[list_labels] = EndpointDoc(

@@ -9,7 +9,7 @@ from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints.pictures.caching import VERSIONED_CACHE
 from photo_pipeline.api.endpoints.pictures.sending import IGNORED_PARAMETERS
 from photo_pipeline.domain.provenance import TDM_POLICY, TDM_RESERVATION
-from photo_pipeline.http.cache_tags import TAG_HEADERS
+from photo_pipeline.http.cache_policy import TAG_HEADERS
 from photo_pipeline.storage.blobs import LINK_VALID_S
 
 IMAGE: Final = {"image/*": {"type": "string", "format": "binary"}}

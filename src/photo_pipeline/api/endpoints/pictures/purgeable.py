@@ -7,8 +7,7 @@ from urllib.parse import unquote
 
 from aiohttp import web
 
-from photo_pipeline.http.cache_policy import CachePolicy
-from photo_pipeline.http.cache_tags import tag_response
+from photo_pipeline.http.cache_policy import CachePolicy, tag_response
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.urls.signed_urls import SIGNATURE
 

@@ -144,7 +144,6 @@ class MongoDeadLetters:
         ]
 
     async def oldest(self, selection: CaseSelection) -> AsyncIterator[CaseFile]:
-        """Yield the cases, oldest first."""
         async for page in read_pages(self._collection, _filter(selection), _OLDEST):
             for document in page:
                 yield _case(document)
