@@ -96,21 +96,15 @@ def with_size(data: bytes, size: int) -> bytes:
 
 def _parts(data: bytes) -> Iterator[tuple[int, int]]:
     """Yield where the segments of the manifest store begin and end, up to the first damage."""
-    try:
+    with suppress(IndexError, struct.error):
         if data.startswith(JPEG):
-            yield from _jpeg_parts(data)
+            for marker, start, end in _jpeg_segments(data):
+                if marker == APP11 and data.startswith(JUMBF, start + 4):  # after marker and length
+                    yield start, end
         elif data.startswith(PNG):
             yield from _png_parts(data)
         elif data.startswith(WEBP):
             yield from _webp_parts(data)
-    except (IndexError, struct.error):
-        return
-
-
-def _jpeg_parts(data: bytes) -> Iterator[tuple[int, int]]:
-    for marker, start, end in _jpeg_segments(data):
-        if marker == APP11 and data.startswith(JUMBF, start + 4):  # after marker and length
-            yield start, end
 
 
 def _entries(data: bytes) -> int:

@@ -7,7 +7,6 @@ read is reported as ``unreadable``.
 import io
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
 from threading import Thread
@@ -32,24 +31,17 @@ PURPOSES: Final = (
 
 State = Literal["none", "trusted", "valid", "invalid", "unreadable", "remote"]
 
-
-@dataclass(slots=True)
-class TrustList:
-    """The trust anchors, as PEM certificates."""
-
-    certificates: str = ""
-
-
-TRUST_LIST: Final = TrustList()
+_trust_list = ""  # the trust anchors, as PEM certificates
 
 
 def use_trust_list(path: Path | None) -> None:
     """Trust the file's certificates in this process; raise SettingsError if it contains none."""
+    global _trust_list  # noqa: PLW0603  # a stage gets only its preset's parameters
     with reading_setting("PHOTO_C2PA_TRUST_FILE"):
         certificates = read_text(path) if path else ""
         if path and "-----BEGIN CERTIFICATE-----" not in certificates:
             raise ValueError(f"{path} contains no certificate in PEM")
-    TRUST_LIST.certificates = certificates
+    _trust_list = certificates
 
 
 def read_credentials(data: bytes, store: bytes) -> dict[str, Any]:
@@ -96,7 +88,7 @@ def _read(data: bytes, store: bytes) -> dict[str, Any]:
     except (ImportError, OSError):
         return unreadable(NO_LIBRARY)
     try:
-        context = _context(TRUST_LIST.certificates)
+        context = _context(_trust_list)
         content_type = FORMATS[recognise(data) or ""].content_type
         # Passing the store saves the library one pass over the file.
         with c2pa.Reader(content_type, io.BytesIO(data), store, context) as reader:

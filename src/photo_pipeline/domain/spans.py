@@ -42,7 +42,8 @@ def trace_request(event: OutcomeEvent, traceparent: str) -> Json | None:
         return None
     photo, run = event.photo, _latest_run(event)
     root = _span_id(event, "photo")
-    if parent == root_span_id(trace_id) and _is_first_outcome(event):
+    earlier_types = {entry.type for entry in photo.timeline if entry.revision < event.revision}
+    if parent == root_span_id(trace_id) and earlier_types.isdisjoint(OUTCOMES):
         root, parent = parent, ""  # the trace began here, so this run is its root span
     run_span = _span(root, "photo", run[0].at, event.at, parent=parent, kind=_CONSUMER)
     run_span["status"] = _status(photo.error)
@@ -56,11 +57,6 @@ def trace_request(event: OutcomeEvent, traceparent: str) -> Json | None:
         "spans": [span | {"traceId": trace_id} for span in spans],
     }
     return {"resourceSpans": [{"resource": resource, "scopeSpans": [scope]}]}
-
-
-def _is_first_outcome(event: OutcomeEvent) -> bool:
-    earlier = (entry for entry in event.photo.timeline if entry.revision < event.revision)
-    return not any(entry.type in OUTCOMES for entry in earlier)
 
 
 def _latest_run(event: OutcomeEvent) -> list[TimelineDocument]:

@@ -8,6 +8,7 @@ preview, and others the sensor data.
 
 from bisect import bisect
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import accumulate
 from typing import TYPE_CHECKING, Final, cast
@@ -162,14 +163,11 @@ def _has_more_pages(original: bytes) -> bool:
         return True
     if not isinstance(source, TiffImageFile):
         return source.format == "HEIF" and getattr(source, "n_frames", 1) > 1
-    try:
-        with only_our_errors():
-            for _ in range(MAX_PREVIEWS):
-                if not source.tag_v2.next:
-                    return False
-                source.seek(source.tell() + 1)
-                if not is_reduced(source.tag_v2):
-                    break
-    except PhotoPipelineError:  # another program may be able to read that page
-        pass
+    with suppress(PhotoPipelineError), only_our_errors():  # another program may read a broken page
+        for _ in range(MAX_PREVIEWS):
+            if not source.tag_v2.next:
+                return False
+            source.seek(source.tell() + 1)
+            if not is_reduced(source.tag_v2):
+                break
     return True

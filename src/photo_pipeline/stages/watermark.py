@@ -233,13 +233,7 @@ def _for_photo(parameters: WatermarkParameters, subject: Subject) -> WatermarkPa
     metadata = MetadataParameters()
     if ORIGINAL in _reads(parameters):
         metadata = with_texts(metadata, subject)
-    return parameters.model_copy(
-        update={
-            "placeholder_values": values,
-            "owner_logo_data": logo,
-            "original_metadata": metadata,
-        }
-    )
+    return parameters.model_copy(update=PhotoInputs(values, logo, metadata)._asdict())
 
 
 def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:

@@ -5,7 +5,6 @@ Each photo stores a copy of its preset, so editing a preset does not change phot
 
 import hashlib
 import json
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
@@ -20,6 +19,7 @@ from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets import visibility
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.long_values import excess
+from photo_pipeline.domain.presets.rendition import NAME, NAME_RULE
 from photo_pipeline.domain.presets.spelling import respell, respell_keys
 from photo_pipeline.domain.presets.stored import renditions_to_blur
 from photo_pipeline.domain.presets.validation import (
@@ -35,8 +35,6 @@ Word = TypeVar("Word", bound=StrEnum)
 
 DEFAULT_PRESET: Final = "default"
 
-NAME: Final = re.compile("[a-z0-9][a-z0-9_-]{0,63}")
-"""Safe in form fields, on the command line and in metric labels."""
 DESCRIPTION: Final = "description"
 GATE: Final = "gate"
 SERVE: Final = "serve"
@@ -172,10 +170,7 @@ def make_presets(tables: Mapping[str, Any], stages: Mapping[str, Stage[Any]]) ->
             errors.append(f"{name}: must be a table of stages")
             continue
         if not NAME.fullmatch(name):
-            errors.append(
-                f"{name!r}: a name must consist of a-z, 0-9, - and _ (at most 64 characters), and "
-                "start with a letter or digit"
-            )
+            errors.append(f"{name!r}: a name {NAME_RULE}")
         table = respell_keys(raw, keys)
         errors += [
             f"{name}.{key}: {_unknown(key, value, keys)}"

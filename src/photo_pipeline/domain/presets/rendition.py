@@ -19,17 +19,20 @@ screenshot stays legible. Few panoramas are that long."""
 MAX_RENDITIONS: Final = 16
 """Bounds the work that a preset can ask of one stage; no ``srcset`` needs as many."""
 
+NAME: Final = re.compile("[a-z0-9][a-z0-9_-]{0,63}")
+"""The names of renditions and presets: safe in URLs, on the command line and in metric labels."""
+NAME_RULE: Final = (
+    "must consist of a-z, 0-9, - and _ (at most 64 characters), and start with a letter or digit"
+)
+
 Side = Annotated[int, Field(ge=1, le=MAX_SIDE)]
 PictureName = Annotated[str, Field(min_length=1, max_length=64)]
 """The name of the original, or of a rendition that an earlier stage makes."""
 
 
 def _is_name(name: str) -> str:
-    if not re.fullmatch("[a-z0-9][a-z0-9_-]{0,63}", name):
-        raise ValueError(
-            "must consist of a-z, 0-9, - and _ (at most 64 characters), and start with a letter or "
-            "digit"
-        )
+    if not NAME.fullmatch(name):
+        raise ValueError(NAME_RULE)
     return name
 
 

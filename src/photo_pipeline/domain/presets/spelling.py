@@ -27,9 +27,7 @@ def respell(value: Any, annotation: Any) -> Any:
         case str():
             words = [word for word in _leaves(annotation) if isinstance(word, str)]
             return find_word(value, words) or value
-        case bool():  # would otherwise match int()
-            return value
-        case int():  # such as the rendition name 640
+        case int() if not isinstance(value, bool):  # such as the rendition name 640
             types = set(_leaves(annotation))
             wants_text = str in types and types.isdisjoint({int, float})
             return str(value) if wants_text else value

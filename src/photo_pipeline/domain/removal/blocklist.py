@@ -1,6 +1,5 @@
 """The blocklist: its entries, and how photos are matched against them."""
 
-from collections.abc import Iterator
 from datetime import datetime
 from enum import StrEnum
 from typing import Annotated, Any, Final, NamedTuple, Self
@@ -62,21 +61,20 @@ class Likeness(NamedTuple):
     @property
     def keys(self) -> tuple[str, ...]:
         """The SHA-256 and the blocks of the hash, to be indexed."""
-        block_keys = tuple(_key(number, block) for number, block in self._blocks())
-        return (self.sha256, *block_keys) if self.sha256 else block_keys
+        return self._keys([0])
 
     @property
     def similar_keys(self) -> tuple[str, ...]:
         """The keys to look up. Every similar picture is indexed under at least one of them."""
-        flips = (0, *(1 << bit for bit in range(BLOCK_BITS)))  # XOR masks for 0 or 1 changed bits
-        similar = tuple(_key(n, block ^ flip) for n, block in self._blocks() for flip in flips)
-        return (self.sha256, *similar) if self.sha256 else similar
+        return self._keys([0, *(1 << bit for bit in range(BLOCK_BITS))])  # 0 or 1 changed bits
 
-    def _blocks(self) -> Iterator[tuple[int, int]]:
+    def _keys(self, xor_masks: list[int]) -> tuple[str, ...]:
+        keys = [self.sha256] if self.sha256 else []
         if self.hash is not None:
-            bits, mask = int(self.hash, 16), (1 << BLOCK_BITS) - 1
             for number in range(HASH_BITS // BLOCK_BITS):
-                yield number, (bits >> (number * BLOCK_BITS)) & mask
+                block = (int(self.hash, 16) >> (number * BLOCK_BITS)) % 2**BLOCK_BITS
+                keys += (f"{number}:{block ^ mask:04x}" for mask in xor_masks)
+        return tuple(keys)
 
     def distance(self, other: "Likeness") -> int | None:
         """Return the Hamming distance to *other*: -1 for the same file, None if not similar."""
@@ -92,10 +90,6 @@ def likenesses(photo: Photo) -> list[Likeness]:
     """Return the likenesses of *photo* and of its other views, such as the HDR view."""
     views = (Likeness(None, view["dct_hash"]) for view in photo.facts(DETECT).get("views", ()))
     return [Likeness.of(photo), *dict.fromkeys(view for view in views if view.is_distinct)]
-
-
-def _key(number: int, block: int) -> str:
-    return f"{number}:{block:04x}"
 
 
 class BlocklistEntry(BaseModel, frozen=True, extra="ignore", populate_by_name=True):

@@ -47,12 +47,9 @@ def dominant_colours(image: Image.Image, visible: Image.Image | None, count: int
             clusters.append(cluster)
     clusters.sort(key=len, reverse=True)
     colours = np.array([cluster.mean(0) for cluster in clusters])
-    return [
-        Colour(f"#{bytes(code).hex()}", len(cluster) / len(pixels), name)
-        for cluster, code, name in zip(
-            clusters, from_lab(colours), colour_names(colours), strict=True
-        )
-    ]
+    codes = [f"#{bytes(levels).hex()}" for levels in from_lab(colours)]
+    shares = [len(cluster) / len(pixels) for cluster in clusters]
+    return list(map(Colour, codes, shares, colour_names(colours)))
 
 
 def colour_names(lab: NDArray[np.float64]) -> list[str]:

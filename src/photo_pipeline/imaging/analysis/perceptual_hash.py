@@ -4,7 +4,6 @@ A hash hardly changes with size, quality, format or small changes of tone, but d
 rotation and cropping. All pictures without detail, such as a single colour, have similar hashes.
 """
 
-from itertools import pairwise
 from typing import Final
 
 import numpy as np
@@ -28,9 +27,8 @@ def dhash(luma: Image.Image) -> str:
     Krawetz, "Kind of like that" (2013): shrink to 9 x 8; each bit, row by row, is 1 if
     a pixel is brighter than its left neighbour. Equal to ``imagehash.dhash``, apart from rounding.
     """
-    small = shrink(luma, (9, 8)).tobytes()
-    rows = [small[i : i + 9] for i in range(0, len(small), 9)]
-    return _hexadecimal([right > left for row in rows for left, right in pairwise(row)])
+    small = np.asarray(shrink(luma, (9, 8)))
+    return np.packbits(small[:, 1:] > small[:, :-1]).tobytes().hex()
 
 
 def phash(luma: Image.Image) -> str:
@@ -41,9 +39,5 @@ def phash(luma: Image.Image) -> str:
     cosine transform) is above their median.
     """
     small = shrink(luma, (DCT_SIDE, DCT_SIDE))
-    frequencies = (_COSINES @ np.asarray(small, np.int64) @ _COSINES.T).ravel()
-    return _hexadecimal((frequencies > np.median(frequencies)).tolist())
-
-
-def _hexadecimal(bits: list[bool]) -> str:
-    return f"{int(''.join('1' if bit else '0' for bit in bits), 2):016x}"
+    frequencies = _COSINES @ np.asarray(small, np.int64) @ _COSINES.T
+    return np.packbits(frequencies > np.median(frequencies)).tobytes().hex()

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
+from photo_pipeline.content_credentials import jumbf
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, BrokenContainerError
 from photo_pipeline.imaging.containers.box_reader import Box, file_boxes
 from photo_pipeline.imaging.containers.file_bytes import Data
@@ -50,9 +51,7 @@ def jxl_blocks(data: bytes) -> Iterator[Block]:
         elif kind == b"xml ":
             yield Block(BlockKind.XMP, _content(data, box))
         elif kind == b"jumb":  # Content Credentials are parsed with their box header, so rebuild it
-            content = _content(data, box)
-            header = (8 + len(content)).to_bytes(4, "big") + kind
-            yield Block(BlockKind.CREDENTIALS, header + content)
+            yield Block(BlockKind.CREDENTIALS, jumbf.box(kind, _content(data, box)))
         else:
             yield Block(BlockKind.UNKNOWN, name=kind.decode("latin-1"))
 

@@ -57,21 +57,21 @@ def frame_count(data: bytes) -> int:
     """
     source = reopened(data)
     with only_our_errors():
-        return _last(source) - _first(source)
+        return len(_played(source))
 
 
 def is_animated(data: bytes) -> bool:
     """Return whether the file is an animation that has more than one picture."""
     source = reopened(data)
     with only_our_errors():
-        return _last(source) > 1
+        return _played(source).stop > 1
 
 
 def holdable(data: bytes, size: tuple[int, int]) -> bool:
     """Return whether all frames can be decoded, and held in memory at *size*."""
     source = reopened(data)
     with only_our_errors():
-        count = _last(source) - _first(source)
+        count = len(_played(source))
         return (
             count <= MAX_FRAMES
             and count * source.width * source.height <= MAX_DECODED_PIXELS
@@ -123,7 +123,7 @@ def _plays(source: ImageFile, data: bytes) -> int:
 def _shown(
     source: ImageFile, turn: int, size: tuple[int, int], crop: Region, edit: PhotoEdit | None
 ) -> Iterator[tuple[Image.Image, int]]:
-    for number in range(_first(source), _last(source)):
+    for number in _played(source):
         source.seek(number)
         source.load()
         duration = round(source.info.get("duration", 0))
@@ -137,14 +137,10 @@ def _shown(
         yield image, duration if duration >= MIN_DURATION_MS else USUAL_DURATION_MS
 
 
-def _first(source: ImageFile) -> int:
-    """Return the index of the first frame.
+def _played(source: ImageFile) -> range:
+    """Return the indexes of the frames.
 
     An animated PNG may begin with a still picture, for readers without APNG support.
     """
-    return 1 if source.info.get("default_image") and _last(source) > 1 else 0
-
-
-def _last(source: ImageFile) -> int:
-    """Return the index after the last frame."""
-    return int(getattr(source, "n_frames", 1)) if source.format in ANIMATED else 1
+    count = int(getattr(source, "n_frames", 1)) if source.format in ANIMATED else 1
+    return range(1 if source.info.get("default_image") and count > 1 else 0, count)

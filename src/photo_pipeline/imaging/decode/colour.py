@@ -2,7 +2,7 @@
 
 import io
 from functools import lru_cache
-from typing import Final
+from typing import Final, cast
 
 from PIL import Image, ImageCms
 
@@ -50,10 +50,7 @@ def to_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
 
 
 def _apply(image: Image.Image, transform: ImageCms.ImageCmsTransform) -> Image.Image:
-    converted = ImageCms.applyTransform(image, transform)
-    if converted is None:  # happens only with inPlace=True
-        raise AssertionError
-    return converted
+    return cast("Image.Image", ImageCms.applyTransform(image, transform))  # None only if in place
 
 
 @lru_cache(maxsize=CACHED_PROFILES)

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from io import BytesIO
-from typing import Final, NamedTuple, cast
+from typing import Final, cast
 
 from PIL import Image
 
@@ -24,13 +24,6 @@ APPLE: Final = b":aux:hdrgainmap"
 """The suffix of the auxiliary image type of gain maps; Samsung uses it too."""
 
 
-class _Found(NamedTuple):
-    """The number of the gain map's item, and its metadata (for an Apple map, its XMP)."""
-
-    item: int
-    metadata: GainMapMetadata | bytes
-
-
 def read_heif_map(data: bytes) -> tuple[Image.Image, GainMapMetadata | bytes] | None:
     """Return the gain map of a HEIC or AVIF, upright, and its metadata, or None if it has no map.
 
@@ -44,12 +37,13 @@ def read_heif_map(data: bytes) -> tuple[Image.Image, GainMapMetadata | bytes] | 
         return None
     if (found := _find(data, boxes)) is None:
         return None
+    item, metadata = found
     decode = _decoded_avif if sniff(data[:HEAD_BYTES]) == "avif" else _decoded_heic
-    image = decode(data, boxes[b"pitm"], found.item)
-    map_properties = {box.kind for box in read_properties(data, boxes[b"iprp"], found.item)}
+    image = decode(data, boxes[b"pitm"], item)
+    map_properties = {box.kind for box in read_properties(data, boxes[b"iprp"], item)}
     if map_properties.isdisjoint({b"irot", b"imir"}):  # no rotation or mirroring of its own
         image = upright(image, main_picture(data).orientation)
-    return image, found.metadata
+    return image, metadata
 
 
 def _decoded_avif(data: bytes, pitm: Box, item: int) -> Image.Image:
@@ -70,7 +64,8 @@ def _decoded_heic(data: bytes, _: Box, item: int) -> Image.Image:
     return cast("Image.Image", source.to_pillow())
 
 
-def _find(data: bytes, boxes: Mapping[bytes, Box]) -> _Found | None:
+def _find(data: bytes, boxes: Mapping[bytes, Box]) -> tuple[int, GainMapMetadata | bytes] | None:
+    """Return the number of the gain map's item, and its metadata."""
     references = read_references(data, boxes[b"iref"])
     locations = read_locations(data, boxes)
     items = list(read_items(data, boxes[b"iinf"]))
@@ -81,7 +76,7 @@ def _find(data: bytes, boxes: Mapping[bytes, Box]) -> _Found | None:
     for item in items:
         if item.kind == b"tmap":  # An ISO tone map item: a version byte, then the metadata.
             _photo, gain_map = references[b"dimg", item.number]
-            return _Found(gain_map, GainMapMetadata.from_iso(content(item.number)[1:]))
+            return gain_map, GainMapMetadata.from_iso(content(item.number)[1:])
     for kind, number in references:  # Apple's map is an auxiliary image with its own XMP item
         if kind == b"auxl" and any(
             box.kind == b"auxC" and APPLE in data[box.start : box.end]
@@ -89,5 +84,5 @@ def _find(data: bytes, boxes: Mapping[bytes, Box]) -> _Found | None:
         ):
             xmp_ids = (item.number for item in items if item.kind == b"mime")
             packets = (content(n) for n in xmp_ids if number in references.get((b"cdsc", n), ()))
-            return _Found(number, next(packets, b""))
+            return number, next(packets, b"")
     return None

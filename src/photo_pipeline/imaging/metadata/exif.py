@@ -99,8 +99,7 @@ def exif_items(data: bytes, *, is_file: bool = False) -> list[Item | Block]:
     """
     found: list[Item | Block] = []
     # Pillow warns about every odd tag. The filter is not thread-safe, but stages run in processes.
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")
+    with warnings.catch_warnings(action="ignore"):
         try:
             found.extend(_read(data, is_file=is_file))
         except Exception:  # noqa: BLE001  # Pillow may raise anything on a broken structure
@@ -192,8 +191,7 @@ def has_hidden_bytes(data: bytes) -> bool:
     Zeros do not count. Tags that a rendition must not have are reported by ``exif_items``.
     """
     file = _Recorder(data)
-    with warnings.catch_warnings():
-        warnings.simplefilter("ignore")
+    with warnings.catch_warnings(action="ignore"):
         try:
             main = _load(file)
             inner = [_load(file, main[IFD.Exif])] if IFD.Exif in main else []

@@ -75,10 +75,8 @@ def zones(mask: Image.Image, halo: Image.Image, reach: int) -> Zones:
 
 def luminance(pixels: NDArray[np.uint8]) -> Ints:
     """Return the relative luminance (WCAG 2.2) of RGB *pixels*, times 65536."""
-    values: Ints = (
-        _TABLES[0][pixels[..., 0]] + _TABLES[1][pixels[..., 1]] + _TABLES[2][pixels[..., 2]]
-    )
-    return values
+    red, green, blue = (_TABLES[channel][pixels[..., channel]] for channel in range(3))
+    return np.asarray(red + green + blue)
 
 
 def mean_luminance(picture: Image.Image) -> float:

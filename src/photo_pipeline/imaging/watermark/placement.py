@@ -24,11 +24,10 @@ Point = tuple[int, int]
 def placed(picture: Point, mark: Point, position: Position, margin: int) -> Point:
     """Return the top left corner of *mark* (a size), at least *margin* pixels from the edges."""
     x_share, y_share = FREE_SPACE_BEFORE[position]
-    free = picture[0] - 2 * margin - mark[0], picture[1] - 2 * margin - mark[1]
-    return (
-        _inside(margin + round(free[0] * x_share), picture[0] - mark[0]),
-        _inside(margin + round(free[1] * y_share), picture[1] - mark[1]),
-    )
+    max_x, max_y = picture[0] - mark[0], picture[1] - mark[1]
+    x = margin + round((max_x - 2 * margin) * x_share)
+    y = margin + round((max_y - 2 * margin) * y_share)
+    return max(0, min(x, max_x)), max(0, min(y, max_y))
 
 
 def tiled(
@@ -59,7 +58,3 @@ def tiled(
             if -turned[0] < left < picture[0] and -turned[1] < top < picture[1]:
                 corners.append((left, top))
     return tuple(corners)
-
-
-def _inside(at: int, last: int) -> int:
-    return max(0, min(at, last))

@@ -67,11 +67,10 @@ def sign_picture(photo: Photo, picture: Picture, recipe: str, signer: Certificat
         converted=picture.format != photo.format,
         edit=photo.edit,
     )
-    facts = photo.stages[RESIZE].facts if RESIZE in photo.stages else {}
     # Validate the source type again: it may come from the sandbox, which we do not trust.
     source_type = read_source_type(photo.layers.resolved.get(SOURCE_TYPE, ""))
     signed = sign(picture.data, signer, history, source_type=source_type, embed=embed)
-    upload_had_manifest = facts.get(CREDENTIALS, NO_MANIFEST) != NO_MANIFEST
+    upload_had_manifest = photo.facts(RESIZE).get(CREDENTIALS, NO_MANIFEST) != NO_MANIFEST
     credentials = Credentials(
         kind="embedded" if embed else "sidecar",
         bytes=len(signed.store),

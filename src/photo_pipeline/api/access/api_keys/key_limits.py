@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields
 from typing import Final, Self
 
-from photo_pipeline.domain.presets.preset import NAME
+from photo_pipeline.domain.presets.rendition import NAME
 from photo_pipeline.text.user_input import parse_word
 
 
