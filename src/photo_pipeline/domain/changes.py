@@ -498,9 +498,8 @@ def texts_replaced(photo: Photo, layers: TextLayers, *, by: str | None, at: date
 
 def metadata_read(photo: Photo, embedded: Texts, *, at: datetime) -> Change:
     """Record the *embedded* texts of the original, without another run."""
-    layers = photo.layers.model_copy(
-        update={"embedded": embedded_layer(photo.facts(RESIZE), embedded)}
-    )
+    of_file = embedded_layer(photo.facts(RESIZE), embedded)
+    layers = photo.layers.model_copy(update={EMBEDDED: of_file})
     return _edited(photo, {**layers.stored, **layers.shown, EMBEDDED: embedded}, by=None, at=at)
 
 

@@ -23,7 +23,6 @@ from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, EDITED, ORIGINAL, Box, Subject
 from photo_pipeline.domain.status import EventType, PhotoStatus, ReplacementStatus, StageStatus
 from photo_pipeline.domain.texts.fields import TAKEN_AT, Camera, TextLayers, Texts, embedded_layer
-from photo_pipeline.domain.texts.legacy import texts_outside_layers, with_guessed_layers
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.errors import PhotoDeletedError
 
@@ -394,12 +393,12 @@ class Photo(OriginalFile):
         embedded = embedded_layer(self.facts(RESIZE), self.embedded)
         of_file = {"embedded": embedded, "filename": self.filename}
         layers = (self.text_layers or TextLayers()).model_copy(update=of_file)
-        legacy = texts_outside_layers(layers, self.texts, self.alt_text)
+        legacy = layers.unexplained(self.texts, self.alt_text)
         # If layers are stored, any other texts are edits that an earlier release made afterwards.
         if not legacy or self.text_layers is not None:
             return layers.adding(edits=legacy)
         was_edited = any(entry.type is EventType.PHOTO_EDITED for entry in self.timeline)
-        return with_guessed_layers(layers, legacy, was_edited=was_edited)
+        return layers.with_guessed(legacy, was_edited=was_edited)
 
     @property
     def faces(self) -> tuple[Box, ...]:

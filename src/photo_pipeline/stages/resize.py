@@ -3,13 +3,8 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
+from photo_pipeline.detectors import models
 from photo_pipeline.detectors.inference.problems import ModelProblem
-from photo_pipeline.detectors.models import (
-    FACES_VERSION,
-    can_find_faces,
-    chosen,
-    face_model_problem,
-)
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import CREDENTIALS, ORIGINAL, Output, Stage, Subject
@@ -46,7 +41,7 @@ def _warm() -> None:
 
 def _missing_models() -> dict[str, str]:
     """Report the face model only if a download would fix it, because crops also work without it."""
-    problem = face_model_problem()
+    problem = models.face_model_problem()
     return {"faces": problem.with_remedy} if problem is ModelProblem.NOT_DOWNLOADED else {}
 
 
@@ -67,10 +62,8 @@ def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParamete
         parameters = parameters.model_copy(update={"edit": subject.edit})
     if not parameters.crops:
         return parameters
-    hints = {
-        "focal_point": subject.focal_point,
-        "faces": () if can_find_faces() else subject.faces,  # the faces that an earlier run found
-    }
+    faces = () if models.can_find_faces() else subject.faces  # the faces that an earlier run found
+    hints = {"focal_point": subject.focal_point, "faces": faces}
     return parameters.model_copy(update={name: value for name, value in hints.items() if value})
 
 
@@ -80,8 +73,8 @@ def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:
     metadata = {"metadata": METADATA} if kept_groups else {}
     if not parameters.crops or parameters.focal_point is not None:
         return metadata
-    model_hashes = chosen(("faces",) if parameters.shows_faces else ())
-    face_model = {name: f"{FACES_VERSION} {sha256}" for name, sha256 in model_hashes.items()}
+    model_hashes = models.chosen(("faces",) if parameters.shows_faces else ())
+    face_model = {name: f"{models.FACES_VERSION} {sha256}" for name, sha256 in model_hashes.items()}
     return {"crops": CROPS, **face_model, **metadata}
 
 

@@ -23,7 +23,7 @@ from photo_pipeline.imaging.watermark.lettering import (
     missing_glyphs,
     needs_shaping,
 )
-from photo_pipeline.imaging.watermark.wrapping import wrap
+from photo_pipeline.imaging.watermark.personal import wrap
 from photo_pipeline.stages.watermark import STAGE, WatermarkParameters
 from support import noto
 
@@ -238,14 +238,14 @@ def test_recipe_depends_on_installed_fonts_only_if_the_text_does(tmp_path: Path)
 def test_confined_process_draws_with_installed_fonts() -> None:
     program = f"""
 from pathlib import Path
-from photo_pipeline.imaging.watermark import font_files, style, wrapping
+from photo_pipeline.imaging.watermark import font_files, personal, style
 from photo_pipeline.stages.watermark import STAGE
 from photo_pipeline.worker.sandbox.barrier import confine
 font_files.NOTO_FOLDER = Path({str(noto.FONTS)!r})
 STAGE.warm()
 confine()
 style.check_drawable({noto.THAI + noto.URDU!r})
-wrapping.wrap({noto.THAI!r}, 3)
+personal.wrap({noto.THAI!r}, 3)
 """
     subprocess.run([sys.executable, "-c", program], check=True)
 

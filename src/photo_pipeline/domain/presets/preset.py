@@ -16,17 +16,12 @@ from pydantic_core import to_jsonable_python
 
 from photo_pipeline.domain.moderation import UNSAFE, Gate
 from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.presets import visibility
+from photo_pipeline.domain.presets import validation, visibility
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.long_values import excess
 from photo_pipeline.domain.presets.rendition import NAME, NAME_RULE
 from photo_pipeline.domain.presets.spelling import respell, respell_keys
 from photo_pipeline.domain.presets.stored import renditions_to_blur
-from photo_pipeline.domain.presets.validation import (
-    IN_PRESETS_FILE,
-    unknown_key,
-    validation_messages,
-)
 from photo_pipeline.domain.stage import ORIGINAL, Parameters, Stage
 from photo_pipeline.errors import InvalidPresetError, UnknownPresetError
 from photo_pipeline.text.user_input import find_similar, find_word
@@ -233,7 +228,7 @@ def _unknown(key: str, value: object, keys: Sequence[str]) -> str:
     if looks_like_stage and not find_similar(key, keys):
         stages = ", ".join(keys[len(OWN_KEYS) :])  # *keys* are OWN_KEYS, then the stages
         return f"no stage with this name is installed here (installed: {stages})"
-    return unknown_key(key, keys)
+    return validation.unknown_key(key, keys)
 
 
 @dataclass(slots=True)
@@ -264,7 +259,7 @@ def _chain_stages(
         try:
             parameters = _parameters(stage, raw, available)
         except ValidationError as error:
-            errors += validation_messages(error, stage.parameters, location)
+            errors += validation.validation_messages(error, stage.parameters, location)
             is_complete = False
             continue
         if stage_name in PIPELINE and getattr(parameters, "edit", None):
@@ -313,5 +308,7 @@ def _parameters(stage: Stage[Any], raw: Any, earlier: tuple[str, ...]) -> Parame
     table = respell({} if raw is True else raw, stage.parameters)
     if isinstance(table, Mapping):
         table = {**stage.defaults(earlier), **table}
-    parameters: Parameters = stage.parameters.model_validate(table, context=IN_PRESETS_FILE)
+    parameters: Parameters = stage.parameters.model_validate(
+        table, context=validation.IN_PRESETS_FILE
+    )
     return parameters

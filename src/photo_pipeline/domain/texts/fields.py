@@ -16,6 +16,7 @@ from photo_pipeline.domain.stage import (
     DATA_MINING,
     HEADLINE,
     KEYWORDS,
+    OF_FILE,
     ORIGIN,
     Subject,
 )
@@ -139,11 +140,30 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         return {"text_layers": None if is_empty else self.model_dump(), "texts": self.legacy_texts}
 
     def adding(self, *, upload: Texts | None = None, edits: Texts | None = None) -> "TextLayers":
-        layers = {
-            "upload": {**self.upload, **(upload or {})},
-            "edits": {**self.edits, **(edits or {})},
-        }
-        return self.model_copy(update=layers)
+        upload, edits = {**self.upload, **(upload or {})}, {**self.edits, **(edits or {})}
+        return self.model_copy(update={"upload": upload, "edits": edits})
+
+    def unexplained(self, texts: Texts, alt_text: str | None) -> Texts:
+        """Return the values of the fields ``texts`` and ``alt_text`` that these layers lack.
+
+        Earlier releases have stored them, or store them during a rolling upgrade. They keep form
+        fields and edits together in ``texts``, and the upload's alt text only in ``alt_text``.
+        """
+        expected = self.legacy_texts
+        extra = {name: text for name, text in texts.items() if text != expected.get(name)}
+        if alt_text is not None and alt_text != extra.get(ALT_TEXT, self.resolved.get(ALT_TEXT)):
+            extra[ALT_TEXT] = alt_text
+        return extra
+
+    def with_guessed(self, texts: Texts, *, was_edited: bool) -> "TextLayers":
+        """Split the *texts* of a photo without stored layers into form fields and edits.
+
+        If the photo was ever edited, every text that could be an edit counts as an edit.
+        """
+        editable = (ALT_TEXT, *OF_FILE) if was_edited else ()
+        edits = {name: text for name, text in texts.items() if name in editable}
+        upload = {name: text for name, text in texts.items() if name not in editable}
+        return self.model_copy(update={"upload": upload, "edits": edits, "mixed": True})
 
     def with_upload(
         self, upload: Texts, sidecar: Texts | None, *, fixed: Collection[str] = ()

@@ -6,13 +6,7 @@ from typing import Any, Final, Self
 
 from pydantic import BaseModel, Field
 
-from photo_pipeline.domain.document import (
-    ALT_TEXT_MEANS,
-    FOLDER_MEANS,
-    MAX_DECISIONS,
-    ORIGIN_MEANS,
-    UPLOADED_BY_MEANS,
-)
+from photo_pipeline.domain import document
 from photo_pipeline.domain.moderation import CODES, RULES, UNSAFE, WAITING, Moderation, Verdict
 from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, TimelineEntry
@@ -93,23 +87,23 @@ class ReviewItem(BaseModel, extra="ignore"):
         ),
     )
     owner: str | None = Field(None, description=OWNER_MEANS)
-    uploaded_by: str | None = Field(None, description=UPLOADED_BY_MEANS)
+    uploaded_by: str | None = Field(None, description=document.UPLOADED_BY_MEANS)
     same_uploader: OtherPhotos | None = Field(
         None,
         description="How many other photos of this owner wait or were rejected, each counted up to "
         f"{MAX_COUNTED}. Rejected photos also count after the owner has deleted them. Without an "
         "owner, the counts are those of `uploaded_by`. Null if neither is known.",
     )
-    folder: str | None = Field(None, description=FOLDER_MEANS)
+    folder: str | None = Field(None, description=document.FOLDER_MEANS)
     metadata: Mapping[str, Any] = Field(
         default_factory=dict, description="Your own data about the photo."
     )
-    alt_text: str | None = Field(None, description=ALT_TEXT_MEANS)
+    alt_text: str | None = Field(None, description=document.ALT_TEXT_MEANS)
     title: str | None = Field(default=None, description="A short name.")
     headline: str | None = Field(default=None, description="A summary in one line.")
     caption: str | None = Field(default=None, description="What the photo shows.")
     keywords: list[str] = Field(default_factory=list, description="The photo's keywords.")
-    origin: Origin | None = Field(None, description=ORIGIN_MEANS)
+    origin: Origin | None = Field(None, description=document.ORIGIN_MEANS)
     labels: list[str] = Field(
         default_factory=list, description="What detection has found, the most likely first."
     )
@@ -127,7 +121,7 @@ class ReviewItem(BaseModel, extra="ignore"):
     )
     decisions: list[DecisionDocument] = Field(
         default_factory=list,
-        description=f"The latest {MAX_DECISIONS} decisions about the photo, oldest first.",
+        description=f"The latest {document.MAX_DECISIONS} decisions about the photo, oldest first.",
     )
 
 
@@ -156,7 +150,7 @@ def review_item(
         "codes": detection.get(CODES, ()),
         "watermark_texts": photo.facts(WATERMARK).get(USER_TEXTS, ()),
         "logo_picture": logo_rendition(photo.facts(WATERMARK)),
-        "decisions": [DecisionDocument.of_entry(entry) for entry in decisions[-MAX_DECISIONS:]],
+        "decisions": list(map(DecisionDocument.of_entry, decisions[-document.MAX_DECISIONS :])),
     }
     return ReviewItem(**fields)
 

@@ -6,25 +6,7 @@ from typing import Any, Final, NamedTuple
 
 from pydantic import BaseModel, Field
 
-from photo_pipeline.domain.document import (
-    ALT_TEXT_MEANS,
-    BATCH_MEANS,
-    DATA_MINING_MEANS,
-    FOLDER_MEANS,
-    ORIGIN_MEANS,
-    PICTURE_VERSION_MEANS,
-    SRCSET_AUTO_MEANS,
-    SRCSET_MEANS,
-    TAKEN_AT_MEANS,
-    VERSION_MEANS,
-    LinksDocument,
-    RenditionDocument,
-    links,
-    picture_version,
-    placeholder,
-    rendition_documents,
-    srcsets,
-)
+from photo_pipeline.domain import document
 from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, Photo, PhotoError
@@ -44,16 +26,16 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     revision: int
     stage: str | None = Field(description="The photo's current stage, or the stage that failed.")
     filename: str
-    folder: str | None = Field(None, description=FOLDER_MEANS)
+    folder: str | None = Field(None, description=document.FOLDER_MEANS)
     owner: str | None = Field(None, description=OWNER_MEANS)
-    batch: str | None = Field(None, description=BATCH_MEANS)
+    batch: str | None = Field(None, description=document.BATCH_MEANS)
     content_type: str
     bytes: int
     width: int
     height: int
     preset: str
-    preset_version: str = Field(description=VERSION_MEANS)
-    alt_text: str | None = Field(None, description=ALT_TEXT_MEANS)
+    preset_version: str = Field(description=document.VERSION_MEANS)
+    alt_text: str | None = Field(None, description=document.ALT_TEXT_MEANS)
     title: str | None = None
     headline: str | None = None
     caption: str | None = None
@@ -61,7 +43,7 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     creator: str | None = None
     copyright: str | None = None
     focal_point: tuple[float, float] | None = None
-    taken_at: str | None = Field(None, description=TAKEN_AT_MEANS)
+    taken_at: str | None = Field(None, description=document.TAKEN_AT_MEANS)
     metadata: Mapping[str, Any] = Field(default_factory=dict)
     labels: list[str] = Field(
         default_factory=list,
@@ -71,19 +53,19 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     tags: list[str] = Field(
         default_factory=list, description="The names of the detected tags, the best first."
     )
-    origin: Origin | None = Field(None, description=ORIGIN_MEANS)
-    data_mining: str | None = Field(None, description=DATA_MINING_MEANS)
+    origin: Origin | None = Field(None, description=document.ORIGIN_MEANS)
+    data_mining: str | None = Field(None, description=document.DATA_MINING_MEANS)
     created_at: datetime
     updated_at: datetime
     finished_at: datetime | None
-    renditions: list[RenditionDocument]
-    srcset: Mapping[str, str] = Field(default_factory=dict, description=SRCSET_MEANS)
-    srcset_auto: str | None = Field(None, description=SRCSET_AUTO_MEANS)
-    picture_version: str | None = Field(None, description=PICTURE_VERSION_MEANS)
+    renditions: list[document.RenditionDocument]
+    srcset: Mapping[str, str] = Field(default_factory=dict, description=document.SRCSET_MEANS)
+    srcset_auto: str | None = Field(None, description=document.SRCSET_AUTO_MEANS)
+    picture_version: str | None = Field(None, description=document.PICTURE_VERSION_MEANS)
     placeholder: str | None
     moderation: Moderation | None
     error: PhotoError | None
-    links: LinksDocument
+    links: document.LinksDocument
     score: float | None = Field(
         None,
         exclude_if=lambda score: score is None,
@@ -101,7 +83,7 @@ class Listed(NamedTuple):
 
 
 def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
-    renditions = rendition_documents(photo, public_url)
+    renditions = document.rendition_documents(photo, public_url)
     detection = shown_facts(photo.facts(DETECT))
     fields = {
         **vars(photo),
@@ -111,10 +93,10 @@ def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
         "labels": [each["name"] for each in detection.get("labels", ())[:SHOWN_LABELS]],
         "tags": [each["name"] for each in detection.get("tags", ())],
         "keywords": photo.keywords or (),
-        "picture_version": picture_version(photo),
+        "picture_version": document.picture_version(photo),
         "renditions": renditions,
-        **srcsets(photo, renditions, public_url),
-        "placeholder": placeholder(photo),
-        "links": links(photo, public_url),
+        **document.srcsets(photo, renditions, public_url),
+        "placeholder": document.placeholder(photo),
+        "links": document.links(photo, public_url),
     }
     return PhotoSummary(**fields)

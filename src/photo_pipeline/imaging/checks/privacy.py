@@ -34,11 +34,8 @@ def privacy(
     present = set()
     if gain_map:
         present.add(Group.FURTHER_PICTURES)
-        found += [
-            str(item.group)
-            for each in file_blocks(gain_map, every_byte=True)
-            for item in _checked(each)
-        ]
+        for block in file_blocks(gain_map, every_byte=True):
+            found += (str(item.group) for item in _checked(block))
     for block in file_blocks(data, every_byte=True):
         for item in _checked(block):
             present.add(item.group)

@@ -10,16 +10,10 @@ from fractions import Fraction
 from math import floor
 from typing import Final
 
+from photo_pipeline.imaging.containers import heif_items
 from photo_pipeline.imaging.containers.blocks import MAX_DISPLAY_BYTES, BrokenContainerError
 from photo_pipeline.imaging.containers.box_reader import Box, file_boxes, find_box, read_boxes
 from photo_pipeline.imaging.containers.file_bytes import Data
-from photo_pipeline.imaging.containers.heif_items import (
-    HeifItem,
-    read_items,
-    read_locations,
-    read_properties,
-    read_references,
-)
 
 SAMPLE_ENTRY_HEAD: Final = 78
 """Bytes in a visual sample entry before its child boxes (14496-12, 12.1.3)."""
@@ -59,12 +53,12 @@ def read_metas(data: Data) -> tuple[list[Box], Box | None]:
     return metas, next((box for box in found if box.kind == b"moov"), None)
 
 
-def all_items(data: Data) -> Iterator[HeifItem]:
+def all_items(data: Data) -> Iterator[heif_items.HeifItem]:
     """Yield the items of a file, including those in ``meta`` boxes that a reader may ignore."""
     for meta in read_metas(data)[0]:
         for box in read_boxes(data, meta.start + 4, meta.end):
             if box.kind == b"iinf":
-                yield from read_items(data, box)
+                yield from heif_items.read_items(data, box)
 
 
 def main_picture(data: Data) -> HeifPicture:
@@ -99,17 +93,18 @@ def _item(data: Data, meta: Box) -> HeifPicture:
     if not {b"pitm", b"iinf", b"iprp"} <= boxes.keys():
         raise BrokenContainerError("a list of items is missing")
     main = primary_item(data, boxes[b"pitm"])
-    references = read_references(data, boxes[b"iref"]) if b"iref" in boxes else {}
-    locations = read_locations(data, boxes)
+    references = heif_items.read_references(data, boxes[b"iref"]) if b"iref" in boxes else {}
+    locations = heif_items.read_locations(data, boxes)
     tiles = references.get((b"dimg", main), ())
     for number in (main, *tiles):
         if any(end > len(data) for _, end in locations.get(number, ())):
             raise BrokenContainerError("the picture is truncated")
-    properties = read_properties(data, boxes[b"iprp"], main)
+    properties = heif_items.read_properties(data, boxes[b"iprp"], main)
     size_offsets = [box.start + 4 for box in properties if box.kind == b"ispe"]
     if not size_offsets:
         raise BrokenContainerError("the picture has no size")
-    exif_ids = (item.number for item in read_items(data, boxes[b"iinf"]) if item.kind == b"Exif")
+    items = heif_items.read_items(data, boxes[b"iinf"])
+    exif_ids = (item.number for item in items if item.kind == b"Exif")
     # A ``cdsc`` reference links metadata to the picture that it describes.
     main_exif_ids = (n for n in exif_ids if main in references.get((b"cdsc", n), ()))
     exif = next((_exif(data, locations.get(number, ())) for number in main_exif_ids), b"")
@@ -146,9 +141,9 @@ def boxes_by_kind(data: Data, meta: Box) -> dict[bytes, Box]:
 def _track_exif(data: Data, track: Box) -> bytes:
     meta = find_box(data, track, b"meta")
     boxes = boxes_by_kind(data, meta) if meta else {}
-    for item in read_items(data, boxes[b"iinf"]) if b"iinf" in boxes else ():
+    for item in heif_items.read_items(data, boxes[b"iinf"]) if b"iinf" in boxes else ():
         if item.kind == b"Exif":
-            return _exif(data, read_locations(data, boxes).get(item.number, ()))
+            return _exif(data, heif_items.read_locations(data, boxes).get(item.number, ()))
     return b""
 
 

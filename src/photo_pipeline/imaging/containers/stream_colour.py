@@ -8,19 +8,9 @@ as the standards do (ITU-T H.265, 7.3.2.2 and E.2.1; AV1 Bitstream Specification
 from contextlib import suppress
 from typing import Final
 
+from photo_pipeline.imaging.containers import heif_items, heif_picture
 from photo_pipeline.imaging.containers.blocks import DAMAGE, BrokenContainerError
 from photo_pipeline.imaging.containers.file_bytes import Data
-from photo_pipeline.imaging.containers.heif_items import (
-    read_locations,
-    read_properties,
-    read_references,
-)
-from photo_pipeline.imaging.containers.heif_picture import (
-    UNSPECIFIED_COLOUR,
-    boxes_by_kind,
-    primary_item,
-    read_metas,
-)
 
 MAX_HEADER_BYTES: Final = 4096
 """The headers have a few dozen bytes. The limit also ends every loop over a forged count."""
@@ -33,18 +23,18 @@ EXTENDED_SAR: Final = 255
 def read_stream_colour(data: Data) -> tuple[int, int]:
     """Return primaries and transfer (ITU-T H.273) of the main picture, or of its first tile."""
     with suppress(*DAMAGE, KeyError):
-        metas, _ = read_metas(data)
-        boxes = boxes_by_kind(data, metas[-1])
-        main = primary_item(data, boxes[b"pitm"])
-        references = read_references(data, boxes[b"iref"]) if b"iref" in boxes else {}
+        metas, _ = heif_picture.read_metas(data)
+        boxes = heif_picture.boxes_by_kind(data, metas[-1])
+        main = heif_picture.primary_item(data, boxes[b"pitm"])
+        references = heif_items.read_references(data, boxes[b"iref"]) if b"iref" in boxes else {}
         item = references.get((b"dimg", main), (main,))[0]  # the first tile, if there are tiles
-        for box in read_properties(data, boxes[b"iprp"], item):
+        for box in heif_items.read_properties(data, boxes[b"iprp"], item):
             if box.kind == b"hvcC":
                 return _hevc_colour(_find_sps(_Bits(data, box.start, box.end)))
             if box.kind == b"av1C":
-                bits = _Bits(data, *read_locations(data, boxes)[item][0])
+                bits = _Bits(data, *heif_items.read_locations(data, boxes)[item][0])
                 return _av1_colour(_find_sequence_header(bits))
-    return UNSPECIFIED_COLOUR
+    return heif_picture.UNSPECIFIED_COLOUR
 
 
 class _Bits:
@@ -108,13 +98,13 @@ def _hevc_colour(bits: _Bits) -> tuple[int, int]:
     if bits.read():  # long-term references
         bits.read(bits.golomb() * (order_bits + 1))
     if not bits.read(3) & 1:  # temporal_mvp, strong_intra_smoothing, vui_parameters_present_flag
-        return UNSPECIFIED_COLOUR
+        return heif_picture.UNSPECIFIED_COLOUR
     if bits.read() and bits.read(8) == EXTENDED_SAR:  # aspect_ratio_info
         bits.read(32)
     bits.read(1 if bits.read() else 0)  # overscan
     if bits.read() and bits.read(5) & 1:  # video_signal_type, colour_description_present_flag
         return bits.read(8), bits.read(8)
-    return UNSPECIFIED_COLOUR
+    return heif_picture.UNSPECIFIED_COLOUR
 
 
 def _skip_scaling_lists(bits: _Bits) -> None:
@@ -172,8 +162,9 @@ def _av1_colour(bits: _Bits) -> tuple[int, int]:
     if bits.read(4) & 1 and profile > 1:  # superres, cdef, restoration, high_bitdepth
         bits.read()  # twelve_bit
     bits.read(0 if profile == 1 else 1)  # mono_chrome
-    has_colour_description = bits.read()
-    return (bits.read(8), bits.read(8)) if has_colour_description else UNSPECIFIED_COLOUR
+    if bits.read():  # color_description_present_flag
+        return bits.read(8), bits.read(8)
+    return heif_picture.UNSPECIFIED_COLOUR
 
 
 def _skip_operating_points(bits: _Bits) -> None:

@@ -10,13 +10,7 @@ from typing import IO, BinaryIO, Final, TypeVar, cast
 from PIL import Image
 from PIL.ImageFile import ImageFile
 
-from photo_pipeline.errors import (
-    EmptyFileError,
-    PhotoPipelineError,
-    TooManyPixelsError,
-    UnreadableImageError,
-    UnsupportedFormatError,
-)
+from photo_pipeline import errors
 from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import hdr_profile
 from photo_pipeline.imaging.decode.headers.dng import is_dng
 from photo_pipeline.imaging.decode.limited_reads import LimitedReads
@@ -81,17 +75,17 @@ def only_our_errors() -> Iterator[None]:
     """
     try:
         yield
-    except (MemoryError, ImportError, PhotoPipelineError):
+    except (MemoryError, ImportError, errors.PhotoPipelineError):
         raise
     except (Image.DecompressionBombError, Image.DecompressionBombWarning) as exc:
         msg = f"A frame or tile of the image has more than {Image.MAX_IMAGE_PIXELS} pixels."
-        raise TooManyPixelsError(msg) from exc
+        raise errors.TooManyPixelsError(msg) from exc
     except Exception as exc:
         raise_if_out_of_memory()
         # On damaged files the plug-ins raise SyntaxError, struct.error, KeyError, OverflowError,
         # AssertionError and others: no list of them would be complete.
         reason = next(text for words, text in REASONS if re.search(words, str(exc).lower()))
-        raise UnreadableImageError(f"The image cannot be read: {reason}.") from exc
+        raise errors.UnreadableImageError(f"The image cannot be read: {reason}.") from exc
 
 
 def open_header(source: BinaryIO, max_pixels: int | None) -> tuple[str, ImageFile]:
@@ -132,9 +126,9 @@ def read_header(
     width, height = image.size
     if max_pixels is not None and width * height > max_pixels:
         pixels = f"{width} x {height} = {width * height} pixels"
-        raise TooManyPixelsError(f"The image has {pixels}; the limit is {max_pixels}.")
+        raise errors.TooManyPixelsError(f"The image has {pixels}; the limit is {max_pixels}.")
     if max(width, height) > MAX_SIDE:
-        raise TooManyPixelsError(
+        raise errors.TooManyPixelsError(
             f"The image has {width} x {height} pixels; a side may have {MAX_SIDE}."
         )
     return name, image
@@ -148,8 +142,8 @@ def reopened(data: bytes) -> ImageFile:
     """
     try:
         _, source = open_header(io.BytesIO(data), Image.MAX_IMAGE_PIXELS)
-    except (EmptyFileError, UnsupportedFormatError) as exc:
-        raise UnreadableImageError(str(exc)) from exc
+    except (errors.EmptyFileError, errors.UnsupportedFormatError) as exc:
+        raise errors.UnreadableImageError(str(exc)) from exc
     add_camera_profile(source)
     add_profile(source, hdr_profile(source.info.get("icc_profile") or b""))
     return source

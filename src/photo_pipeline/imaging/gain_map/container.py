@@ -56,17 +56,14 @@ def joined(parts: Parts, metadata: GainMapMetadata) -> bytes:
     """
     picture, gain_map = parts
     packet = with_description(b"", metadata.xmp())
-    second = b"".join(
-        (SOI, _segment(APP1, XMP + packet), _segment(APP2, ISO + metadata.iso()), gain_map[2:])
-    )
+    second = SOI + _segment(APP1, XMP + packet) + _segment(APP2, ISO + metadata.iso())
+    second += gain_map[len(SOI) :]
     start, end = _xmp(picture)
     old_packet = picture[start + SEGMENT_HEAD + len(XMP) : end]
     packet = with_description(old_packet, DIRECTORY.format(len(second)))
     if len(XMP + packet) > MAX_PAYLOAD:
         return picture
-    before = b"".join(
-        (picture[:start], _segment(APP1, XMP + packet), _segment(APP2, ISO + VERSION))
-    )
+    before = picture[:start] + _segment(APP1, XMP + packet) + _segment(APP2, ISO + VERSION)
     index_size = SEGMENT_HEAD + len(TWO_PICTURES) + 2 * ENTRY.size
     first_size = len(before) + index_size + len(picture) - end
     second_at = first_size - len(before) - SEGMENT_HEAD - BYTE_ORDER_AT

@@ -7,13 +7,8 @@ from typing import Final, cast
 from PIL import Image
 
 from photo_pipeline.errors import TooManyPixelsError
+from photo_pipeline.imaging.containers import heif_items
 from photo_pipeline.imaging.containers.box_reader import Box
-from photo_pipeline.imaging.containers.heif_items import (
-    read_items,
-    read_locations,
-    read_properties,
-    read_references,
-)
 from photo_pipeline.imaging.containers.heif_picture import boxes_by_kind, main_picture, read_metas
 from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.imaging.decode.orientation import orientation, upright
@@ -40,7 +35,7 @@ def read_heif_map(data: bytes) -> tuple[Image.Image, GainMapMetadata | bytes] | 
     item, metadata = found
     decode = _decoded_avif if sniff(data[:HEAD_BYTES]) == "avif" else _decoded_heic
     image = decode(data, boxes[b"pitm"], item)
-    map_properties = {box.kind for box in read_properties(data, boxes[b"iprp"], item)}
+    map_properties = {box.kind for box in heif_items.read_properties(data, boxes[b"iprp"], item)}
     if map_properties.isdisjoint({b"irot", b"imir"}):  # no rotation or mirroring of its own
         image = upright(image, main_picture(data).orientation)
     return image, metadata
@@ -66,9 +61,9 @@ def _decoded_heic(data: bytes, _: Box, item: int) -> Image.Image:
 
 def _find(data: bytes, boxes: Mapping[bytes, Box]) -> tuple[int, GainMapMetadata | bytes] | None:
     """Return the number of the gain map's item, and its metadata."""
-    references = read_references(data, boxes[b"iref"])
-    locations = read_locations(data, boxes)
-    items = list(read_items(data, boxes[b"iinf"]))
+    references = heif_items.read_references(data, boxes[b"iref"])
+    locations = heif_items.read_locations(data, boxes)
+    items = list(heif_items.read_items(data, boxes[b"iinf"]))
 
     def content(item: int) -> bytes:
         return b"".join(data[start:end] for start, end in locations.get(item, ()))
@@ -80,7 +75,7 @@ def _find(data: bytes, boxes: Mapping[bytes, Box]) -> tuple[int, GainMapMetadata
     for kind, number in references:  # Apple's map is an auxiliary image with its own XMP item
         if kind == b"auxl" and any(
             box.kind == b"auxC" and APPLE in data[box.start : box.end]
-            for box in read_properties(data, boxes[b"iprp"], number)
+            for box in heif_items.read_properties(data, boxes[b"iprp"], number)
         ):
             xmp_ids = (item.number for item in items if item.kind == b"mime")
             packets = (content(n) for n in xmp_ids if number in references.get((b"cdsc", n), ()))

@@ -14,20 +14,15 @@ def make_xmp(fields: Mapping[str, str]) -> bytes:
 
     Equal fields give equal bytes. Each property has the structure that its specification requires.
     """
-    parts = [
-        _TEMPLATES[field].format(_escaped(field, fields[field]))
-        for field in _TEMPLATES
-        if fields.get(field)
-    ]
-    if not parts:
+    present = [field for field in _TEMPLATES if fields.get(field)]
+    if not present:
         return b""
-    body = "".join(parts)
+    body = "".join(_TEMPLATES[field].format(_escaped(field, fields[field])) for field in present)
     declared = "".join(
         f' xmlns:{prefix}="{uri}"' for prefix, uri in _NAMESPACES.items() if f"<{prefix}:" in body
     )
-    return (
-        f'{_HEAD}<rdf:Description rdf:about=""{declared}>{body}</rdf:Description>{_TAIL}'.encode()
-    )
+    description = f'<rdf:Description rdf:about=""{declared}>{body}</rdf:Description>'
+    return with_description(b"", description)
 
 
 def with_description(packet: bytes, description: str) -> bytes:
@@ -45,9 +40,8 @@ def _escaped(field: str, value: str) -> str:
     if field == "data_mining":
         value = data_mining_uri(value)
     if field in xmp.LISTS:
-        return "".join(
-            f"<rdf:li>{escape(name, quote=False)}</rdf:li>" for name in value.split("; ")
-        )
+        names = (escape(name, quote=False) for name in value.split("; "))
+        return "".join(f"<rdf:li>{name}</rdf:li>" for name in names)
     return escape(value, quote=False).replace('"', "&quot;")
 
 

@@ -10,14 +10,7 @@ from PIL import Image, ImageFilter
 
 from photo_pipeline.imaging.modes import is_transparent
 from photo_pipeline.imaging.scale import shrink
-from photo_pipeline.imaging.watermark.legibility import (
-    MIDDLE,
-    Zones,
-    contrasts,
-    legible,
-    mean_luminance,
-    zones,
-)
+from photo_pipeline.imaging.watermark import legibility
 from photo_pipeline.imaging.watermark.lettering import fitting_size, letters
 from photo_pipeline.imaging.watermark.placement import Point
 
@@ -53,7 +46,7 @@ class Shape:
     core: Image.Image
     halo: Image.Image
     colours: Image.Image | None
-    zones: Zones
+    zones: legibility.Zones
 
     @property
     def size(self) -> Point:
@@ -140,13 +133,14 @@ def lay(
 
     def draw(halo: Tone | None, opacity: float) -> tuple[float, Image.Image]:
         layer = _layer(shape, tone, halo, opacity)
-        return legible(np.concatenate([_measured(crop, layer, shape) for crop in crops])), layer
+        ratios = np.concatenate([_measured(crop, layer, shape) for crop in crops])
+        return legibility.legible(ratios), layer
 
     if shape.colours is not None:
         tone = "own"
     elif tone is None:
-        brightness = sum(mean_luminance(crop) for crop in crops) / len(crops)
-        tone = "dark" if brightness > MIDDLE else "light"
+        brightness = sum(legibility.mean_luminance(crop) for crop in crops) / len(crops)
+        tone = "dark" if brightness > legibility.MIDDLE else "light"
     reached, layer = draw(None, opacity)
     # The web page behind a transparent picture may be dark or light.
     is_see_through = contrast > 1 and any(map(is_transparent, crops))
@@ -207,7 +201,7 @@ def _shape(drawn: Image.Image, halo: float, box: Point, angle: float, *, coloure
     blurred = core.filter(ImageFilter.GaussianBlur(width / 2))
     dense = blurred.point(lambda value: min(255, value * HALO_GAIN))
     colours = padded.convert("RGB") if coloured else None
-    return Shape(straight, core, dense, colours, zones(core, dense, width))
+    return Shape(straight, core, dense, colours, legibility.zones(core, dense, width))
 
 
 @lru_cache(maxsize=CACHED_MARKS)
@@ -228,4 +222,4 @@ def _layer(shape: Shape, tone: Tone, halo: Tone | None, opacity: float) -> Image
 def _measured(crop: Image.Image, layer: Image.Image, shape: Shape) -> NDArray[np.float64]:
     watermarked = crop.copy()
     stamp(watermarked, Mark(layer=layer, places=((0, 0),), tone="own", opacity=1, contrast=1))
-    return contrasts(watermarked, shape.zones)
+    return legibility.contrasts(watermarked, shape.zones)

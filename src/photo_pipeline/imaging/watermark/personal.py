@@ -3,11 +3,12 @@
 Names and logos come from users, so this code runs in the sandbox. A bad value causes a fallback.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from math import ceil
 from typing import Final, NamedTuple
 
+from icu4py.breakers import CharacterBreaker, LineBreaker
 from PIL import ImageStat
 
 from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN, fill, placeholders, shorten
@@ -29,7 +30,6 @@ from photo_pipeline.imaging.watermark.style import (
     WatermarkStyle,
     check_drawable,
 )
-from photo_pipeline.imaging.watermark.wrapping import wrap
 
 MAX_FILLED_TEXT: Final = 2 * MAX_TEXT  # room for the longest template and the values in it
 MAX_LINE_EM: Final = 24
@@ -137,3 +137,22 @@ def _wrapped(text: str, line_em: float, fonts: tuple[str, ...]) -> tuple[str, fl
     if advance(text, fonts) > line_em:
         text = wrap(text, line_em, fonts)
     return text, letters(text, REFERENCE_PX, fonts).width / REFERENCE_PX + 2 * HALO
+
+
+def wrap(text: str, width: float, fonts: Sequence[str] = ()) -> str:
+    """Return *text* with lines of about *width* em at most.
+
+    Lines end where Unicode allows it (UAX #14). A word that is longer than a line is broken between
+    grapheme clusters.
+    """
+    lines, used = [""], 0.0
+    for word in LineBreaker(text, ""):
+        pieces = [word] if advance(word, fonts) <= width else CharacterBreaker(word, "")
+        for piece in pieces:
+            length = advance(piece, fonts)
+            if used + length > width:
+                lines.append("")
+                used = 0
+            lines[-1] += piece
+            used += length
+    return "\n".join(filter(None, map(str.strip, lines)))

@@ -6,19 +6,13 @@ from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from typing import BinaryIO, Final
 
-from photo_pipeline.errors import (
-    DecoderCrashedError,
-    MemoryLimitError,
-    PhotoPipelineError,
-    SandboxUnavailableError,
-    StageTimeoutError,
-)
+from photo_pipeline import errors
 from photo_pipeline.settings import WorkSettings
 from photo_pipeline.worker.sandbox.process import ChildProcess, start_child
 from photo_pipeline.worker.sandbox.protocol import SandboxPacket
 
 # A memory error leaves the child's address space fragmented, so that child is replaced too.
-_FATAL: Final = (DecoderCrashedError, MemoryLimitError, StageTimeoutError)
+_FATAL: Final = (errors.DecoderCrashedError, errors.MemoryLimitError, errors.StageTimeoutError)
 
 
 class ChildPool:
@@ -91,7 +85,7 @@ class ChildPool:
                 slot.add_done_callback(self._free.put_nowait)  # free only when the child is done
             raise
         except BaseException as error:
-            usable = isinstance(error, PhotoPipelineError) and not isinstance(error, _FATAL)
+            usable = isinstance(error, errors.PhotoPipelineError) and not isinstance(error, _FATAL)
             self._free.put_nowait(slot if usable else self._replace(slot))
             raise
         finally:
@@ -105,7 +99,7 @@ class ChildPool:
             async with asyncio.timeout(limit_s):
                 yield
         except TimeoutError:
-            raise StageTimeoutError(f"not finished within {limit_s:g} s") from None
+            raise errors.StageTimeoutError(f"not finished within {limit_s:g} s") from None
 
     async def _finish(self, child: ChildProcess, pending: int) -> ChildProcess:
         """Discard the *pending* responses; return *child*. ``_take_child`` replaces a dead one."""
@@ -113,7 +107,7 @@ class ChildPool:
             for _ in range(pending):
                 async with self._in_time():
                     await child.receive()
-        except PhotoPipelineError as error:
+        except errors.PhotoPipelineError as error:
             if isinstance(error, _FATAL):
                 await child.kill()
         except BaseException:
@@ -137,7 +131,9 @@ class ChildPool:
             raise
         except Exception as error:  # such as "can't start new thread"; never lose the slot
             self._free.put_nowait(self._replace(slot))
-            raise SandboxUnavailableError(f"cannot start a child process: {error}") from error
+            raise errors.SandboxUnavailableError(
+                f"cannot start a child process: {error}"
+            ) from error
         return slot, child
 
     def _replace(self, slot: asyncio.Task[ChildProcess]) -> asyncio.Task[ChildProcess]:

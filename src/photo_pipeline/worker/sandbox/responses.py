@@ -46,10 +46,8 @@ def encode_receipts(
 ) -> SandboxPacket:
     if stage.check is None:
         raise UnexpectedError("this stage cannot check its renditions")
-    receipts = stage.check(inputs, outputs, parameters)
-    return SandboxPacket(
-        {"receipts": {name: r.model_dump(mode="json") for name, r in receipts.items()}}
-    )
+    receipts = stage.check(inputs, outputs, parameters).items()
+    return SandboxPacket({"receipts": {name: r.model_dump(mode="json") for name, r in receipts}})
 
 
 def decode_receipts(packet: SandboxPacket) -> dict[str, Receipt]:

@@ -6,12 +6,7 @@ from typing import IO, Final
 from PIL import PngImagePlugin
 from PIL.PngImagePlugin import PngImageFile, PngStream
 
-from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import (
-    PRIMARIES,
-    SRGB,
-    profile_from_chromaticities,
-    profile_from_cicp,
-)
+from photo_pipeline.imaging.decode.colour_spaces import icc_profiles
 from photo_pipeline.imaging.decode.readers.profiles import HEAD_BYTES, add_profile
 
 GREY_FACTORS: Final = {"L;2": 85, "L;4": 17}
@@ -85,12 +80,14 @@ def _profile(image: PngImageFile, source: IO[bytes]) -> bytes | None:
     _, found, codes = source.read(min(here, HEAD_BYTES)).partition(b"\0\0\0\4cICP")
     source.seek(here)
     if found:
-        return profile_from_cicp(codes[0], codes[1])
+        return icc_profiles.profile_from_cicp(codes[0], codes[1])
     if "icc_profile" in image.info or "srgb" in image.info:
         return None
     if "chromaticity" not in image.info and "gamma" not in image.info:
         return None
     gamma = image.info.get("gamma", USUAL_GAMMA)
     has_srgb_curve = abs(gamma - USUAL_GAMMA) < 0.01 or not gamma  # noqa: PLR2004
-    primaries = image.info.get("chromaticity", PRIMARIES[SRGB])
-    return profile_from_chromaticities(primaries, None if has_srgb_curve else 1 / gamma)
+    primaries = image.info.get("chromaticity", icc_profiles.PRIMARIES[icc_profiles.SRGB])
+    return icc_profiles.profile_from_chromaticities(
+        primaries, None if has_srgb_curve else 1 / gamma
+    )
