@@ -36,14 +36,14 @@ async def test_a_record_gives_the_same_pictures_as_the_whole_document(database: 
     data = small_photo(Random(1))  # noqa: S311
     photo_id = (await finished_photo(photos, FakeBlobs(), data)).id
     faces = {"focal_point": [0.2, 0.4], "stages.detect.facts.faces": [{"box": [0, 0, 0.5, 0.5]}]}
-    await database.photos.update_one(
-        {"_id": photo_id}, {"$set": faces | {"width": 240, "height": 160}}
-    )
+    more = {"width": 240, "height": 160, "stages.watermark.facts.marks": {"a": {"text": "b"}}}
+    await database.photos.update_one({"_id": photo_id}, {"$set": faces | more})
     (record,) = (await records.read([photo_id, "unknown"])).values()
     whole, part = await photos.get(photo_id), records.decode(record)
 
     assert [r.model_copy(update={"receipt": None}) for r in whole.renditions] == [*part.renditions]
     assert (part.preset, part.timeline) == (whole.preset, ())
+    assert part.facts("watermark") == whole.facts("watermark")  # they affect the choice of format
     for size in (Size(48), Size(40, 40), Size(2560)):
         ours, theirs = (negotiated_picture(each, size, ("avif", "jpeg")) for each in (part, whole))
         assert ours

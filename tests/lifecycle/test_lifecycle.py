@@ -24,6 +24,7 @@ from hypothesis.stateful import run_state_machine_as_test
 from lifecycle.machine import PhotoLife
 from lifecycle.model import BACK_END, OPERATOR, VISITOR, WAITING
 from lifecycle.service import Service
+from photo_pipeline.storage.blobs import _SIZES, rendition_key
 
 STEPS_PER_SEED = 50
 
@@ -242,6 +243,10 @@ def test_a_pending_crop_does_not_outlive_its_picture(life, service, step, method
     form.add_field("file", life.library.new_file().data, filename="new.png")
     content = {"data": form} if method == "PUT" else {"json": body}
     url = f"/photos/{photo.id}/w32-1x1"
+    if method == "PUT":  # a size of the old file, which the replacement must remove too
+        old = service.storage / rendition_key(photo.id, f"{_SIZES}0", "w32-1x1", "jpg")
+        old.parent.mkdir()
+        old.write_bytes(b"old")
     with service.waiting_for_size(url, step) as request:
         service.call(OPERATOR, method, path.format(photo.id), **content)
         service.eventually(has_settled)
