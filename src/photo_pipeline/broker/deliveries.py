@@ -14,7 +14,7 @@ from aio_pika.abc import AbstractIncomingMessage
 from photo_pipeline.broker.connection import AMQP_ERRORS
 from photo_pipeline.domain.trace_context import Trace, trace_of
 from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.running.lifecycle import wait_for_stop
+from photo_pipeline.running.lifecycle import cancel_all, wait_for_stop
 
 log = structlog.get_logger()
 
@@ -105,11 +105,10 @@ class InFlight:
         settlement = Settlement.REQUEUE
         try:  # message.channel raises too, if the channel has closed since the message arrived
             settlement = await self._until_handled(delivery, message.channel)
-            match settlement:
-                case Settlement.ACK:
-                    await message.ack()
-                case Settlement.REQUEUE:
-                    await message.nack(requeue=True)
+            if settlement is Settlement.ACK:
+                await message.ack()
+            else:
+                await message.nack(requeue=True)
         except AMQP_ERRORS as error:
             # The channel of the delivery is closed, so RabbitMQ redelivers the message.
             log.debug("delivery.stale", settlement=settlement.name, error=str(error))
@@ -142,8 +141,6 @@ class InFlight:
         self.stopping.set()
         if self._tasks:
             await asyncio.wait(set(self._tasks), timeout=grace_s)
-        for task in (late := set(self._tasks)):
-            task.cancel()
-        if late:
+        if late := set(self._tasks):
             log.warning("drain.incomplete", deliveries=len(late), grace_s=grace_s)
-            await asyncio.gather(*late, return_exceptions=True)
+            await cancel_all(*late)

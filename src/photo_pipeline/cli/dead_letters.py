@@ -6,6 +6,7 @@ from cyclopts import App, Parameter
 
 from photo_pipeline.cli.arguments import Flag, Json, Url
 from photo_pipeline.cli.environment import run_async, service
+from photo_pipeline.errors import SettingsError
 
 dead = App(name="dead", help="List, replay or discard dead letters (failed messages).")
 
@@ -75,10 +76,12 @@ def dead_replay(
     dry_run
         Test one of the selected photos on a worker, without storing or changing anything.
     """
-    from photo_pipeline.tools.client.dead_letters.commands import CaseChoice, replay_dead
+    from photo_pipeline.tools.client.dead_letters.commands import replay_dead
 
-    selection = CaseChoice(ids=ids, fingerprint=fingerprint, everything=everything)
-    return run_async(replay_dead(selection, dry_run=dry_run, **service(url), as_json=json))
+    _check_selection(ids, fingerprint, everything=everything)
+    if dry_run and ids:
+        raise SettingsError("--dry-run needs --fingerprint or --all, not ids")
+    return run_async(replay_dead(ids, fingerprint, dry_run=dry_run, **service(url), as_json=json))
 
 
 @dead.command(name="discard")
@@ -90,7 +93,12 @@ def dead_discard(
     json: Json = False,
 ) -> int:
     """Close dead letters without a retry."""
-    from photo_pipeline.tools.client.dead_letters.commands import CaseChoice, discard_dead
+    from photo_pipeline.tools.client.dead_letters.commands import discard_dead
 
-    selection = CaseChoice(ids=ids, fingerprint=fingerprint, everything=everything)
-    return run_async(discard_dead(selection, **service(url), as_json=json))
+    _check_selection(ids, fingerprint, everything=everything)
+    return run_async(discard_dead(ids, fingerprint, **service(url), as_json=json))
+
+
+def _check_selection(ids: tuple[str, ...], fingerprint: str | None, *, everything: bool) -> None:
+    if sum((bool(ids), bool(fingerprint), everything)) != 1:
+        raise SettingsError("select dead letters by id, with --fingerprint or with --all")

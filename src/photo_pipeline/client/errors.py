@@ -4,6 +4,7 @@ import json
 import os
 from collections.abc import Mapping
 from http import HTTPStatus
+from http.client import responses
 from typing import Final
 
 import aiohttp
@@ -93,10 +94,7 @@ def refusal(
 
 
 def _problem(status: int, body: bytes) -> tuple[str, str]:
-    try:
-        phrase = HTTPStatus(status).phrase
-    except ValueError:
-        phrase = "unknown status"
+    phrase = responses.get(status, "unknown status")
     try:
         problem = json.loads(body)
     except ValueError:

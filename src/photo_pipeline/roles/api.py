@@ -1,8 +1,10 @@
 """The role that serves HTTP and the status stream."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import replace
 from functools import partial
+from itertools import chain
 
 from photo_pipeline.api.access.keyless import keyless_access
 from photo_pipeline.api.access.opening import open_access
@@ -14,14 +16,15 @@ from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.api.streaming.throughput import StageThroughput
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
+from photo_pipeline.broker.connection import Link
 from photo_pipeline.broker.dead_letter_queues import DeadLetterQueues
 from photo_pipeline.broker.dry_run import ask_worker
 from photo_pipeline.broker.listener import listening
+from photo_pipeline.broker.queue_counts import QueueCount, count_messages
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.migrations.legacy_defaults import notice
 from photo_pipeline.roles.api_processes import SharedPort, sharing_port
 from photo_pipeline.roles.presets_reload import following_presets_file
-from photo_pipeline.roles.receiver_queues import count_with_receivers
 from photo_pipeline.roles.resources import Resources, refused_formats
 from photo_pipeline.storage.backends import open_picture_links
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses, MongoSubscriberUses
@@ -68,7 +71,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
             topology=topology,
             stage_pauses=MongoStagePauses(resources.database),
             has_archive=partial(subscriber_uses.is_running, "archive"),
-            count_queues=partial(count_with_receivers, link, subscriber_uses),
+            count_queues=partial(_count_with_receivers, link, subscriber_uses),
             plans=plans,
             refused_formats=refused_formats(settings.http),
             health=resources.health,
@@ -93,10 +96,26 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
             serve() if http.api_processes == 1 else sharing_port(serve, resources, shared)
         )
         health = resources.health
-        health.serves_api()
+        health.serves_api = True
         read_secondary = partial(records.read, [""], secondary=True)  # any id will do as a probe
         health.falls_back("mongodb", "mongodb secondary", read_secondary)
         stack.enter_context(health.watching("status feed", link.check, needs_broker=True))
         check_space = app[UPLOAD_LIMITER].check_space
         stack.enter_context(health.watching("uploads", check_space, optional=True))
         yield api_url
+
+
+async def _count_with_receivers(
+    link: Link, uses: MongoSubscriberUses, queues: Iterable[str]
+) -> dict[str, QueueCount]:
+    """Like ``count_messages``, but add each receiver's queue to the queue of its subscriber.
+
+    Raises BrokerUnavailableError or StoreUnavailableError.
+    """
+    wanted = list(queues)
+    receivers = await uses.receivers(wanted)
+    counts = await count_messages(link, [*wanted, *chain.from_iterable(receivers.values())])
+    for main_queue, receiver_queues in receivers.items():
+        ready = sum(counts.pop(queue).ready for queue in receiver_queues)
+        counts[main_queue] = replace(counts[main_queue], ready=counts[main_queue].ready + ready)
+    return counts

@@ -1,5 +1,6 @@
 """The roles of stages, and what all consumers of a queue share."""
 
+import asyncio
 from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
@@ -22,12 +23,15 @@ from photo_pipeline.detectors.models import (
 )
 from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
+from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.domain.stage import Stage
+from photo_pipeline.jobs import runner as jobs
+from photo_pipeline.migrations.read_metadata import ReadMetadata
 from photo_pipeline.model_download.download import detector_models, keep_downloading
-from photo_pipeline.roles.metadata_jobs import reading_metadata
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.running.garbage import keep_freed_memory
 from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.stages import load
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
 from photo_pipeline.worker.consumer import StageConsumer
@@ -110,10 +114,27 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             await stack.enter_async_context(run_in_background(sizes.run()))
             consuming_sizes = consuming_queue(resources, SIZES, queue, sizes, prefetch=16)
             await stack.enter_async_context(consuming_sizes)
-            await stack.enter_async_context(reading_metadata(executor, resources))
+            await stack.enter_async_context(_reading_metadata(executor, resources))
         if to_download:  # start the download last, so that a shutdown cancels it first
             download = _download_and_use(to_download, executor, pauses)
             await stack.enter_async_context(run_in_background(download))
+        yield
+
+
+@asynccontextmanager
+async def _reading_metadata(executor: Sandbox, resources: Resources) -> AsyncIterator[None]:
+    """Run the jobs that read metadata; only a stage has the sandbox that parses originals."""
+    photos = resources.stores.photos
+    action = ReadMetadata(photos, resources.blobs, resources.publisher, executor.read_metadata)
+    runner = jobs.JobRunner(
+        jobs=resources.stores.jobs,
+        photos=photos,
+        actions={JobAction.READ_METADATA: action},
+        process=resources.worker,
+        role=RESIZE,
+    )
+    task = PeriodicTask("metadata jobs", jobs.INTERVAL_S, runner.run)
+    async with run_in_background(run_periodic_tasks([task], asyncio.Event(), create_indexes=())):
         yield
 
 

@@ -6,12 +6,12 @@ from contextlib import asynccontextmanager
 
 from photo_pipeline.errors import WrongStorageError
 from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.settings import ArchiveSettings, StoreSettings
+from photo_pipeline.settings import StoreSettings
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
-from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS, Purpose
+from photo_pipeline.storage.identity.purpose import PHOTOS, Purpose
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.state import PHOTO_STORAGE, MongoStorageRecords
 from photo_pipeline.storage.mongo.photos import MongoPhotos
@@ -39,18 +39,8 @@ async def open_storage(
         yield ConfirmedBlobs(identity.blobs, identity)
 
 
-async def open_verified_blobs(settings: StoreSettings, database: Database) -> Blobs:
-    """Return the photo storage for a command; raise WrongStorageError on a mismatch."""
-    return await _open_verified(settings.storage_url, PHOTOS, database)
-
-
-async def open_verified_archive(settings: ArchiveSettings, database: Database) -> Blobs | None:
-    """Return the archive for a command, if there is one, as ``open_verified_blobs`` does."""
-    url = settings.archive_url
-    return None if url is None else await _open_verified(url, ARCHIVE, database)
-
-
-async def _open_verified(url: str, purpose: Purpose, database: Database) -> Blobs:
+async def open_verified(url: str, purpose: Purpose, database: Database) -> Blobs:
+    """Return the storage at *url* for a command; raise WrongStorageError on a mismatch."""
     identity = storage_identity(url, purpose, database)
     if problem := await identity.find_problem(may_claim=False):
         raise WrongStorageError(str(problem))

@@ -6,14 +6,15 @@ import resource
 import signal
 from collections.abc import AsyncIterator, Coroutine, Iterator
 from contextlib import asynccontextmanager, closing, contextmanager, suppress
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import structlog
 
 log = structlog.get_logger()
 
 _SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
-_SIGNAL_EXIT_BASE: Final = 128  # the convention of shells: 128 + signal number
+SIGNAL_EXIT_BASE: Final = 128  # the convention of shells: 128 + signal number
+_T = TypeVar("_T")
 
 MAX_OPEN_FILES: Final = 65_536
 """This is more connections than one process can serve. A higher limit would waste memory in an
@@ -39,7 +40,7 @@ def stop_on_signals() -> Iterator[asyncio.Event]:
 
     def on_signal(number: signal.Signals) -> None:
         if stop.is_set():
-            os._exit(_SIGNAL_EXIT_BASE + number)
+            os._exit(SIGNAL_EXIT_BASE + number)
         stop.set()  # before the log call, which might fail
         log.info("process.stopping", signal=number.name)
 
@@ -95,14 +96,13 @@ async def cancel_all(*tasks: asyncio.Future[Any]) -> None:
     await asyncio.gather(*tasks, return_exceptions=True)
 
 
-async def run_until(stop: asyncio.Event, work: Coroutine[Any, Any, None]) -> None:
-    """Run *work*, but cancel it when *stop* is set."""
+async def run_until(stop: asyncio.Event, work: Coroutine[Any, Any, _T]) -> _T | None:
+    """Return the result of *work*; if *stop* is set first, cancel *work* and return None."""
     working = asyncio.create_task(work)
     stopping = asyncio.create_task(stop.wait())
     try:
         await asyncio.wait({working, stopping}, return_when=asyncio.FIRST_COMPLETED)
-        if working.done():
-            await working
+        return working.result() if working.done() else None
     finally:
         await cancel_all(working, stopping)
 

@@ -162,16 +162,8 @@ def printable(text: str, replacement: str = " ") -> str:
 
 def _strip(text: str) -> str:
     """Strip white space, and control and format characters such as a stray byte order mark."""
-    start, end = 0, len(text)
-    while start < end and _is_invisible(text[start]):
-        start += 1
-    while end > start and _is_invisible(text[end - 1]):
-        end -= 1
-    return text[start:end]
-
-
-def _is_invisible(character: str) -> bool:
-    return character.isspace() or unicodedata.category(character) in ("Cf", "Cc")
+    invisible = (c for c in set(text) if c.isspace() or unicodedata.category(c) in ("Cf", "Cc"))
+    return text.strip("".join(invisible))
 
 
 def split_list(text: str) -> list[str]:

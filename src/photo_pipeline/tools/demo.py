@@ -43,7 +43,9 @@ async def run_demo(
 ) -> int:
     """Start everything, submit *paths* or else the samples, and return the exit status."""
     paths = paths or sorted(SAMPLES.glob("*.jpg"))
-    _check_paths(paths)
+    absent = [path for path in paths if not path.exists()]
+    if absent or next(iter(PhotoFiles(paths)), None) is None:
+        raise SettingsError(f"no photos found at {', '.join(map(str, absent or paths))}")
     # Later demos act like "submit --again", because the code of a stage may have changed. The first
     # demo uploads normally, so that "photo-pipeline submit" recognizes its photos.
     has_run_before = (data / "photos/originals").exists()
@@ -92,12 +94,6 @@ async def _download_first(settings: Settings) -> None:
 
 def _megabytes(models: Iterable[HubModel]) -> int:
     return max(1, round(sum(model.size for model in models) / 1e6))
-
-
-def _check_paths(paths: Sequence[Path]) -> None:
-    absent = [path for path in paths if not path.exists()]
-    if absent or next(iter(PhotoFiles(paths)), None) is None:
-        raise SettingsError(f"no photos found at {', '.join(map(str, absent or paths))}")
 
 
 @asynccontextmanager

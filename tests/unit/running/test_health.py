@@ -88,7 +88,7 @@ async def test_the_api_is_ready_without_rabbitmq_and_other_processes_are_not() -
         health.watching("mongodb", _healthy),
     ):
         assert not health.is_ready(await health.report())
-        health.serves_api()
+        health.serves_api = True
         assert health.is_ready(await health.report())
         with health.watching("storage", _unhealthy):
             assert not health.is_ready(await health.report())

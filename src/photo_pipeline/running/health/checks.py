@@ -26,16 +26,12 @@ class Health:
         self._need_broker: set[str] = set()
         self._optional: set[str] = set()
         self._fallbacks: dict[str, tuple[str, Check]] = {}
-        self._serves_api = False
+        self.serves_api = False  # a process that serves the API is ready without RabbitMQ
         self.expiries: dict[str, str] = {}
 
     def started(self) -> None:
         """Record that all roles have started; until then the process is not ready."""
         self._checks.pop("start-up", None)
-
-    def serves_api(self) -> None:
-        """Record that this process serves the API, and so is ready without RabbitMQ."""
-        self._serves_api = True
 
     @contextmanager
     def watching(
@@ -91,7 +87,7 @@ class Health:
         return report
 
     def is_ready(self, results: Mapping[str, str]) -> bool:
-        optional = self._optional | (self._need_broker if self._serves_api else set())
+        optional = self._optional | (self._need_broker if self.serves_api else set())
         # A check may fail if its fallback passes. *results* lists only fallbacks that pass.
         optional |= {name for name, (fallback, _) in self._fallbacks.items() if fallback in results}
         return all(result == "ok" for name, result in results.items() if name not in optional)

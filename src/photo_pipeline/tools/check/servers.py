@@ -94,9 +94,7 @@ async def check_rabbitmq(settings: BrokerSettings, *, optional: bool = False) ->
     text += "; the roles will declare the queues" if state.missing else "; the queues are there"
     if errors:
         return warning(f"{text}; but {'; '.join(errors)}", first_remedy)
-    if _is_older(state.version, SUPPORTED_RABBITMQ):
-        return warning(f"{text}; this version is out of support", _update(SUPPORTED_RABBITMQ))
-    return ok(text)
+    return _check_version(state.version, SUPPORTED_RABBITMQ, text)
 
 
 async def check_mongodb(settings: StoreSettings) -> Finding:
@@ -111,20 +109,16 @@ async def check_mongodb(settings: StoreSettings) -> Finding:
         text = reason if mentions_host else f"{where}: {reason}"
         return failed(text, remedy.text, lasting=remedy.lasting)
     kind = f"replica set {state.replica_set}" if state.replica_set else "a single server"
-    text = f"{state.version} at {where}, {kind}"
-    if _is_older(state.version, SUPPORTED_MONGODB):
-        return warning(f"{text}; this version is out of support", _update(SUPPORTED_MONGODB))
-    return ok(text)
+    return _check_version(state.version, SUPPORTED_MONGODB, f"{state.version} at {where}, {kind}")
 
 
 def _find(remedies: Sequence[_Remedy], error: str) -> _Remedy:
     return next(remedy for remedy in remedies if re.search(remedy.pattern, error))
 
 
-def _is_older(version: str, supported: tuple[int, int]) -> bool:
+def _check_version(version: str, supported: tuple[int, int], text: str) -> Finding:
     numbers = re.match(r"(\d+)\.(\d+)", version)
-    return numbers is not None and (int(numbers[1]), int(numbers[2])) < supported
-
-
-def _update(supported: tuple[int, int]) -> str:
-    return f"update to {supported[0]}.{supported[1]} or newer"
+    if numbers and (int(numbers[1]), int(numbers[2])) < supported:
+        remedy = f"update to {supported[0]}.{supported[1]} or newer"
+        return warning(f"{text}; this version is out of support", remedy)
+    return ok(text)

@@ -89,7 +89,8 @@ async def _examine(
         full = isinstance(error, StorageFullError)
         remedy = "make room there" if full else _remedy(variable, url)
         return failed(f"{url}: {error.message}", remedy), 0
-    text = _writable(url, free_bytes)
+    free = "" if free_bytes > UNLIMITED else f", {free_bytes / GB:,.0f} GB free"
+    text = f"{url}: writable{free}"
     if not compared:  # no role uses a storage before it is known to belong to the database
         return failed(f"{text}; not compared with the database", "see MongoDB"), free_bytes
     if why_versions_remain:
@@ -107,11 +108,6 @@ async def _try_to_write(blobs: Blobs) -> int:
         await upload.write(b"photo-pipeline check")
         await upload.written()
     return await require_room(blobs)
-
-
-def _writable(url: str, free_bytes: int) -> str:
-    free = "" if free_bytes > UNLIMITED else f", {free_bytes / GB:,.0f} GB free"
-    return f"{url}: writable{free}"
 
 
 def _remedy(variable: str, url: str) -> str:

@@ -1,15 +1,27 @@
-"""Connect a command to the service."""
+"""Connect a command to the service, retry its calls, and read paged lists."""
 
-from collections.abc import AsyncIterator, Mapping
+import asyncio
+import sys
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager
-from typing import Final
+from typing import Any, Final, TypeVar
 
-from photo_pipeline.client import Client, RefusedError, UnexpectedAnswerError, UnreachableError
+from photo_pipeline.client import (
+    BusyError,
+    Client,
+    RefusedError,
+    UnexpectedAnswerError,
+    UnreachableError,
+)
+from photo_pipeline.client.client import MAX_PAGE_SIZE
 from photo_pipeline.client.transport import base_url
+from photo_pipeline.running.backoff import backoff_s
 
 TRIES: Final = 12  # retrying this often takes about 40 s, enough for the service to restart
 
 Headers = Mapping[str, str] | None
+Json = dict[str, Any]
+_T = TypeVar("_T")
 
 
 @asynccontextmanager
@@ -40,3 +52,27 @@ def shown_url(url: str) -> str:
         return str(base_url(url).with_user(None)).rstrip("/")
     except UnreachableError:
         return url
+
+
+async def with_retries(call: Callable[[], Awaitable[_T]]) -> _T:
+    """Return the result of *call*; retry while the service restarts."""
+    for failures in range(1, TRIES + 1):
+        try:
+            return await call()
+        except (UnreachableError, BusyError):
+            await asyncio.sleep(backoff_s(failures))
+    return await call()  # the last try may raise
+
+
+async def read_pages(
+    service: Client, path: str, filters: Mapping[str, str], limit: int = sys.maxsize
+) -> list[Json]:
+    """Return the first *limit* items of the list at *path*."""
+    items: list[Json] = []
+    query = {**filters, "limit": str(min(limit, MAX_PAGE_SIZE))}
+    while True:
+        page = await service.call("GET", path, query=query)
+        items += page["items"]
+        if len(items) >= limit or not page["next_cursor"]:
+            return items[:limit]
+        query["cursor"] = page["next_cursor"]

@@ -5,16 +5,16 @@ import sys
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import datetime
-from typing import Any, Final
+from functools import partial
+from typing import Final
 
 from rich.console import Console
 from rich.progress import BarColumn, Progress, TextColumn
 
-from photo_pipeline.client import BusyError, Client, RefusedError, UnreachableError
+from photo_pipeline.client import RefusedError
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.tools.client.connection import TRIES, Headers, open_service
+from photo_pipeline.tools.client.connection import Headers, Json, open_service, with_retries
 from photo_pipeline.tools.client.console import (
     minute,
     print_json,
@@ -31,8 +31,6 @@ _TERMS_ERROR_PREFIX: Final = "invalid request body: photos: "
 _USAGE_ERRORS: Final = ("unknown_preset", "unknown_stage")
 _HOUR_S: Final = 3600
 _DAY_S: Final = 24 * _HOUR_S
-
-Json = dict[str, Any]
 
 _SWITCHES: Final = frozenset({"outdated"})  # terms that take no value
 
@@ -120,20 +118,10 @@ async def _follow(url: str, headers: Headers, job: Json, console: Console) -> Js
             task = line.add_task("", total=job["total"])
             while not job["finished_at"]:
                 await asyncio.sleep(POLL_INTERVAL_S)
-                job = await _get_job(service, job["id"])
+                job = await with_retries(partial(service.call, "GET", "jobs", job["id"]))
                 ended = job["total"] - job["left"]
                 line.update(task, completed=ended, description=_progress_note(job))
     return job
-
-
-async def _get_job(service: Client, job_id: str) -> Json:
-    """Return the job; retry while the service restarts."""
-    for failures in range(1, TRIES + 1):
-        try:
-            return await service.call("GET", "jobs", job_id)
-        except (UnreachableError, BusyError):
-            await asyncio.sleep(backoff_s(failures))
-    return await service.call("GET", "jobs", job_id)  # the last try may raise
 
 
 async def list_jobs(url: str, headers: Headers, *, as_json: bool) -> int:

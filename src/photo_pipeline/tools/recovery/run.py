@@ -6,13 +6,14 @@ from photo_pipeline.errors import WrongStorageError
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.reconcile.takedowns import BOOKMARK
 from photo_pipeline.roles.resources import mongo_stores
-from photo_pipeline.roles.storages import open_verified_archive, open_verified_blobs
+from photo_pipeline.roles.storages import open_verified
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.identity.notes import other_databases
+from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
-from photo_pipeline.storage.mongo.client import Database, open_database
+from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords, MongoSubscriberUses
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
@@ -29,12 +30,13 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
     """
     limit_pixels(settings.work.max_pixels)
     async with open_database(settings.store.mongo_url) as database:
-        stores, blobs = mongo_stores(database), await open_verified_blobs(settings.store, database)
+        stores, archive_url = mongo_stores(database), settings.archive.archive_url
         photos = stores.photos
+        blobs = await open_verified(settings.store.storage_url, PHOTOS, database)
         others: list[str] = []  # other databases that use this storage
         if not yes:
             others = await other_databases(blobs, await MongoStorageRecords(database).find())
-        archive = await open_verified_archive(settings.archive, database)
+        archive = await open_verified(archive_url, ARCHIVE, database) if archive_url else None
         # Even if no archive is configured now, the subscriber "archive" may have run earlier.
         archive_or_last_use = archive or await MongoSubscriberUses(database).last("archive")
         takedowns = TakedownRecovery(
@@ -52,7 +54,11 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
         # A storage from an older backup lacks takedown records. Make reconcile write them again.
         await MongoBookmark(database, BOOKMARK).reset()
         if preset is not None and others:
-            raise _shared_storage_error(database, others)
+            raise WrongStorageError(
+                f"the photo storage belongs to another database too ({'; '.join(others)}), and "
+                f"PHOTO_MONGO_URL names {database.name}. Correct it; or, if the other database is "
+                "lost and its photos belong here, run again with --yes"
+            )
         replaced = await replace_files(photos, blobs, archive)
         without_vector = await replace_vectors(photos)
         # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
@@ -81,11 +87,3 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
     found = [f"{what}: {count}" for what, count in results.items() if count]
     print("\n".join(found or ["nothing to recover"]))  # noqa: T201  # the result
     return 1 if replaced.lost or failed or unknown else 0
-
-
-def _shared_storage_error(database: Database, others: list[str]) -> WrongStorageError:
-    return WrongStorageError(
-        f"the photo storage belongs to another database too ({'; '.join(others)}), and "
-        f"PHOTO_MONGO_URL names {database.name}. Correct it; or, if the other database is lost "
-        "and its photos belong here, run again with --yes"
-    )

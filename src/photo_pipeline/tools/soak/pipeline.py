@@ -4,13 +4,13 @@ import asyncio
 import os
 from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, suppress
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
 
 from photo_pipeline.broker.connection import Link
-from photo_pipeline.broker.consumer import Consumer, consuming
+from photo_pipeline.broker.consumer import consuming
 from photo_pipeline.broker.deliveries import ConsumerLimits, Delivery, Settlement
 from photo_pipeline.broker.queue_counts import count_messages
 from photo_pipeline.broker.topology import (
@@ -88,24 +88,6 @@ def soak_topology(settings: BrokerSettings) -> Topology:
     return replace(topology, queues=(*topology.queues, own))
 
 
-def counting_outcomes(
-    url: str, topology: Topology, received: ReceivedEvents
-) -> AbstractAsyncContextManager[Consumer]:
-    """Declare *topology* and count every outcome event while the block runs.
-
-    The queue is durable, so events published while the connection is down arrive later.
-    """
-    return consuming(
-        url,
-        NAME,
-        received,
-        name="soak",
-        topology=topology,
-        limits=LIMITS,
-        writable=lambda _: asyncio.sleep(0),  # a no-op check: this consumer publishes nothing
-    )
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RunningPipeline:
     """The servers and processes that faults hit, and the connections to upload and observe.
@@ -144,7 +126,16 @@ async def running_pipeline(
         settings = read_settings(environment)
         blobs = open_blobs(settings.store.storage_url)
         received, topology = ReceivedEvents(), soak_topology(settings.broker)
-        counting = counting_outcomes(settings.broker.amqp_url, topology, received)
+        # The queue is durable, so events published while the connection is down arrive later.
+        counting = consuming(
+            settings.broker.amqp_url,
+            NAME,
+            received,
+            name="soak",
+            topology=topology,
+            limits=LIMITS,
+            writable=lambda _: asyncio.sleep(0),  # a no-op check: this consumer publishes nothing
+        )
         link = (await stack.enter_async_context(counting)).link
         database = await stack.enter_async_context(open_database(settings.store.mongo_url))
         await link.channel(START_TIMEOUT_S)  # all queues are declared now

@@ -56,17 +56,14 @@ async def soak(
         (folder / name).mkdir()
     status = FAILED
     with lifecycle.stop_on_signals() as stop:
-        testing = asyncio.create_task(
-            _test(plan, roles_by_name, folder, patience_s, s3=s3, reprocess=reprocess)
-        )
-        stopping = asyncio.create_task(stop.wait())
         try:
-            await asyncio.wait((testing, stopping), return_when=asyncio.FIRST_COMPLETED)
-            if not testing.done():
+            with lifecycle.only_first_error():  # several uploads and faults may fail
+                testing = _test(plan, roles_by_name, folder, patience_s, s3=s3, reprocess=reprocess)
+                finished = await lifecycle.run_until(stop, testing)
+            if finished is None:
                 print_message(err, "interrupted: no result")
                 return FAILED
-            with lifecycle.only_first_error():  # several uploads and faults may fail
-                result, report = testing.result()
+            result, report = finished
             for line in result.details():
                 print_message(err, line)
             if as_json:
@@ -74,7 +71,6 @@ async def soak(
             print_message(err if as_json else standard_output(), result.line)
             status = 0 if result.proven else FAILED
         finally:
-            await lifecycle.cancel_all(testing, stopping)
             if status == FAILED and not stop.is_set():
                 print_message(err, f"logs, photos and the servers' data are kept in {folder}")
             else:

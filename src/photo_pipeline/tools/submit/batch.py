@@ -67,7 +67,7 @@ async def submit_all(
     form = {**({"preset": preset} if preset else {}), **(fields or {})}
     await submit_each(
         (NamedSidecars().add_to(Source(file)) for file in files),
-        Order(form, save=save_in, series=new_series() if again else ""),
+        Order(form, save=save_in, series=uuid4().hex if again else ""),
         results.__setitem__,
         url=url,
         headers=headers,
@@ -76,11 +76,6 @@ async def submit_all(
         stop=stop,
     )
     return results
-
-
-def new_series() -> str:
-    """Return a value that changes the idempotency keys, so that uploads create new photos."""
-    return uuid4().hex
 
 
 async def submit_each(

@@ -10,6 +10,7 @@ from itertools import islice
 from pathlib import Path
 from types import FrameType
 from typing import Final
+from uuid import uuid4
 
 from rich.console import Console
 
@@ -17,11 +18,12 @@ from photo_pipeline.client import UnreachableError
 from photo_pipeline.domain.owners import parse_owner
 from photo_pipeline.domain.pictures.edit import parse_point
 from photo_pipeline.errors import SettingsError, reading_setting
+from photo_pipeline.running.lifecycle import SIGNAL_EXIT_BASE
 from photo_pipeline.text.user_input import split_list
 from photo_pipeline.tools.client.connection import shown_url
 from photo_pipeline.tools.client.console import print_message, standard_error, standard_output
 from photo_pipeline.tools.submit.already_uploaded import UploadedPhotos
-from photo_pipeline.tools.submit.batch import CONCURRENCY, Watch, new_series, submit_each
+from photo_pipeline.tools.submit.batch import CONCURRENCY, Watch, submit_each
 from photo_pipeline.tools.submit.journal import open_journal
 from photo_pipeline.tools.submit.output.json_list import JsonList
 from photo_pipeline.tools.submit.output.progress_bar import showing_progress
@@ -38,7 +40,6 @@ from photo_pipeline.tools.submit.upload import UPLOAD_TRIES, Order, unreachable
 NOTHING_TO_UPLOAD: Final = 2
 BACKGROUND_TRIES: Final = 150  # about ten minutes, so that an overnight import survives an upgrade
 MAX_LISTED: Final = 24  # missing files to name in the error message
-_SIGNAL_EXIT_BASE: Final = 128  # shells report 128 + number of the signal
 
 
 async def submit(
@@ -81,7 +82,7 @@ async def submit(
             missing = [photo.shown for photo in islice(photos, MAX_LISTED)] or paths
             not_found = f"no photos found at {', '.join(map(str, missing))}"
             print_message(err, not_found if missing else "no files or folders given")
-            if skipped := photos.describe_skipped():
+            if skipped := photos.skipped.describe():
                 print_message(err, skipped)
             results.print(out)
             return NOTHING_TO_UPLOAD
@@ -94,7 +95,7 @@ async def submit(
             save=stack.enter_context(save_folder),
             journal=stack.enter_context(opened_journal),
             known=known,
-            series=new_series() if again else "",
+            series=uuid4().hex if again else "",
             waits=not background,
             max_tries=BACKGROUND_TRIES if background else UPLOAD_TRIES,
         )
@@ -124,13 +125,13 @@ async def submit(
             for index, source in islice(enumerate(photos), started, None):  # files not yet started
                 results.add(index, SubmitResult(file=source.shown, status=Ending.INTERRUPTED))
         results.print(out)
-        results.print_summary(out, photos.skipped_count)
-    for notice in filter(None, (photos.describe_skipped(), photos.describe_without_json())):
+        results.print_summary(out, photos.skipped.counts.total())
+    for notice in filter(None, (photos.skipped.describe(), photos.skipped.describe_without_json())):
         print_message(err if as_json else out, notice)
     if stop.reason is not None:
         hint = "" if again else ": repeat the command to resume"
         print_message(err, f"interrupted{hint}")
-        return _SIGNAL_EXIT_BASE + stop.reason
+        return SIGNAL_EXIT_BASE + stop.reason
     return results.tally.exit_status
 
 

@@ -71,7 +71,7 @@ async def dry_run(
             action, reason = await _predict(photo, earlier)
             lines.add(action, photo.shown, reason, photo.sidecar)
     lines.end()
-    if without_json := photos.describe_without_json():
+    if without_json := photos.skipped.describe_without_json():
         _notify(without_json)
     if lines.counts[Action.FAILED]:
         return 1

@@ -5,6 +5,7 @@ import fcntl
 import json
 import os
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -87,11 +88,8 @@ class Records:
 
 
 def read_records(path: Path) -> Iterator[Record]:
-    try:
-        with path.open("rb") as lines:
-            yield from filter(None, map(_parse, lines))
-    except OSError:
-        return
+    with suppress(OSError), path.open("rb") as lines:
+        yield from filter(None, map(_parse, lines))
 
 
 def _parse(line: bytes) -> Record | None:

@@ -58,7 +58,7 @@ class Order:
     """The settings that all uploads of a command share.
 
     ``fields`` are the common form fields, ``save`` is the folder for renditions, and ``known``
-    finds the photos of earlier commands. ``series`` is set by ``--again``: it changes the
+    finds the photos of earlier commands. ``series`` is random with ``--again``: it changes the
     idempotency keys, so that the uploads create new photos. With ``waits``, the command waits for
     the outcomes. The service groups the uploads under the id ``batch``.
     """

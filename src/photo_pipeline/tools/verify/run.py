@@ -17,12 +17,13 @@ from photo_pipeline.domain.removal.takedowns import TakedownKind
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.extensions import stage_names
 from photo_pipeline.roles.resources import mongo_stores
-from photo_pipeline.roles.storages import open_verified_blobs
+from photo_pipeline.roles.storages import open_verified
 from photo_pipeline.running.lifecycle import only_first_error
 from photo_pipeline.settings import Settings, WorkSettings
 from photo_pipeline.stages import load
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.notes import other_databases
+from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.inventory import all_photos, unknown_photos
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.client import open_database
@@ -51,7 +52,8 @@ async def verify(
     """
     async with AsyncExitStack() as stack:
         database = await stack.enter_async_context(open_database(settings.store.mongo_url))
-        stores, blobs = mongo_stores(database), await open_verified_blobs(settings.store, database)
+        blobs = await open_verified(settings.store.storage_url, PHOTOS, database)
+        stores = mongo_stores(database)
         photos = stores.photos
         check: Check
         if quick:

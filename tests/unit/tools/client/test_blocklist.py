@@ -38,7 +38,7 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     tmp_path: Path,
 ) -> None:
     monkeypatch.setattr(commands, "MAX_PICTURES_PER_REQUEST", 2)
-    monkeypatch.setattr(commands, "_PAGE_SIZE", 2)
+    monkeypatch.setattr("photo_pipeline.tools.client.connection.MAX_PAGE_SIZE", 2)
     path = tmp_path / "hashes.txt"
     path.write_text("\r\n".join(["phash", *DCT_HASHES]))
     for message in ("5 added", "0 added, 5 already listed"):

@@ -137,7 +137,7 @@ async def test_an_interrupt_ends_only_the_display(
     async def interrupted(*_: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(commands, "_get_job", interrupted)
+    monkeypatch.setattr(commands, "with_retries", interrupted)
     assert await _run(url) == 130
     assert "job 1 continues" in capsys.readouterr().err
 

@@ -2,12 +2,12 @@
 
 import pytest
 
+from photo_pipeline.tools.client import connection
 from photo_pipeline.tools.submit import progress, upload
-from photo_pipeline.tools.submit.output import saved
 
 
 @pytest.fixture(autouse=True)
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Shorten the pauses between tries."""
-    for module in (progress, saved, upload):
+    for module in (connection, progress, upload):
         monkeypatch.setattr(module, "backoff_s", lambda _: 0.001)

@@ -57,7 +57,7 @@ def test_all_formats_are_found_and_skipped_files_named(tmp_path: Path) -> None:
     files_in(tmp_path, *taken, *skipped, *movies)
     found = PhotoFiles([tmp_path])
     assert [photo.location for photo in found] == [tmp_path / name for name in taken]
-    message = found.describe_skipped()
+    message = found.skipped.describe()
     assert message.startswith("skipped: ")
     assert {*message.removeprefix("skipped: ").split(", ")} == {
         *("a.NEF", "b.MOV", "._1.HEIC", "Thumbs.db", "@eaDir", "4 MP4 files")
@@ -69,7 +69,7 @@ def test_raw_file_is_skipped_only_beside_its_jpeg(tmp_path: Path) -> None:
     files_in(tmp_path, *taken, "A.DNG", "P1.RAW-02.ORIGINAL.dng")
     found = PhotoFiles([tmp_path])
     assert [photo.location for photo in found] == [tmp_path / name for name in taken]
-    assert found.describe_skipped() == (
+    assert found.skipped.describe() == (
         "skipped: A.DNG (the raw file of a pair), P1.RAW-02.ORIGINAL.dng (the raw file of a pair)"
     )
 
@@ -85,8 +85,8 @@ def test_service_storage_folders_are_skipped(tmp_path: Path) -> None:
     assert [photo.location for photo in found] == [tmp_path / "a.jpg", tmp_path / "originals/b.jpg"]
     alone = PhotoFiles([tmp_path / "data"])
     assert [*alone] == []
-    assert alone.describe_skipped() == "skipped: . (where the service stores photos)"
-    assert found.describe_skipped() == f"skipped: 4 {STORES}"
+    assert alone.skipped.describe() == "skipped: . (where the service stores photos)"
+    assert found.skipped.describe() == f"skipped: 4 {STORES}"
 
 
 def test_labels_are_short_and_printable() -> None:

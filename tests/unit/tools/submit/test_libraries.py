@@ -170,7 +170,7 @@ def test_photos_without_json_are_reported_if_others_have_one(tmp_path: Path) -> 
     write_files(tmp_path, {**empty, f"{LONG[:46]}.json": takeout_json("first")})
     photos = PhotoFiles([tmp_path])
     assert [photo.sidecar.get("caption") for photo in photos] == [None, "first", None]
-    assert photos.describe_without_json() == f"no JSON file found for {LONG}(1).jpg"
+    assert photos.skipped.describe_without_json() == f"no JSON file found for {LONG}(1).jpg"
 
 
 def test_flickr_title_may_be_a_number(library: Library) -> None:
@@ -258,4 +258,4 @@ def test_last_line_gives_the_reasons(tmp_path: Path) -> None:
     write_files(tmp_path, dict.fromkeys(names, ""))
     photos = PhotoFiles([tmp_path], exclude=["*.png"])
     assert [*photos] == []
-    assert photos.describe_skipped() == "skipped: 4 excluded, @Recycle (in the trash)"
+    assert photos.skipped.describe() == "skipped: 4 excluded, @Recycle (in the trash)"

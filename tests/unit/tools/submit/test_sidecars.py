@@ -77,4 +77,4 @@ def test_only_sidecars_without_a_photo_are_skipped(tmp_path: Path) -> None:
     files_in(tmp_path, "1.jpg", "1.xmp", "2.JPG", "2.jpg.XMP", "3.cr3", "3.xmp")
     photos = PhotoFiles([tmp_path])
     assert [Path(photo.location).name for photo in photos] == ["1.jpg", "2.JPG"]
-    assert photos.describe_skipped() == "skipped: 3.cr3, 3.xmp"
+    assert photos.skipped.describe() == "skipped: 3.cr3, 3.xmp"

@@ -1,16 +1,16 @@
 """List, add and remove blocklist entries: the command ``photo-pipeline known``."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from itertools import islice
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 from photo_pipeline.client import RefusedError
 from photo_pipeline.domain.pictures.formats import recognise
 from photo_pipeline.errors import PhotoPipelineError, SettingsError
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.tools.client.blocklist.hash_list import Hashes, read_hash_list
-from photo_pipeline.tools.client.connection import Headers, open_service
+from photo_pipeline.tools.client.connection import Headers, Json, open_service, read_pages
 from photo_pipeline.tools.client.console import (
     minute,
     print_json,
@@ -22,33 +22,25 @@ from photo_pipeline.tools.client.console import (
 
 FAILED: Final = 1
 MAX_PICTURES_PER_REQUEST: Final = 5000  # the API's limit
-_PAGE_SIZE: Final = 200  # the API's maximum
 
 
 async def list_known(
     url: str, headers: Headers, *, label: str | None, limit: int, as_json: bool
 ) -> int:
-    items: list[dict[str, Any]] = []
-    query = {"limit": str(min(limit, _PAGE_SIZE)), **({"label": label} if label else {})}
     async with open_service(url, headers) as service:
-        while len(items) < limit:
-            page = await service.call("GET", "known", query=query)
-            items += page["items"]
-            if not page["next_cursor"]:
-                break
-            query["cursor"] = page["next_cursor"]
+        items = await read_pages(service, "known", {"label": label} if label else {}, limit)
     out = standard_output()
     if as_json:
-        print_json(out, {"items": items[:limit]})
+        print_json(out, {"items": items})
     elif items:
         titles = (("ID", "Label"), ("Kind", "By"), ("Added",))
-        print_table(out, titles, *map(_row, items[:limit]))
+        print_table(out, titles, *map(_row, items))
     else:
         print_message(out, "the blocklist is empty")
     return 0
 
 
-def _row(item: Mapping[str, Any]) -> Sequence[Sequence[str]]:
+def _row(item: Json) -> Sequence[Sequence[str]]:
     return ((item["id"], item["label"]), (item["kind"], item["by"] or "-"), (minute(item["at"]),))
 
 

@@ -3,18 +3,17 @@
 import json
 from collections.abc import Iterator, Sequence
 from datetime import datetime
-from typing import Any, Final
+from typing import Final
 
 from rich.console import Console
 from rich.table import Column, Table
 from rich.text import Text
 
+from photo_pipeline.tools.client.connection import Json
 from photo_pipeline.tools.client.console import print_message, print_parts, printable, stacked_table
 
 _LABEL_WIDTH: Final = 13
 _MIN_TABLE_WIDTH: Final = 80  # in a narrower terminal, ids and times would wrap
-
-Json = dict[str, Any]
 
 
 def print_list(console: Console, page: Json) -> None:

@@ -140,13 +140,11 @@ def _totals(tally: Tally) -> Text:
 
 def duration(seconds: float | None) -> str:
     """Format a duration, for example ``31 ms`` or ``1 min 12 s``."""
-    match seconds:
-        case None:
-            return "-"
-        case _ if round(seconds, 3) < 1:
-            return f"{seconds * 1000:.0f} ms"
-        case _ if round(seconds, 1) < _MINUTE_S:
-            return f"{seconds:.1f} s"
-        case _:
-            minutes, rest_s = divmod(round(seconds), _MINUTE_S)
-            return f"{minutes} min {rest_s} s"
+    if seconds is None:
+        return "-"
+    if round(seconds, 3) < 1:
+        return f"{seconds * 1000:.0f} ms"
+    if round(seconds, 1) < _MINUTE_S:
+        return f"{seconds:.1f} s"
+    minutes, rest_s = divmod(round(seconds), _MINUTE_S)
+    return f"{minutes} min {rest_s} s"

@@ -4,27 +4,28 @@ import asyncio
 import errno
 import os
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
+from functools import partial
 from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.client import BusyError, Client, UnreachableError
+from photo_pipeline.client import Client
 from photo_pipeline.client.files import checksum
 from photo_pipeline.domain.document import RenditionDocument, StatusDocument
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.running.backoff import backoff_s
+from photo_pipeline.tools.client.connection import with_retries
 from photo_pipeline.tools.submit.records import SOURCE, Records, read_records
 from photo_pipeline.tools.submit.sources.source import Source, short_hash
 
 RECORD: Final = ".photo-pipeline.jsonl"
 """The file in the folder that maps uploads to photos. Later lines replace earlier ones."""
 
-DOWNLOAD_TRIES: Final = 12  # long enough for a restart of the service
 MAX_NAME_BYTES: Final = 249  # file systems allow 255; a partial download adds "." and ".part"
 _UNSAFE: Final = re.compile(r"[^\w.-]+")
 
@@ -75,7 +76,8 @@ class SaveFolder:
         )
         self.remember(source, key, document.id, [*renditions])
         for name in missing:
-            await _download(service, renditions[name], self.folder / name)
+            await asyncio.to_thread(_make_parents, self.folder / name)
+            await with_retries(partial(service.save, renditions[name], self.folder / name))
 
     def _stem(self, source: Source) -> str:
         stem = _plain_stem(source, self.base)
@@ -115,14 +117,8 @@ def _plain_stem(source: Source, base: Path) -> str:
 
 
 def _shared_stems(sources: Iterable[Source], base: Path) -> AbstractSet[bytes]:
-    found: set[bytes] = set()
-    shared: set[bytes] = set()
-    for source in sources:
-        stem = _caseless_hash(_plain_stem(source, base))
-        if stem in found:
-            shared.add(stem)
-        found.add(stem)
-    return shared
+    counts = Counter(_caseless_hash(_plain_stem(source, base)) for source in sources)
+    return {stem for stem, count in counts.items() if count > 1}
 
 
 def saved_files(folder: Path) -> set[Path]:
@@ -170,16 +166,3 @@ def _make_parents(file: Path) -> None:
     """Create the folders above *file*; ``mkdir(parents=True)`` could hit the recursion limit."""
     for folder in reversed([*takewhile(lambda parent: not parent.is_dir(), file.parents)]):
         folder.mkdir(exist_ok=True)
-
-
-async def _download(service: Client, rendition: RenditionDocument, target: Path) -> None:
-    await asyncio.to_thread(_make_parents, target)
-    tries = 0
-    while True:
-        try:
-            return await service.save(rendition, target)
-        except (UnreachableError, BusyError):
-            tries += 1
-            if tries == DOWNLOAD_TRIES:
-                raise
-        await asyncio.sleep(backoff_s(tries))

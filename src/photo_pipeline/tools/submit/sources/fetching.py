@@ -6,11 +6,11 @@ import tempfile
 import warnings
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
-from dataclasses import dataclass, field, replace
-from functools import partial
+from dataclasses import replace
+from functools import cache, partial
 from http import HTTPStatus
 from pathlib import Path, PurePosixPath
-from typing import IO, TYPE_CHECKING, Final, NamedTuple
+from typing import IO, Final, NamedTuple
 
 import aiohttp
 from aiohttp import hdrs
@@ -30,9 +30,6 @@ from photo_pipeline.tools.submit.progress import Phase, Progress, Report
 from photo_pipeline.tools.submit.sources.folders import open_source_bucket
 from photo_pipeline.tools.submit.sources.host_pauses import MAX_PAUSE_S, HostPauses
 from photo_pipeline.tools.submit.sources.source import Source
-
-if TYPE_CHECKING:
-    from photo_pipeline.storage.backends import Bucket
 
 MAX_BYTES: Final = 100 * MIB  # the service's default limit
 PAUSE_S: Final = 2.0
@@ -65,13 +62,13 @@ class LocalFile(NamedTuple):
     other_names: Sequence[str] = ()
 
 
-@dataclass(frozen=True, slots=True)
 class Fetcher:
     """Fetches photos over HTTP, and from buckets in S3."""
 
-    http: aiohttp.ClientSession
-    buckets: dict[S3Url, "Bucket"] = field(default_factory=dict)
-    pauses: HostPauses = field(default_factory=HostPauses)
+    def __init__(self, http: aiohttp.ClientSession) -> None:
+        self._http = http
+        self._bucket = cache(open_source_bucket)
+        self._pauses = HostPauses()
 
     @asynccontextmanager
     async def fetched(
@@ -131,15 +128,15 @@ class Fetcher:
         """Request *url* when its host is not paused, and again after each ``Retry-After``."""
         host = url.host_port_subcomponent or ""
         for _ in range(MAX_PAUSES):
-            if not await self.pauses.wait(host):
+            if not await self._pauses.wait(host):
                 raise FetchError(f"{host} asks for a pause of more than {MAX_PAUSE_S:.0f} s")
             report(Progress(phase=Phase.UPLOADING))
-            response = await self.http.get(url, allow_redirects=False)
+            response = await self._http.get(url, allow_redirects=False)
             pause_s = retry_after_s(response.headers.get(hdrs.RETRY_AFTER))
             if not (pause_s and _is_temporary(response)):
                 return response
             response.release()
-            self.pauses.add(host, pause_s)
+            self._pauses.add(host, pause_s)
             notice = f"{host} asks for a pause of {pause_s:.0f} s"
             report(Progress(phase=Phase.THROTTLED, notice=notice))
         raise FetchError(f"{host} has asked for a pause {MAX_PAUSES} times")
@@ -150,7 +147,7 @@ class Fetcher:
             # Try the object key percent-decoded, then as written. The key is in ``url.folder``.
             for url in S3Url.parse_source(source_url):
                 try:
-                    await _write(self.bucket(url).stream(url.folder), file)
+                    await _write(self._bucket(replace(url, folder="")).stream(url.folder), file)
                 except MissingBlobError as error:
                     missing.append(error)
                 else:
@@ -160,13 +157,6 @@ class Fetcher:
         except PhotoPipelineError as error:
             raise FetchError(error.message, PAUSE_S if error.retryable else None) from error
         raise FetchError(missing[0].message)
-
-    def bucket(self, url: S3Url) -> "Bucket":
-        """Return the bucket of *url*. Raises SettingsError if there are no credentials."""
-        root = replace(url, folder="")
-        if root not in self.buckets:
-            self.buckets[root] = open_source_bucket(root)
-        return self.buckets[root]
 
 
 def _is_temporary(response: aiohttp.ClientResponse) -> bool:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import chain
 from pathlib import Path
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import reading_setting
@@ -39,6 +39,8 @@ from photo_pipeline.tools.submit.sources.skipping import (
 )
 from photo_pipeline.tools.submit.sources.source import Source
 
+_is_folder: Final = os.path.isdir  # Path.is_dir raises an error without the permission to look
+
 
 class PhotoFiles(Iterable[Source]):
     """The photos at the given paths and URLs, found lazily and yielded once each.
@@ -67,7 +69,7 @@ class PhotoFiles(Iterable[Source]):
         paths = [path for path in self._given if isinstance(path, Path)]
         folders = [_absolute(path if _is_folder(path) else path.parent) for path in paths]
         self.base = Path(os.path.commonpath(folders or [Path.cwd()]))
-        self._skipped = Skipped()
+        self.skipped = Skipped(self.base)  # what the latest search has skipped
 
     @property
     def are_countable(self) -> bool:
@@ -75,17 +77,6 @@ class PhotoFiles(Iterable[Source]):
         return not any(
             isinstance(location, str) and location.startswith("s3:") for location in self._given
         )
-
-    @property
-    def skipped_count(self) -> int:
-        """The number of files and folders that the latest search has skipped."""
-        return self._skipped.counts.total()
-
-    def describe_skipped(self) -> str:
-        return self._skipped.describe(self.base)
-
-    def describe_without_json(self) -> str:
-        return self._skipped.describe_without_json(self.base)
 
     def __iter__(self) -> Iterator[Source]:
         return self.search()
@@ -97,8 +88,8 @@ class PhotoFiles(Iterable[Source]):
 
         With ``texts=False`` the search is faster, but may omit the texts from sidecar files.
         """
-        self._skipped = Skipped(on_skip)
-        search = _Search(self._given, self.base, self._exclude, self._skipped, texts)
+        self.skipped = Skipped(self.base, on_skip)
+        search = _Search(self._given, self.base, self._exclude, self.skipped, texts)
         photos = chain.from_iterable(map(search.photos_at, self._given))
         if self._listed is not None:
             photos = chain(photos, search.named(read_list(self._listed, Path(), "standard input")))
@@ -299,13 +290,6 @@ def _is_archive(location: Path | str) -> bool:
 
 def _absolute(path: Path) -> Path:
     return Path(os.path.abspath(path))  # noqa: PTH100  # resolve() would follow links
-
-
-def _is_folder(path: Path) -> bool:
-    try:
-        return path.is_dir()
-    except OSError:  # no permission to look
-        return False
 
 
 def labels(files: Sequence[Path | str], base: Path | None = None) -> list[str]:

@@ -3,6 +3,7 @@
 import codecs
 import csv
 import json
+import os
 import re
 import sys
 import unicodedata
@@ -22,6 +23,7 @@ from photo_pipeline.tools.submit.sources.source import Source, normalize_s3_url,
 
 SUFFIXES: Final = frozenset({".csv", ".json", ".jsonl", ".ndjson", ".tsv", ".txt"})
 
+_exists: Final = os.path.exists  # Path.exists raises an error if the name is too long
 _SCHEME: Final = re.compile(r"(?:https?|s3)://", re.IGNORECASE)
 _UTF_16_BOMS: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _REPEATED: Final = (
@@ -60,13 +62,6 @@ def _find_file(folder: Path, text: str) -> Path:
         else:  # every part of the path exists
             return path if spelling else folder / text
     return folder / text
-
-
-def _exists(path: Path) -> bool:
-    try:
-        return path.exists()
-    except OSError:  # the name is too long, for example
-        return False
 
 
 def read_list(path: Path, folder: Path, name: str) -> Iterator[Source]:

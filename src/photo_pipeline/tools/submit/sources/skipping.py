@@ -159,13 +159,14 @@ class Patterns:
 class Skipped:
     """Counts skipped files and folders by kind, and keeps the first few of each kind.
 
-    *watch* is called with each skipped location and the reason.
+    *watch* is called with each skipped location and the reason. Summaries have paths relative to
+    *base*.
     """
 
-    def __init__(self, watch: Callable[[Path | str, str], None] | None = None) -> None:
+    def __init__(self, base: Path, watch: Callable[[Path | str, str], None] | None = None) -> None:
         self.counts: Counter[str] = Counter()
         self._first: dict[str, list[Path | str]] = {}
-        self._watch = watch
+        self._base, self._watch = base, watch
         self.without_json: list[Path | str] = []  # not skipped, though others beside them have JSON
 
     def add(self, kind: str, location: Path | str) -> None:
@@ -175,21 +176,22 @@ class Skipped:
         if self._watch is not None:
             self._watch(location, _REASONS.get(kind, kind))
 
-    def describe(self, base: Path) -> str:
-        """Return a one-line summary with paths relative to *base*; empty if nothing was skipped."""
+    def describe(self) -> str:
+        """Return a one-line summary; empty if nothing was skipped."""
         parts: list[str] = []
         for kind, locations in sorted(self._first.items()):
             if self.counts[kind] > MAX_LISTED:
                 parts.append(f"{self.counts[kind]} {kind}")
             else:
                 reason = f" ({_REASONS[kind]})" if kind in _REASONS else ""
-                parts += (relative(location, base) + reason for location in locations)
+                parts += (relative(location, self._base) + reason for location in locations)
         return printable(f"skipped: {', '.join(parts)}") if parts else ""
 
-    def describe_without_json(self, base: Path) -> str:
-        names = ", ".join(relative(each, base) for each in self.without_json[:MAX_WITHOUT_JSON])
-        more = len(self.without_json) - MAX_WITHOUT_JSON
-        return names and f"no JSON file found for {names}{f' and {more} more' if more > 0 else ''}"
+    def describe_without_json(self) -> str:
+        listed, others = self.without_json[:MAX_WITHOUT_JSON], self.without_json[MAX_WITHOUT_JSON:]
+        names = ", ".join(relative(each, self._base) for each in listed)
+        more = f" and {len(others)} more" if others else ""
+        return f"no JSON file found for {names}{more}" if listed else ""
 
 
 def relative(location: Path | str, base: Path) -> str:
