@@ -92,7 +92,7 @@ def _parse_item(value: object) -> str | Mapping[str, Any]:
 
 def _parse_json(text: str) -> object:
     try:
-        return json.loads(_repair_encoding(text), object_pairs_hook=_to_unique_dict)
+        return json.loads(repair_encoding(text), object_pairs_hook=_to_unique_dict)
     except json.JSONDecodeError as error:
         raise ValueError(f"invalid JSON: {error}") from None
 
@@ -150,7 +150,7 @@ def _find_header(lines: Sequence[str]) -> tuple[int, str] | None:
             declared_separator = match[1]
             continue
         separator = declared_separator or max(_SEPARATORS, key=line.count)
-        names = next(csv.reader([_repair_encoding(line)], delimiter=separator), [])
+        names = next(csv.reader([repair_encoding(line)], delimiter=separator), [])
         known = {find_word(name, _COLUMNS) for name in names} - {None}
         mentions_photo = _PHOTO.search(line)
         has_location_column = not known.isdisjoint(LOCATIONS)
@@ -172,7 +172,7 @@ def is_row(line: str) -> bool:
 
 def _table_entries(lines: Iterator[str], separator: str, start: int) -> Iterator[Entry]:
     """Yield the rows of a table. *lines* begin with the header, whose line number is *start*."""
-    header = _repair_encoding(next(lines))
+    header = repair_encoding(next(lines))
     names = next(csv.reader([header], delimiter=separator, skipinitialspace=True))
     columns = [_column(name) if clean(name) else "" for name in names]
     # Strict, because otherwise a quote that is never closed swallows the following rows.
@@ -201,7 +201,7 @@ def _table_entries(lines: Iterator[str], separator: str, start: int) -> Iterator
 def _trimmed(line: str) -> str:
     """Remove blanks after a closing quote at the end of *line*, which strict CSV forbids."""
     trimmed = line.rstrip("\r\n ")
-    return _repair_encoding(f"{trimmed}\n" if trimmed.endswith('"') else line)
+    return repair_encoding(f"{trimmed}\n" if trimmed.endswith('"') else line)
 
 
 def _parse_row(columns: Sequence[str], cells: Sequence[str], separator: str) -> Mapping[str, Any]:
@@ -220,7 +220,7 @@ def _parse_row(columns: Sequence[str], cells: Sequence[str], separator: str) -> 
     )
 
 
-def _repair_encoding(text: str) -> str:
+def repair_encoding(text: str) -> str:
     """Decode *text* as Windows-1252 if it was not valid UTF-8, as some spreadsheets write it."""
     # The file was read with "surrogateescape", which maps invalid bytes to these code points.
     if text.isascii() or not any("\udc80" <= character <= "\udcff" for character in text):

@@ -102,6 +102,12 @@ def test_icloud_details_from_a_spreadsheet_hide_photos(tmp_path: Path, encoding:
     assert [photo.location for photo in PhotoFiles([tmp_path])] == [tmp_path / "a.jpg"]
 
 
+def test_one_invalid_byte_in_icloud_details_reveals_no_photo(tmp_path: Path) -> None:
+    details = "imgName,hidden\né.jpg,yes\n".encode("utf-8-sig") + b"\xfc.jpg,yes\n"
+    write_files(tmp_path, {"Photo Details.csv": details, "é.jpg": "", "ü.jpg": "", "a.jpg": ""})
+    assert [photo.location for photo in PhotoFiles([tmp_path])] == [tmp_path / "a.jpg"]
+
+
 def test_every_takeout_name_brings_description_and_date(library: Library) -> None:
     names = {
         "a.jpg": "a.jpg.json",

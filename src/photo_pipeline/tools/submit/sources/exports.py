@@ -15,6 +15,7 @@ from photo_pipeline.domain.texts.capture_time import parse_capture_time
 from photo_pipeline.domain.texts.fields import DIGITIZED_AT, SEPARATOR, TAKEN_AT, TITLE
 from photo_pipeline.settings import MIB
 from photo_pipeline.text.user_input import decode_text, find_word
+from photo_pipeline.tools.client.list_formats import repair_encoding
 from photo_pipeline.tools.submit.sources.folders import MAX_READ_BYTES, Folder, fold_name
 from photo_pipeline.tools.submit.sources.skipping import HIDDEN, TRASH, split_name
 
@@ -145,10 +146,11 @@ def read_icloud(data: bytes) -> Iterator[tuple[str, ExportEntry]]:
     try:  # a spreadsheet may have saved the file, with another encoding and separator
         text = decode_text(data)
     except ValueError:
-        text = data.decode("cp1252", "replace")
+        text = data.decode("utf-8-sig", "surrogateescape")  # other lines may still be UTF-8
+        text = "\n".join(map(repair_encoding, re.split("\r\n?|\n", text)))
     if (header := _ICLOUD_HEADER.search(text)) is None:
         return
-    lines, separator = io.StringIO(text[header.start() :], None), max(",;\t", key=header[0].count)
+    lines, separator = io.StringIO(text[header.start() :]), max(",;\t", key=header[0].count)
     rows = csv.reader(lines, delimiter=separator, skipinitialspace=True)
     columns = [find_word(name, _ICLOUD_COLUMNS) for name in next(rows)]
     for cells in rows:
