@@ -127,7 +127,7 @@ async def test_settings_show_their_source_and_hide_secrets(space: Space, tmp_pat
     assert settings["PHOTO_SIGNING_SECRETS"]["value"] == "****"
     assert settings["PHOTO_MONGO_URL"]["source"] == "environment"
     assert settings["PHOTO_CONCURRENCY"] == {"value": "1", "source": "default"}
-    assert "plain text" in document["checks"]["webhooks"]["text"]
+    assert "plain-text secret" in document["checks"]["webhooks"]["text"]
     own.pop("PHOTO_WEBHOOK_ALLOWED_NETWORKS")
     _, checks = await _check(space.environment | own, "notify")
     assert "PHOTO_WEBHOOK_ALLOWED_NETWORKS" in checks["webhooks"]["remedy"]

@@ -68,7 +68,7 @@ def test_signed_pictures_need_a_secret(tmp_path: Path) -> None:
     ("text", "expected"),
     [
         ("[own\n", "line 1"),
-        ("[own]\ndetect = False\n", "true and false small letters"),
+        ("[own]\ndetect = False\n", "true and false in lower case"),
         ("[own]\nresize = { sizes = [0] }\n", "own.resize.sizes"),
         ('[own.watermark]\nimage_file = "none.png"\n', "own.watermark.image_file: cannot read"),
         ('[a]\nb = 1\n[own.watermark]\nimage_file = "none.png"\n', "none.png"),

@@ -29,8 +29,8 @@ _TYPOGRAPHIC: Final = str.maketrans(
     {"\u201c": '"', "\u201d": '"', "\u201e": '"', "\u2018": "'", "\u2019": "'", "\u00a0": " "}
 )
 _HINT: Final = (
-    "text needs quotes (single ones if it has backslashes), decimals a point, true and false small "
-    "letters"
+    "quote text (with single quotes if it has backslashes), use a point in decimals, and write "
+    "true and false in lower case"
 )
 _CODE_FENCE: Final = re.compile(r"^\s*```.*$", re.MULTILINE)
 

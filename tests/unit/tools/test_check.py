@@ -88,7 +88,7 @@ async def test_the_hosts_of_purge_urls_are_resolved(monkeypatch: pytest.MonkeyPa
 async def test_refused_formats_are_shown() -> None:
     settings = read_settings({"PHOTO_REFUSED_FORMATS": "heif jp2"})
     finding = await dict(checks(("api",), settings))["formats"]()
-    assert finding.text == "uploads are refused in HEIC, JPEG 2000"
+    assert finding.text == "uploads in these formats are refused: HEIC, JPEG 2000"
     assert "formats" not in dict(checks(("api",), read_settings({})))
 
 
@@ -96,8 +96,8 @@ async def test_refused_formats_are_shown() -> None:
     ("level", "verdict", "text"),
     [
         ("off", Severity.OK, "turned off"),
-        ("tags", Severity.OK, "about needs PHOTO_UNDERSTANDING=search"),
-        ("search", Severity.WARNING, "wait for the text model"),
+        ("tags", Severity.OK, "by description only with PHOTO_UNDERSTANDING=search"),
+        ("search", Severity.WARNING, "waiting for the text model"),
     ],
 )
 async def test_search_reports_what_works_without_the_text_model(

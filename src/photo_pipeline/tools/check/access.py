@@ -29,11 +29,11 @@ async def check_access(settings: Settings) -> Finding:
     if uses_legacy_defaults and (found := insecure_defaults(settings, roles=["api"])):
         return warning("; ".join(found), REMEDY)
     if access.enabled:
-        return ok("callers need a key, or a proxy that has signed them in")
+        return ok("callers must have a key, or sign in through a proxy")
     if is_loopback(host):
         return ok("open to everybody on this machine")
     return warning(
-        f"everybody who reaches {host} may delete photos",
+        f"anyone who can reach {host} can delete photos",
         "set PHOTO_API_KEYS_FILE, see `photo-pipeline key --help`",
     )
 
@@ -44,7 +44,7 @@ async def check_probes(settings: Settings) -> Finding:
         defaults = await _defaults(settings, database)
     if defaults.strict is False:
         return warning("; ".join(insecure_defaults(settings, roles=[])), REMEDY)
-    return ok("for this machine only")
+    return ok("reachable only from this machine")
 
 
 async def _defaults(settings: Settings, database: Database) -> Defaults:

@@ -41,7 +41,7 @@ async def check_presets(settings: Settings) -> Finding:
         for source in renditions_to_blur(preset.stages):
             if preset.withholds(copy := blurred_name(source), DETECT):
                 return warning(
-                    f"preset {preset.name!r} withholds {copy}, like the picture it is made of",
+                    f"preset {preset.name!r} withholds {copy}, because it withholds {source}",
                     "list watermarked renditions in blur_faces",
                 )
     return ok(", ".join(names))
@@ -49,13 +49,13 @@ async def check_presets(settings: Settings) -> Finding:
 
 async def check_formats(settings: HttpSettings) -> Finding:
     titles = (FORMATS[name].title for name in sorted(refused_formats(settings)))
-    return ok(f"uploads are refused in {', '.join(titles)}")
+    return ok(f"uploads in these formats are refused: {', '.join(titles)}")
 
 
 async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding:
     """Start a child process with *stages* and its models, as a worker does."""
     if DETECT in stages and (repository := repository_to_download()):
-        return warning(f"{repository} is not downloaded, or no folder", DOWNLOAD_REMEDY)
+        return warning(f"{repository} is neither a downloaded model nor a folder", DOWNLOAD_REMEDY)
     try:
         async with sandbox(stages, settings.model_copy(update={"concurrency": 1})) as pool:
             missing = {name: why for stage in stages for name, why in load(stage).missing().items()}
@@ -64,13 +64,13 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
     if pool.missing_barriers:
         barriers = " and ".join(sorted(pool.missing_barriers))
         return warning(
-            f"decoders are not fully confined, without {barriers}",
+            f"decoders are not fully sandboxed: missing {barriers}",
             "see docs/operations/running.md#sandbox",
         )
     if missing:
         reasons = ", ".join(f"{name} ({reason})" for name, reason in missing.items())
         effect = "; photos with blur_faces cannot finish" if "faces" in missing else ""
-        return _incomplete(f"without some detectors: {reasons}{effect}", missing)
+        return _incomplete(f"some detectors are unavailable: {reasons}{effect}", missing)
     return ok("a child process starts, and its models load")
 
 
@@ -103,10 +103,11 @@ async def check_search(settings: Settings) -> Finding:
         return ok("turned off by PHOTO_UNDERSTANDING")
     capacity = f"among up to {settings.search.search_max_photos:,} photos"
     if level == "tags":
-        return ok(f"similar photos {capacity}; about needs PHOTO_UNDERSTANDING=search")
+        return ok(f"by similarity {capacity}; by description only with PHOTO_UNDERSTANDING=search")
     if problem := await asyncio.to_thread(_text_model_problem):
-        return warning(f"about and rules wait for the text model: {problem}", DOWNLOAD_REMEDY)
-    return ok(f"about and similar photos {capacity}")
+        text = f"search by description and rules are waiting for the text model: {problem}"
+        return warning(text, DOWNLOAD_REMEDY)
+    return ok(f"by description and by similarity {capacity}")
 
 
 def _text_model_problem() -> ModelProblem | None:

@@ -34,11 +34,11 @@ _RABBITMQ: Final = (
     ),
     _Remedy(
         "ACCESS_REFUSED",
-        "let the user do everything: rabbitmqctl set_permissions -p VHOST USER '.*' '.*' '.*'",
+        "grant the user full access: rabbitmqctl set_permissions -p VHOST USER '.*' '.*' '.*'",
     ),
     _Remedy(
         "PRECONDITION_FAILED",
-        "something else has declared this queue: set another PHOTO_TOPOLOGY_PREFIX, or delete the "
+        "this queue exists with other arguments: change PHOTO_TOPOLOGY_PREFIX, or delete the "
         "queue once it is empty",
         lasting=True,
     ),
@@ -48,8 +48,8 @@ _MONGODB: Final = (
         "wrong user",
         "change them in PHOTO_MONGO_URL; a user of another database needs ?authSource=NAME",
     ),
-    _Remedy("password", "add user and password to PHOTO_MONGO_URL", lasting=True),
-    _Remedy("this user", "give the user the role readWrite for it"),
+    _Remedy("password", "add a user and password to PHOTO_MONGO_URL", lasting=True),
+    _Remedy("this user", "grant the user the readWrite role on this database"),
 )
 
 
@@ -57,7 +57,7 @@ def _connection(server: str, variable: str) -> Sequence[_Remedy]:
     return (
         _Remedy(
             "unknown authority",
-            "name the authority's certificate in SSL_CERT_FILE; docs/operations/running.md#tls",
+            "set SSL_CERT_FILE to the CA certificate; see docs/operations/running.md#tls",
             lasting=True,
         ),
         _Remedy(
@@ -85,13 +85,13 @@ async def check_rabbitmq(settings: BrokerSettings, *, optional: bool = False) ->
             errors[f"{hosts_of(url)}: {error.message}"] = _find(remedies, error.message)
     first_remedy = next((each.text for each in errors.values()), "")
     if not states and optional:
-        return warning(f"{'; '.join(errors)}; photos are accepted, but wait", first_remedy)
+        return warning(f"{'; '.join(errors)}; uploads are accepted but not processed", first_remedy)
     if not states:
         lasting = all(each.lasting for each in errors.values())
         return failed("; ".join(errors), first_remedy, lasting=lasting)
     state = states[0]
     text = f"{state.version} at {hosts_of(settings.amqp_url)}"
-    text += "; the roles will declare the queues" if state.missing else "; the queues are there"
+    text += "; the roles will declare the queues" if state.missing else "; the queues exist"
     if errors:
         return warning(f"{text}; but {'; '.join(errors)}", first_remedy)
     return _check_version(state.version, SUPPORTED_RABBITMQ, text)
@@ -119,6 +119,6 @@ def _find(remedies: Sequence[_Remedy], error: str) -> _Remedy:
 def _check_version(version: str, supported: tuple[int, int], text: str) -> Finding:
     numbers = re.match(r"(\d+)\.(\d+)", version)
     if numbers and (int(numbers[1]), int(numbers[2])) < supported:
-        remedy = f"update to {supported[0]}.{supported[1]} or newer"
-        return warning(f"{text}; this version is out of support", remedy)
+        remedy = f"upgrade to {supported[0]}.{supported[1]} or newer"
+        return warning(f"{text}; this version is no longer supported", remedy)
     return ok(text)

@@ -49,7 +49,7 @@ async def check_archive(settings: Settings) -> Finding:
     finding, _ = await _examine(url, ARCHIVE, "PHOTO_ARCHIVE_URL", settings.store, erases=erases)
     if finding.verdict is Severity.OK and await _lacks_old_photos(open_blobs(url), settings.store):
         return warning(
-            f"{finding.text}; it lacks photos from before it was switched on",
+            f"{finding.text}; it lacks photos uploaded before it was enabled",
             "copy them with photo-pipeline archive --missing",
         )
     return finding
@@ -87,12 +87,12 @@ async def _examine(
         why_versions_remain = await blobs.why_deleted_remain() if erases else None
     except BlobUnavailableError as error:
         full = isinstance(error, StorageFullError)
-        remedy = "make room there" if full else _remedy(variable, url)
+        remedy = "free up space" if full else _remedy(variable, url)
         return failed(f"{url}: {error.message}", remedy), 0
     free = "" if free_bytes > UNLIMITED else f", {free_bytes / GB:,.0f} GB free"
     text = f"{url}: writable{free}"
     if not compared:  # no role uses a storage before it is known to belong to the database
-        return failed(f"{text}; not compared with the database", "see MongoDB"), free_bytes
+        return failed(f"{text}; not compared with the database", "fix MongoDB first"), free_bytes
     if why_versions_remain:
         return warning(
             f"{text}; it keeps versions of deleted photos ({why_versions_remain})",
@@ -116,4 +116,4 @@ def _remedy(variable: str, url: str) -> str:
             f"correct {variable} or the credentials in AWS_ACCESS_KEY_ID and "
             "AWS_SECRET_ACCESS_KEY, or give them the permissions in docs/operations/storage.md"
         )
-    return f"correct {variable}, or permit this process to write there"
+    return f"correct {variable}, or give this process write access"

@@ -38,13 +38,13 @@ async def check_webhooks(settings: NotifySettings) -> Finding:
         for address in addresses:
             if not may_be_reached(address, settings.webhook_allowed_networks):
                 return warning(
-                    f"{hosts_of(url)} leads to {address}, which is not a public address",
+                    f"{hosts_of(url)} resolves to {address}, which is not a public address",
                     "allow it with PHOTO_WEBHOOK_ALLOWED_NETWORKS",
                 )
     if is_plain(secret):
-        return warning("libraries of Standard Webhooks refuse a secret in plain text", _NEW_SECRET)
+        return warning("Standard Webhooks libraries reject a plain-text secret", _NEW_SECRET)
     hosts = ", ".join(dict.fromkeys(map(hosts_of, settings.webhook_urls)))
-    return ok(f"{hosts}: allowed addresses; receivers are not called")
+    return ok(f"{hosts}: the IP addresses are allowed; no webhook was sent")
 
 
 async def check_purges(settings: NotifySettings) -> Finding:
@@ -57,7 +57,7 @@ async def check_purges(settings: NotifySettings) -> Finding:
                 f"{hosts_of(url)}: {error.strerror}", "correct PHOTO_PURGE_URLS, or the DNS"
             )
     hosts = ", ".join(dict.fromkeys(map(hosts_of, settings.purge_urls)))
-    return ok(f"{hosts}: found; nothing is purged")
+    return ok(f"{hosts}: resolved; no purge was sent")
 
 
 async def _resolve(url: str) -> list[str]:
@@ -75,7 +75,7 @@ async def check_missing_setting(subscriber: str, setting: str, store: StoreSetti
             last = await MongoSubscriberUses(database).last(subscriber)
         if last is not None and utc_now() - last.at < REMEMBERED:
             return warning(
-                f"off, because {setting} is not set here; it is on {last.host}",
+                f"off, because {setting} is not set here, although it is set on {last.host}",
                 f"set it for every process with the role {subscriber}",
             )
     return ok(f"off, because {setting} is not set")

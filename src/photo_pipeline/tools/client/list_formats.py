@@ -125,7 +125,7 @@ def _column(name: str, value: object = None) -> str:
     if name.lower().startswith(METADATA):
         return METADATA + name[len(METADATA) :]
     similar = find_similar(name, _COLUMNS)
-    hint = f"did you mean {similar}?" if similar else f"own data belong to {METADATA}{name}"
+    hint = f"did you mean {similar}?" if similar else f"for custom data, use {METADATA}{name}"
     raise ValueError(f"unknown column {name!r}; {hint}")
 
 
@@ -212,7 +212,7 @@ def _parse_row(columns: Sequence[str], cells: Sequence[str], separator: str) -> 
     if any(map(clean, surplus)) or (surplus and is_split):
         raise ValueError(
             f"has {len(cells)} cells, but the header has {len(columns)}: "
-            f"put a text that contains {separator!r} in quotes"
+            f"put quotes around any cell that contains {separator!r}"
         )
     return _by_column(
         (column, cell if column in LOCATIONS else cell.strip())

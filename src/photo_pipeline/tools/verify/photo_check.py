@@ -63,7 +63,7 @@ class PhotoCheck:
             return [Violation(photo.id, name, error.code, error.message)]
         actual = len(data), hashlib.sha256(data).hexdigest()
         return [
-            Violation(photo.id, name, what, f"{found}, not {expected}")
+            Violation(photo.id, name, what, f"found {found}, expected {expected}")
             for what, found, expected in zip(("bytes", "sha256"), actual, recorded, strict=True)
             if found != expected
         ]
@@ -149,7 +149,7 @@ def _violations(
     receipt: Receipt | None, ignored_groups: Collection[str], *, same_version: bool
 ) -> Iterator[tuple[str, str]]:
     if receipt is None:
-        yield "fidelity", "the stage does not make this rendition"
+        yield "fidelity", "the stage does not produce this rendition"
         return
     for group, leak in zip(receipt.privacy.found, receipt.leaks, strict=True):
         if group not in ignored_groups:
@@ -163,6 +163,7 @@ async def check_sizes(blobs: Blobs, photo: Photo) -> Checked:
     files, violations = recorded_files(photo), []
     for key, size in (await incomplete_files(photo, blobs)).items():
         missing = "missing_blob", f"{key} is missing"
-        problem = missing if size is None else ("bytes", f"{size}, not {files[key].bytes}")
+        wrong_size = "bytes", f"found {size}, expected {files[key].bytes}"
+        problem = missing if size is None else wrong_size
         violations.append(Violation(photo.id, files[key].picture, *problem))
     return Checked(renditions=sum(1 for _ in photo.renditions), older=0, violations=violations)

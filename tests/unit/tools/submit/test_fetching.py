@@ -23,8 +23,8 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     ("path", "reason", "tries"),
     [
         ("/gone.jpg", "404 Not Found", 1),
-        ("/page.jpg", "a web page, no photo", 1),
-        ("/nothing.jpg", "an empty response", 2),
+        ("/page.jpg", "the URL returns a web page, not a photo", 1),
+        ("/nothing.jpg", "the response is empty", 2),
         ("/large.jpg", "larger than 0 MiB", 1),
     ],
 )

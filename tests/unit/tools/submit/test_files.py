@@ -70,7 +70,7 @@ def test_raw_file_is_skipped_only_beside_its_jpeg(tmp_path: Path) -> None:
     found = PhotoFiles([tmp_path])
     assert [photo.location for photo in found] == [tmp_path / name for name in taken]
     assert found.skipped.describe() == (
-        "skipped: A.DNG (the raw file of a pair), P1.RAW-02.ORIGINAL.dng (the raw file of a pair)"
+        "skipped: A.DNG (part of a RAW+JPEG pair), P1.RAW-02.ORIGINAL.dng (part of a RAW+JPEG pair)"
     )
 
 

@@ -99,7 +99,7 @@ def test_windows_paths_are_converted(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        ("path,colour\na.jpg,red\n", "unknown column 'colour'; own data belong to metadata.colour"),
+        ("path,colour\na.jpg,red\n", "'colour'; for custom data, use metadata.colour"),
         ("path,alttext2\na.jpg,red\n", "did you mean alt_text?"),
         ("filename,caption\na.jpg,x\n", "needs a header with one of the columns url, path, file"),
         ("[1, ", "Expecting value"),
@@ -224,7 +224,7 @@ def test_repeated_file_with_other_values_is_named(tmp_path: Path) -> None:
     first, other = without_repeats(read_list(file, tmp_path, "list.csv"))
     assert (first.fields, first.problem) == ({"folder": "red"}, "")
     assert other.location == tmp_path / "a.jpg"
-    assert "named again with other values" in other.problem
+    assert "listed again with different values" in other.problem
 
 
 def test_deeply_nested_json_is_an_invalid_entry(tmp_path: Path) -> None:

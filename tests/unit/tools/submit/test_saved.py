@@ -58,7 +58,7 @@ async def test_foreign_file_is_not_overwritten(
     async with serving(Fake()) as fake:
         assert await submit([photo], url=fake.url, save=own.parent) == 1
     assert own.read_bytes() == b"abc"
-    assert "unsaved  a.jpg: unwritable_file: a-resize-40.webp exists" in capsys.readouterr().out
+    assert "unsaved  a.jpg: unwritable_file: a-resize-40.webp already" in capsys.readouterr().out
 
 
 async def test_a_folder_that_cannot_be_written_is_reported_first(tmp_path: Path) -> None:

@@ -157,7 +157,7 @@ def _find_missing(
         if exists and checksum(folder / name) == rendition.sha256:
             continue
         if exists and name not in saved_before:
-            raise FileExistsError(errno.EEXIST, f"{name} exists already and is another picture")
+            raise FileExistsError(errno.EEXIST, f"{name} already exists with different content")
         missing.append(name)
     return missing
 

@@ -102,7 +102,7 @@ class Fetcher:
                     wait_s = PAUSE_S if _is_temporary(response) else None
                     raise FetchError(f"{response.status} {response.reason}", wait_s)
                 if response.content_type in _HTML_TYPES:
-                    raise FetchError("a web page, no photo")
+                    raise FetchError("the URL returns a web page, not a photo")
                 await _write(response.content.iter_chunked(CHUNK_BYTES), file)
                 return _with_extension_first(_file_names(response), request_url(url).name)
         except (aiohttp.ClientError, TimeoutError) as error:
@@ -198,7 +198,7 @@ async def _write(chunks: AsyncIterator[bytes], file: IO[bytes]) -> None:
             raise FetchError(f"larger than {MAX_BYTES // MIB} MiB")
         await asyncio.to_thread(file.write, chunk)
     if not size:
-        raise FetchError("an empty response", PAUSE_S)
+        raise FetchError("the response is empty", PAUSE_S)
 
 
 @asynccontextmanager

@@ -27,7 +27,7 @@ _exists: Final = os.path.exists  # Path.exists raises an error if the name is to
 _SCHEME: Final = re.compile(r"(?:https?|s3)://", re.IGNORECASE)
 _UTF_16_BOMS: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _REPEATED: Final = (
-    "is named again with other values, which were not imported: "
+    "is listed again with different values, which were not imported: "
     "merge the rows, or import this one with --again for a second photo"
 )
 
@@ -148,7 +148,7 @@ def _metadata(entry: Mapping[str, Any]) -> dict[str, Any]:
 
 def _text(name: str, value: object) -> str:
     if isinstance(value, dict):
-        raise ValueError(f"{name} must be a text, not a JSON object")  # noqa: TRY004  # invalid input
+        raise ValueError(f"{name} must be text, not a JSON object")  # noqa: TRY004  # invalid input
     if not isinstance(value, list):
         return str(value)
     text = "; ".join(map(str, value))

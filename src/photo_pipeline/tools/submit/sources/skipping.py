@@ -39,7 +39,7 @@ _REASONS: Final = {
     SNAPSHOTS: "snapshots",
     PREVIEWS: "previews or caches",
     COPIES: "a resized or converted copy",
-    PAIRED: "the raw file of a pair",
+    PAIRED: "part of a RAW+JPEG pair",
     EXCLUDED: EXCLUDED,
     ARCHIVES: "an archive: unpack it first",
 }
