@@ -23,34 +23,29 @@ async def listening(
     Messages published while the link is down are lost. Each connection has a new exclusive queue:
     if a connection dies unnoticed, its queue stays locked until RabbitMQ misses the heartbeats.
     """
-    listener = _Listener(exchange, on_body)
-    async with (
-        open_link(url, name=f"{name} listener", topology=topology, on_up=listener.on_up) as link,
-        run_in_background(Watchdog(link, listener.state).run()),
-    ):
-        yield link
+    queue_name, arrived = "", 0
 
-
-class _Listener:
-    def __init__(self, exchange: str, on_body: Callable[[bytes], None]) -> None:
-        self._exchange = exchange
-        self._on_body = on_body
-        self._queue: str | None = None
-        self._arrived = 0
-
-    async def on_up(self, _: Link, channel: AbstractChannel) -> None:
+    async def on_up(_: Link, channel: AbstractChannel) -> None:
+        nonlocal queue_name
         queue = await channel.declare_queue(
             exclusive=True, auto_delete=True, arguments={"x-max-length": MAX_WAITING}
         )
-        await queue.bind(self._exchange, "#")
-        await queue.consume(self._on_message, no_ack=True)
-        self._queue = queue.name
+        await queue.bind(exchange, "#")
+        await queue.consume(on_message, no_ack=True)
+        queue_name = queue.name
 
-    async def _on_message(self, message: AbstractIncomingMessage) -> None:
-        self._arrived += 1
-        self._on_body(message.body)
+    async def on_message(message: AbstractIncomingMessage) -> None:
+        nonlocal arrived
+        arrived += 1
+        on_body(message.body)
 
-    def state(self) -> ConsumerState | None:
-        if self._queue is None:
+    def state() -> ConsumerState | None:
+        if not queue_name:
             return None
-        return ConsumerState(queue=self._queue, arrived=self._arrived, in_progress=0, free=True)
+        return ConsumerState(queue=queue_name, arrived=arrived, in_progress=0, free=True)
+
+    async with (
+        open_link(url, name=f"{name} listener", topology=topology, on_up=on_up) as link,
+        run_in_background(Watchdog(link, state).run()),
+    ):
+        yield link

@@ -89,10 +89,8 @@ async def _probes(
 
     host = http.health_host or http.http_host
     exposed_by_default = http.health_host is None and http.health_port and not is_loopback(host)
-    if exposed_by_default:
-        has_strict_defaults = await defaults.known(READINESS_S)
-        if has_strict_defaults:
-            host = "127.0.0.1"
+    if exposed_by_default and await defaults.known(READINESS_S):  # true if they are strict
+        host = "127.0.0.1"
     async with serving_probes(host, http.health_port, health, metrics, may_see_all=may_see_all):
         yield
 

@@ -111,5 +111,4 @@ async def check_search(settings: Settings) -> Finding:
 
 
 def _text_model_problem() -> ModelProblem | None:
-    damage = (problem for model in TEXT_MODELS if (problem := verification_problem(model)))
-    return text_model_problem() or next(damage, None)
+    return text_model_problem() or next(filter(None, map(verification_problem, TEXT_MODELS)), None)

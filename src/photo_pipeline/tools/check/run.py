@@ -109,7 +109,12 @@ async def _retry(check: Check, stop: asyncio.Event, on_wait: Callable[[Finding],
     """Repeat *check* until it succeeds or *stop* is set; report each new reason to wait."""
     reported = None
     while True:
-        finding = await _try(check)
+        try:
+            finding = await check()
+        except SetupError as error:  # its message includes the remedy
+            finding = failed("; ".join(error.message.splitlines()), "", lasting=True)
+        except Exception as error:  # noqa: BLE001  # the other checks continue
+            finding = failed(f"{type(error).__name__}: {error}", "report this as a bug")
         if finding.verdict is not Severity.FAILED:
             return finding
         if finding.lasting:
@@ -119,12 +124,3 @@ async def _retry(check: Check, stop: asyncio.Event, on_wait: Callable[[Finding],
             reported = finding
         if await wait_for_stop(stop, RETRY_INTERVAL_S):
             return finding
-
-
-async def _try(check: Check) -> Finding:
-    try:
-        return await check()
-    except SetupError as error:  # its message includes the remedy
-        return failed("; ".join(error.message.splitlines()), "", lasting=True)
-    except Exception as error:  # noqa: BLE001  # the other checks continue
-        return failed(f"{type(error).__name__}: {error}", "report this as a bug")

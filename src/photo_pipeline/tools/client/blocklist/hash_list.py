@@ -71,9 +71,7 @@ def _lines(path: Path) -> Iterator[tuple[int, str]]:
         is_utf_16 = binary.read(2) in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
     encoding = "utf-16" if is_utf_16 else "utf-8-sig"
     with path.open(encoding=encoding, errors="replace") as file:
-        number = 0
-        while line := file.readline(MAX_LINE_LENGTH):
-            number += 1
+        for number, line in enumerate(iter(lambda: file.readline(MAX_LINE_LENGTH), ""), 1):
             if len(line) == MAX_LINE_LENGTH or "\0" in line:
                 raise SettingsError(f"{path.name} is neither a picture nor a list of hashes")
             yield number, line

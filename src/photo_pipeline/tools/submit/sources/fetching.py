@@ -20,7 +20,6 @@ from photo_pipeline import __version__
 from photo_pipeline.client.client import CHUNK_BYTES
 from photo_pipeline.client.errors import REDIRECTS, TRY_AGAIN, connection_error
 from photo_pipeline.client.transport import CONNECT_S, RESPONSE_S
-from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.errors import MissingBlobError, PermanentError, PhotoPipelineError
 from photo_pipeline.http.request_urls import basic_credentials, request_url
 from photo_pipeline.http.retry_after import retry_after_s
@@ -29,6 +28,7 @@ from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.tools.submit.progress import Phase, Progress, Report
 from photo_pipeline.tools.submit.sources.folders import open_source_bucket
 from photo_pipeline.tools.submit.sources.host_pauses import MAX_PAUSE_S, HostPauses
+from photo_pipeline.tools.submit.sources.skipping import SUFFIXES
 from photo_pipeline.tools.submit.sources.source import Source
 
 MAX_BYTES: Final = 100 * MIB  # the service's default limit
@@ -184,7 +184,7 @@ def _file_names(response: aiohttp.ClientResponse) -> Sequence[str]:
 
 def _with_extension_first(names: Sequence[str], requested: str) -> Sequence[str]:
     """Put the *requested* name first if a redirect has led to a name without image extension."""
-    extensions = tuple(f".{suffix}" for each in FORMATS.values() for suffix in each.suffixes)
+    extensions = tuple(SUFFIXES)
     if requested.lower().endswith(extensions) and not names[0].lower().endswith(extensions):
         return [requested, *names]
     return names

@@ -93,11 +93,9 @@ class PhotoFiles(Iterable[Source]):
         photos = chain.from_iterable(map(search.photos_at, self._given))
         if self._listed is not None:
             photos = chain(photos, search.named(read_list(self._listed, Path(), "standard input")))
-        match self._given, self._listed:
-            case [Path() as path], None if _is_folder(path):
-                return photos  # one folder has no repeats, so no names need to be kept
-            case _:
-                return without_repeats(photos)
+        elif len(self._given) == 1 and _is_folder(self._given[0]):
+            return photos  # one folder has no repeats, so no names need to be kept
+        return without_repeats(photos)
 
 
 class _Subfolder(NamedTuple):

@@ -69,6 +69,8 @@ X.RAW-01.COVER.jpg beside X.RAW-02.ORIGINAL.dng."""
 _PHOTO_ID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _SHARD: Final = re.compile(r"[0-9a-f]{2}")
 
+split_name: Final = os.path.splitext  # Path uses more memory per name
+
 
 def folder_kind(parent: str, name: str) -> str | None:
     """Return why the folder *name* in a folder called *parent* is skipped, or None."""
@@ -91,10 +93,6 @@ def file_kind(name: str) -> str | None:
     if suffix.lower() in SUFFIXES:
         return None
     return f"{suffix[1:].upper()} files" if suffix[1:] else "files without an extension"
-
-
-def split_name(name: str) -> tuple[str, str]:
-    return os.path.splitext(name)  # noqa: PTH122  # Path uses more memory per name
 
 
 def _is_hidden(name: str) -> bool:
