@@ -25,7 +25,7 @@ test("Markdown escapes the alt text, and keeps it on one line", () => {
 test("HTML escapes the alt text, and has no srcset for one size", () => {
   assert.equal(
     FORMS.html([pair({ alt_text: '"><b>&' })]),
-    `<img src="${BASE}/640" alt="&#34;&#62;&#60;b&#62;&#38;" width="640" height="320" loading="lazy">`,
+    `<img src="${BASE}/640" alt="&#34;&#62;&#60;b&#62;&#38;" width="640" height="320" style="max-width: 100%; height: auto" loading="lazy">`,
   );
 });
 

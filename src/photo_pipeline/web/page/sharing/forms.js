@@ -27,7 +27,7 @@ export function imageTag(photo, picture, sizes) {
   const responsive = ` srcset="${html(srcset)}" sizes="(max-width: ${width}px) 100vw, ${width}px"`;
   return (
     `<img src="${html(publicUrl(url))}"${sizes.length > 1 ? responsive : ""} alt="${html(photo.alt_text)}"` +
-    ` width="${width}" height="${height}" loading="lazy">`
+    ` width="${width}" height="${height}" style="max-width: 100%; height: auto" loading="lazy">`
   );
 }
 
