@@ -110,7 +110,7 @@ def test_application_tests_get_a_service_each(tmp_path: Path) -> None:
     (tmp_path / "test_guide.py").write_text(example)
     output = run_pytest(tmp_path, APPLICATION_TESTS)
     assert "3 passed, 1 error" in output, output
-    assert "photo_pipeline cannot start: photo-pipeline ended" in output
+    assert "photo_pipeline cannot start: photo-pipeline exited" in output
     assert "sises" in output.partition("cannot start")[2]
     folders = (process.info["cwd"] or "" for process in psutil.process_iter(["cwd"]))
     assert not [folder for folder in folders if folder.startswith(str(tmp_path))]
