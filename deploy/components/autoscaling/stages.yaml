@@ -81,4 +81,4 @@ spec:
         protocol: amqp
         queueName: detect
         mode: QueueLength
-        value: "20"
+        value: "24"
