@@ -217,7 +217,7 @@ def test_a_crop_contains_the_focal_point() -> None:
 def test_subject_is_added_only_for_cropped_renditions(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(stage, "can_find_faces", lambda: True)
+    monkeypatch.setattr(stage.models, "can_find_faces", lambda: True)
     subject = Subject(focal_point=(0.2, 0.3), faces=((0.1, 0.1, 0.2, 0.2),))
     whole = ResizeParameters()
     assert STAGE.for_photo(whole, subject) == whole, "the recipe without crops is unchanged"
@@ -227,7 +227,7 @@ def test_subject_is_added_only_for_cropped_renditions(
     preset = ResizeParameters.model_validate({"renditions": [table], "focal_point": [0.5, 0.5]})
     assert STAGE.for_photo(preset, Subject()).focal_point == (0.5, 0.5)
     assert STAGE.for_photo(preset, subject).focal_point == subject.focal_point
-    monkeypatch.setattr(stage, "can_find_faces", lambda: False)
+    monkeypatch.setattr(stage.models, "can_find_faces", lambda: False)
     assert STAGE.for_photo(preset, subject).faces == subject.faces, "those of an earlier run"
 
 

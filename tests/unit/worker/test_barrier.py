@@ -236,7 +236,7 @@ async def test_the_check_names_a_missing_barrier(monkeypatch: pytest.MonkeyPatch
 
     monkeypatch.setattr(processing, "sandbox", incomplete)
     found = await processing.check_stages(["resize"], WorkSettings())
-    assert "without landlock" in str(found)
+    assert "missing landlock" in str(found)
 
 
 # --- the filter for system calls, also for the platform that this is not --------------------------
