@@ -18,6 +18,7 @@ from photo_pipeline.imaging import modes
 from photo_pipeline.imaging.containers.chunks import has_palette, is_lossless_webp
 from photo_pipeline.imaging.decode.animation import Frames
 from photo_pipeline.imaging.decode.header import only_our_errors
+from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.metadata.file_metadata import save_options
 from photo_pipeline.moved_names import forward_moved_names
@@ -227,6 +228,8 @@ def _saved(name: str, image: Image.Image, format_: str, options: dict[str, Any])
     out = io.BytesIO()
     with _larger_buffer(image, options):
         image.save(out, FORMATS[format_].pillow, **options)
+    if format_ == "webp":  # without memory, the lossless encoder may return a truncated file
+        raise_if_out_of_memory()
     return Picture(
         name=name, data=out.getvalue(), width=image.width, height=image.height, format=format_
     )
