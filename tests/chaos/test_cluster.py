@@ -122,6 +122,7 @@ async def cluster_4(tmp_path: Path) -> AsyncIterator[EmbeddedCluster]:
     """RabbitMQ 3 cannot declare a queue while a node is frozen."""
     program = await install_program("rabbitmq-server", "rabbitmq-server=4.2")
     async with embedded_cluster(tmp_path / "cluster", program.parent) as cluster:
+        assert any(cluster.rabbitmq[0].launch.database.iterdir()), "the data is in another folder"
         yield cluster
         await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))
 

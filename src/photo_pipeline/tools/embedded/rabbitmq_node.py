@@ -43,7 +43,7 @@ def plan(scripts: Path, folder: Path, ports: Sequence[int]) -> Launch:
     return Launch(
         name="rabbitmq-server",
         url=f"amqp://{USER}:{password}@{LOOPBACK}:{amqp}/",
-        command=[str(scripts / "rabbitmq-server")],
+        command=[str(_unwrapped(scripts / "rabbitmq-server"))],
         environment=_environment(scripts, folder, node, ports),
         folder=folder,
         database=folder / "mnesia",
@@ -52,6 +52,12 @@ def plan(scripts: Path, folder: Path, ports: Sequence[int]) -> Launch:
         ports=ports,
         probe=functools.partial(speaks_amqp, LOOPBACK, amqp),
     )
+
+
+def _unwrapped(script: Path) -> Path:
+    """Bypass conda-forge's wrapper, whose change of directory would move PLAIN_DATABASE."""
+    target = script.resolve()
+    return target.with_name(script.name) if target.name == "rabbitmq-script-wrapper" else script
 
 
 def _write_configuration(conf: Path, amqp: int, password: str) -> None:
