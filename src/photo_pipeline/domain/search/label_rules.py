@@ -15,6 +15,8 @@ NEVER: Final = frozenset(_RULES["never"])
 NOT_WITH_PEOPLE: Final = frozenset(_RULES["not_with_people"])
 ANIMALS: Final = frozenset((*IMAGENET[:398], *_RULES["animal_groups"]))  # animals are listed first
 PEOPLE: Final = frozenset(_RULES["people"])
+_WITH_PERSON_AND_ANIMAL: Final = NEVER | NOT_WITH_PEOPLE
+_WITH_PERSON_ALONE: Final = _WITH_PERSON_AND_ANIMAL | ANIMALS
 
 PERSON: Final = "person"
 LIKELY: Final = 0.5
@@ -26,7 +28,7 @@ def shown_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
     """Return the *facts* of ``detect`` without demeaning labels, and with the tag ``person``."""
     shown, withheld = dict(facts), NEVER
     if shows_person(facts):
-        withheld |= NOT_WITH_PEOPLE if _shows_animal(facts) else NOT_WITH_PEOPLE | ANIMALS
+        withheld = _WITH_PERSON_AND_ANIMAL if _shows_animal(facts) else _WITH_PERSON_ALONE
         if "tags" in facts and PERSON not in _names(facts, "tags"):
             # The model's subject stays first, because the person may be a detail.
             score = min((tag["score"] for tag in facts["tags"]), default=LIKELY)

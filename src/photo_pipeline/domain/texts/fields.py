@@ -100,7 +100,9 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
     def resolved(self) -> dict[str, str]:
         """The texts that apply."""
         texts = self.of_file | self.given
-        texts.setdefault(TAKEN_AT, texts.pop(DIGITIZED_AT, "") or time_in_file_name(self.filename))
+        digitized_at = texts.pop(DIGITIZED_AT, "")
+        if TAKEN_AT not in texts:
+            texts[TAKEN_AT] = digitized_at or time_in_file_name(self.filename)
         return {name: text for name, text in texts.items() if text}
 
     @property
