@@ -5,6 +5,7 @@ from collections.abc import Collection
 from typing import Final
 
 import structlog
+from aio_pika.abc import AbstractChannel
 
 from photo_pipeline.broker.connection import amqp_errors, connect
 from photo_pipeline.broker.topology import Names
@@ -34,18 +35,25 @@ class DeadLetterQueues:
         Only the matching messages are acknowledged. RabbitMQ requeues all others in order when the
         channel closes. Raises BrokerUnavailableError.
         """
-        missing = set(ids)
         async with self._lock:
             with amqp_errors():
-                async with asyncio.timeout(TIMEOUT_S), await connect(self._url) as connection:
+                async with (
+                    asyncio.timeout(TIMEOUT_S),
+                    await connect(self._url) as connection,
+                ):
                     channel = await connection.channel(publisher_confirms=False)
-                    queue = await channel.get_queue(self._names.dead_queue(key), ensure=False)
-                    for _ in range(MAX_MESSAGES):
-                        if not missing or (message := await queue.get(fail=False)) is None:
-                            break
-                        if (id_ := case_id(key, message.message_id, message.body)) in missing:
-                            await message.ack()
-                            missing.discard(id_)
-        found = len(set(ids) - missing)
+                    found = await self._remove(channel, key, set(ids))
         log.info("dead_letters.taken_out", key=key, wanted=len(ids), found=found)
         return found
+
+    async def _remove(self, channel: AbstractChannel, key: str, missing: set[str]) -> int:
+        queue = await channel.get_queue(self._names.dead_queue(key), ensure=False)
+        wanted = len(missing)
+        for _ in range(MAX_MESSAGES):
+            if not missing or (message := await queue.get(fail=False)) is None:
+                break
+            id_ = case_id(key, message.message_id, message.body)
+            if id_ in missing:
+                await message.ack()
+                missing.discard(id_)
+        return wanted - len(missing)

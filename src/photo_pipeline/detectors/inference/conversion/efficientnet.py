@@ -24,10 +24,10 @@ STAGE_STRIDES: Final = (1, 2, 2, 2, 1, 2, 1)  # for the first block of each stag
 Weights = Mapping[str, NDArray[Any]]
 
 
-def convert(data: bytes | memoryview) -> bytes:
+def convert(data: bytes) -> bytes:
     from safetensors.numpy import load  # noqa: PLC0415  # optional
 
-    return to_onnx(load(bytes(data)))
+    return to_onnx(load(data))
 
 
 def to_onnx(weights: Weights) -> bytes:

@@ -89,12 +89,12 @@ def model(
     )
 
 
-def with_input_shape(file: bytes | memoryview, shape: Sequence[Dimension]) -> bytes:
+def with_input_shape(data: bytes, shape: Sequence[Dimension]) -> bytes:
     """Declare *shape* for the model's only input, and remove all other declared shapes.
 
     onnxruntime enforces declared shapes, even if the operators would accept any size.
     """
-    data, graph = bytes(file), b""
+    graph = b""
     for field, content, encoded in _fields(_first(data, _GRAPH)):
         if field in {_INPUT, _OUTPUT}:
             name = _first(content, 1).decode()

@@ -75,7 +75,8 @@ class MongoTokens:
         await client.create_indexes(self._collection, [IndexModel("owner")])
 
     async def add(self, token: StoredToken) -> None:
-        await client.insert(self._collection, token.model_dump(by_alias=True))
+        with client.mongo_errors():
+            await self._collection.insert_one(token.model_dump(by_alias=True))
 
     async def find(self, digest: str) -> StoredToken | None:
         """Return a token, or None if it is unknown, expired or revoked."""
@@ -128,7 +129,8 @@ class MongoUploadUrls:
         await client.create_indexes(self._collection, [by_owner])
 
     async def add(self, upload_url: StoredUploadUrl) -> None:
-        await client.insert(self._collection, upload_url.model_dump(by_alias=True))
+        with client.mongo_errors():
+            await self._collection.insert_one(upload_url.model_dump(by_alias=True))
 
     async def find(self, photo_id: str) -> StoredUploadUrl | None:
         """Return the upload URL for the photo *photo_id*, or None if it is unknown or removed."""
@@ -147,7 +149,8 @@ class MongoDownloads:
         await client.create_indexes(self._collection, [IndexModel("owner_hash")])
 
     async def add(self, download: Download) -> None:
-        await client.insert(self._collection, download.model_dump(by_alias=True))
+        with client.mongo_errors():
+            await self._collection.insert_one(download.model_dump(by_alias=True))
         if download.owner_hash:
             own = {"owner_hash": download.owner_hash}
             await client.keep_newest(self._collection, own, "expires_at", MAX_DOWNLOADS_PER_OWNER)

@@ -1,5 +1,8 @@
 """Store pending purges in the field ``purge`` of status documents.
 
+A change that outdates a photo's pictures records a purge in the same atomic update. So no outage of
+a cache, of the role ``notify`` or of RabbitMQ can lose the purge.
+
 ``purge.at`` is the time of the latest change that requires a purge. ``purge.waiting`` lists the
 requests that caches have yet to accept. Only the role ``notify`` knows the caches, so a change
 writes ALL_CACHES there, and ``assign`` replaces it.

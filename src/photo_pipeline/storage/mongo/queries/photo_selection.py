@@ -12,11 +12,7 @@ from photo_pipeline.domain.search.words import split_words
 from photo_pipeline.domain.texts.fields import TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
-from photo_pipeline.storage.mongo.queries.photo_indexes import (
-    KEYS,
-    MADE_WITH_AI,
-    WITHOUT_ALT_TEXT,
-)
+from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS, MADE_WITH_AI, WITHOUT_ALT_TEXT
 from photo_pipeline.storage.photos import Selection
 
 MAX_COMPLETIONS: Final = 20
