@@ -39,7 +39,7 @@ class Detections:
 
 
 def warm() -> None:
-    """Load all models that are available; raise SettingsError if PHOTO_UNSAFE_MODEL is not."""
+    """Load the available models. Raises SettingsError if PHOTO_UNSAFE_MODEL cannot be loaded."""
     for detector in DETECTORS:
         try:
             detector.loaded()

@@ -106,8 +106,8 @@ _SPELLING: Final = re.compile(
     r"(?<=[^\s./\\\u200c\u200d])[\u200c\u200d]|[\U0001f000-\U0001faff]"
     r"|(?<=[\U0001f3f4\U000e0061-\U000e007a])[\U000e0061-\U000e007f]"
 )
-"""Joiners, emoji that Python does not know yet, and the parts of flags. macOS ignores a joiner, so
-after a dot it could disguise ``..``."""
+"""Matches unprintable characters that belong to a name: joiners, new emoji and the tags of flags.
+It excludes a joiner after a dot, which could disguise ``..`` because macOS ignores joiners."""
 
 
 def decode_text(data: bytes) -> str:

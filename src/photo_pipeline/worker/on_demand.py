@@ -27,11 +27,13 @@ log = structlog.get_logger()
 
 MAX_WAITING: Final = 1000  # beyond this, the largest size is dropped
 MIN_PIXELS: Final = 150_000  # the unit of cost: smaller pictures are hardly quicker to make
-SHARE: Final = 0.25  # of a child process's time, while there are uploads
-CREDIT_S: Final = 3.0  # the smallest sizes may postpone this much of a pause, larger ones less
-QUIET_S: Final = 2.0  # after this time without uploads, sizes get all the time
-FLOOD_S: Final = 10.0  # the same in a flood: after this long without a break, or with FLOOD_SIZES
-FLOOD_SIZES: Final = 50
+SHARE: Final = 0.25
+"""During uploads, the worker pauses so that sizes get only this share of a child's time."""
+CREDIT_S: Final = 3.0  # a size may start this long before a pause ends, divided by its cost
+QUIET_S: Final = 2.0  # the pauses end after this time without uploads
+FLOOD_S, FLOOD_SIZES = 10.0, 50
+"""It is a flood if the queue has not been empty for FLOOD_S, or has more than FLOOD_SIZES requests.
+In a flood, the pauses end only after FLOOD_S without uploads."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -48,7 +48,9 @@ class ImageClassifier:
         pixels = preprocess(picture, self._preprocessor).astype("f2" if is_half else "f4")
         values = run(self._session, pixels)[0].astype(np.float64).ravel()
         if len(values) != self._class_count or not np.isfinite(values).all():  # NaN would pass
-            raise ValueError(f"the model's output is not {self._class_count} numbers, one a class")
+            raise ValueError(
+                f"the model's output is not {self._class_count} numbers, one per class"
+            )
         independent = self._multi_label or len(values) == 1
         are_probabilities = (
             self._session.get_outputs()[0].name != "logits"

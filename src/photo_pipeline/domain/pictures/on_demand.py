@@ -90,7 +90,7 @@ class Size:
 
     @property
     def pixels(self) -> int:
-        """An estimate of the picture's area, which takes a missing side to equal the other."""
+        """The estimated number of pixels. A size with only one side counts as a square."""
         return (self.width or self.height or 0) * (self.height or self.width or 0)
 
     @property
@@ -139,7 +139,7 @@ class SizedPicture:
         photo = self.photo
         has_only_sizes = not photo.preset.stages.get(RESIZE, {}).get("renditions")
         has_webp = any((r.stage, r.format) == (RESIZE, "webp") for r in photo.renditions)
-        is_unrecorded = has_only_sizes and has_webp and not is_transparent(photo)
+        is_unrecorded = has_only_sizes and has_webp and not _is_transparent(photo)
         return GRAPHIC in photo.facts(RESIZE) or is_unrecorded
 
     @property
@@ -290,7 +290,7 @@ def _source(photo: Photo, closest: Sequence[Rendition], format_: str) -> Renditi
     """Return the best of *closest* for *format_*: one in that format, or with transparency."""
     source = next((r for r in closest if r.format == format_), closest[0])
     converts_jpeg = source.format == "jpeg" and format_ != "jpeg"
-    if converts_jpeg and len(closest) > 1 and is_transparent(photo):
+    if converts_jpeg and len(closest) > 1 and _is_transparent(photo):
         return next((r for r in closest if r.format != "jpeg"), source)
     return source
 
@@ -309,7 +309,7 @@ def _plain_format(photo: Photo, closest: Sequence[Rendition], accepted: Sequence
     client that accepts only one of the two formats gets that format.
     """
     existing = next((r.format for r in closest if r.format in _UNIVERSAL_FORMATS), None)
-    format_ = existing or ("png" if is_transparent(photo) else "jpeg")
+    format_ = existing or ("png" if _is_transparent(photo) else "jpeg")
     allowed = [each for each in accepted if each in _UNIVERSAL_FORMATS]
     return allowed[0] if len(allowed) == 1 else format_
 
@@ -334,7 +334,10 @@ def _is_better_unconverted(stored: SizedPicture) -> bool:
 
 
 def _is_larger_copy(other: Rendition, picture: SizedPicture) -> bool:
-    """Only ``resize`` and ``watermark`` qualify: other stages may change more than the size."""
+    """Return whether *other* shows the same as the source of *picture*, in more pixels.
+
+    Only ``resize`` and ``watermark`` qualify: other stages may change more than the size.
+    """
     photo, source = picture.photo, picture.source
     is_larger = other.width > source.width and _pixels(other) <= MAX_SOURCE_PIXELS
     if other.stage != source.stage or not is_larger:
@@ -342,7 +345,7 @@ def _is_larger_copy(other: Rendition, picture: SizedPicture) -> bool:
     stages, formats = photo.preset.stages, {source.format, other.format}
     is_coarser = other.format in ("jpeg", "avif") and other.format != source.format
     is_coarser |= sets_quality(stages, other.name) and not sets_quality(stages, source.name)
-    if is_coarser or ("jpeg" in formats and is_transparent(photo)):  # each JPEG has its background
+    if is_coarser or ("jpeg" in formats and _is_transparent(photo)):  # each JPEG has its background
         return False
     if source.stage != WATERMARK:
         return source.stage == RESIZE
@@ -357,7 +360,7 @@ def _is_larger_copy(other: Rendition, picture: SizedPicture) -> bool:
     return bool(width < 1 and width <= MAX_WATERMARK_GROWTH * other_width)
 
 
-def is_transparent(photo: Photo) -> bool:
+def _is_transparent(photo: Photo) -> bool:
     """Return whether some pixels of *photo* are not opaque.
 
     Release 0.2.0 did not record TRANSPARENT. But the placeholder of its photos is a WebP, whose
