@@ -13,10 +13,8 @@ import asyncio
 import itertools
 import json
 import random
-import signal
 import statistics
 import sys
-import tempfile
 import time
 from collections import Counter
 from collections.abc import AsyncIterator, Iterator, Sequence
@@ -29,6 +27,7 @@ import aiohttp
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench import cold_sizes
+from bench.command import run_command
 from bench.ours import BROWSER, create_indexes, fetch, in_space, is_substitute, processed
 from bench.peers.picture_servers import download
 from bench.photos import SAMPLES, make_chart, make_mosaic
@@ -203,14 +202,7 @@ def main() -> None:
     parser.add_argument("--widths", default="640,1080", help="of the case sizes: %(default)s")
     parser.add_argument("--rounds", type=int, default=cold_sizes.ROUNDS)
     parser.add_argument("--uploads", type=int, default=UPLOADS, help="of the case flood")
-    parser.add_argument("--json", type=Path, help="write the results to this file")
-    arguments = parser.parse_args()
-    # Stop as after Ctrl+C, because the workers would outlive a killed benchmark.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    with tempfile.TemporaryDirectory(prefix="photo-bench-") as folder:
-        found = asyncio.run(measure(arguments, Path(folder)))
-    if arguments.json:
-        arguments.json.write_text(json.dumps(found, indent=2) + "\n", encoding="utf-8")
+    run_command(parser, measure)
 
 
 if __name__ == "__main__":

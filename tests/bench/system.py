@@ -14,11 +14,8 @@ Run by ``make bench``.
 
 import argparse
 import asyncio
-import json
 import shutil
-import signal
 import sys
-import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AsyncExitStack
 from dataclasses import dataclass
@@ -32,6 +29,7 @@ from PIL import Image
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench import floor, ours, report
+from bench.command import run_command
 from bench.peers.running import MESSAGES_ONLY, WITH_PICTURES, Peer, running_peer
 from bench.photos import SETS, photo_files
 from bench.processes import SOURCE, load_of_others
@@ -257,14 +255,7 @@ def main() -> None:
         "--before", type=Path, help="folder of another photo_pipeline, measured too"
     )
     parser.add_argument("--rounds", type=int, default=ROUNDS)
-    parser.add_argument("--json", type=Path, help="write the results to this file")
-    arguments = parser.parse_args()
-    # Stop as after Ctrl+C, because the workers would outlive a killed benchmark.
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
-    with tempfile.TemporaryDirectory(prefix="photo-bench-") as folder:
-        found = asyncio.run(measure(arguments, Path(folder)))
-    if arguments.json:
-        arguments.json.write_text(json.dumps(found, indent=2) + "\n", encoding="utf-8")
+    run_command(parser, measure)
 
 
 if __name__ == "__main__":
