@@ -49,7 +49,7 @@ x-role: &role
   extends: {file: deploy/base/image.yml, service: image}
   user: "10001:10001"
   tmpfs: ["/tmp:size=64m,mode=1777"]
-  # All settings: docs/reference/settings.md.
+  # Only the settings in this file reach a container, whatever .env has. All settings: docs/reference/settings.md.
   environment: &environment
     PHOTO_AMQP_URL: amqp://photo-pipeline:${RABBITMQ_PASSWORD:-carrier-pigeon}@rabbitmq:5672/
     PHOTO_MONGO_URL: mongodb://photo-pipeline:${MONGO_PASSWORD:-card-index}@mongo:27017/photo_pipeline?replicaSet=rs0
@@ -123,6 +123,8 @@ services:
       PHOTO_TDM_POLICY_URL: ${PHOTO_TDM_POLICY_URL:-}
       # docs/reference/pictures.md#crops. Without a colon before the hyphen, an empty value stays empty.
       PHOTO_ASPECT_RATIOS: ${PHOTO_ASPECT_RATIOS-1:1,4:3,16:9}
+      # docs/reference/owners.md#limits: set it if end users have tokens.
+      PHOTO_OWNER_MAX_PER_DAY: ${PHOTO_OWNER_MAX_PER_DAY:-}
       # docs/guides/cdn.md: what shared caches may keep.
       PHOTO_GATED_MAX_AGE_S: ${PHOTO_GATED_MAX_AGE_S:-}
       PHOTO_CACHE_SIGNED_URLS: ${PHOTO_CACHE_SIGNED_URLS:-}

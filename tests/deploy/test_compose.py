@@ -19,6 +19,7 @@ from photo_pipeline.metrics import Metrics
 from photo_pipeline.roles import ROLES
 from photo_pipeline.running.health.server import health_routes
 from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.worker.sandbox.process import IMAGE_MODEL_BYTES, LIBRARY_BYTES
 from support.deployment.containers import (
     CONTAINERFILE,
     copy_deployment,
@@ -122,7 +123,8 @@ def test_a_role_has_time_to_finish(name: str) -> None:
 @pytest.mark.parametrize("name", PIPELINE)
 def test_a_stage_may_reach_its_own_memory_limit_first(name: str) -> None:
     work = _settings(name).work
-    room = int(SERVICES[name]["mem_limit"]) - work.concurrency * work.stage_memory_bytes
+    child = work.stage_memory_bytes + LIBRARY_BYTES + (IMAGE_MODEL_BYTES if name == "detect" else 0)
+    room = int(SERVICES[name]["mem_limit"]) - work.concurrency * child
     assert room >= 2 * _settings("api").http.max_upload_bytes
 
 
@@ -201,6 +203,12 @@ def test_the_api_names_the_conditions_for_data_mining() -> None:
     url = "https://example.org/conditions"
     api = read_compose(ROOT / "compose.yml", PHOTO_TDM_POLICY_URL=url)["services"]["api"]
     assert api["environment"]["PHOTO_TDM_POLICY_URL"] == url
+
+
+def test_the_api_gets_the_daily_limit_of_owners() -> None:
+    assert _settings("api").http.owner_max_per_day is None
+    api = read_compose(ROOT / "compose.yml", PHOTO_OWNER_MAX_PER_DAY="200")["services"]["api"]
+    assert read_settings(api["environment"]).http.owner_max_per_day == 200
 
 
 def test_aspect_ratios_are_the_default_unless_they_are_set_or_emptied() -> None:
