@@ -224,7 +224,7 @@ def _headlines(results: Results) -> str:
     ours, thumbor = (served[name]["cpu_ms"] for name in ("ours", "thumbor"))
     sized = results["first-view"]["ours"]["sizes"]["ours_to"]["libvips"]
     kind = processor_kind(results["models"])
-    other = {WITH_VNNI: "twice the CPU time without", WITHOUT_VNNI: "half the CPU time with"}[kind]
+    other, factor = (WITHOUT_VNNI, "twice") if kind == WITH_VNNI else (WITH_VNNI, "half")
     rows = (
         ("Processing without models", f"{without} photos a second"),
         ("Compared with Celery and plain Pillow", f"{plain} times as fast"),
@@ -232,7 +232,7 @@ def _headlines(results: Results) -> str:
         ("Compared with crash-safe Celery running our own stages", f"{durable} times as fast"),
         (
             f"Processing with all models, on a processor {kind}",
-            f"{with_all} photos a second; the models take about {other} it",
+            f"{with_all} photos a second; {other}, the models take about {factor} the CPU time",
         ),
         ("Serving a stored picture", f"{ours:.2f} ms of CPU (thumbor: {thumbor:.2f} ms)"),
         (

@@ -96,7 +96,7 @@ async def test_build_an_app(reader: Reader, page: Page) -> None:
 async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
     (tmp_path / "node_modules").symlink_to(ROOT / "node_modules")
     setup = PAGES["docs/guides/build-an-app.md"].partition("## The Python client")[0]
-    await reader.follow(setup + PAGES["docs/guides/javascript.md"].replace('"ada"', '"js-user"'))
+    await reader.follow(setup + PAGES["docs/guides/javascript.md"].replace('"ada"', "4711"))
     client, requests = Client(reader.url, reader.variables["PHOTO_API_KEY"]), []
     page.on("request", lambda request: requests.append(f"{request.method} {request.url}"))
     await page.goto(reader.site)
@@ -110,12 +110,12 @@ async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
         await expect(page.locator("input")).to_be_enabled()
         return (await item.inner_text()).removeprefix(f"{file.name}: ")
 
-    await client.set_owner("js-user", max_per_day=2)
+    await client.set_owner("4711", max_per_day=2)
     outage = {"status": 503, "headers": {"Access-Control-Allow-Origin": "*"}}
     await page.route(re.compile("/tus/."), lambda route: route.fulfill(**outage), times=1)  # HEAD
     await page.route(re.compile("/tus/."), lambda route: route.abort(), times=1)  # the first PATCH
     photo = await client.wait(await upload(CAT))
-    assert (photo.status, photo.owner, photo.creator) == ("done", "js-user", "Ada Lovelace")
+    assert (photo.status, photo.owner, photo.creator) == ("done", "4711", "Ada Lovelace")
     assert requests.count(f"POST {reader.url}/tus/") == 1
 
     await page.evaluate("() => { const later = Date.now() + 31 * 60_000; Date.now = () => later }")
