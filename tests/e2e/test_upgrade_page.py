@@ -15,6 +15,7 @@ import pytest
 import yaml
 from PIL import Image
 
+from photo_pipeline.client import Client
 from photo_pipeline.storage.mongo.client import Database
 from released.pin import unpack
 from released.releases import RELEASES
@@ -134,7 +135,11 @@ async def test_upgrade_keeps_photos_and_adds_features(
     assert ids["cat"] in await _found(operator, "/photos?label=cat")
     assert await until(lambda: _found(operator, "/photos?about=a cat")) == [ids["cat"]]
     assert await _until_made(operator, cat["srcset_auto"].split()[0], BROWSER) == ("AVIF", 160)
-    await operator.run("photo-pipeline verify")
+
+    commands = re.findall(r"`(photo-pipeline .*?)`", manual.section(PAGE, "From 0.3.0"))
+    await operator.run("\n".join((*commands, "photo-pipeline verify")))
+    assert await _found(operator, "/photos?outdated=true") == []
+    assert await _found(operator, "/review") == [ids["held"]]
 
     async def are_recorded() -> bool:
         records = {(file.name.split(".")[0], file.name.split(".")[2]) for file in space.takedowns()}
@@ -163,9 +168,13 @@ async def test_rollback_keeps_photos_that_used_new_features(
         "held": await fleet.upload(operator, CAT, preset="newer"),
         "undecided": await fleet.upload(operator, CAT, preset="gated"),
         "erased": await fleet.upload(operator, CAT, owner="bob"),
+        "replaced": await fleet.upload(operator, CAT),
     }
     await fleet.outcomes(operator, list(ids.values()))
     await _call(operator, "PATCH", f"/photos/{ids['edited']}", edit={"crop": [0, 0, 0.8, 0.8]})
+    await Client(operator.url).replace(ids["replaced"], COFFEE)
+    assert (await fleet.outcome(operator, ids["replaced"]))["replacement"]["status"] == "done"
+    assert await _until_made(operator, f"/photos/{ids['owned']}/w160-1x1") == ("JPEG", 160)
     for verdict in ("reject", "undecided"):
         await _call(operator, "POST", f"/review/{ids['undecided']}", verdict=verdict, by="ada")
     job = await _call(operator, "DELETE", "/owners/bob")
@@ -181,7 +190,7 @@ async def test_rollback_keeps_photos_that_used_new_features(
     await operator.run("photo-pipeline reprocess --preset newer")
     paths = [f"/photos/{i}/{name}" for i in ids.values() for name in ("320", "original")]
     pictures = await _pictures(operator, paths)
-    assert [pictures[path][0] for path in paths[::2]] == [200, 200, 200, 403, 200, 410]
+    assert [pictures[path][0] for path in paths[::2]] == [200, 200, 200, 403, 200, 410, 200]
     listed = await _found(operator, "/photos")
 
     # In the wrong order, today's API gets a size from old workers, or falls back to a rendition.
@@ -199,7 +208,7 @@ async def test_rollback_keeps_photos_that_used_new_features(
     if release in VERSION_0_1:
         await _mongosh(database, commands)
     elif release == VERSION_0_2:
-        await _mongosh(database, commands.partition("### ")[0])
+        await _mongosh(database, commands.partition("### To 0.1.0")[0])
     assert await _pictures(api, paths) == pictures
     assert await _found(api, "/photos") == listed
     assert await _found(api, "/review") == [ids["held"]]
@@ -229,7 +238,8 @@ async def _mongosh(database: Database, text: str) -> None:
             wanted, change, options = arguments
             filters = options["arrayFilters"]
             result = await database[name].update_many(wanted, change, array_filters=filters)
-            assert (method, result.modified_count) == ("updateMany", 1)
+            assert method == "updateMany"
+            assert result.modified_count
 
 
 async def _call(api: Served, method: str, path: str, **body: Any) -> Any:
