@@ -142,7 +142,7 @@ EXCLUDED = {
     **dict.fromkeys(("-dog -fav", "-dog,fav"), "dog favourite"),
     "-red": "2042 boat",
     "-zebra": "long",
-    "- regatta -": "",
+    **dict.fromkeys(("- regatta -", "--> regatta", "->regatta"), ""),
 }
 
 

@@ -5,6 +5,7 @@ import { partsOf, splitQuery } from "#page/service/words.js";
 for (const [query, words, excluded] of [
   ["regatta -favourite", ["regatta"], ["-favourite"]],
   ["IMG-2041 - a --", ["IMG-2041", "-", "a", "--"], []],
+  ["Paris --> Rome", ["Paris", "-->", "Rome"], []],
   ["—dog a -“red boat” b", ["a", "b"], ["—dog", "-“red boat”"]],
   ["-'Anna's boat' a", ["a"], ["-'Anna's boat'"]],
 ])

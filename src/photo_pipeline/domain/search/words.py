@@ -47,7 +47,7 @@ _BLANKS: Final = r"\s\u061c\u200b\u202a-\u202e\u2066-\u2069\ufeff"  # some are i
 _EXCLUSION: Final = re.compile(
     rf"(?<![^{_BLANKS}{_COMMAS}])[(\[{_DOUBLE_QUOTES}{_SINGLE_QUOTES}]*[{_DASHES}]+"
     rf"(?:([{_DOUBLE_QUOTES}][^{_DOUBLE_QUOTES}\n]*|[{_SINGLE_QUOTES}].*?(?:{_CLOSING}|$))"
-    rf"|([^\s{_DASHES}{_COMMAS}]\S*))",
+    rf"|([^\s{_DASHES}{_COMMAS}>]\S*))",  # -> is an arrow
     re.MULTILINE,
 )
 """Matches a dash at the start of a word, and then either a quoted phrase or the word."""

@@ -5,7 +5,7 @@ const [DOUBLE, SINGLE] = ['"“-‟«»「-』', "'‘-‛"];
 const COMMAS = ",;+|、،";
 const PHRASE = String.raw`[${DOUBLE}][^${DOUBLE}]*.?|[${SINGLE}].*?(?:[${SINGLE}](?![\p{L}\p{N}])|$)`;
 const START = String.raw`(?<![^\s\p{Cf}${COMMAS}])[(\[${DOUBLE}${SINGLE}]*${DASH}+`;
-const EXCLUSION = new RegExp(String.raw`${START}(?:${PHRASE}|(?!${DASH})[^\s${COMMAS}]\S*)`, "gu");
+const EXCLUSION = new RegExp(String.raw`${START}(?:${PHRASE}|(?!${DASH})[^\s${COMMAS}>]\S*)`, "gu");
 
 /** Split a query into the `words` to find, and the exclusions, such as `-dog` and `-"red boat"`. */
 export function splitQuery(query) {
