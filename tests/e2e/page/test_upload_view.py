@@ -123,11 +123,12 @@ async def test_lost_connection_is_reported(
     service: UploadService, page: Page, files: list[Path]
 ) -> None:
     await page.goto(service.url)
-    await page.route("**/upload/", lambda route: route.abort())
+    is_cut = True
+    await page.route("**/upload/", lambda route: route.abort() if is_cut else route.continue_())
     await _choose(page, files)
     await page.get_by_role("region", name="Uploads").get_by_role("link").click()
     await expect(page.get_by_text("Waiting for connection, 8 left")).to_be_visible()
-    await page.unroute("**/upload/")
+    is_cut = False  # removing the route could leave an intercepted request hanging
     await _arrived(service, 8)
     await expect(page.get_by_text("8 processing")).to_be_visible()
 
