@@ -289,6 +289,7 @@ async def test_compared_photos_share_zoom_and_pan(open_page: Open) -> None:
 async def test_long_press_selects_and_continues_as_a_drag(open_page: Open) -> None:
     async with gallery(9) as service:
         page = await open_page(service.url, **PHONE)
+        await expect(page.locator("li .ring").first).to_have_css("opacity", "1")  # without hovering
         finger = await page.context.new_cdp_session(page)
         boxes = [await tile.bounding_box() for tile in await page.locator(".tile").all()]
         positions = [(box["x"] + 20, box["y"] + box["height"] - 20) for box in boxes if box]
