@@ -10,6 +10,7 @@ from playwright.async_api import Browser, Page, expect
 from support.browser import swipe, violations, watch
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess
+from support.waiting import until
 
 PRESETS = """\
 [default]
@@ -101,6 +102,12 @@ async def test_editor_with_mouse_keyboard_and_touch(fleet: Fleet, browser: Brows
         page = await context.new_page()
         seen = watch(page)
         await page.goto(f"{api.url}/#/photos/{photo_id}")
+        is_one_line = """button => {
+          const text = new Range();
+          text.selectNodeContents(button.lastChild);
+          return text.getClientRects().length === 1;
+        }"""
+        await until(lambda: page.get_by_role("button", name="HTML").evaluate(is_one_line))
         await _open(page, "Editar")
         await page.get_by_label("Proporción").select_option("1:1")
         left, _, width, _ = [

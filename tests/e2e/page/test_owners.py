@@ -91,8 +91,8 @@ async def test_token_opens_its_owners_gallery(
         await expect(page.get_by_role("link", name="grace", exact=True)).to_be_visible()
 
 
-async def test_owner_is_changed_and_offered_by_an_empty_search(page: Page, seen: Seen) -> None:
-    async with gallery(2) as service:
+async def test_owner_is_changed_and_search_offers_owner_and_batch(page: Page, seen: Seen) -> None:
+    async with gallery(2, changes={0: {"batch": "order-7"}}) as service:
         await page.goto(f"{service.url}/#/photos/{service.ids[1]}")
         await page.get_by_role("button", name="Change the owner").click()
         await page.get_by_label("Owner ID").fill("user-7")
@@ -103,4 +103,14 @@ async def test_owner_is_changed_and_offered_by_an_empty_search(page: Page, seen:
         await page.goto(f"{service.url}/#/photos?q=user-7")
         await page.get_by_role("button", name="Show 1 photo of the owner user-7").click()
         await expect(page.locator(".tile .caption")).to_have_text(["IMG_0001.jpg"])
+
+        await page.goto(f"{service.url}/#/photos?q=order-7")
+        await page.get_by_role("button", name="Show 1 photo of the batch order-7").click()
+        await page.get_by_role("link", name="IMG_0000.jpg").click()
+        await page.locator(".back").click()  # to the gallery, not to the view of the upload
+        await page.get_by_role("button", name="Remove filter: Batch order-7").click()
+        await expect(page.locator(".tile")).to_have_count(2)
+        await page.locator("#search").fill("order-7")
+        await page.get_by_role("group", name="Batch").get_by_role("option").click()
+        await expect(page.locator(".tile .caption")).to_have_text(["IMG_0000.jpg"])
         assert seen.complaints == []

@@ -84,3 +84,8 @@ def test_names_in_one_language() -> None:
 )
 def test_regional_spanish_words_match(typed: str, label: str) -> None:
     assert label in label_names().labels_like("es", typed)
+
+
+@pytest.mark.parametrize(("word", "label"), [("nieve", "ice cream"), ("mujer", "person")])
+def test_spanish_words_do_not_match_other_things(word: str, label: str) -> None:
+    assert label not in label_names().labels_of(word)

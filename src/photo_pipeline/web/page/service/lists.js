@@ -11,13 +11,8 @@ const REFRESH_DELAY_MS = 2000;
 
 const lists = new Map(); // query: list
 
-/** The route of the gallery with *filters* ({kind, value}); an upload has its own view. */
+/** The route of the gallery with *filters* ({kind, value}). */
 export const galleryUrl = (filters) =>
-  filters.length === 1 && filters[0].kind === "batch"
-    ? `#/uploads/${encodeURIComponent(filters[0].value)}`
-    : searchUrl(filters);
-
-const searchUrl = (filters) =>
   `#/photos${filters.length ? `?${new URLSearchParams(filters.map(({ kind, value }) => [kind, value]))}` : ""}`;
 
 /** Convert a filter to a query parameter. The API's days are in UTC, those of the web UI are local. */
@@ -41,11 +36,12 @@ export function queryOf(filters) {
 /** Asks for a quick response: in a large library, a page may then be short or empty. */
 export const PARTIAL = ["partial", "true"];
 
-/** The cached list for *filters*, or a new one. */
-export function listOf(filters) {
+/** The cached list for *filters*, or a new one, for the view at *url*. */
+export function listOf(filters, url = galleryUrl(filters)) {
   const query = queryOf(filters);
   const key = query.toString();
   const list = lists.get(key) ?? new List(query, filters);
+  list.url = url;
   lists.delete(key);
   lists.set(key, list);
   if (lists.size > KEPT_LISTS) lists.delete(lists.keys().next().value);
@@ -69,6 +65,7 @@ export class List {
   counted = null; // a promise, if there are more than a page
   total = null; // with filters: how many there were when the list was read, unless too many to count
   error = null;
+  url; // of the view that showed this list last
   byTaken; // such a list is only read from its start, so its one gap is at the end
   #query;
   #filters;
@@ -89,11 +86,6 @@ export class List {
     this.byTaken = query.get("order") === "taken";
     this.#everything = filters.every(({ kind }) => kind === "order");
     if (this.#everything && !this.#oldestFirst) this.add([...unsent]);
-  }
-
-  /** The URL of the gallery that shows this list. */
-  get url() {
-    return galleryUrl(this.#filters);
   }
 
   /** The search terms, as jobs take them. */

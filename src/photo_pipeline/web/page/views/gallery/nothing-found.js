@@ -4,7 +4,7 @@ import { t } from "../../parts/text.js";
 import { button, el, listed } from "../../parts/ui.js";
 import { partsOf } from "../../service/words.js";
 import { show } from "./filters.js";
-import { countFound, findOwner } from "./searching.js";
+import { countFound, findIds } from "./searching.js";
 import { chipsOf } from "./terms.js";
 
 const MAX_TERMS = 6; // words and filters; each takes two requests
@@ -35,16 +35,17 @@ async function explain(terms) {
   return { missing, ways: ways.filter(({ n }) => n).sort((a, b) => b.n - a.n) };
 }
 
-/** A button for the photos of the owner whose id was searched as a word. It appears if there are any. */
-export function ownerOffer(filters) {
+/** Buttons for the photos of the owner or batch whose id was searched as a word. They appear if there are any. */
+export function idOffers(filters) {
   const node = el("span", { class: "row", hidden: true });
   for (const words of filters.filter(({ kind }) => kind === "q").slice(0, MAX_TERMS)) {
     const rest = filters.filter((filter) => filter !== words);
-    findOwner(rest, words.value).then(({ owners: [owner] = [] }) => {
-      if (!owner) return;
-      const text = t("search.ofOwner", { owner: owner.value, n: owner.n });
-      node.append(button(text, { kind: "main", onclick: () => show([...rest, owner]) }));
-      node.hidden = false;
+    findIds(rest, words.value).then(({ ids }) => {
+      for (const one of ids) {
+        const text = t(`search.of.${one.kind}`, { id: one.value, n: one.n });
+        node.append(button(text, { kind: "main", onclick: () => show([...rest, one]) }));
+        node.hidden = false;
+      }
     });
   }
   return node;
@@ -70,5 +71,5 @@ export function noResult(filters) {
         ),
       );
     });
-  return el("div", { class: "empty" }, el("h2", {}, t("search.nothing")), reason, ownerOffer(filters), ways);
+  return el("div", { class: "empty" }, el("h2", {}, t("search.nothing")), reason, idOffers(filters), ways);
 }

@@ -11,7 +11,7 @@ import { nothingFound, nothingYet, skeleton } from "./empty.js";
 import { filterField, toggle } from "./filters.js";
 import { Grid } from "./grid.js";
 import { foundTitle, layOut, waits } from "./layout.js";
-import { ownerOffer } from "./nothing-found.js";
+import { idOffers } from "./nothing-found.js";
 import { fillRail, fillTakenRail, markDay, timeBefore } from "./rail.js";
 import { selectionTools } from "./selection/tools.js";
 import { dayOfPhoto } from "./terms.js";
@@ -123,7 +123,7 @@ export class GalleryRenderer {
   #emptyState() {
     const { list, filters } = this.#state;
     if (!this.#matches.node.hidden)
-      return el("p", { class: "empty inexact", role: "status" }, t("search.noExact"), ownerOffer(filters));
+      return el("p", { class: "empty inexact", role: "status" }, t("search.noExact"), idOffers(filters));
     if (this.#matches.pending) return skeleton();
     if (list.error) return problemNode("photos", list.error, () => this.#load());
     if (!list.complete) return skeleton();

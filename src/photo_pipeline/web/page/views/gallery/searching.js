@@ -13,6 +13,7 @@ const TIMEOUT_MS = 500; // after Enter, for the response whether a file has this
 const PHOTOS = 3;
 const LABELS = 6;
 const DAYS = 4;
+const MAX_BATCH_LENGTH = 64; // characters: the API's limit
 
 const LIKE_A_NAME = /\d|\.\w{3,4}$/;
 const PHOTO_ID = /[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}/i;
@@ -107,12 +108,16 @@ async function findDays(filters, typed) {
   return {};
 }
 
-/** Suggest the owner whose id is exactly what was typed. */
-export async function findOwner(filters, typed) {
-  if (tokenOwner() || filters.some(({ kind }) => kind === "owner")) return {};
-  const owner = { kind: "owner", value: typed };
-  const n = await countFound([...filters, owner]);
-  return { owners: n ? [{ ...owner, text: typed, n }] : [] };
+/** Suggest the owner and the batch whose id is exactly what was typed. */
+export async function findIds(filters, typed) {
+  const kinds = [!tokenOwner() && "owner", typed.length <= MAX_BATCH_LENGTH && "batch"];
+  const suggestions = kinds
+    .filter((kind) => kind && !filters.some((filter) => filter.kind === kind))
+    .map(async (kind) => {
+      const filter = { kind, value: typed };
+      return { ...filter, text: typed, n: await countFound([...filters, filter]) };
+    });
+  return { ids: (await Promise.all(suggestions)).filter(({ n }) => n) };
 }
 
 /** Whether the file of *photo* has the *typed* name, such as "IMG_2041"; a plain word is no such name. */
@@ -134,14 +139,14 @@ export class Search {
     this.#report = report;
   }
 
-  /** Find photos, labels, days and an owner for *typed*, and report when they are there. */
+  /** Find photos, labels, days, an owner and a batch for *typed*, and report when they are there. */
   async update(typed) {
     this.#turn += 1;
     const turn = this.#turn;
     if (!typed || typed === this.typed) return;
     await new Promise((go) => setTimeout(go, PAUSE_MS));
     if (turn !== this.#turn) return;
-    const parts = [findPhotos, findLabels, findDays, findOwner].map((find) => find(this.#filters, typed));
+    const parts = [findPhotos, findLabels, findDays, findIds].map((find) => find(this.#filters, typed));
     let found = { labels: [], days: [] };
     for (const part of parts) {
       // In display order: later results appear below, and move nothing.

@@ -70,7 +70,7 @@ function fits(one, filters, typed) {
 
 function whileTyping(typed, search, option) {
   const present = search.typed === typed;
-  const { photos, total, labels, days, owners = [] } = remaining(search, typed);
+  const { photos, total, labels, days, ids = [] } = remaining(search, typed);
   const date = isDate(typed);
   const filter = Object.values(commonFilters())
     .flat()
@@ -95,7 +95,7 @@ function whileTyping(typed, search, option) {
         first: date && !n && !filter,
       })),
     ],
-    ["owner", owners],
+    ...ids.map((one) => [one.kind, [one]]),
   ];
 }
 

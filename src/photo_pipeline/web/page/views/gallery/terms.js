@@ -108,7 +108,7 @@ const TEXTS = {
   preset: (name) => t("search.withPreset", { name }),
   color: (name) => (name in COLOURS ? t(`search.colours.${name}`) : name),
   label: labelName,
-  batch: () => t("search.batch"),
+  batch: (batch) => t("search.batch", { batch }),
   error: (code) => failure(code).title,
   fingerprint: () => t("operations.sameCause"),
   id: (ids) => t("common.photos", { n: ids.split(",").length }),

@@ -35,7 +35,8 @@ export function uploadView(id) {
     ),
     body,
   );
-  const list = listOf([{ kind: "batch", value: id }]); // so that one photo leads to the next, and back here
+  // So that one photo leads to the next, and back here.
+  const list = listOf([{ kind: "batch", value: id }], `#/uploads/${encodeURIComponent(id)}`);
   let drawn = "";
   let by = []; // who has sent it
 
