@@ -9,7 +9,10 @@ from photo_pipeline.domain.search.folding import fold
 from photo_pipeline.domain.search.words import split_words
 
 Names = Mapping[str, str | list[str]]
-"""Maps a label to its translation, or to a list of the translation and its synonyms."""
+"""Maps a label to its translation, or to a list of the translation and its synonyms.
+
+``label=`` accepts the translation, so a released translation must not change. Synonyms may.
+"""
 
 MIN_PREFIX_LENGTH: Final = 2
 """A single letter would match nearly every label."""
