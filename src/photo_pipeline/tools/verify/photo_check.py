@@ -38,7 +38,7 @@ class PhotoCheck:
         files: dict[str, bytes] = {}
         stored = photo.bytes, photo.sha256
         violations = await self._read(photo, ORIGINAL, photo.original, stored, files)
-        older = renditions = 0  # ``older`` counts renditions made by another version of a stage
+        older = renditions = 0
         for name in photo.pipeline:
             written = photo.stages[name].renditions
             for rendition in written:

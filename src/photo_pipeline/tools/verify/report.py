@@ -28,7 +28,7 @@ class Violation:
 
 @dataclass(frozen=True, slots=True)
 class Checked:
-    """The result for one photo; ``older`` counts renditions made by another version of a stage."""
+    """The result for one photo. VerificationReport explains ``older``."""
 
     renditions: int
     older: int
@@ -39,9 +39,9 @@ class Checked:
 class VerificationReport:
     """The numbers of checked photos and renditions, and all violations.
 
-    ``older`` counts renditions written by another version of their stage: only their bytes and
-    metadata can be checked. ``changed`` counts photos that changed during their check. ``unknown``
-    counts originals without a status document.
+    ``older`` counts renditions written before their texts changed, or by another version of their
+    stage: only their bytes and metadata can be checked. ``changed`` counts photos that changed
+    during their check. ``unknown`` counts originals without a status document.
     """
 
     photos: int = 0
@@ -66,7 +66,7 @@ class VerificationReport:
             f"{self.photos} photos with {self.renditions} renditions checked",
             f"skipped: {skipped}" if skipped else "",
             f"{self.changed} changed during the check" if self.changed else "",
-            f"{self.older} renditions made by another version of their stage" if self.older else "",
+            f"{self.older} renditions predate a text edit or a stage update" if self.older else "",
             f"{self.unknown} stored photos without a status document" if self.unknown else "",
             f"{len(self.violations)} violations",
         ]
