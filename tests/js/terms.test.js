@@ -43,9 +43,9 @@ test("several labels must all match", () => {
   assert.equal(queryOf(filters("label=cat&color=red")).get("match"), null);
 });
 
-test("only a lone batch filter leads to the upload view", () => {
+test("the URL of the gallery has its filters", () => {
   const urls = ["", "batch=a/b", "batch=a&q=b c"].map((query) => galleryUrl(filters(query)));
-  assert.deepEqual(urls, ["#/photos", "#/uploads/a%2Fb", "#/photos?batch=a&q=b+c"]);
+  assert.deepEqual(urls, ["#/photos", "#/photos?batch=a%2Fb", "#/photos?batch=a&q=b+c"]);
 });
 
 test("the terms of a list convert back to its query, without the order", () => {
