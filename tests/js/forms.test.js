@@ -13,9 +13,11 @@ const pair = (fields, ...others) => {
   return [{ filename: "a.jpg", alt_text: null, renditions: [picture, ...others], ...fields }, picture];
 };
 
-test("paths get the prefix of the page, and public URLs stay", () => {
+test("paths get the prefix of the page, and URLs lose their version unless they are signed", () => {
   const cdn = [{}, { url: "https://cdn.example/1?v=2" }];
-  assert.equal(FORMS.addresses([pair(), cdn]), `${BASE}/640\nhttps://cdn.example/1?v=2`);
+  assert.equal(FORMS.addresses([pair(), cdn]), `${BASE}/640\nhttps://cdn.example/1`);
+  const signed = "https://cdn.example/1?v=2&exp=3&sig=4";
+  assert.equal(FORMS.addresses([[{}, { url: signed }]]), signed);
 });
 
 test("Markdown escapes the alt text, and keeps it on one line", () => {

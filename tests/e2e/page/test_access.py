@@ -51,20 +51,25 @@ async def test_sign_in_shows_only_what_the_scopes_allow(
 async def test_uploads_within_the_limits_of_a_key(fleet: Fleet, page: Page) -> None:
     key = make_key()
     limits = KeyLimits(preset="web", max_per_day=1)
-    lines = key_line("guests", [Scope.READ, Scope.UPLOAD], key, limits)
+    lines = key_line("guests", [Scope.UPLOAD], key, limits)
     api = await fleet.start_api(environment={"PHOTO_API_KEYS": lines})
+    streams: list[str] = []
+    page.on("websocket", lambda socket: streams.append(socket.url))
     await page.goto(api.url)
     await page.get_by_label("API key").fill(key)
     await page.keyboard.press("Enter")
     await expect(page.get_by_role("heading", name="Drop photos anywhere")).to_be_visible()
+    await expect(page.get_by_text("needs the scope “read”")).to_be_visible()
     await drop(page, [SAMPLES / "cat-small.jpg"])
-    await expect(page.locator("a.tile")).to_have_count(1)
-    await drop(page, [SAMPLES / "galaxies.webp"])
+    await expect(page.locator("a.tile")).to_contain_text("Uploaded")
     uploads = page.get_by_role("region", name="Uploads")
+    await expect(uploads).to_contain_text("1 photo uploaded")
+    await drop(page, [SAMPLES / "galaxies.webp"])
     await expect(uploads).to_contain_text("1 failed")
     await uploads.get_by_role("link").click()
     refused = "galaxies.webp: your key has reached its daily upload limit"
     await expect(page.get_by_text(refused)).to_be_visible()
+    assert streams == []  # the API would refuse them
 
 
 async def test_a_reader_sees_why_a_photo_failed(

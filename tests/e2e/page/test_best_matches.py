@@ -64,4 +64,5 @@ async def test_only_exact_matches_without_the_search_role(page: Page, seen: Seen
         await page.goto(f"{served.url}/#/photos?q=zebra")
         await expect(page.get_by_role("heading", name="No matching photos")).to_be_visible()
         await expect(page.get_by_text("Best matches")).to_be_hidden()
+        await expect(page.get_by_text("Search by description is off")).to_be_visible()
         assert seen.complaints == []

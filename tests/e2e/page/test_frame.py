@@ -123,7 +123,7 @@ async def test_url_is_copied_without_https(service: PageService, page: Page) -> 
     await page.get_by_role("button", name=f"Copy the URL of {name}", exact=True).click()
     await expect(page.get_by_role("status").filter(has_text="Copied")).to_be_visible()
     copied = await page.evaluate("window.copied")
-    assert copied == service.url + photo["renditions"][0]["url"]
+    assert copied == service.url + photo["renditions"][0]["url"].partition("?v=")[0]
 
 
 async def test_outdated_web_ui_offers_a_reload(service: PageService, page: Page) -> None:

@@ -11,6 +11,7 @@ from support.paths import SAMPLES
 from support.servers.processes import Fleet
 
 CAT = SAMPLES / "cat-small.jpg"
+TILES = ".tile.ready .caption"
 WITH_KEYS = {"PHOTO_API_KEYS": KEYS}
 
 
@@ -20,19 +21,46 @@ async def _sign_in(page: Page, caller: Caller) -> None:
     await page.keyboard.press("Enter")
 
 
+async def _check_rejected_photo(page: Page, owner: Caller, operator: Caller) -> None:
+    _, rejected = await owner.upload(CAT.read_bytes(), filename="rejected.jpg")
+    await expect(page.locator(TILES)).to_have_text(["rejected.jpg"])
+    await operator.json(f"/review/{rejected['id']}", "POST", json={"verdict": "reject"})
+    await page.locator(".tile.held").click()
+    await expect(page.locator(".notice p")).to_have_text("Its pictures are not served.")
+    async with page.expect_file_chooser() as chooser:
+        await page.get_by_role("button", name="Replace").click()
+    await (await chooser.value).set_files(CAT)
+    await expect(page.get_by_role("dialog")).to_contain_text("it stays rejected")
+    await page.get_by_role("button", name="Cancel").click()
+
+
+async def _check_filter_by_owner(page: Page) -> None:
+    await page.locator("#search").click()
+    await expect(page.get_by_role("group", name="Uploaded")).to_be_visible()
+    await expect(page.get_by_role("group", name="Recent searches")).to_have_count(0)
+    await page.locator("#search").fill("grace")
+    await page.get_by_role("group", name="Owner").get_by_role("option").click()
+    await expect(page.get_by_role("button", name="Remove filter: Owner grace")).to_be_visible()
+    await expect(page.locator(TILES)).to_have_text(["grace.jpg"])
+    await page.get_by_role("link", name="grace.jpg").click()
+    await expect(page.get_by_role("link", name="grace", exact=True)).to_be_visible()
+
+
 async def test_token_opens_its_owners_gallery(
     fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
 ) -> None:
     api = await fleet.start_api("api,workers,reconcile", environment=light_preset | WITH_KEYS)
-    tiles = page.locator(".tile.ready .caption")
+    tiles = page.locator(TILES)
     async with http_session() as http:
         operator = Caller(http, api.url, OPERATOR)
-        ada, grace = await operator.token("ada", creator="Ada"), await operator.token("grace")
+        ada = await operator.token("ada", creator="Ada", batch="")
+        grace = await operator.token("grace")
         await grace.upload(CAT.read_bytes(), filename="grace.jpg")
         await _sign_in(page, ada)
         await expect(page.get_by_role("heading", name="Drop photos anywhere")).to_be_visible()
         await drop(page, [CAT])
         await expect(tiles).to_have_text([CAT.name], timeout=60_000)
+        await expect(page.get_by_role("region", name="Uploads")).to_contain_text("1 photo ready")
         for name in ("one.jpg", "two.jpg"):
             await ada.upload(CAT.read_bytes(), filename=name)
         await expect(tiles).to_have_text(["two.jpg", "one.jpg", CAT.name])
@@ -47,6 +75,7 @@ async def test_token_opens_its_owners_gallery(
         await page.keyboard.press("Enter")
         await expect(page.get_by_text("Saved", exact=True)).to_be_visible()
         await expect(page.get_by_label("Creator")).not_to_be_editable()  # the token fixes it
+        await expect(page.get_by_text("only when the photo is reprocessed")).to_be_visible()
         await expect(page.locator(".toolbar div > :visible")).to_have_text(
             ["Edit", "Replace", "Copy as HTML", "Original", "Delete"]
         )
@@ -77,18 +106,11 @@ async def test_token_opens_its_owners_gallery(
             text for text in seen.complaints if not re.search("status of (401|410)", text)
         ] == []
 
+        await _check_rejected_photo(page, ada, operator)
         await ada.upload(CAT.read_bytes(), filename="ada.jpg")
         await _sign_in(page, operator)
         await expect(tiles).to_have_text(["ada.jpg", "grace.jpg"])
-        await page.locator("#search").click()
-        await expect(page.get_by_role("group", name="Uploaded")).to_be_visible()
-        await expect(page.get_by_role("group", name="Recent searches")).to_have_count(0)
-        await page.locator("#search").fill("grace")
-        await page.get_by_role("group", name="Owner").get_by_role("option").click()
-        await expect(page.get_by_role("button", name="Remove filter: Owner grace")).to_be_visible()
-        await expect(tiles).to_have_text(["grace.jpg"])
-        await page.get_by_role("link", name="grace.jpg").click()
-        await expect(page.get_by_role("link", name="grace", exact=True)).to_be_visible()
+        await _check_filter_by_owner(page)
 
 
 async def test_owner_is_changed_and_search_offers_owner_and_batch(page: Page, seen: Seen) -> None:

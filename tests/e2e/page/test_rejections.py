@@ -79,6 +79,7 @@ async def test_photo_is_rejected_and_later_approved_again(site: Site, page: Page
     await site.open(f"photos/{photo}")
     await page.get_by_role("button", name="Reject").press("Enter")
     await expect(page.get_by_role("button", name="Nudity")).to_be_focused()
+    await expect(page.locator(".reasons :is(input, button)").first).to_have_role("checkbox")
     assert await violations(page) == []
     await site.client.patch(f"/photos/{photo}", json={"caption": "typed meanwhile"})
     await page.keyboard.type("k2")

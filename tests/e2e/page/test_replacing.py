@@ -24,6 +24,7 @@ async def _replace(page: Page, data: bytes) -> None:
         await page.get_by_role("button", name="Replace").click()
     file = {"name": "retouched.jpg", "mimeType": "image/jpeg", "buffer": data}
     await (await chooser.value).set_files(file)
+    await expect(page.get_by_role("dialog")).to_contain_text("may show the old picture")
     await page.get_by_role("dialog").get_by_role("button", name="Replace").click()
 
 
@@ -71,7 +72,7 @@ async def test_replace_a_file_and_embed_it(fleet: Fleet, browser: Browser, tmp_p
     candidates = dict(each.split() for each in image["srcset"].split(", "))
     for url, width in candidates.items():
         async with fleet.http.get(url, allow_redirects=False) as response:
-            assert "immutable" in response.headers["Cache-Control"]
+            assert "max-age=86400" in response.headers["Cache-Control"]  # not for a year
             size = Image.open(BytesIO(await response.read())).size
         assert f"{size[0]}w" == width
     assert (image["src"], (int(image["width"]), int(image["height"]))) == (url, size)

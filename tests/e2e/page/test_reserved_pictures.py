@@ -31,7 +31,7 @@ async def test_publish_and_links_default_to_the_public_picture(
         await page.goto(f"{api.url}/#/uploads/portraits")
         await page.get_by_role("button", name="Copy 1 link").click()
         await expect(page.get_by_text("Copied: 1 link.")).to_be_visible()
-        assert "/160-blurred?v=" in await page.evaluate(READ)
+        assert (await page.evaluate(READ)).endswith("/160-blurred")
         await expect(page.get_by_text(WARNING)).to_have_count(0)
 
         await page.get_by_label("Picture to publish").select_option(label="320, not public")

@@ -71,6 +71,7 @@ async def test_keywords_are_added_and_credits_set_on_a_phone(open_page: Open) ->
         await page.get_by_role("checkbox", name="Select Today").check()
         await page.get_by_role("button", name="More").tap()
         await page.get_by_role("dialog").get_by_role("button", name="Tag and credit").tap()
+        await expect(page.get_by_role("dialog")).to_contain_text("when the photo is reprocessed")
         await page.get_by_label("Add keywords").fill("sea, harbour")
         await page.get_by_label("Creator").fill("Ada")
         await page.get_by_role("button", name="Save").tap()
@@ -352,8 +353,8 @@ async def test_links_come_as_urls_markdown_html_and_csv(open_page: Open) -> None
         dialog = page.get_by_role("dialog", name="Link to 1 photo")
         await dialog.get_by_label("Picture").select_option("160")
         url = await dialog.locator("pre").inner_text()
-        assert url.startswith(f"{service.url}/photos/{service.ids[0]}/160?v=")
-        small = url.replace("/160?", "/80?").rpartition("=")[0]
+        assert url == f"{service.url}/photos/{service.ids[0]}/160"
+        small = url.removesuffix("160") + "80"
         lines = {}
         for form in ("Markdown", "HTML", "CSV"):
             await dialog.get_by_role("radio", name=form).check()
@@ -365,7 +366,7 @@ async def test_links_come_as_urls_markdown_html_and_csv(open_page: Open) -> None
         await expect(dialog.get_by_label("Picture")).to_have_value("160")
     alt = r"A \[red\] door & a \<b\>wall\</b\>"
     assert lines["Markdown"] == f"![{alt}]({url})"
-    assert f'srcset="{small}=' in lines["HTML"]
+    assert f'srcset="{small} 80w' in lines["HTML"]
     assert f"{url} 160w" in lines["HTML"]
     assert 'alt="A [red] door &#38; a &#60;b&#62;wall&#60;/b&#62;"' in lines["HTML"]
     head, row = lines["CSV"].split("\n")

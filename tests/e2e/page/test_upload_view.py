@@ -78,11 +78,11 @@ async def test_links_to_all_photos_take_two_taps(
     assert [names[photo_id] for photo_id in ids] == [
         file.name for file in files if file.name != "IMG_2080.jpg"
     ]
-    assert copied[0].endswith("/1280-watermarked?v=1")
+    assert copied[0].endswith("/1280-watermarked")
 
     await page.get_by_label("Picture to publish").select_option("640")
     await links.click()
-    await until(lambda: page.evaluate(f"{READ}.then(text => text.includes('/640?v=1'))"))
+    await until(lambda: page.evaluate(f"{READ}.then(text => text.endsWith('/640'))"))
     await expect(page.locator("#toast")).to_contain_text("Copied")
     await expect(page.get_by_text("IMG_2080.jpg: The file is damaged")).to_be_visible()
     await page.get_by_role("button", name="Copy the list").click()
@@ -91,6 +91,12 @@ async def test_links_to_all_photos_take_two_taps(
     assert listed == "notes.pdf: unsupported format\nIMG_2080.jpg: The file is damaged"
     await page.keyboard.press("l")
     await expect(page.get_by_role("dialog", name="Links to 7 photos")).to_be_visible()
+    await page.keyboard.press("Escape")
+    await page.get_by_role("button", name="Tag and credit 7 photos").click()
+    await page.get_by_role("dialog", name="Tag and credit 7 photos").get_by_text("Cancel").click()
+    gallery = page.get_by_role("link", name="Show in the gallery")
+    batch = page.url.rpartition("/")[2]
+    await expect(gallery).to_have_attribute("href", f"#/photos?batch={batch}")
     assert [text for text in seen.complaints if "415" not in text] == []
 
 

@@ -11,6 +11,7 @@ export const problemNode = (subject, error, retry) =>
     icon("alert"),
     el("h2", {}, t(`frame.problems.${error.status === 403 ? "forbidden" : subject}`)),
     el("p", {}, textAt(`frame.problems.${error.code}`) ?? error.message),
+    error.code === "missing_scope" && subject.startsWith("photo") && el("p", {}, t("frame.problems.needsRead")),
     el(
       "p",
       { class: "row" },

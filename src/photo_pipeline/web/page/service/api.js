@@ -9,8 +9,11 @@ export const apiUrl = (path) => {
   return new URL(pathname + search, root).href;
 };
 
-/** The URL to share: the public one, if the API knows it. */
-export const publicUrl = (path) => (path.startsWith("/") ? apiUrl(path) : path);
+/**
+ * The URL to share: the public one, if the API knows it. Nobody updates a pasted URL, so it has no version, with which
+ * browsers would keep a replaced picture for a year. A signed URL expires, and stays as it is.
+ */
+export const publicUrl = (path) => (path.startsWith("/") ? apiUrl(path) : path).replace(/\?v=[^&]*$/, "");
 
 /** A failed request. `code` and `detail` come from the response; `message` is translated. */
 export class ApiError extends Error {

@@ -10,22 +10,23 @@ const RETRY_MS = 60_000; // without the role `search`, every request would fail
 /** Whether a match can be shown; it may have been deleted or held since it was found. */
 export const isShowable = (photo) => photo.status !== "deleted" && !held(photo) && photo.renditions.length > 0;
 
-/** Return a function that reads a page of matches, and pauses while the service cannot search. */
-function reader() {
-  let retryAt = 0;
-  return async (url) => {
-    if (Date.now() < retryAt) return [];
-    try {
-      return (await fetchJson(url)).items.map(merge);
-    } catch (error) {
-      if (error.code === "search_unavailable") retryAt = Date.now() + RETRY_MS;
-      return [];
-    }
-  };
+const retryAt = { about: 0, similar: 0 }; // similar photos also work without the text model
+
+/** Read a page of matches of one *kind*, and pause while the service cannot search. */
+async function read(kind, url) {
+  if (Date.now() < retryAt[kind]) return [];
+  try {
+    const { items } = await fetchJson(url);
+    retryAt[kind] = 0;
+    return items.map(merge);
+  } catch (error) {
+    if (error.code === "search_unavailable") retryAt[kind] = Date.now() + RETRY_MS;
+    return [];
+  }
 }
 
-// Similar photos also work without the text model.
-const [readAbout, readSimilar] = [reader(), reader()];
+/** Whether the service refused the latest search by description. */
+export const isDescriptionSearchOff = () => retryAt.about > 0;
 
 /** The photos that show what the words `q` describe, and match the other search terms. */
 export async function bestMatches({ q, ...terms }, limit) {
@@ -33,7 +34,7 @@ export async function bestMatches({ q, ...terms }, limit) {
   const parts = [q].flat().map(splitQuery);
   const about = parts.flatMap(({ words }) => words).join(" ");
   const query = parameters({ ...terms, q: parts.flatMap(({ excluded }) => excluded), about, limit });
-  return about ? readAbout(`/photos?${new URLSearchParams(query)}`) : [];
+  return about ? read("about", `/photos?${new URLSearchParams(query)}`) : [];
 }
 
-export const similarPhotos = (id, limit) => readSimilar(`/photos/${id}/similar?limit=${limit}`);
+export const similarPhotos = (id, limit) => read("similar", `/photos/${id}/similar?limit=${limit}`);

@@ -12,6 +12,8 @@ export const ownName = (name) => (session.owner ? `${name} ${session.owner}` : n
 export const notice = () => session.notice ?? "";
 /** @param {Api.Scope} scope */
 export const may = (scope) => session.scopes.includes(scope);
+/** Whether the key or token has other scopes only. The page then never learns what becomes of an upload. */
+export const cannotRead = () => session.scopes.length > 0 && !may("read");
 export const mayEdit = () => may("edit") || may("operate");
 /** Whether the token fixes a field of its photos. The API ignores edits of such a field. */
 export const isFixed = (name) => session.fixed?.includes(name) ?? false;

@@ -3,6 +3,7 @@
 import { apiUrl, fetchJson, reportKeyNeeded } from "./api.js";
 import { now, setClock } from "./clock.js";
 import { applyChange, merge, photos } from "./photos.js";
+import { cannotRead } from "./session.js";
 
 const MAX_RETRY_DELAY_MS = 30_000;
 const QUIET_MS = 2000; // a shorter disconnect is not shown
@@ -20,7 +21,7 @@ let disconnectedAt = 0;
 
 export function connect() {
   clearTimeout(timer);
-  if (socket && socket.readyState <= WebSocket.OPEN) return;
+  if (cannotRead() || (socket && socket.readyState <= WebSocket.OPEN)) return;
   const query = new URLSearchParams({ photos: "true", ...(latest && { since: latest }) });
   const opened = new WebSocket(apiUrl(`/ws?${query}`).replace(/^http/, "ws"));
   socket = opened;

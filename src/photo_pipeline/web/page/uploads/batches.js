@@ -3,6 +3,7 @@
 import { readChosen } from "../service/chosen.js";
 import { now } from "../service/clock.js";
 import { held, listen } from "../service/photos.js";
+import { cannotRead } from "../service/session.js";
 import { keepRecord, recordOf } from "./records.js";
 
 const MAX_PHOTOS = 10_000;
@@ -105,7 +106,8 @@ class Batch {
     const bad = failed.length + this.refused.length;
     const files = all.length + this.refused.length + this.missing.length;
     const total = this.complete && !this.leaving ? files : Math.max(files, this.chosen);
-    const over = done.length + bad;
+    const untracked = cannotRead() ? arrived.length : 0; // these are finished when they have arrived
+    const over = done.length + untracked + bad;
     return {
       all,
       sending,
@@ -115,7 +117,8 @@ class Batch {
       total,
       ready: done.filter((photo) => !held(photo)),
       held: done.filter(held),
-      work: arrived.length - done.length - failed.length,
+      untracked,
+      work: arrived.length - done.length - untracked - failed.length,
       left: this.#left(over, total - this.missing.length),
     };
   }

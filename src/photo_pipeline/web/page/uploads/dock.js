@@ -3,6 +3,7 @@
 import { t } from "../parts/text.js";
 import { button, el, icon } from "../parts/ui.js";
 import { listen } from "../service/photos.js";
+import { cannotRead } from "../service/session.js";
 import { active, onBatch } from "./batches.js";
 import { timeLeft } from "./messages.js";
 
@@ -10,9 +11,7 @@ let drawn = "";
 
 export function showDock() {
   onBatch(draw);
-  listen((changed) => {
-    if ([...changed].some(({ batch }) => batch)) draw();
-  });
+  listen(() => active.size && draw()); // a token can fix `batch`, so a photo's own value says nothing
 }
 
 /** The totals of all active batches. */
@@ -44,6 +43,7 @@ function draw() {
   drawn = key;
   const ended = over === total;
   const ready = over - bad;
+  const result = t(cannotRead() ? "uploads.photosUploaded" : "uploads.photosReady", { n: ready });
   const notes = [
     missing > 0 && t("uploads.missing", { n: missing }),
     bad > 0 && t("uploads.bad", { n: bad }),
@@ -67,7 +67,7 @@ function draw() {
           "a",
           { class: "way", href: `#/uploads/${latest.id}` },
           missing + bad > 0 && icon("alert"),
-          el("b", {}, ended ? t("uploads.photosReady", { n: ready }) : t("uploads.ofAll", { n: ready, total })),
+          el("b", {}, ended ? result : t("uploads.ofAll", { n: ready, total })),
           notes.map((note) => el("span", {}, note)),
         ),
         button(
@@ -77,7 +77,7 @@ function draw() {
         ),
       ),
       unkept > 0 && el("p", { class: "keep" }, t("uploads.keepOpen", { n: unkept })),
-      el("p", { class: "unseen", role: "status" }, ended && t("uploads.photosReady", { n: ready })),
+      el("p", { class: "unseen", role: "status" }, ended && result),
     ),
   );
   if (focused) /** @type {HTMLElement} */ (dock.querySelector(`[class="${focused}"]`))?.focus();

@@ -2,6 +2,7 @@
 
 import { t } from "../../parts/text.js";
 import { button, el } from "../../parts/ui.js";
+import { cannotRead } from "../../service/session.js";
 import { choose } from "../../uploads/choose.js";
 import { noResult } from "./nothing-found.js";
 
@@ -16,6 +17,7 @@ export function nothingYet() {
     el("div", { class: "frames", "aria-hidden": "true" }, el("i"), el("i"), el("i")),
     el("h2", {}, t(phone ? "uploads.firstTitlePhone" : "uploads.firstTitle")),
     el("p", {}, t(phone ? "uploads.firstHelpPhone" : "uploads.firstHelp")),
+    cannotRead() && el("p", {}, t("frame.problems.needsRead")),
     el(
       "p",
       { class: "row" },

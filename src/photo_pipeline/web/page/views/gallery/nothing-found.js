@@ -2,6 +2,7 @@
 
 import { t } from "../../parts/text.js";
 import { button, el, listed } from "../../parts/ui.js";
+import { isDescriptionSearchOff } from "../../service/matches.js";
 import { partsOf } from "../../service/words.js";
 import { show } from "./filters.js";
 import { countFound, findIds } from "./searching.js";
@@ -71,5 +72,7 @@ export function noResult(filters) {
         ),
       );
     });
-  return el("div", { class: "empty" }, el("h2", {}, t("search.nothing")), reason, idOffers(filters), ways);
+  const isOff = filters.some(({ kind }) => kind === "q") && isDescriptionSearchOff();
+  const note = isOff && el("p", {}, t("search.descriptionOff"));
+  return el("div", { class: "empty" }, el("h2", {}, t("search.nothing")), note, reason, idOffers(filters), ways);
 }

@@ -6,6 +6,7 @@ import { day, el, icon, update } from "../../parts/ui.js";
 import { now } from "../../service/clock.js";
 import { counts } from "../../service/counts.js";
 import { hiddenPhotos } from "../../service/deletion.js";
+import { cannotRead, may } from "../../service/session.js";
 import { BestMatches } from "./best-matches.js";
 import { nothingFound, nothingYet, skeleton } from "./empty.js";
 import { filterField, toggle } from "./filters.js";
@@ -125,6 +126,7 @@ export class GalleryRenderer {
     if (!this.#matches.node.hidden)
       return el("p", { class: "empty inexact", role: "status" }, t("search.noExact"), idOffers(filters));
     if (this.#matches.pending) return skeleton();
+    if (cannotRead() && may("upload")) return nothingYet();
     if (list.error) return problemNode("photos", list.error, () => this.#load());
     if (!list.complete) return skeleton();
     return filters.length ? nothingFound(filters) : nothingYet();

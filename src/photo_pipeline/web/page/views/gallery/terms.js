@@ -66,7 +66,7 @@ export const commonFilters = () => ({
     { kind: "outdated", value: "true", text: t("search.outdated") },
   ],
   faces: Array.from({ length: FACES + 1 }, (_, n) => ({ kind: "faces", value: `${n}`, text: textOf("faces", `${n}`) })),
-  origin: [
+  metadata: [
     { kind: "source", value: "ai", text: t("photo.ai") },
     { kind: "alt_text", value: "missing", text: t("search.noAltText") },
   ],

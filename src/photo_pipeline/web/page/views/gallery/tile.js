@@ -5,6 +5,7 @@ import { labelName, t } from "../../parts/text.js";
 import { count, el, icon } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
 import { detectedNames, held, inProgress, rendition } from "../../service/photos.js";
+import { cannotRead } from "../../service/session.js";
 
 /** @param {Photo} photo */
 export const isMoving = (photo) => photo.sending !== undefined || inProgress(photo);
@@ -15,7 +16,7 @@ export const isMoving = (photo) => photo.sending !== undefined || inProgress(pho
  */
 export const onlyWaits = (photo) =>
   photo.sending === undefined
-    ? photo.status === "queued" && Object.values(photo.stages).every((status) => status === "pending")
+    ? !cannotRead() && photo.status === "queued" && Object.values(photo.stages).every((status) => status === "pending")
     : photo.sending === null && !photo.pause;
 
 /**
@@ -101,6 +102,7 @@ function progress(photo) {
         : t("gallery.uploading", { share: count(Math.round(photo.sending * 100)) }));
     return el("span", { class: "progress" }, word(text), el("span", { class: "sent" }, line));
   }
+  if (cannotRead()) return el("span", { class: "progress" }, word(t("gallery.uploaded")));
   const [name, status] = Object.entries(photo.stages).find(([, each]) => each !== "done") ?? ["", "done"];
   const words = { pending: t("gallery.waiting"), running: stageName(name), retrying: t("gallery.againSoon") };
   return el("span", { class: "progress" }, word(words[status] ?? t("gallery.ready")), steps(photo));

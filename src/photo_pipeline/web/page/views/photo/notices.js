@@ -67,7 +67,8 @@ export function broken(photo, letter) {
 /** @param {Api.StatusDocument} photo */
 export function waiting(photo) {
   const { verdict, reason, by } = photo.moderation;
-  const name = { rejected: reason ? "rejectedFor" : "rejected", pending: "pending" }[verdict] ?? "review";
+  const rejected = by ? (reason ? "rejectedFor" : "rejectedBy") : "rejected"; // owners see only the verdict
+  const name = { rejected, pending: "pending" }[verdict] ?? "review";
   const { title } = textAt(`photo.held.${name}`);
   return el(
     "section",

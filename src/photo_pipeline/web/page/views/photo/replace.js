@@ -4,7 +4,7 @@ import { failure } from "../../parts/messages.js";
 import { reason, t } from "../../parts/text.js";
 import { button, el, icon, openDialog, toast } from "../../parts/ui.js";
 import { ApiError, apiUrl, reportKeyNeeded } from "../../service/api.js";
-import { inProgress, refreshQuietly } from "../../service/photos.js";
+import { inProgress, isRejected, refreshQuietly } from "../../service/photos.js";
 import { pickFiles } from "../../uploads/choose.js";
 
 /** @param {Api.StatusDocument} photo */
@@ -24,6 +24,7 @@ function confirm(photo, file) {
       { id: "replace-help" },
       el("p", {}, t("photo.replace.help")),
       photo.moderation?.verdict === "approved" && el("p", { class: "warning" }, t("photo.replace.approved")),
+      isRejected(photo) && el("p", { class: "warning" }, t("photo.replace.rejected")),
     ),
     el(
       "p",

@@ -25,7 +25,13 @@ export function textFields(id, saved) {
     return fields.at(-1).node;
   };
   const section = ([title, names]) =>
-    el("section", { class: "written" }, el("h2", {}, t(`photo.sections.${title}`)), names.map(add));
+    el(
+      "section",
+      { class: "written" },
+      el("h2", {}, t(`photo.sections.${title}`)),
+      names.map(add),
+      title === "credits" && el("p", { class: "soft" }, t("photo.embeddedCredits")),
+    );
   return {
     sections: Object.entries(SECTIONS).map(section),
     metadata: el(

@@ -29,4 +29,5 @@ export async function openRejectDialog(title, settle) {
     el("p", { id: "reject-help" }, t("review.rejection.help")),
     form.node,
   );
+  form.node.querySelector("button").focus(); // the first reason
 }

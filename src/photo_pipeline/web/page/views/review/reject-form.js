@@ -52,10 +52,7 @@ export function rejectForm(own, settle, stay) {
         send(text.value.trim() || null);
       },
     },
-    el("h2", {}, t("review.rejectBecause")),
-    el("ul", {}, reasons.map(row)),
-    el("label", { class: "unseen", for: "reason" }, t("review.ownWords")),
-    text,
+    // A reason submits the form, so this option comes first.
     el(
       "label",
       { class: "choice" },
@@ -63,6 +60,10 @@ export function rejectForm(own, settle, stay) {
       el("span", {}, el("b", {}, t("review.keepOut")), el("small", {}, t("review.keepOutHelp"))),
       el("kbd", { "aria-hidden": "true" }, "K"),
     ),
+    el("h2", {}, t("review.rejectBecause")),
+    el("ul", {}, reasons.map(row)),
+    el("label", { class: "unseen", for: "reason" }, t("review.ownWords")),
+    text,
     el("p", { class: "row" }, button(t("review.back"), { onclick: stay }), submit),
   );
   return {

@@ -5,13 +5,15 @@ import { t } from "../../parts/text.js";
 import { setTitle } from "../../parts/title.js";
 import { button, el, emptyView, focusedIn, go, linkButton, present, renew } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
-import { listOf } from "../../service/lists.js";
+import { galleryUrl, listOf } from "../../service/lists.js";
 import { listen } from "../../service/photos.js";
+import { isFixed, mayEdit } from "../../service/session.js";
 import { openLinks } from "../../sharing/links.js";
 import { batchOf, onBatch } from "../../uploads/batches.js";
 import { choose } from "../../uploads/choose.js";
 import { namesNode, timeLeft, title } from "../../uploads/messages.js";
 import { leaveOut } from "../../uploads/missing.js";
+import { creditChosen } from "../gallery/selection/credit.js";
 import { photoGrid } from "./grid.js";
 import { publishNode } from "./publish.js";
 import { refusedFilesNode } from "./refused-files.js";
@@ -139,10 +141,11 @@ function focusOn(node) {
 }
 
 /** The progress of a batch. */
-function progressNodes(batch, { total, over, ready, held, sending, work, bad }, { by, unkept, cut, left }) {
+function progressNodes(batch, { total, over, ready, held, sending, untracked, work, bad }, { by, unkept, cut, left }) {
   const states = [
     ready.length > 0 && t("uploads.ready", { n: ready.length }),
     held.length > 0 && t("uploads.held", { n: held.length }),
+    untracked > 0 && t("uploads.photosUploaded", { n: untracked }),
     work > 0 && t("uploads.inWork", { n: work }),
     sending.length > 0 && t(cut ? "uploads.cutOff" : "uploads.sending", { n: sending.length }),
     batch.missing.length > 0 && t("uploads.missing", { n: batch.missing.length }),
@@ -153,9 +156,24 @@ function progressNodes(batch, { total, over, ready, held, sending, work, bad }, 
     el("p", { class: "states" }, states.filter(Boolean).join(" · ")),
     el("progress", { max: total, value: over, "aria-label": t("uploads.progress") }),
     by.length > 0 && el("p", { class: "soft" }, t("uploads.sentBy", { names: by.join(", ") })),
+    untracked > 0 && el("p", { class: "soft" }, t("frame.problems.needsRead")),
     !batch.here && el("p", { class: "soft" }, t("uploads.onlyThere")),
     unkept > 0 && el("p", {}, t("uploads.keepOpen", { n: unkept })),
+    ready.length + held.length > 0 && actionsNode(batch, [...ready, ...held]),
   ]);
+}
+
+/** The actions for the *finished* photos. The gallery has all others, unless a token gives the photos another batch. */
+function actionsNode({ id }, finished) {
+  const { length: n } = finished;
+  const credit = { "data-press": "credit", onclick: () => creditChosen(finished, n) };
+  const gallery = galleryUrl([{ kind: "batch", value: id }]);
+  return el(
+    "p",
+    { class: "row next" },
+    mayEdit() && button(t("gallery.credit.title", { n }), credit),
+    !isFixed("batch") && linkButton(t("uploads.inGallery"), gallery, { "data-press": "gallery" }),
+  );
 }
 
 function missingNodes(batch) {

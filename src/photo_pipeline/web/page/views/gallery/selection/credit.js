@@ -15,7 +15,7 @@ const MAX_ATTEMPTS = 5;
 const NAMES = ["keywords", "creator", "copyright"];
 
 /** Ask for the values, and save them in *n* chosen photos (null if unknown). *failed* gets the reasons by photo. */
-export async function creditChosen(chosen, n, failed) {
+export async function creditChosen(chosen, n, failed = (_reasons) => {}) {
   const photos = n > MAX_PHOTOS ? null : await readChosen(chosen, { limit: MAX_PHOTOS + 1 });
   if (!photos || photos.length > MAX_PHOTOS) return toast(t("gallery.credit.limit", { limit: MAX_PHOTOS }));
   if (!photos.length || document.querySelector("dialog[open]")) return; // a second click came before the response
@@ -35,7 +35,7 @@ export async function creditChosen(chosen, n, failed) {
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "credit-title", "aria-describedby": "credit-help" },
     el("h2", { id: "credit-title" }, t("gallery.credit.title", { n: photos.length })),
-    el("p", { id: "credit-help" }, t("gallery.credit.help")),
+    el("p", { id: "credit-help" }, t("gallery.credit.help"), " ", t("photo.embeddedCredits")),
     el(
       "form",
       { onsubmit },
