@@ -135,6 +135,12 @@ async def test_a_double_click_decides_one_photo(held: PageService, page: Page) -
     await _shown(page, "photo-1")
     await page.get_by_role("button", name="Reject", exact=True).dblclick()
     await expect(page.get_by_role("heading", name="Reason for rejection")).to_be_visible()
+    blocklist = page.get_by_role("checkbox", name="Add to the blocklist")
+    await expect(blocklist).not_to_be_checked()  # it appeared under the pointer
+    await page.get_by_text("Add to the blocklist").click()
+    await expect(blocklist).to_be_checked()
+    await blocklist.press("Space")
+    await expect(blocklist).not_to_be_checked()
     await page.get_by_role("button", name="Violence").dblclick()
     await _shown(page, "photo-2")
     await _waiting(page, 4)

@@ -31,14 +31,15 @@ export function rejectForm(own, settle, stay) {
     return true;
   }
 
-  // A double click on "Reject" chooses no reason.
+  // A double click on "Reject" chooses neither a reason nor the blocklist.
+  const isNewPress = (event) => event.detail < 2 && pressedAt(event) > since;
   const row = (reason, n) =>
     el(
       "li",
       {},
       el(
         "button",
-        { type: "button", onclick: (event) => event.detail < 2 && pressedAt(event) > since && send(reason) },
+        { type: "button", onclick: (event) => isNewPress(event) && send(reason) },
         el("kbd", { "aria-hidden": "true" }, n + 1),
         el("span", {}, reason),
       ),
@@ -55,7 +56,7 @@ export function rejectForm(own, settle, stay) {
     // A reason submits the form, so this option comes first.
     el(
       "label",
-      { class: "choice" },
+      { class: "choice", onclick: (event) => isNewPress(event) || event.preventDefault() },
       keep,
       el("span", {}, el("b", {}, t("review.keepOut")), el("small", {}, t("review.keepOutHelp"))),
       el("kbd", { "aria-hidden": "true" }, "K"),

@@ -51,6 +51,7 @@ export function singleView(_, id) {
     state.form = rejectForm(state.reasons, settle, cancel);
     renderer.draw();
     renderer.focus(".reasons button");
+    state.form.node.querySelector("ul").scrollIntoView({ block: "nearest" });
     return true;
   }
 
