@@ -47,7 +47,7 @@ CHECKS = (
 
 
 @pytest.mark.timeout(LIMIT_S + 60)
-@pytest.mark.parametrize("ids", ["made up", "of a photo"])  # the latter where there is an id
+@pytest.mark.parametrize("ids", ["made up", pytest.param("of a photo", marks=pytest.mark.long)])
 async def test_no_request_causes_an_undocumented_response(
     fleet: Fleet, tmp_path: Path, ids: str
 ) -> None:
