@@ -74,6 +74,7 @@ async def test_the_broker_is_killed_under_50_photos_and_no_role_restarts(
         await watcher.until_queues_empty()
 
 
+@pytest.mark.long
 async def test_api_serves_during_a_broker_outage(fleet: Fleet, servers: EmbeddedServers) -> None:
     """Kubernetes keeps its replicas in the Service: uploads, status and pictures keep working."""
     replicas = await asyncio.gather(*(fleet.start_api(environment=QUICK_PRESETS) for _ in range(2)))
@@ -141,6 +142,7 @@ async def test_a_connection_closed_by_force_loses_no_photo_in_progress(
     assert (api.process.returncode, stage.process.returncode) == (None, None)
 
 
+@pytest.mark.long
 async def test_without_the_broker_photos_can_be_deleted_but_queues_not_counted(
     fleet: Fleet, space: Space, servers: EmbeddedServers
 ) -> None:

@@ -43,6 +43,7 @@ async def test_only_detect_waits_for_its_model(fleet: Fleet, tmp_path: Path) -> 
     assert not _warnings(role)
 
 
+@pytest.mark.long
 async def test_photo_to_blur_finishes_when_another_process_installs_the_face_model(
     fleet: Fleet, tmp_path: Path
 ) -> None:

@@ -130,6 +130,7 @@ async def test_photos_that_are_older_than_the_database_are_named(
     assert {v["photo_id"] for v in report["violations"]} == {late}
 
 
+@pytest.mark.long
 async def test_missing_files_are_replaced_from_the_archive_and_by_another_run(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:

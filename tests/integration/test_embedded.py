@@ -403,6 +403,7 @@ async def test_a_moved_folder_opens_with_its_data_under_any_name(
     assert "badarg" not in log.read_text()  # how Erlang fails on a path beyond Latin-1
 
 
+@pytest.mark.long
 async def test_other_processes_find_the_servers(tmp_path: Path) -> None:
     environment = {**os.environ, "PYTHONPATH": PYTHONPATH, "PHOTO_EMBEDDED_PORT": "23000"}
     data = tmp_path / "private data"
