@@ -7,6 +7,7 @@ import socket
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -176,12 +177,12 @@ def test_pid_1_handles_sigterm_during_startup(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     statuses: list[int] = []
-    monkeypatch.setattr(os, "_exit", statuses.append)
     before = signal.getsignal(signal.SIGTERM)
     try:
         run(monkeypatch, "--version")
         assert signal.getsignal(signal.SIGTERM) is before
-        monkeypatch.setattr(os, "getpid", lambda: 1)
+        # Only in this module: with another pid, PyMongo's threads drop their open connections.
+        monkeypatch.setattr(cli, "os", SimpleNamespace(getpid=lambda: 1, _exit=statuses.append))
         run(monkeypatch, "--version")
         signal.raise_signal(signal.SIGTERM)
     finally:
