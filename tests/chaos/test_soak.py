@@ -20,6 +20,8 @@ BROKEN: Final = ROOT / "tests" / "broken"
 QUICK: Final = Path(__file__).with_name("quick_soak")
 WITHIN_S: Final = 240  # a busy machine; at rest it takes a minute
 
+pytestmark = pytest.mark.long
+
 
 @dataclass(frozen=True, slots=True)
 class Soak:
@@ -79,7 +81,7 @@ def _left_behind(folder: Path) -> list[str]:
 @pytest.mark.parametrize(
     ("mode", "servers", "changes"),
     [
-        pytest.param((), {"broker", "mongo"}, None, id="separate", marks=pytest.mark.long),
+        pytest.param((), {"broker", "mongo"}, None, id="separate"),
         pytest.param(
             ("--fused", "--s3", "--reprocess"), {"broker", "mongo", "s3"}, QUICK, id="fused-s3"
         ),
@@ -101,7 +103,6 @@ async def test_60_photos_survive_killed_workers_and_servers(
     assert _left_behind(tmp_path / "soak") == []
 
 
-@pytest.mark.long
 async def test_a_pipeline_with_one_broken_line_fails_the_proof(tmp_path: Path) -> None:
     """Both run concurrently, because the soak waits a while before it reports a stuck photo."""
     # This seed kills both stages and the API while photos come in.
@@ -126,7 +127,6 @@ def _message_locations(soak: Soak) -> set[str]:
     return {photo["where"].rpartition(", ")[2] for photo in soak.report["stuck"]}
 
 
-@pytest.mark.long
 async def test_an_interrupted_soak_leaves_neither_process_nor_file(tmp_path: Path) -> None:
     folder = tmp_path / "soak"
     process = await _start(folder, "--photos", "500", "--seed", "1")

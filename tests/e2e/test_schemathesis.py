@@ -15,6 +15,7 @@ from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet, RoleProcess
 
 SEED = "20250601"
+EXAMPLES = "40"  # for each operation
 LIMIT_S = 240
 PAUSE = "/queues/{stage}"
 
@@ -45,17 +46,11 @@ CHECKS = (
 )
 
 
+@pytest.mark.long
 @pytest.mark.timeout(LIMIT_S + 60)
-@pytest.mark.parametrize(
-    ("ids", "examples"),  # examples for each operation
-    [
-        ("made up", 10),
-        pytest.param("made up", 40, marks=pytest.mark.long),
-        pytest.param("of a photo", 40, marks=pytest.mark.long),
-    ],
-)
+@pytest.mark.parametrize("ids", ["made up", "of a photo"])
 async def test_no_request_causes_an_undocumented_response(
-    fleet: Fleet, tmp_path: Path, ids: str, examples: int
+    fleet: Fleet, tmp_path: Path, ids: str
 ) -> None:
     environment = {"PHOTO_UNDERSTANDING": "search"}  # or else `about` and `similar` return 503
     api = await fleet.start_api("api,workers,search,reconcile", environment=environment)
@@ -68,21 +63,21 @@ async def test_no_request_causes_an_undocumented_response(
     if ids == "of a photo":
         configuration.write_text(f'{CONFIGURATION}[parameters]\n"path.id" = "{photo_id}"\n')
         operations = ("--include-path-regex", "{id}")
-    status, report = await _run(api, tmp_path, examples, *operations)
+    status, report = await _run(api, tmp_path, *operations)
     sys.stdout.write(report)  # pytest shows it with a failure
     assert status == 0, "schemathesis found something; its report is among the captured output"
     if ids == "made up":
-        status, report = await _run(api, tmp_path, examples, "--include-path", PAUSE)
+        status, report = await _run(api, tmp_path, "--include-path", PAUSE)
         assert status == 0, report
     async with fleet.http.get(f"{api.url}/readyz") as response:
         assert response.status == 200
 
 
-async def _run(api: RoleProcess, folder: Path, examples: int, *operations: str) -> tuple[int, str]:
+async def _run(api: RoleProcess, folder: Path, *operations: str) -> tuple[int, str]:
     process = await asyncio.create_subprocess_exec(
         *(sys.executable, "-c", COMMAND, "run", f"{api.url}/openapi.json"),
         *("--checks", ",".join(CHECKS)),
-        *("--seed", SEED, "--max-examples", str(examples), "--generation-database", "none"),
+        *("--seed", SEED, "--max-examples", EXAMPLES, "--generation-database", "none"),
         *("--workers", "1", "--continue-on-failure", "--no-color"),
         *("--request-timeout", "30", *operations),
         cwd=folder,

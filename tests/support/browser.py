@@ -100,19 +100,17 @@ def watch(page: Page) -> Seen:
     return seen
 
 
-async def violations(
-    page: Page, *, within: str | None = None, rules: Sequence[str] | None = None
-) -> list[str]:
-    """Return the accessibility rules that *page* breaks, of all or of these *rules*."""
+async def violations(page: Page, *, within: str | None = None) -> list[str]:
+    """Return the accessibility rules that *page* breaks."""
     if not await page.evaluate("'axe' in window"):
         await page.evaluate(AXE.read_text())  # the Content-Security-Policy forbids a script tag
     found: list[str] = await page.evaluate(
-        """async ([within, rules]) => {
-          const options = {resultTypes: ["violations"], ...(rules && {runOnly: rules})};
+        """async within => {
+          const options = {resultTypes: ["violations"]};
           const {violations} = await axe.run(within ?? document, options);
           return violations.map(({id, nodes}) => `${id}: ${nodes.map(node => node.target)}`);
         }""",
-        [within, rules],
+        within,
     )
     return found
 

@@ -15,8 +15,7 @@ PRESETS = """\
 gate = "hold"
 detect = { review = 0.1, block = 0.9 }
 """
-LAYOUT_RULES = ("color-contrast", "scrollable-region-focusable", "target-size")
-"""The rules whose result depends on the layout."""
+LANGUAGES = ("en-GB", "es-MX")
 WIDTHS = (320, 390, 640, 1280, 1920)
 """The third is a window of 1280 pixels at a zoom of 200 %."""
 DARK = "dark"
@@ -25,14 +24,6 @@ GO_TO = """route => new Promise(shown => {
   addEventListener("hashchange", () => shown(), {once: true});
   location.hash = `#/${route}`;
 })"""
-
-Checks = dict[str, dict[int | str, tuple[str, ...] | None]]
-"""By language and width (or in the dark) the rules to check; None for all."""
-ESSENTIAL: Checks = {
-    "en-GB": {320: None, 1280: LAYOUT_RULES, DARK: ("color-contrast",)},
-    "es-MX": {320: LAYOUT_RULES, 640: LAYOUT_RULES},
-}
-ALL: Checks = {language: dict.fromkeys((*WIDTHS, DARK)) for language in ESSENTIAL}
 
 
 class View(NamedTuple):
@@ -131,16 +122,9 @@ async def _overflows(page: Page) -> list[str]:
     return found
 
 
-@pytest.mark.parametrize(
-    "checks",
-    [
-        pytest.param(ESSENTIAL, id="essential"),
-        pytest.param(ALL, id="all", marks=[pytest.mark.long, pytest.mark.timeout(1800)]),
-    ],
-)
-async def test_all_views_are_accessible(
-    fleet: Fleet, browser: Browser, tmp_path: Path, checks: Checks
-) -> None:
+@pytest.mark.long
+@pytest.mark.timeout(1800)
+async def test_all_views_are_accessible(fleet: Fleet, browser: Browser, tmp_path: Path) -> None:
     presets = tmp_path / "presets.toml"
     presets.write_text(PRESETS)
     api = await fleet.start_api(
@@ -149,18 +133,18 @@ async def test_all_views_are_accessible(
     )
     views = await _fill(fleet, api, tmp_path)
     found, complaints = [], []
-    for language, rules_by_width in checks.items():
+    for language in LANGUAGES:
         async with await browser.new_context(locale=language, reduced_motion="reduce") as context:
             page = await context.new_page()
             seen = watch(page)
             for view in views:
                 await _open(page, api.url, view, language)
-                for width, rules in rules_by_width.items():
+                for width in (*WIDTHS, DARK):
                     if width == DARK:
                         await page.emulate_media(color_scheme="dark")
                     else:
                         await page.set_viewport_size({"width": int(width), "height": 800})
-                    problems = [*await violations(page, rules=rules), *await _overflows(page)]
+                    problems = [*await violations(page), *await _overflows(page)]
                     found += [
                         f"{view.route} {view.keys} in {language} at {width}: {each}"
                         for each in problems
