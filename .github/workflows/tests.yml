@@ -28,7 +28,7 @@ jobs:
     timeout-minutes: ${{ inputs.long && 180 || 60 }}
     container:
       # The Makefile installs Debian packages that Ubuntu lacks, such as chromium-headless-shell.
-      # Python is the oldest that the project supports; .ci/run adds the newest.
+      # Python is the oldest that the project supports; test-newest adds the newest.
       image: docker.io/library/python:3.11-bookworm
       # --init: tests wait until the orphans of a killed process are gone.
       # --cap-add: tests run the sandbox as another user, and inspect processes in /proc.
@@ -61,5 +61,7 @@ jobs:
             'src/photo_pipeline/tools/embedded/mongod.py', 'tests/support/programs.py') }}
       - if: ${{ !inputs.long }}
         run: .ci/run
+      - if: ${{ !inputs.long }}
+        run: make test-newest
       - if: ${{ inputs.long }}
         run: make test-long
