@@ -22,15 +22,17 @@ from aiohttp import FormData
 from bson import json_util
 
 from photo_pipeline.storage.mongo.client import Database
-from released.releases import LATEST_FIRST, RELEASES
+from released.releases import LATEST_FIRST, RELEASES, latest_first, older, since
+from support.owners import Caller, http_session
 from support.paths import SAMPLES
 from support.servers.commands import NO_UNDERSTANDING, run_command
 from support.servers.processes import Fleet, RoleProcess, Space
+from support.tus import CAT, TusClient
 from support.waiting import until
 from support.webhook_receiver import Receiver, receiving
 
 SIGNATURE = re.compile(r"[?&]exp=\d+&sig=\w+")
-SHORT_LIVED = ("idempotency_keys", "sessions", "upload_addresses")
+SHORT_LIVED = ("idempotency_keys", "resumable_uploads", "sessions", "tokens", "upload_addresses")
 CORRECTED = {(release, "for_sale"): ["for_sale.srcset.jpeg"] for release in ("4a95f8c", "69338d9")}
 """These releases offered the blurred copy of a picture without a watermark to everybody."""
 
@@ -63,7 +65,7 @@ class Stored:
         """Put files and documents into *space*, as old as if the release had stopped just now."""
         photos = self.folder / "photos"
         if space.objects is None:
-            shutil.copytree(photos, space.storage)
+            shutil.copytree(photos, space.storage, copy_function=shutil.copy)
         else:  # with the same keys; release 0.1.0 had no photos in S3
             for path in filter(Path.is_file, photos.rglob("*")):
                 obstore.put(space.objects, str(path.relative_to(photos)), path.read_bytes())
@@ -244,8 +246,25 @@ async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
     assert await database["vectors"].find_one({"_id": stored.photos["done"]["id"]})
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("stored", RELEASES[-1:], indirect=True)
+@pytest.mark.parametrize("stored", latest_first(since("91d38d4")), indirect=True)
+async def test_tokens_work_and_uploads_resume(stored: Stored, fleet: Fleet) -> None:
+    api = await fleet.start_api("api,workers,reconcile", environment=stored.settings)
+    async with http_session() as http:
+        owner = Caller(http, api.url, stored.responses["token"])
+        listed = await owner.json("/photos")
+        own = {photo["id"] for photo in stored.photos.values() if photo["owner"] == "ada"}
+        assert {item["id"] for item in listed["items"]} == own
+
+        uploader = TusClient(Caller(http, api.url, stored.responses["key"]))
+        path = stored.responses["resumable_upload"]
+        offset = await uploader.offset(path)
+        assert offset > 0
+        response = await uploader.patch(path, offset, CAT[offset:])
+    photo = await fleet.outcome(api, response.headers["Photo-Id"])
+    assert (photo["status"], photo["sha256"]) == ("done", sha256(CAT).hexdigest())
+
+
+@pytest.mark.parametrize("stored", older("4f10142"), indirect=True)
 async def test_reprocessing_removes_the_false_copyright(stored: Stored, fleet: Fleet) -> None:
     api = await fleet.start_api("api,workers,reconcile", environment=stored.settings)
     key = {"PHOTO_API_KEY": stored.responses["key"]}

@@ -14,7 +14,7 @@ import pytest
 
 from photo_pipeline.client import Client
 from released.pin import unpack
-from released.releases import LATEST_FIRST
+from released.releases import LATEST_FIRST, latest_first, older, since
 from support.paths import SAMPLES
 from support.servers.commands import NO_UNDERSTANDING, run_command
 from support.servers.processes import Fleet, Space
@@ -94,9 +94,23 @@ async def _verified(space: Space) -> int:
     return int(json.loads(verified.output)["photos"])
 
 
-@pytest.mark.long
+@pytest.mark.parametrize("released", latest_first(since("91d38d4")), indirect=True)
+async def test_versions_replace_a_photo_together(fleet: Fleet, released: Path) -> None:
+    new, old = await asyncio.gather(
+        fleet.start_api("api,resize"), fleet.start_api("api,watermark,detect", source=released)
+    )
+    photo_id = await fleet.upload(new, SAMPLES / PHOTOS[0])
+    await fleet.outcome(new, photo_id)
+    for api, other, name in ((new, old, PHOTOS[1]), (old, new, PHOTOS[0])):
+        file = SAMPLES / name
+        await Client(api.url).replace(photo_id, file)
+        photo = await Client(other.url).wait(photo_id)
+        assert photo.replacement.status == "done"
+        assert await Client(other.url).picture(photo_id, "original") == file.read_bytes()
+
+
 # Not the two builds of 0.1.0, which need the upgrade page's rollback step for photo.edited.
-@pytest.mark.parametrize("released", LATEST_FIRST[:-2], indirect=True)
+@pytest.mark.parametrize("released", older("69338d9", "4f10142"), indirect=True)
 async def test_released_processes_serve_a_replaced_photo_but_replace_none(
     fleet: Fleet, released: Path
 ) -> None:

@@ -18,7 +18,7 @@ from PIL import Image
 from photo_pipeline.client import Client
 from photo_pipeline.storage.mongo.client import Database
 from released.pin import unpack
-from released.releases import RELEASES
+from released.releases import LATEST_FIRST
 from support import manual
 from support.guides import UNDERSTANDING, Reader
 from support.paths import SAMPLES
@@ -26,14 +26,14 @@ from support.servers.processes import Fleet, Served, Space
 from support.waiting import until
 
 pytestmark = [
-    pytest.mark.long,
     pytest.mark.usefixtures("photos_in_files"),
-    pytest.mark.parametrize("release", [release.name for release in RELEASES]),
+    pytest.mark.parametrize("release", LATEST_FIRST, indirect=True),
 ]
 
 PAGE = manual.page("operations/upgrade")
 VERSION_0_1 = ("68c151b", "4a95f8c")
 VERSION_0_2 = "69338d9"
+VERSION_0_3 = "4f10142"
 WORKERS = "resize,watermark,detect,reconcile,monitor"
 CAT, COFFEE, PERSON = (SAMPLES / f"{name}.jpg" for name in ("cat-small", "coffee-gps", "astronaut"))
 BROWSER = {"Accept": "image/avif,image/webp,*/*"}
@@ -52,6 +52,11 @@ resize.metadata.keep = ["title"]
 watermark.owner_logo = true
 detect.rules.pets = ["a cat"]
 """
+
+
+@pytest.fixture
+def release(request: pytest.FixtureRequest) -> str:
+    return request.param.name
 
 
 @pytest.fixture
@@ -136,8 +141,10 @@ async def test_upgrade_keeps_photos_and_adds_features(
     assert await until(lambda: _found(operator, "/photos?about=a cat")) == [ids["cat"]]
     assert await _until_made(operator, cat["srcset_auto"].split()[0], BROWSER) == ("AVIF", 160)
 
-    commands = re.findall(r"`(photo-pipeline .*?)`", manual.section(PAGE, "From 0.3.0"))
-    await operator.run("\n".join((*commands, "photo-pipeline verify")))
+    if release in {*VERSION_0_1, VERSION_0_2, VERSION_0_3}:
+        commands = re.findall(r"`(photo-pipeline .*?)`", manual.section(PAGE, "From 0.3.0"))
+        await operator.run("\n".join(commands))
+    await operator.run("photo-pipeline verify")
     assert await _found(operator, "/photos?outdated=true") == []
     assert await _found(operator, "/review") == [ids["held"]]
 

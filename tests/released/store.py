@@ -23,9 +23,10 @@ from motor.motor_asyncio import AsyncIOMotorClient
 from PIL import Image
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
+from support import tus
 from support.certificates import make_certificate
 from support.paths import SAMPLES
-from support.servers.processes import Fleet, Space, new_space
+from support.servers.processes import Fleet, RoleProcess, Space, new_space
 from support.waiting import until
 from support.webhook_receiver import Receiver, receiving
 
@@ -98,6 +99,7 @@ async def _use(
         "rejected": await fleet.upload(api, coffee, preset="small", owner="ada"),
         "cropped": await fleet.upload(api, cat, preset="small", owner="ada"),
         "erased": await fleet.upload(api, cat, preset="small", owner="bob", caption="Bob's cat"),
+        "replaced": await fleet.upload(api, cat, preset="small", owner="ada", title="First file"),
     }
     headers = {"Idempotency-Key": "of-a-release"}
     again = await call("POST", "/upload/", data=_form(cat, preset="small"), headers=headers)
@@ -107,6 +109,10 @@ async def _use(
     ids["from_page"] = used["id"]
     await fleet.outcomes(api, list(ids.values()))
     await _change(call, ids)
+    await call("PUT", f"/photos/{ids['replaced']}/original", data=_form(person))
+    await call("GET", f"/photos/{ids['done']}/w160-1x1")
+    token = await call("POST", "/tokens", json={"owner": "ada", "scopes": ["upload", "read"]})
+    resumable_upload = await _interrupt_an_upload(fleet, api)
     wanted = {"action": "reprocess", "photos": {"id": ids["reprocessed"]}, "to": "small"}
     await call("POST", "/jobs", json=wanted)
     await call("DELETE", "/owners/bob")
@@ -115,7 +121,7 @@ async def _use(
         return {job["state"] for job in (await call("GET", "/jobs"))["items"]} == {"done"}
 
     await until(jobs_are_done)
-    await fleet.outcomes(api, [ids["reprocessed"], ids["cropped"]])
+    await fleet.outcomes(api, [ids["reprocessed"], ids["cropped"], ids["replaced"]])
     async with fleet.http.post(f"{api.url}/session") as response:
         cookie = {name: morsel.value for name, morsel in response.cookies.items()}
 
@@ -126,6 +132,7 @@ async def _use(
 
     await until(lambda: called("reprocessed", 2))
     await until(lambda: called("cropped", 2))
+    await until(lambda: called("replaced", 2))
     # The last event reaches one of the two receivers, and then waits for a process.
     receiver.responses["/missed"] = deque(web.Response(status=500) for _ in range(100))
     ids["late"] = await fleet.upload(api, cat, preset="small")
@@ -145,6 +152,8 @@ async def _use(
         "idempotency_key": headers["Idempotency-Key"],
         "cookie": cookie,
         "address": unused,
+        "token": token["token"],
+        "resumable_upload": resumable_upload,
         "photos": documents,
         "lists": lists,
     }
@@ -162,6 +171,20 @@ async def _change(call: Callable[..., Awaitable[Any]], ids: dict[str, str]) -> N
     await call("DELETE", f"/photos/{ids['deleted']}")
     await call("PATCH", f"/photos/{ids['done']}", json={"headline": "A cat", "keywords": ["pet"]})
     await call("POST", "/known", json={"label": "spam", "pictures": [{"sha256": "0" * 64}]})
+
+
+async def _interrupt_an_upload(fleet: Fleet, api: RoleProcess) -> str:
+    """Send the first bytes of a resumable upload, and return its path."""
+    headers = {
+        **tus.VERSION,
+        **tus.BYTES,
+        "Upload-Length": str(len(tus.CAT)),
+        "Upload-Metadata": tus.metadata(filename="resumed.jpg", preset="small"),
+    }
+    url = f"{api.url}/tus/"
+    async with fleet.http.post(url, headers=headers, data=tus.CAT[:1000]) as response:
+        assert response.status == 201, await response.text()
+        return response.headers["Location"]
 
 
 def _make_files(home: Path) -> tuple[Path, Path, Path, Path]:

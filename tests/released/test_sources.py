@@ -16,7 +16,7 @@ from photo_pipeline import stages, subscribers
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
 from photo_pipeline.moved_names import MOVED, PREFIX
-from released.releases import FOLDER, RELEASES, latest_first, lines_of
+from released.releases import FOLDER, RELEASES, lines_of
 from support.paths import SAMPLES
 
 SAMPLE = SAMPLES / "astronaut.jpg"
@@ -53,7 +53,7 @@ def todays() -> dict[str, Output]:
     return outputs
 
 
-@pytest.mark.parametrize("release", latest_first(WITH_BUILT_IN_STAGES))
+@pytest.mark.parametrize("release", WITH_BUILT_IN_STAGES, ids=lambda release: release.name)
 @may_use_old_names
 def test_released_stages_match_the_current_ones(release: Path, todays: dict[str, Output]) -> None:
     pictures = {ORIGINAL: SAMPLE.read_bytes()}
