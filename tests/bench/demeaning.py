@@ -13,12 +13,12 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
+from generators.fit_demeaning import photo_vectors, read_sections
 from photo_pipeline.detectors.inference.siglip import text_vector
 from photo_pipeline.search.demeaning import PERSON_FILE, classifier, is_demeaning
 from photo_pipeline.search.index import Classifier, Vector, VectorIndex, mean_vector
 from photo_pipeline.search.server import min_cosine
 from photo_pipeline.settings.sections import SearchSettings
-from support.fit_demeaning import photo_vectors, read_sections
 
 
 def _index(folder: Path) -> VectorIndex:

@@ -28,9 +28,9 @@ LARGE = SAMPLES / "dandelion-16mp.jpg"
 LOAD = 60  # large photos: more than can finish while containers are being killed
 SLOW_S = 300  # two CPUs for twenty containers
 BROKER_TESTS = (
-    "tests/integration/test_broker.py",
-    "tests/integration/test_fakes.py",
-    "tests/e2e/test_pipeline.py",
+    "tests/integration/broker/test_broker.py",
+    "tests/integration/broker/test_fakes.py",
+    "tests/e2e/pipeline/test_pipeline.py",
 )
 
 

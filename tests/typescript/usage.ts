@@ -1,4 +1,4 @@
-// tests/e2e/test_generated_clients.py compiles this with the generated types, and calls `use`.
+// tests/e2e/contracts/test_generated_clients.py compiles this with the generated types, and calls `use`.
 import createClient from "openapi-fetch";
 import type { components, paths, webhooks } from "./api.d.ts";
 

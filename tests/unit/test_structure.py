@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import photo_pipeline
+from support.paths import ROOT
 
 PACKAGE = Path(photo_pipeline.__file__).parent
 MAX_MODULES_PER_FOLDER = 16
@@ -66,8 +67,11 @@ def test_cycle_through_function_level_import_is_found(tmp_path: Path, statement:
     assert set(_find_cycle(_parse(package))) == {"app.a", "app.b"}
 
 
-def test_no_folder_has_too_many_modules():
-    counts = Counter(path.parent for path in PACKAGE.rglob("*.py") if path.stem != "__init__")
+@pytest.mark.parametrize(
+    ("root", "pattern"), [(PACKAGE, "*.py"), (ROOT / "tests", "test_*.py")], ids=["source", "tests"]
+)
+def test_no_folder_has_too_many_modules(root, pattern):
+    counts = Counter(path.parent for path in root.rglob(pattern) if path.stem != "__init__")
     crowded = {str(folder): n for folder, n in counts.items() if n > MAX_MODULES_PER_FOLDER}
     assert crowded == {}, "group these modules by subject, in subfolders"
 

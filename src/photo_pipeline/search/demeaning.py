@@ -1,7 +1,7 @@
 """Recognize demeaning texts and photos of people, so that a search never pairs the two.
 
 The model ranks ordinary people as matches for insults. Two linear classifiers on its vectors make
-the decisions; ``tests/support/fit_demeaning.py`` fits them, and ``tests/bench/demeaning.py``
+the decisions; ``tests/generators/fit_demeaning.py`` fits them, and ``tests/bench/demeaning.py``
 measures them. Toxicity models would be another large download, and often flag identity words.
 """
 

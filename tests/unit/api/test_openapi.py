@@ -145,7 +145,7 @@ def test_response_examples_match_their_schemas(document: dict[str, Any]) -> None
 
 
 def test_recorded_responses_match_their_models() -> None:
-    """If not, a model has changed: run tests/support/record_examples.py."""
+    """If not, a model has changed: run tests/generators/record_examples.py."""
     used = {"streamStatus", "streamAll", "streamEvents 200", "getLiveness 200"}
     used |= {"getReadiness 200", "getReadiness 503"}  # the others without a model
     for endpoint in all_endpoints():

@@ -1,4 +1,4 @@
-"""What the start pages and guides quote exists in the code. tests/e2e/test_docs.py follows them."""
+"""What the start pages and guides quote exists in the code. tests/e2e/manual follows them."""
 
 import re
 import tomllib

@@ -1,4 +1,4 @@
-"""The word list for demeaning texts. ``e2e/test_best_matches.py`` runs the classifiers."""
+"""The word list for demeaning texts. ``e2e/search/test_best_matches.py`` runs the classifiers."""
 
 import numpy as np
 import pytest

@@ -13,7 +13,7 @@ from photo_pipeline.api.contract.schemas import Json
 EXAMPLES: Final[Json] = json.loads(
     files("photo_pipeline").joinpath("api", "contract", "examples.json").read_text("utf-8")
 )
-"""Responses of a real run, by operation id and status; see tests/support/record_examples.py."""
+"""Responses of a real run, by operation id and status; see tests/generators/record_examples.py."""
 
 # The OpenAPI tags, which group the endpoints.
 PHOTOS: Final = "photos"

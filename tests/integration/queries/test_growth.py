@@ -1,7 +1,7 @@
 """The cost of each query depends on its results, not on the number of status documents.
 
 MongoDB's profiler reports the actual queries. To run it by hand, with timings:
-``TEST_DOCUMENTS=1000000 pytest tests/integration/test_growth.py --timeout=0 --log-cli-level=info``.
+``TEST_DOCUMENTS=1000000 pytest THIS_FILE --timeout=0 --log-cli-level=info``.
 """
 
 import logging

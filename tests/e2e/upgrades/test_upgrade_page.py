@@ -134,12 +134,7 @@ async def test_upgrade_keeps_photos_and_adds_features(
     assert await _found(operator, "/review") == [ids["held"]]
     counts = await operator.get("/counts")
     assert (counts["photos"]["done"], counts["dead_letters"]) == (len(listed), 0)
-    assert (await fleet.status(operator, ids["web"]))["camera"]
-    cat = await fleet.status(operator, ids["cat"])
-    assert "cat" in {tag["name"] for tag in cat["detection"]["tags"]}
-    assert ids["cat"] in await _found(operator, "/photos?label=cat")
-    assert await until(lambda: _found(operator, "/photos?about=a cat")) == [ids["cat"]]
-    assert await _until_made(operator, cat["srcset_auto"].split()[0], BROWSER) == ("AVIF", 160)
+    await _check_newer_features(fleet, operator, ids)
 
     if release in {*VERSION_0_1, VERSION_0_2, VERSION_0_3}:
         commands = re.findall(r"`(photo-pipeline .*?)`", manual.section(PAGE, "From 0.3.0"))
@@ -153,6 +148,15 @@ async def test_upgrade_keeps_photos_and_adds_features(
         return records == {(ids[kind], kind) for kind in ("rejected", "deleted")}
 
     await until(are_recorded)
+
+
+async def _check_newer_features(fleet: Fleet, api: Served, ids: dict[str, str]) -> None:
+    assert (await fleet.status(api, ids["web"]))["camera"]
+    cat = await fleet.status(api, ids["cat"])
+    assert "cat" in {tag["name"] for tag in cat["detection"]["tags"]}
+    assert ids["cat"] in await _found(api, "/photos?label=cat")
+    assert await until(lambda: _found(api, "/photos?about=a cat")) == [ids["cat"]]
+    assert await _until_made(api, cat["srcset_auto"].split()[0], BROWSER) == ("AVIF", 160)
 
 
 async def test_rollback_keeps_photos_that_used_new_features(

@@ -3,7 +3,7 @@
 Scores depend on the processor. Debian's qemu-user emulates one without VNNI, but very slowly, and
 not for child processes:
 
-    qemu-x86_64 -cpu Haswell .venv/bin/python -m pytest --timeout=0 tests/unit/stages/test_tags.py
+    qemu-x86_64 -cpu Haswell .venv/bin/python -m pytest --timeout=0 THIS_FILE
 """
 
 import re
@@ -14,13 +14,13 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from generators.embed_vocabulary import embed
 from photo_pipeline.detectors.inference.siglip import LOGIT_BIAS, LOGIT_SCALE, text_vector
 from photo_pipeline.detectors.tags import BONUS, WordVectors, select_tags, word_vectors
 from photo_pipeline.detectors.vocabulary import Word, vocabulary
 from photo_pipeline.domain.search.terms import SearchTerms, as_tag
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.stages.detect import STAGE, DetectParameters, detect
-from support.embed_vocabulary import embed
 from support.paths import SAMPLES
 from support.pictures import save
 

@@ -1,6 +1,6 @@
 """Fit the classifiers of ``search/demeaning.py``, and write them into the package.
 
-``python tests/support/fit_demeaning.py [FOLDER]`` fits the classifier of texts to
+``python tests/generators/fit_demeaning.py [FOLDER]`` fits the classifier of texts to
 ``demeaning_phrases.txt``, which takes the text model and two minutes of CPU. With FOLDER, it also
 fits the classifier of photos to the subfolders ``people`` and ``others``. The packaged one was
 fitted to 76 and 102 photos, mostly from COCO and ImageNet; ``others`` had 18 of apes and monkeys.

@@ -1,6 +1,6 @@
 """Record the examples of the API's documentation from a real run.
 
-``python tests/support/record_examples.py`` starts the whole pipeline on embedded servers, sends
+``python tests/generators/record_examples.py`` starts the whole pipeline on embedded servers, sends
 the requests below, and writes the responses to ``examples.json`` in the package, by operation id
 and status.
 """

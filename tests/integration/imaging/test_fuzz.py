@@ -16,10 +16,10 @@ from photo_pipeline.settings import MIB, WorkSettings
 from photo_pipeline.stages.resize import ResizeParameters
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
 from support.fakes.executor import run_one
-from support.paths import SAMPLES
+from support.paths import ROOT, SAMPLES
 from support.pictures import gaussian_noise, save
 
-GOLDEN = Path(__file__).parents[1] / "golden"
+GOLDEN = ROOT / "tests" / "golden"
 SEED = 20_261_124  # seed and case number reproduce a failure
 CHILDREN = 2
 LIMIT_S = 10.0

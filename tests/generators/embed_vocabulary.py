@@ -1,6 +1,6 @@
 """Compute the vectors of the words for tags, and write them to ``vocabulary.npy`` in the package.
 
-``python tests/support/embed_vocabulary.py`` needs the text model (``PHOTO_UNDERSTANDING=search
+``python tests/generators/embed_vocabulary.py`` needs the text model (``PHOTO_UNDERSTANDING=search
 photo-pipeline download-models``) and a minute of CPU. It keeps the vectors of unchanged phrases:
 delete the file when the model or TEMPLATES change.
 """
