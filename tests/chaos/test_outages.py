@@ -163,7 +163,7 @@ async def test_without_the_broker_photos_can_be_deleted_but_queues_not_counted(
     async with fleet.http.delete(f"{api.url}/photos/{photo_id}") as response:
         assert response.status == 202
 
-    async def erased() -> bool:
+    def erased() -> bool:
         return space.files() == []
 
     await until(erased)
@@ -310,7 +310,7 @@ async def test_a_memory_alarm_delays_photos_and_loses_none(
         async with memory_alarm(servers):
             ids += [await fleet.upload(api, PHOTO) for _ in range(5)]
 
-            async def timed_out() -> bool:
+            def timed_out() -> bool:
                 return "background.interrupted" in api.log.read_text()
 
             await until(timed_out, within_s=60)

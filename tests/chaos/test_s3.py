@@ -111,7 +111,7 @@ async def _reports(fleet: Fleet, role: RoleProcess, reason: str, *, check: str =
     return False
 
 
-async def _logged(role: RoleProcess, event: str) -> bool:
+def _logged(role: RoleProcess, event: str) -> bool:
     return event in role.log.read_text()
 
 

@@ -132,7 +132,7 @@ async def test_an_interrupted_soak_leaves_neither_process_nor_file(tmp_path: Pat
     process = await _start(folder, "--photos", "500", "--seed", "1")
     try:
 
-        async def fleet_runs() -> bool:
+        def fleet_runs() -> bool:
             return sum("--role" in line for line in _left_behind(folder)) > 3
 
         await until(fleet_runs, within_s=60)

@@ -112,13 +112,13 @@ def _assert_same(frames: list[dict[str, Any]], document: dict[str, Any]) -> None
     assert changes == [{k: v for k, v in e.items() if v is not None} for e in document["timeline"]]
 
 
-async def _all_have(followers: list[Any], fact: Any) -> bool:
+def _all_have(followers: list[Any], fact: Any) -> bool:
     return all(map(fact, followers))
 
 
-async def _ended(followers: list[Follower], count: int) -> bool:
+def _ended(followers: list[Follower], count: int) -> bool:
     return sum(follower.ended for follower in followers) >= count
 
 
-async def _complete(of_all: list[FollowerOfAll], documents: list[dict[str, Any]]) -> bool:
+def _complete(of_all: list[FollowerOfAll], documents: list[dict[str, Any]]) -> bool:
     return all(len(one.seen[d["id"]]) >= d["revision"] for one in of_all for d in documents)

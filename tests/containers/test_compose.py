@@ -142,7 +142,7 @@ async def test_every_outcome_is_archived(stack: Stack, client: Fleet) -> None:
     assert (await client.outcome(stack, photo_id))["status"] == "done"
     (archive,) = stack.containers("archive")
 
-    async def kept() -> bool:
+    def kept() -> bool:
         folder = "/var/lib/photo-pipeline/archive"
         return photo_id in run("docker", "exec", archive["Id"], "find", folder)
 

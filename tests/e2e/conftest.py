@@ -6,6 +6,7 @@ import pytest
 from playwright.async_api import Browser, Page
 
 from support.browser import SHORT_LIVED_PAGES, Seen, chromium, watch
+from support.webhook_receiver import Receiver, receiving
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -33,3 +34,10 @@ async def page(browser: Browser) -> AsyncIterator[Page]:
 @pytest.fixture
 def seen(page: Page) -> Seen:
     return watch(page)
+
+
+@pytest.fixture
+async def receiver() -> AsyncIterator[Receiver]:
+    """Run a webhook receiver on the loopback network, which the service must be allowed to call."""
+    async with receiving() as receiver:
+        yield receiver

@@ -125,7 +125,7 @@ async def _use(
     async with fleet.http.post(f"{api.url}/session") as response:
         cookie = {name: morsel.value for name, morsel in response.cookies.items()}
 
-    async def called(name: str, times: int) -> bool:
+    def called(name: str, times: int) -> bool:
         photo = ids[name].encode()
         calls = [call.path for call in receiver.calls if photo in call.body]
         return calls.count("/heard") == times <= calls.count("/missed")

@@ -1,25 +1,13 @@
 """Requests that any release accepted are accepted; those that all refused are refused."""
 
-from collections.abc import AsyncIterator
-
-import pytest
-from aiohttp.test_utils import TestClient, TestServer
-
 from photo_pipeline.imaging.decode.opening import open_upright
 from released.releases import lines_of
 from released.request_cases import Upload, file_cases, other_cases, send
-from support.api import Client, api_over
-from support.pipeline import World
+from support.api import Client
 
 CORRECTED = {"GET /photos?page=2"}
 """Lists refuse unknown parameters, because a filter without effect gave a wrong result."""
 ACCEPTED = lines_of("requests.txt") - CORRECTED
-
-
-@pytest.fixture
-async def client() -> AsyncIterator[Client]:
-    async with TestClient(TestServer(api_over(World()))) as client:
-        yield client
 
 
 async def test_fields_headers_and_queries_are_accepted_as_before(client: Client) -> None:

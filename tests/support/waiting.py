@@ -1,6 +1,7 @@
 """Wait for a condition with a deadline, instead of sleeping."""
 
 import asyncio
+import inspect
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
@@ -11,13 +12,18 @@ DEADLINE_S = 60.0
 
 
 async def until(
-    fact: Callable[[], Awaitable[T]], *, within_s: float = DEADLINE_S, interval_s: float = 0.05
+    fact: Callable[[], T | Awaitable[T]], *, within_s: float = DEADLINE_S, interval_s: float = 0.05
 ) -> T:
-    """Return the first true result of *fact*; fail when there is none in time."""
+    """Return the first true result of *fact*; fail when there is none in time.
+
+    *fact* may be a plain or an async function.
+    """
     loop = asyncio.get_running_loop()
     deadline = loop.time() + within_s
     while True:
-        result = await fact()
+        result = fact()
+        if inspect.isawaitable(result):
+            result = await result
         if result:
             return result
         if loop.time() > deadline:

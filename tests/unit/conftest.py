@@ -1,11 +1,3 @@
-"""Fixtures of tests without servers."""
+"""Fixtures of tests with fake stores and a fake broker."""
 
-import pytest
-
-from support.pipeline import World
-
-
-@pytest.fixture
-def world() -> World:
-    """Return a pipeline of small stages, with fake stores and a fake broker."""
-    return World()
+from support.fakes.fixtures import app, client, photo, world  # noqa: F401

@@ -28,13 +28,6 @@ def text_of(plans: Plans) -> str:
     return str(plans.presets.named("shop").stages["watermark"]["text"])
 
 
-async def eventually(fact: Callable[[], object]) -> None:
-    async def check() -> object:
-        return fact()
-
-    await until(check, interval_s=0.005)
-
-
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
     """Return the path of a file in a folder like those that Kubernetes mounts."""
@@ -79,7 +72,7 @@ async def test_changed_file_is_used(
 ) -> None:
     assert text_of(plans) == "old"
     save(path, shop("new"))
-    await eventually(lambda: text_of(plans) == "new")
+    await until(lambda: text_of(plans) == "new")
 
 
 async def test_changed_logo_is_used(settings: Settings, path: Path) -> None:
@@ -88,7 +81,7 @@ async def test_changed_logo_is_used(settings: Settings, path: Path) -> None:
     async with following_presets_file(settings) as plans:
         before = plans.presets.named("shop").version
         Image.new("RGB", (20, 20), "blue").save(path.with_name("logo.png"))
-        await eventually(lambda: plans.presets.named("shop").version != before)
+        await until(lambda: plans.presets.named("shop").version != before)
 
 
 @pytest.mark.parametrize(
@@ -109,10 +102,10 @@ async def test_invalid_file_is_logged_once_and_presets_stay(
             path.unlink()
         else:
             replace(path, content)
-        await eventually(lambda: logs)
+        await until(lambda: logs)
         assert text_of(plans) == "old"
         replace(path, shop("new"))
-        await eventually(lambda: text_of(plans) == "new")
+        await until(lambda: text_of(plans) == "new")
     assert [entry["event"] for entry in logs] == ["presets.invalid", "presets.loaded"]
     assert error in logs[0]["error"]
 
@@ -131,7 +124,7 @@ async def test_valid_half_of_a_file_is_not_used(
     monkeypatch.setattr(presets_reload, "read_presets_file", read_while_written)
     with structlog.testing.capture_logs() as logs:
         async with following_presets_file(settings) as plans:
-            await eventually(lambda: text_of(plans) == "new")
+            await until(lambda: text_of(plans) == "new")
     assert [entry["event"] for entry in logs] == ["presets.loaded"]
 
 
@@ -149,4 +142,4 @@ async def test_sighup_reloads_presets_and_keys(
         path.write_text(shop("new"))
         keys.write_text(key_line("new", [Scope.READ], make_key()))
         os.kill(os.getpid(), signal.SIGHUP)
-        await eventually(lambda: text_of(plans) == keyring.keys[0].name == "new")
+        await until(lambda: text_of(plans) == keyring.keys[0].name == "new")

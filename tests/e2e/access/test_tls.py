@@ -74,7 +74,7 @@ async def test_servers_of_an_unknown_ca_are_not_trusted(
 
         reason = "its certificate is from an unknown authority"
 
-        async def refuses() -> bool:
+        def refuses() -> bool:
             return reason in api.log.read_text()
 
         await until(refuses)

@@ -101,7 +101,7 @@ async def _sizes_outlast_their_clients(
     finally:
         child.resume()
 
-    async def are_stored() -> bool:
+    def are_stored() -> bool:
         return names <= {file.name for file in space.files()}
 
     await until(are_stored)

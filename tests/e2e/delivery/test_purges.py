@@ -99,7 +99,7 @@ async def test_waiting_events_are_counted_and_lose_erased_data(
     refused = len(broken_receiver.calls)
     broken_receiver.responses.clear()
 
-    async def delivered() -> set[tuple[str, str]]:
+    def delivered() -> set[tuple[str, str]]:
         events = [json.loads(call.body) for call in broken_receiver.calls[refused:]]
         return (
             {(event["photo_id"], event["type"]) for event in events} if len(events) > 1 else set()
@@ -107,7 +107,7 @@ async def test_waiting_events_are_counted_and_lose_erased_data(
 
     await until(delivered)
     await reaches(api, "/queues", lambda queues: notify(queues)["retrying"] == 0)
-    assert await delivered() == {(erased, "photo.deleted"), (given, "photo.rejected")}
+    assert delivered() == {(erased, "photo.deleted"), (given, "photo.rejected")}
     for call in broken_receiver.calls[refused:]:
         assert b"wombat" not in call.body
         assert b"quokka" not in call.body

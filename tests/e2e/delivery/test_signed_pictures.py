@@ -125,7 +125,7 @@ async def test_every_reader_gets_working_urls(
         for rendition in photo["renditions"]:
             assert await refusal(fleet, api.url + rendition["url"]) is None, name
 
-    async def archived() -> list[Path]:
+    def archived() -> list[Path]:
         return [*(tmp_path / "archive").glob("**/status.json")]
 
     (path,) = await until(archived)

@@ -69,7 +69,7 @@ async def test_only_watermarked_pictures_are_served_and_offered(
             assert len(await response.read()) == rendition["bytes"]
 
     # The archive is private: it has everything.
-    async def archived() -> bool:
+    def archived() -> bool:
         return any(root.rglob("status.json"))
 
     await until(archived)

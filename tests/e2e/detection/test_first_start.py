@@ -80,7 +80,7 @@ async def test_sigterm_ends_the_download(fleet: Fleet, tmp_path: Path) -> None:
         environment = hub.environment(tmp_path) | NO_TIMEOUTS
         role = await fleet.start("detect", environment=environment, forked=False)
 
-        async def partial_files() -> list[Path]:
+        def partial_files() -> list[Path]:
             return [path for path in tmp_path.rglob("*.incomplete") if path.stat().st_size]
 
         await until(partial_files)
@@ -99,7 +99,7 @@ async def test_photos_finish_without_labels_until_a_retry_gets_the_model(
         document = await fleet.outcome(role, await fleet.upload(role, PHOTO))
         return document["detection"]["detectors"]["labels"]
 
-    async def arrived() -> bool:
+    def arrived() -> bool:
         return "model.arrived" in role.log.read_text()
 
     async with mock_hub() as hub:
@@ -114,7 +114,7 @@ async def test_photos_finish_without_labels_until_a_retry_gets_the_model(
 
 @pytest.mark.long
 async def test_sigterm_ends_the_wait_for_a_retry(fleet: Fleet, tmp_path: Path) -> None:
-    async def failed() -> bool:
+    def failed() -> bool:
         return "model.download_failed" in role.log.read_text()
 
     async with mock_hub("429") as hub:

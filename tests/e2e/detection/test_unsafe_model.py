@@ -50,7 +50,7 @@ async def test_sigterm_ends_the_download(fleet: Fleet, tmp_path: Path) -> None:
         environment = hub.environment(tmp_path) | {"PHOTO_UNSAFE_MODEL": "zoo/animals"}
         role = await fleet.start("detect", environment=environment, ready=False, forked=False)
 
-        async def is_downloading() -> bool:
+        def is_downloading() -> bool:
             return bool(hub.requested)
 
         await until(is_downloading)

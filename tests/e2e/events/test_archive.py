@@ -5,7 +5,6 @@ import json
 import re
 from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import replace
 from datetime import timedelta
 from hashlib import sha256
 from pathlib import Path
@@ -22,16 +21,11 @@ from support.archived import stored
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, Space
-from support.servers.quick_presets import QUICK_PRESETS
+from support.servers.quick_presets import space_with_quick_presets  # noqa: F401
 from support.waiting import until
 
 SMALL = SAMPLES / "cat-small.jpg"
 OTHER = SAMPLES / "coffee-gps.jpg"
-
-
-@pytest.fixture
-def space(space: Space) -> Space:
-    return replace(space, environment={**space.environment, **QUICK_PRESETS})
 
 
 @pytest.fixture
@@ -50,7 +44,7 @@ def _entry(root: Path, document: dict[str, Any]) -> Path:
 
 
 async def _until_archived(root: Path, documents: Iterable[dict[str, Any]]) -> None:
-    async def all_complete() -> bool:
+    def all_complete() -> bool:
         return all((_entry(root, d) / "status.json").exists() for d in documents)
 
     await until(all_complete)

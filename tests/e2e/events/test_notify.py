@@ -21,16 +21,10 @@ from support.paths import ROOT, SAMPLES
 from support.pipeline import TRACE, make_outcome
 from support.servers.processes import Fleet, Space
 from support.waiting import until
-from support.webhook_receiver import Call, Receiver, receiving
+from support.webhook_receiver import Call, Receiver
 
 SECRET = "whsec_c2VjcmV0IG9mIDI0IHJhbmRvbSBieXRl"  # noqa: S105
 ATTEMPTS = 4  # the first and one after each of the space's retry delays
-
-
-@pytest.fixture
-async def receiver() -> AsyncIterator[Receiver]:
-    async with receiving() as receiver:
-        yield receiver
 
 
 @pytest.fixture
@@ -107,7 +101,7 @@ async def _notify_and_wait(watcher: Watcher, receiver: Receiver, path: str) -> N
     event = make_outcome()
     await watcher.publish(event)
 
-    async def called() -> bool:
+    def called() -> bool:
         return event.encode() in {call.body for call in receiver.to(path)}
 
     await until(called)
@@ -265,13 +259,13 @@ async def test_unconfigured_process_drops_no_events_of_the_others(
     events = [make_outcome() for _ in range(5)]
     await watcher.publish(*events)
 
-    async def postponed() -> bool:
+    def postponed() -> bool:
         return "PHOTO_WEBHOOK_URLS is not set here, but on" in forgetful.log.read_text()
 
     await until(postponed)
     await fleet.start("notify", environment=_to(f"{receiver.url}/hook"))
 
-    async def all_called() -> bool:
+    def all_called() -> bool:
         return {event.encode() for event in events} <= {c.body for c in receiver.to("/hook")}
 
     await until(all_called)

@@ -78,10 +78,10 @@ async def test_clients_that_never_read_are_cut_off_and_do_not_delay_others(
         ):
             unread = {unread_to_all, unread_to_one, unread_to_events}
 
-            async def all_connected() -> bool:
+            def all_connected() -> bool:
                 return unread <= peers()
 
-            async def all_cut_off() -> bool:
+            def all_cut_off() -> bool:
                 return not unread & peers()
 
             await until(all_connected)

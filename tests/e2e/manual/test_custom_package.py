@@ -108,7 +108,7 @@ async def test_a_package_adds_a_stage_and_a_subscriber(tmp_path: Path, fleet: Fl
     await fleet.upload(reader.service, ROOT / "samples" / "coffee-gps.jpg")
     service = reader.service
 
-    async def logged() -> bool:
+    def logged() -> bool:
         return "palette.found" in service.log.read_text()
 
     await until(logged)

@@ -8,26 +8,19 @@ import sys
 from asyncio.subprocess import Process
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, closing
-from dataclasses import replace
 from pathlib import Path
 
 import aio_pika
-import pytest
 from aio_pika.exceptions import ChannelClosed
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.outcome_watcher import watching_outcomes
 from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet, Space
-from support.servers.quick_presets import QUICK_PRESETS
+from support.servers.quick_presets import space_with_quick_presets  # noqa: F401
 from support.waiting import until
 
 NAMES = ("cat-small.jpg", "coffee-gps.jpg", "galaxies.webp", "fig-cutout-alpha.png")
-
-
-@pytest.fixture
-def space(space: Space) -> Space:
-    return replace(space, environment={**space.environment, **QUICK_PRESETS})
 
 
 class Program:
@@ -90,7 +83,7 @@ class Program:
         It prints before it commits, so a kill in between would repeat a line.
         """
 
-        async def enough() -> bool:
+        def enough() -> bool:
             with closing(sqlite3.connect(self.database)) as database:
                 ((done,),) = database.execute("SELECT count(*) FROM events")
             return bool(done >= len(lines))
@@ -101,7 +94,7 @@ class Program:
     async def until_complained(self, of: str) -> None:
         """Wait until it has logged the reason *of* its reconnection."""
 
-        async def complained() -> bool:
+        def complained() -> bool:
             return any("again" in x and of in x for x in self.err.read_text().splitlines())
 
         await until(complained)

@@ -85,7 +85,7 @@ async def test_build_an_app(reader: Reader, page: Page) -> None:
         "naturalWidth", 480, timeout=DEADLINE_S * 1000
     )
 
-    async def webhook_arrived() -> bool:
+    def webhook_arrived() -> bool:
         return "photo.done ada astronaut.jpg\n" in reader.printed()
 
     await until(webhook_arrived)
@@ -124,7 +124,7 @@ async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
     assert "limit" in await upload(CAT)
     assert requests == [f"POST {reader.url}/tus/"]
 
-    async def webhook_arrived() -> bool:
+    def webhook_arrived() -> bool:
         return f"photo.done {photo.id}\n" in reader.printed()
 
     await until(webhook_arrived)

@@ -41,7 +41,7 @@ async def site(tmp_path: Path) -> AsyncIterator[Site]:
     command += ["--port", port, "--service-port", service_port]
     process = await asyncio.create_subprocess_exec(*die_with_parent([*map(str, command)]))
 
-    async def listening() -> bool:
+    def listening() -> bool:
         assert process.returncode is None
         return not is_free(port)
 
@@ -154,7 +154,7 @@ async def test_users_publish_their_own_photos_and_leave(
     with pytest.raises(RefusedError, match="check PHOTO_API_KEY"):
         await clients["Ada Lovelace"].search()
 
-    async def only_one_original_is_left() -> bool:
+    def only_one_original_is_left() -> bool:
         files = (site.data / "photos" / "originals").rglob("*")
         return sum(path.is_file() for path in files) == 1
 

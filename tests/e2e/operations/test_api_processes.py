@@ -91,7 +91,7 @@ async def test_processes_share_the_port_and_stop_together(
         async with to_child.get("/metrics") as response:
             assert 'process_resident_memory_bytes{process="0"}' in await response.text()
 
-        async def is_closed() -> bool:
+        def is_closed() -> bool:
             return is_free(port)
 
         async def slow_photo() -> AsyncIterator[bytes]:
@@ -127,7 +127,7 @@ async def test_a_hung_child_is_replaced(space: Space, monkeypatch: pytest.Monkey
         hung = psutil.Process(await asyncio.wait_for(responding.get(), 120))
         hung.suspend()
 
-        async def has_ended() -> bool:
+        def has_ended() -> bool:
             return not _is_running(hung.pid)
 
         with monkeypatch.context() as patch:  # the healthy replacement gets the usual patience
@@ -167,7 +167,7 @@ async def test_children_end_when_the_parent_is_killed(fleet: Fleet) -> None:
     child = _child(parent)
     parent.kill()
 
-    async def has_ended() -> bool:
+    def has_ended() -> bool:
         return not _is_running(child)
 
     await until(has_ended)

@@ -6,7 +6,6 @@ import shutil
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from dataclasses import replace
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -17,18 +16,13 @@ from photo_pipeline.storage.mongo.client import open_database
 from support.paths import SAMPLES
 from support.servers.commands import NO_UNDERSTANDING, run_command
 from support.servers.processes import Fleet, RoleProcess, Space
-from support.servers.quick_presets import QUICK_PRESETS
+from support.servers.quick_presets import space_with_quick_presets  # noqa: F401
 from support.waiting import until
 
 pytestmark = pytest.mark.usefixtures("photos_in_files")
 
 ROLES = "api,resize,watermark,detect,reconcile"
 Backup = dict[str, list[Any]]
-
-
-@pytest.fixture
-def space(space: Space) -> Space:
-    return replace(space, environment={**space.environment, **QUICK_PRESETS})
 
 
 @asynccontextmanager
@@ -143,7 +137,7 @@ async def test_missing_files_are_replaced_from_the_archive_and_by_another_run(
         ]
         before = [await fleet.outcome(api, photo) for photo in (whole, gone, lost)]
 
-        async def all_archived() -> bool:
+        def all_archived() -> bool:
             return len(list(archive.rglob("status.json"))) == len(before)
 
         await until(all_archived)

@@ -230,7 +230,7 @@ async def test_replaced_picture_stays_away_if_the_new_file_is_lost(
         await photos.upload("replaced")
         await terminal.run(back_up)
         await photos.replace("replaced", 200)
-        await until(lambda: asyncio.to_thread(list, terminal.folder.glob("archive/**/photo.png")))
+        await until(lambda: list(terminal.folder.glob("archive/**/photo.png")))
         assert await service.terminate() == 0
         for file in space.files():
             file.unlink()

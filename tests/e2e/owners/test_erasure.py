@@ -103,7 +103,7 @@ class Service:
         return await until(reached, interval_s=0.2)
 
     async def is_archived(self, *ids: str) -> None:
-        async def complete() -> bool:
+        def complete() -> bool:
             entries = {f.parts[-3] for f in self.archived() if f.name == "status.json"}
             return entries >= set(ids)
 
@@ -269,7 +269,7 @@ async def test_erasure_survives_a_kill_and_wins_against_runs_and_events(
 
 
 async def until_logged(role: RoleProcess, event: str) -> None:
-    async def logged() -> bool:
+    def logged() -> bool:
         return event in role.log.read_text()
 
     await until(logged)

@@ -250,7 +250,7 @@ async def test_revocation_ends_all_access_at_every_process(apis: Apis, owner: st
         await revoked.wait()
         yield b"\0"
 
-    async def all_arriving() -> bool:
+    def all_arriving() -> bool:
         return sum(path.is_file() for path in set(apis.space.storage.rglob("*")) - earlier) == 3
 
     name = f"{owner}.jpg"

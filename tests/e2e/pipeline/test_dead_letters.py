@@ -1,7 +1,6 @@
 """A stage fails in three ways over 30 photos; after the fix, a replay completes every photo."""
 
 import json
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -12,17 +11,12 @@ from PIL import Image
 from support.broken_resize import break_resize
 from support.servers.commands import run_command
 from support.servers.processes import Fleet, RoleProcess, Space
-from support.servers.quick_presets import QUICK_PRESETS
+from support.servers.quick_presets import space_with_quick_presets  # noqa: F401
 from support.waiting import until
 
 PHOTOS = 30
 HASTY = {"PHOTO_RETRY_DELAYS_S": "0.1"}
 Json = dict[str, Any]
-
-
-@pytest.fixture
-def space(space: Space) -> Space:
-    return replace(space, environment={**space.environment, **QUICK_PRESETS})
 
 
 def _photos(folder: Path) -> list[Path]:

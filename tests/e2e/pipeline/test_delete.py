@@ -3,37 +3,22 @@
 import asyncio
 import json
 import signal
-from collections.abc import AsyncIterator
-from dataclasses import replace
 from typing import Any
 
 import aiohttp
 import psutil
-import pytest
 
 from photo_pipeline.domain.pipeline import SUBSCRIBERS
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
-from support.servers.quick_presets import QUICK_PRESETS
+from support.servers.quick_presets import space_with_quick_presets  # noqa: F401
 from support.waiting import until
-from support.webhook_receiver import Receiver, receiving
+from support.webhook_receiver import Receiver
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
 STAGES = ("resize", "watermark", "detect")
 WEBHOOK_SECRET = "whsec_c2VjcmV0IG9mIDI0IHJhbmRvbSBieXRl"  # noqa: S105
-
-
-@pytest.fixture
-def space(space: Space) -> Space:
-    return replace(space, environment={**space.environment, **QUICK_PRESETS})
-
-
-@pytest.fixture
-async def receiver() -> AsyncIterator[Receiver]:
-    """Run a webhook receiver on the loopback network, which the service may not call."""
-    async with receiving() as receiver:
-        yield receiver
 
 
 async def _delete(fleet: Fleet, api: RoleProcess, photo_id: str) -> None:
@@ -43,7 +28,7 @@ async def _delete(fleet: Fleet, api: RoleProcess, photo_id: str) -> None:
 
 
 async def _until_erased(space: Space) -> None:
-    async def erased() -> bool:
+    def erased() -> bool:
         return space.files() == []
 
     await until(erased)

@@ -145,7 +145,7 @@ async def test_killing_a_busy_stage_loses_no_photo(fleet: Fleet) -> None:
     assert [d["status"] for d in documents] == ["done"] * 3
     assert max(d["stages"][0]["attempts"] for d in documents) == 2
 
-    async def ended() -> bool:
+    def ended() -> bool:
         return all(map(_has_ended, children))
 
     await until(ended)

@@ -65,7 +65,7 @@ async def test_a_loaded_fleet_that_is_stopped_leaves_nothing_half_done(
         finishers = {s["worker"] for d in documents for s in d["stages"]}
         assert len(finishers) == 2, "nothing was left for the second fleet: there was no load"
 
-        async def all_notified() -> bool:
+        def all_notified() -> bool:
             return len({call.headers["webhook-id"] for call in receiver.calls}) > PHOTOS
 
         await until(all_notified)

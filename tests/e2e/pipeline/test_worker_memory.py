@@ -54,7 +54,7 @@ async def test_workers_return_their_memory_after_a_huge_photo(fleet: Fleet, tmp_
     await process(SAMPLES / "cat-small.jpg")
     before = {stage: resident_bytes(worker) for stage, worker in workers.items()}
 
-    async def memory_is_returned() -> bool:
+    def memory_is_returned() -> bool:
         return all(resident_bytes(workers[s]) <= MAX_GROWTH * before[s] for s in PIPELINE)
 
     for bits, small_photo in ((16, "astronaut.jpg"), (8, "coffee-gps.jpg")):

@@ -8,7 +8,6 @@ import json
 import re
 import shutil
 from asyncio import gather
-from collections.abc import AsyncIterator
 from datetime import UTC, datetime
 from functools import partial
 from hashlib import sha256
@@ -29,7 +28,7 @@ from support.servers.commands import NO_UNDERSTANDING, run_command
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.tus import CAT, TusClient
 from support.waiting import until
-from support.webhook_receiver import Receiver, receiving
+from support.webhook_receiver import Receiver
 
 SIGNATURE = re.compile(r"[?&]exp=\d+&sig=\w+")
 SHORT_LIVED = ("idempotency_keys", "resumable_uploads", "sessions", "tokens", "upload_addresses")
@@ -90,12 +89,6 @@ class Stored:
                     ),
                     routing_key=space.prefix + queue,
                 )
-
-
-@pytest.fixture
-async def receiver() -> AsyncIterator[Receiver]:
-    async with receiving() as receiver:
-        yield receiver
 
 
 @pytest.fixture(params=RELEASES, ids=lambda release: release.name)
@@ -193,7 +186,7 @@ async def test_photos_and_messages_resume(stored: Stored, fleet: Fleet, space: S
     assert (await fleet.outcome(api, ids["waiting"]))["status"] == "done"
     if "late" in ids:  # one receiver has been notified, the other has not
 
-        async def called() -> bool:
+        def called() -> bool:
             calls = [call for call in stored.receiver.calls if ids["late"].encode() in call.body]
             return [call.path for call in calls] == ["/missed"]
 

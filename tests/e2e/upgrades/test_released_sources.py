@@ -91,11 +91,11 @@ async def test_released_stages_and_subscribers_take_a_photo_to_its_outcome(
         assert document["detection"]["labels"]
         assert len(await until(lambda: receiver.received("/hook"))) == 1
         # The archive writes its status document last.
-        assert await until(lambda: asyncio.to_thread(list, archive.glob("*/*/*/*/*/status.json")))
+        assert await until(lambda: list(archive.glob("*/*/*/*/*/status.json")))
         if program.exists():
             assert "/monochrome?" in document["srcset"]["webp"]
-            await until(lambda: asyncio.to_thread(lambda: "palette.found" in api.log.read_text()))
-            await until(lambda: asyncio.to_thread(output.read_text))
+            await until(lambda: "palette.found" in api.log.read_text())
+            await until(output.read_text)
             assert output.read_text() == "photo.done cat-small.jpg\n"
 
         async with fleet.http.delete(f"{api.url}/photos/{document['id']}") as response:

@@ -57,7 +57,7 @@ async def test_versions_work_side_by_side(
     ids = [await fleet.upload(api, SAMPLES / name) for api in (old, new) for name in PHOTOS]
     for api in (old, new):
         assert [photo["status"] for photo in await fleet.outcomes(api, ids)] == ["done"] * len(ids)
-    await until(lambda: asyncio.to_thread(_archived, archive, ids, outcomes=1))
+    await until(lambda: _archived(archive, ids, outcomes=1))
 
     # Each API changes a photo that the other one has accepted.
     for api, other, again, deleted in ((old, new, ids[3], ids[2]), (new, old, ids[0], ids[1])):
@@ -73,7 +73,7 @@ async def test_versions_work_side_by_side(
             assert response.status == 202
         async with aiohttp.request("GET", picture, headers=cached) as response:
             assert response.status == 410
-    await until(lambda: asyncio.to_thread(_archived, archive, (ids[0], ids[3]), outcomes=2))
+    await until(lambda: _archived(archive, (ids[0], ids[3]), outcomes=2))
     for api in (old, new):
         async with fleet.http.get(f"{api.url}/dead") as response:
             assert (await response.json())["items"] == []

@@ -143,7 +143,7 @@ async def test_upgrade_keeps_photos_and_adds_features(
     assert await _found(operator, "/photos?outdated=true") == []
     assert await _found(operator, "/review") == [ids["held"]]
 
-    async def are_recorded() -> bool:
+    def are_recorded() -> bool:
         records = {(file.name.split(".")[0], file.name.split(".")[2]) for file in space.takedowns()}
         return records == {(ids[kind], kind) for kind in ("rejected", "deleted")}
 

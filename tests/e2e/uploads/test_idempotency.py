@@ -125,7 +125,7 @@ async def test_a_replica_is_killed_in_the_middle_of_an_upload(fleet: Fleet, spac
 
     cut = asyncio.create_task(uploads.upload(victim, endless()))
 
-    async def receiving() -> bool:
+    def receiving() -> bool:
         return bool(space.files())
 
     await until(receiving)

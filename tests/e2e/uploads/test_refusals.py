@@ -235,7 +235,7 @@ async def _post_until_response(
 async def test_a_client_that_hangs_up_leaves_nothing(api: RoleProcess, space: Space) -> None:
     kept = await _kept(space)
 
-    async def begun() -> bool:
+    def begun() -> bool:
         return space.files() != kept[0]
 
     async def clean() -> bool:

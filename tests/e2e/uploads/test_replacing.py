@@ -2,7 +2,6 @@
 
 import asyncio
 import io
-from collections.abc import Callable
 from hashlib import sha256
 from itertools import cycle
 from pathlib import Path
@@ -39,10 +38,6 @@ def environment(tmp_path: Path) -> dict[str, str]:
     return {"PHOTO_API_KEYS": KEYS, "PHOTO_PRESETS_FILE": str(tmp_path / "presets.toml")}
 
 
-async def eventually(condition: Callable[[], bool]) -> None:
-    await until(lambda: asyncio.to_thread(condition))
-
-
 async def refusal(client: Client, photo_id: str, data: bytes) -> str:
     with pytest.raises(RefusedError) as refused:
         await client.replace(photo_id, data)
@@ -67,8 +62,8 @@ async def test_a_photo_from_its_replacement_to_its_erasure(
         id_ = (await client.upload(OLD, name="photo.jpg", title="Typed")).id
         old = await client.wait(id_)
         await client.picture(id_, "w320.jpg")
-        await eventually(lambda: any("size-" in str(file) for file in space.files()))
-        await eventually(lambda: any(file.name == "status.json" for file in files_in(archive)))
+        await until(lambda: any("size-" in str(file) for file in space.files()))
+        await until(lambda: any(file.name == "status.json" for file in files_in(archive)))
 
         for scopes in (["upload", "read"], ["edit", "read"]):
             limited = Client(api.url, (await back_end.token("ada", scopes=scopes)).secret)
@@ -99,12 +94,12 @@ async def test_a_photo_from_its_replacement_to_its_erasure(
             "bytes": len(NEW),
         }.items()
         assert await refusal(client, id_, b"refused before it is read") == "daily_limit"
-        await eventually(lambda: id_ in "".join(cdn.purged))
+        await until(lambda: id_ in "".join(cdn.purged))
 
         def archived() -> set[bytes]:
             return {file.read_bytes() for file in files_in(archive) if file.name == "photo.jpg"}
 
-        await eventually(lambda: archived() == {OLD, NEW})
+        await until(lambda: archived() == {OLD, NEW})
         operator = Client(api.url, OPERATOR)
         await operator.wait_for_job((await operator.erase_owner("ada")).id)
     assert [file for file in (*space.files(), *files_in(archive)) if id_ in file.parts] == []

@@ -51,7 +51,7 @@ async def test_interrupted_import_creates_each_photo_once(
         )
 
     async def imported(part: float) -> None:
-        async def enough() -> bool:
+        def enough() -> bool:
             return journal.exists() and journal.read_bytes().count(b"\n") >= part * photos
 
         await until(enough, within_s=TIMEOUT_S)

@@ -121,7 +121,7 @@ async def test_web_ui_finishes_despite_cuts_a_kill_and_a_reload(
 ) -> None:
     bad = await BadConnection.start(fleet, tmp_path)
 
-    async def is_under_way() -> bool:
+    def is_under_way() -> bool:
         return bad.proxy.sent > 20 * MB
 
     async with bad.proxy.running():

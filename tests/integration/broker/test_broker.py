@@ -336,7 +336,7 @@ async def test_listener_receives_every_status_event(broker: Broker) -> None:
         event = latest_event(make_photo())
         await broker.publisher.status(event, trace=Trace(TRACE))
 
-        async def received() -> bool:
+        def received() -> bool:
             return bool(bodies)
 
         await until(received)

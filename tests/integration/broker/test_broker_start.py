@@ -69,7 +69,7 @@ async def test_reconcile_reports_an_outage_but_not_a_slow_start(
     monkeypatch.setattr(reconcile, "LINK_TIMEOUT_S", 0)
     link = Link(f"amqp://127.0.0.1:{closed_port}/", "tested", NOTHING, None, confirms=False)
 
-    async def has_warned() -> bool:
+    def has_warned() -> bool:
         return _warnings(lines) == ["broker.unreachable"]
 
     async with open_resources(settings) as resources:

@@ -48,7 +48,7 @@ async def _send(broker: Broker, count: int = 1) -> None:
         await broker.publisher.work(first_message(make_photo(STAGES)), trace=Trace(TRACE))
 
 
-async def _seen(broker: Broker, count: int) -> bool:
+def _seen(broker: Broker, count: int) -> bool:
     return len(broker.seen) >= count
 
 

@@ -1,11 +1,11 @@
 """Sidecar manifests are served like their renditions."""
 
-from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
 import pytest
-from aiohttp.test_utils import TestClient, TestServer
+from aiohttp import web
+from aiohttp.test_utils import TestClient
 
 from photo_pipeline.content_credentials.certificate import read_certificate
 from photo_pipeline.content_credentials.manifest import is_unchanged
@@ -29,9 +29,8 @@ def world(tmp_path: Path) -> World:
 
 
 @pytest.fixture
-async def client(world: World) -> AsyncIterator[TestClient[Any, Any]]:
-    async with TestClient(TestServer(api_over(world, public_url=PUBLIC_URL))) as client:
-        yield client
+def app(world: World) -> web.Application:
+    return api_over(world, public_url=PUBLIC_URL)
 
 
 async def done(world: World, **preset: Any) -> Photo:

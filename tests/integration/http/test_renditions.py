@@ -1,37 +1,15 @@
 """Serving files that change, vanish or fail mid-response; with fakes and real HTTP."""
 
-from collections.abc import AsyncIterator
-
 import aiohttp
 import pytest
-from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.errors import BlobUnavailableError
 from photo_pipeline.storage.blobs import CHUNK_BYTES, Fetched
-from support.api import Client, api_over
+from support.api import Client
 from support.fakes.blobs import FakeBlobs
-from support.pipeline import STAGES, World, make_photo
-
-
-@pytest.fixture
-def world() -> World:
-    return World()
-
-
-@pytest.fixture
-async def photo(world: World) -> Photo:
-    photo = make_photo()
-    await world.accept(photo)
-    await world.run()
-    return await world.photos.get(photo.id)
-
-
-@pytest.fixture
-async def client(world: World) -> AsyncIterator[Client]:
-    async with TestClient(TestServer(api_over(world))) as client:
-        yield client
+from support.pipeline import STAGES, World
 
 
 def _changed() -> Preset:

@@ -304,7 +304,7 @@ async def test_no_connection_stays_open_to_a_receiver_that_does_not_read() -> No
         with pytest.raises(WebhookFailedError, match="no response in time"):
             await send(f"http://{OUTSIDE}:{port}/", b" " * 20_000_000, HEADERS)
 
-        async def closed() -> bool:
+        def closed() -> bool:
             ours = psutil.Process().net_connections("tcp4")
             return not [c for c in ours if c.raddr and c.raddr.port == port]
 

@@ -209,7 +209,7 @@ async def test_a_cancelled_start_leaves_nothing_running(tmp_path: Path) -> None:
         async with embedded_servers(tmp_path):
             pytest.fail("a start that takes no time")
 
-    async def both_run() -> bool:
+    def both_run() -> bool:
         names = {name for _, name in at_work_in(tmp_path)}
         return {"beam.smp", "mongod"} <= names
 
@@ -219,7 +219,7 @@ async def test_a_cancelled_start_leaves_nothing_running(tmp_path: Path) -> None:
     with pytest.raises(asyncio.CancelledError):
         await start
 
-    async def none_runs() -> bool:
+    def none_runs() -> bool:
         return not at_work_in(tmp_path)
 
     await until(none_runs)  # Erlang's helper processes exit a moment later
@@ -498,7 +498,7 @@ def at_work_in(folder: Path) -> set[tuple[int, str]]:
     }
 
 
-async def nothing_in(folder: Path) -> bool:
+def nothing_in(folder: Path) -> bool:
     return not at_work_in(folder)
 
 

@@ -375,7 +375,7 @@ async def test_an_upload_cancelled_during_a_write_leaves_nothing(
             await upload.write(b"bytes")
             await upload.written()
 
-    async def nothing() -> bool:
+    def nothing() -> bool:
         return _files(tmp_path) == []
 
     task = asyncio.create_task(receive())

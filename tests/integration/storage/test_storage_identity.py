@@ -5,7 +5,6 @@ import errno
 import os
 import random
 import shutil
-from collections.abc import AsyncIterator
 from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
@@ -33,12 +32,6 @@ from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.servers.s3 import S3Server
 from support.stored_photos import finished_photo, small_photo
-
-
-@pytest.fixture
-async def database(settings: Settings) -> AsyncIterator[Database]:
-    async with open_database(settings.store.mongo_url) as database:
-        yield database
 
 
 def _role(database: Database, folder: Path) -> StorageIdentity:

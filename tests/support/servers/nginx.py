@@ -58,7 +58,7 @@ async def running_nginx(
         *(NGINX, "-p", str(folder), "-c", "nginx.conf", "-e", str(log))
     )
 
-    async def listening() -> bool:
+    def listening() -> bool:
         assert process.returncode is None, log.read_text()
         return not is_free(port)
 

@@ -38,7 +38,7 @@ async def running_varnish(
             stderr=output,
         )
 
-    async def listening() -> bool:
+    def listening() -> bool:
         assert process.returncode is None, log.read_text()
         return "Child starts" in log.read_text() and not is_free(purge_port)
 

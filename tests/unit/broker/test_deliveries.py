@@ -45,7 +45,7 @@ def _in_flight(handler: Handler, handling_s: float = DEADLINE_S, grace_s: float 
 
 
 async def _deliver(in_flight: InFlight, channel: Channel) -> None:
-    async def idle() -> bool:
+    def idle() -> bool:
         return len(in_flight) == 0
 
     await in_flight.on_message(channel.message())

@@ -47,7 +47,7 @@ async def test_progress_is_published_after_the_interval(monkeypatch: pytest.Monk
     for photo_id in "abc":
         hints.add(progress(photo_id), trace=Trace(TRACE))
 
-    async def all_published() -> bool:
+    def all_published() -> bool:
         return sum(map(len, published)) == 3
 
     await until(all_published)

@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator, Iterator, Mapping
 from typing import Any
 
 import pytest
-from aiohttp import FormData, WSServerHandshakeError
+from aiohttp import FormData, WSServerHandshakeError, web
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.contract.openapi.document import openapi_document
@@ -15,7 +15,7 @@ from photo_pipeline.api.http.origins import EXPOSED, METHODS
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.urls.public_url import PublicUrl
 from support.api import PHOTO, Client, api_over
-from support.pipeline import World, make_photo
+from support.pipeline import World
 
 GALLERY = "https://gallery.example"
 OTHER = "https://other.example"
@@ -34,18 +34,8 @@ def _calls() -> Iterator[tuple[str, str, Mapping[str, Any]]]:
 
 
 @pytest.fixture
-async def photo(world: World) -> Photo:
-    photo = make_photo()
-    await world.accept(photo)
-    await world.run()
-    return await world.photos.get(photo.id)
-
-
-@pytest.fixture
-async def client(world: World) -> AsyncIterator[Client]:
-    app = api_over(world, public_url=PUBLIC, allowed_origins=(GALLERY,))
-    async with TestClient(TestServer(app)) as client:
-        yield client
+def app(world: World) -> web.Application:
+    return api_over(world, public_url=PUBLIC, allowed_origins=(GALLERY,))
 
 
 @pytest.fixture(scope="module")

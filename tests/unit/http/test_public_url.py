@@ -2,12 +2,11 @@
 
 import json
 import re
-from collections.abc import AsyncIterator
 from typing import Any
 from urllib.parse import urljoin
 
 import pytest
-from aiohttp import FormData
+from aiohttp import FormData, web
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.domain.messages import deletion_event, outcome_of_run, verdict_events
@@ -31,9 +30,8 @@ async def world() -> World:
 
 
 @pytest.fixture
-async def client(world: World) -> AsyncIterator[Client]:
-    async with TestClient(TestServer(api_over(world, public_url=PUBLIC))) as client:
-        yield client
+def app(world: World) -> web.Application:
+    return api_over(world, public_url=PUBLIC)
 
 
 @pytest.fixture

@@ -18,14 +18,6 @@ FIRST_RUN_DONE = (1, PhotoStatus.DONE)
 
 
 @pytest.fixture
-async def photo(world: World) -> Photo:
-    photo = make_photo()
-    await world.accept(photo)
-    await world.run()
-    return await world.photos.get(photo.id)
-
-
-@pytest.fixture
 def jobs() -> FakeJobs:
     return FakeJobs()
 

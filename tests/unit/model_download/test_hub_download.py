@@ -147,7 +147,7 @@ async def test_command_resumes_after_a_kill_and_shows_a_bar(hub, folder) -> None
     killed = await asyncio.create_subprocess_exec(*COMMAND, env=environment, stderr=terminal)
     shown = bytearray()
 
-    async def begun() -> bool:
+    def begun() -> bool:
         with suppress(BlockingIOError):
             shown.extend(os.read(ours, 2**16))
         return b"/18.8 MB" in shown and partial.exists() and partial.stat().st_size > 0

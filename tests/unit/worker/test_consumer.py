@@ -22,12 +22,8 @@ from photo_pipeline.errors import (
 )
 from photo_pipeline.worker.consumer import MAX_STARTS
 from support.fakes.faults import FaultInjector, ProcessKilled
-from support.pipeline import DELAYS_S, WAYS, World, make_photo
-
-
-@pytest.fixture(params=[False, True, "slow"], ids=WAYS)
-def world(request: pytest.FixtureRequest) -> World:
-    return World(fused=request.param)
+from support.fakes.fixtures import world_in_every_way  # noqa: F401
+from support.pipeline import DELAYS_S, World, make_photo
 
 
 async def test_a_photo_goes_through_every_stage(world: World) -> None:

@@ -27,8 +27,9 @@ from photo_pipeline.storage.sizes import MAX_CUSTOM_SIZES
 from photo_pipeline.worker import on_demand
 from photo_pipeline.worker.on_demand import Sizes
 from photo_pipeline.worker.sandbox.executor import Step
+from support.fakes.fixtures import photo_with_sizes  # noqa: F401
 from support.fakes.stores import FakeSizeUses
-from support.pipeline import World, resizable_photo
+from support.pipeline import World
 from support.waiting import until
 
 
@@ -75,16 +76,11 @@ def stored(world: World) -> set[str]:
 
 
 async def run_until_stored(sizes: Sizes, world: World, name: str) -> None:
-    async def is_stored() -> bool:
+    def is_stored() -> bool:
         return name in stored(world)
 
     async with run_in_background(sizes.run()):
         await until(is_stored)
-
-
-@pytest.fixture
-async def photo(world: World) -> Photo:
-    return await resizable_photo(world)
 
 
 @pytest.fixture

@@ -12,7 +12,8 @@ from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import BlobUnavailableError, UnreadableImageError
 from support.fakes.blobs import FakeBlobs
 from support.fakes.faults import FaultInjector
-from support.pipeline import FUSED, STAGES, WAYS, World, make_photo
+from support.fakes.fixtures import world_in_every_way  # noqa: F401
+from support.pipeline import FUSED, STAGES, World, make_photo
 
 
 def _preset(**suffixes: str) -> Preset:
@@ -42,11 +43,6 @@ async def _again(world: World, photo: Photo, preset: Preset, stage: str | None =
     assert again.status is PhotoStatus.DONE
     assert {r.key for r in again.renditions} | {again.original} == set(world.blobs.data)
     return again
-
-
-@pytest.fixture(params=[False, True, "slow"], ids=WAYS)
-def world(request: pytest.FixtureRequest) -> World:
-    return World(fused=request.param)
 
 
 async def test_an_unchanged_recipe_makes_nothing_again(world: World) -> None:

@@ -39,7 +39,7 @@ async def _open(page: Page, held: PageService) -> None:
 
 
 async def _decided(held: PageService, number: int) -> None:
-    async def sent() -> bool:
+    def sent() -> bool:
         return len(held.verdicts) == number
 
     await until(sent)

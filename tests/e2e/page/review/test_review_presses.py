@@ -42,7 +42,7 @@ async def _open(page: Page, held: PageService) -> None:
 
 
 async def _verdicts(held: PageService, *expected: tuple[str, str]) -> None:
-    async def sent() -> bool:
+    def sent() -> bool:
         return len(held.verdicts) >= len(expected)
 
     await until(sent)

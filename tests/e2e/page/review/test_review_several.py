@@ -20,7 +20,7 @@ def _approve(page: Page) -> Locator:
     return page.get_by_role("button", name="Approve")
 
 
-async def _sent(held: PageService, verdicts: int) -> bool:
+def _sent(held: PageService, verdicts: int) -> bool:
     return len(held.verdicts) >= verdicts
 
 
@@ -72,7 +72,7 @@ async def test_seen_photos_are_approved_and_undone_together(
     await page.get_by_role("button", name="Undo 9 decisions").click()
     await expect(page.locator(".grid img").first).to_have_attribute("alt", "photo-0.jpg")
 
-    async def undone() -> bool:
+    def undone() -> bool:
         return len(held.waiting) == 24
 
     await until(undone)

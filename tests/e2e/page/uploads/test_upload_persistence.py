@@ -1,13 +1,12 @@
 """A reload loses no file that was chosen."""
 
-from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
 from playwright.async_api import Page, expect
 
 from support.browser import Seen
-from support.upload_service import UploadService, upload_service
+from support.upload_service import UploadService
 from support.waiting import until
 
 FILES = 60
@@ -18,12 +17,6 @@ KEPT = """new Promise((resolve) => {
   };
 })"""
 NO_DATABASE = "IDBFactory.prototype.open = () => { throw new Error('refused'); }"
-
-
-@pytest.fixture
-async def service() -> AsyncIterator[UploadService]:
-    async with upload_service() as service:
-        yield service
 
 
 @pytest.fixture
@@ -41,7 +34,7 @@ async def _choose(page: Page, files: list[Path]) -> None:
 
 
 async def _arrived(service: UploadService, number: int) -> None:
-    async def all_there() -> bool:
+    def all_there() -> bool:
         return len(service.uploads) >= number
 
     await until(all_there)

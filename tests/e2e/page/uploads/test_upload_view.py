@@ -1,7 +1,6 @@
 """The view of a batch: its progress, its missing files, and the links to its photos."""
 
 import re
-from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
@@ -9,7 +8,7 @@ from playwright.async_api import Browser, Page, expect
 
 from support.browser import Seen
 from support.paths import SAMPLES
-from support.upload_service import UploadService, upload_service
+from support.upload_service import UploadService
 from support.waiting import until
 
 PHONE = {"width": 390, "height": 844}
@@ -20,12 +19,6 @@ IDBObjectStore.prototype.put = function (entry) {
   if (entry.file) this.transaction.abort();
   else return put.call(this, entry);
 };"""
-
-
-@pytest.fixture
-async def service() -> AsyncIterator[UploadService]:
-    async with upload_service() as service:
-        yield service
 
 
 @pytest.fixture
@@ -44,7 +37,7 @@ async def _choose(page: Page, files: list[Path], button: str = "Upload") -> None
 
 
 async def _arrived(service: UploadService, number: int) -> None:
-    async def all_there() -> bool:
+    def all_there() -> bool:
         return len(service.uploads) >= number
 
     await until(all_there)

@@ -39,7 +39,7 @@ async def test_a_changed_file_is_used(path: Path, monkeypatch: pytest.MonkeyPatc
         await until(lambda: _is(keyring, ["old", "new"]))
 
 
-async def _is(keyring: Keyring, expected: list[str]) -> bool:
+def _is(keyring: Keyring, expected: list[str]) -> bool:
     return names(keyring) == expected
 
 
@@ -73,7 +73,7 @@ async def test_a_broken_file_keeps_the_keys_and_is_reported_once(
     assert [entry["event"] for entry in logs] == ["keys.invalid", "keys.loaded"]
 
 
-async def _logged(logs: list[dict[str, object]], event: str) -> bool:
+def _logged(logs: list[dict[str, object]], event: str) -> bool:
     return any(entry["event"] == event for entry in logs)
 
 

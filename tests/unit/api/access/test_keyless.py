@@ -140,7 +140,7 @@ async def test_defaults_that_are_read_late_still_apply(
                 assert (await client.get("/photos")).status == 503  # by its own name too
                 defaults.decide(strict=strict)
 
-                async def warned() -> bool:
+                def warned() -> bool:
                     return logs[-1]["event"] == "api.open_to_everybody"
 
                 await until(warned)

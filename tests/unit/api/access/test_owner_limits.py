@@ -197,7 +197,7 @@ async def test_searches_of_an_owner_take_turns(site: Site, monkeypatch: pytest.M
             await resume.wait()
         return await summaries(selection, *others)
 
-    async def all_slots_taken() -> bool:
+    def all_slots_taken() -> bool:
         return len(begun) >= SEARCHES.running
 
     monkeypatch.setattr(site.world.photos, "summaries", slow)

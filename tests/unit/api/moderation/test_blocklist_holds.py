@@ -1,18 +1,17 @@
 """A picture that a moderator has added to the blocklist is held when it is uploaded again."""
 
 import hashlib
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 import pytest
-from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
 from photo_pipeline.errors import StoreUnavailableError
-from support.api import Client, api_over
+from support.api import Client
 from support.pipeline import WAYS, Tiny, World, make_photo, tiny_stage
 
 SPAM = 0x9C3A5F1E07D2B648
@@ -36,12 +35,6 @@ STAGES: Mapping[str, Stage[Any]] = {
 def world(request: pytest.FixtureRequest) -> World:
     """Return a pipeline with detection, in each layout of its stages."""
     return World(fused=request.param, stages=STAGES)
-
-
-@pytest.fixture
-async def client(world: World) -> AsyncIterator[Client]:
-    async with TestClient(TestServer(api_over(world))) as client:
-        yield client
 
 
 async def _process(

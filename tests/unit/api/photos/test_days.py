@@ -1,11 +1,10 @@
 """The photos of each day, in the reader's time zone."""
 
-from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
-from aiohttp.test_utils import TestClient, TestServer
+from aiohttp import web
 
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import first_id, utc_now
@@ -22,15 +21,14 @@ TIMES = [
 
 
 @pytest.fixture
-async def client() -> AsyncIterator[Client]:
+async def app() -> web.Application:
     world = World()
     for at in TIMES:
         await world.photos.insert(make_photo(id=first_id(at)))
     deleted = make_photo(id=first_id(TIMES[-1] + timedelta(days=1)))
     await world.photos.insert(deleted)
     await world.photos.apply(deleted.id, 1, changes.photo_deleted(deleted, at=utc_now()))
-    async with TestClient(TestServer(api_over(world))) as client:
-        yield client
+    return api_over(world)
 
 
 async def _get(client: Client, path: str, **query: Any) -> dict[str, Any]:

@@ -1,11 +1,10 @@
 """Labels, days and searches with translated label names."""
 
-from collections.abc import AsyncIterator
 from datetime import UTC, datetime
 from typing import Any
 
 import pytest
-from aiohttp.test_utils import TestClient, TestServer
+from aiohttp import web
 
 from photo_pipeline.domain.photo import first_id
 from photo_pipeline.domain.search.terms import SearchTerms
@@ -22,14 +21,13 @@ PHOTOS = [
 
 
 @pytest.fixture
-async def client() -> AsyncIterator[Client]:
+async def app() -> web.Application:
     world = World()
     for day, (name, tags, colours) in enumerate(PHOTOS, 1):
         found = SearchTerms(tags=tags, colours=colours)
         photo_id = first_id(datetime(2026, 12, day, tzinfo=UTC))
         await world.photos.insert(make_photo(id=photo_id, filename=name, found=found))
-    async with TestClient(TestServer(api_over(world))) as client:
-        yield client
+    return api_over(world)
 
 
 async def _get(client: Client, path: str) -> dict[str, Any]:

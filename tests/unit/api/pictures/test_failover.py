@@ -1,11 +1,10 @@
 """Which pictures are served while MongoDB has no primary, and from which record."""
 
-from collections.abc import AsyncIterator
 from dataclasses import replace
 from typing import Any
 
 import pytest
-from aiohttp.test_utils import TestClient, TestServer
+from aiohttp import web
 
 from photo_pipeline.api.access.browser_sessions import COOKIE
 from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX
@@ -23,6 +22,7 @@ from photo_pipeline.storage.blobs import size_key
 from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.urls.signed_urls import Signer
 from support.api import Client, api_over
+from support.fakes.fixtures import photo_with_sizes  # noqa: F401
 from support.fakes.photos import FakePhotos
 from support.fakes.picture_records import FakePictureRecords
 from support.pipeline import World, resizable_photo
@@ -43,18 +43,10 @@ def settings() -> HttpSettings:
 
 
 @pytest.fixture
-async def client(
-    world: World, records: FakePictureRecords, settings: HttpSettings
-) -> AsyncIterator[Client]:
+def app(world: World, records: FakePictureRecords, settings: HttpSettings) -> web.Application:
     app = api_over(world, records=records, public_url=PublicUrl(signer=SIGNER))
     app[SERVICES] = replace(app[SERVICES], settings=replace(app[SERVICES].settings, http=settings))
-    async with TestClient(TestServer(app)) as client:
-        yield client
-
-
-@pytest.fixture
-async def photo(world: World) -> Photo:
-    return await resizable_photo(world)
+    return app
 
 
 async def _fail_over(records: FakePictureRecords, *replicated: Photo) -> None:

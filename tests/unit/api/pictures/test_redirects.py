@@ -1,11 +1,11 @@
 """Pictures that clients fetch from the storage: whom the API redirects, and for how long."""
 
-from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
 from typing import Any
 
 import pytest
-from aiohttp.test_utils import TestClient, TestServer
+from aiohttp import web
+from aiohttp.test_utils import TestClient
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
@@ -30,11 +30,10 @@ class Links:
 
 
 @pytest.fixture
-async def client(world: World) -> AsyncIterator[TestClient[Any, Any]]:
+def app(world: World) -> web.Application:
     app = api_over(world, public_url=PublicUrl(signer=SIGNER))
     app[SERVICES] = replace(app[SERVICES], picture_links=Links())
-    async with TestClient(TestServer(app)) as client:
-        yield client
+    return app
 
 
 async def _done(world: World, **changes: Any) -> Photo:

@@ -1,11 +1,11 @@
 """What shared caches get: tags, one spelling of each path, and the lifetimes of pictures."""
 
-from collections.abc import AsyncIterator
 from dataclasses import replace
 from typing import Any
 
 import pytest
-from aiohttp.test_utils import TestClient, TestServer
+from aiohttp import web
+from aiohttp.test_utils import TestClient
 from yarl import URL
 
 from photo_pipeline.api.endpoints.pictures.caching import (
@@ -33,11 +33,10 @@ BOTH = HttpSettings(gated_max_age_s=200_000, cache_signed_urls=True)
 
 
 @pytest.fixture
-async def client(world: World) -> AsyncIterator[Client]:
+def app(world: World) -> web.Application:
     app = api_over(world, public_url=PublicUrl("https://example.org/api"))
     app[SERVICES] = replace(app[SERVICES], settings=replace(app[SERVICES].settings, http=GATED))
-    async with TestClient(TestServer(app)) as client:
-        yield client
+    return app
 
 
 @pytest.fixture

@@ -16,14 +16,9 @@ from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.storage.blobs import size_key
 from support.api import SETTINGS, Client, api_over
+from support.fakes.fixtures import photo_with_sizes  # noqa: F401
 from support.pipeline import World, make_photo, resizable_photo
 from support.waiting import until
-
-
-@pytest.fixture
-async def photo(world: World) -> Photo:
-    """A photo whose first stage has made a picture of 1000 x 800 pixels."""
-    return await resizable_photo(world)
 
 
 async def work(world: World) -> int:
@@ -319,7 +314,7 @@ async def test_lost_request_is_repeated_after_the_client_has_gone(
     monkeypatch.setattr(sizing, "_REPEAT_AFTER_S", (0.01,) * 10_000)
     assert (await client.get(f"/photos/{photo.id}/w320")).headers["Cache-Control"] == "no-store"
 
-    async def is_repeated() -> bool:
+    def is_repeated() -> bool:
         return len(world.publisher.queues["sizes"]) > 1
 
     await until(is_repeated)

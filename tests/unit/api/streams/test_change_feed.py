@@ -116,7 +116,7 @@ async def test_hints_in_order_are_delivered_without_reading(
     assert photos.reads == reads + REVISIONS - 1
 
 
-async def _slept(feed: ChangeFeed) -> bool:
+def _slept(feed: ChangeFeed) -> bool:
     """Return whether the feed is waiting for hints."""
     return bool(feed._hints._getters)
 
@@ -167,7 +167,7 @@ async def test_a_forgotten_photo_is_not_delivered_again(
         assert inbox.empty()
 
 
-async def _swept(feed: ChangeFeed, since: datetime) -> bool:
+def _swept(feed: ChangeFeed, since: datetime) -> bool:
     return feed._complete_until > since
 
 
@@ -185,7 +185,7 @@ async def test_sweep_precedes_hints_after_a_failure(
         for hint in hints:
             feed.offer(hint)
 
-        async def tried() -> bool:
+        def tried() -> bool:
             return photos.reads > reads + 2
 
         await until(tried)
@@ -253,7 +253,7 @@ async def test_without_clients_hints_are_dropped_and_nothing_is_read(
     assert feed._hints.empty()
     settled = asyncio.get_running_loop().time() + 0.1
 
-    async def some_sweeps_long() -> bool:
+    def some_sweeps_long() -> bool:
         return asyncio.get_running_loop().time() > settled
 
     await until(some_sweeps_long)

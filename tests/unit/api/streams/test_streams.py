@@ -167,7 +167,7 @@ async def test_events_unsubscribe_after_a_disconnect(
     await response.content.readline()
     response.close()
 
-    async def is_unsubscribed() -> bool:
+    def is_unsubscribed() -> bool:
         return not _app(client)[SERVICES].hint_router._followers
 
     await until(is_unsubscribed, within_s=5)
@@ -268,10 +268,10 @@ async def test_websocket_drops_a_client_without_pong(
     photo = await PhotoLifecycle.begin(photos)
     app = _app(client)
 
-    async def is_dropped() -> bool:
+    def is_dropped() -> bool:
         return not app[SERVICES].change_feed._inboxes and not client.server.handler.connections
 
-    async def is_subscribed() -> bool:
+    def is_subscribed() -> bool:
         return bool(app[SERVICES].change_feed._inboxes)
 
     async with _connected_without_reading(client, "/ws"):
@@ -298,10 +298,10 @@ async def test_streams_drop_a_client_that_reads_nothing(
             *chain(*app[SERVICES].hint_router._followers.values()),
         ]
 
-    async def is_waiting() -> bool:
+    def is_waiting() -> bool:
         return any(inbox._getters for inbox in inboxes())
 
-    async def is_dropped() -> bool:
+    def is_dropped() -> bool:
         return not inboxes() and not client.server.handler.connections
 
     async with _connected_without_reading(client, path.format(photo.id)):

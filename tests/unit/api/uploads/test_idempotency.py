@@ -6,8 +6,7 @@ from typing import Any
 
 import aiohttp
 import pytest
-from aiohttp import hdrs
-from aiohttp.test_utils import TestClient, TestServer
+from aiohttp import hdrs, web
 from multidict import CIMultiDict, CIMultiDictProxy
 
 from photo_pipeline.api.uploading.idempotency import MAX_KEY_LENGTH, REPLAYED, idempotency_key
@@ -94,9 +93,8 @@ def keys(world: World) -> FakeIdempotencyKeys:
 
 
 @pytest.fixture
-async def client(world: World, keys: FakeIdempotencyKeys) -> AsyncIterator[Client]:
-    async with TestClient(TestServer(api_over(world, keys))) as client:
-        yield client
+def app(world: World, keys: FakeIdempotencyKeys) -> web.Application:
+    return api_over(world, keys)
 
 
 async def _post(
@@ -174,7 +172,7 @@ class Slow:
 
 
 async def _in_progress(world: World, count: int) -> None:
-    async def reached() -> bool:
+    def reached() -> bool:
         return world.blobs.uploads_in_progress == count
 
     await until(reached)

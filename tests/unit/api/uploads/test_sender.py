@@ -1,12 +1,11 @@
 """Each key has its own limits and its own idempotency keys."""
 
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
 import pytest
-from aiohttp import FormData
-from aiohttp.test_utils import TestClient, TestServer
+from aiohttp import FormData, web
 
 from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import Keyring, Scope, key_line, make_key, parse_keys
@@ -24,7 +23,7 @@ LIMITS = KeyLimits(preset="community", max_per_day=2)
 
 
 @pytest.fixture
-async def client(world: World) -> AsyncIterator[Client]:
+def app(world: World) -> web.Application:
     lines = (
         key_line("guests", [Scope.UPLOAD], GUESTS, LIMITS),
         key_line("shop", Scope, SHOP),
@@ -34,8 +33,7 @@ async def client(world: World) -> AsyncIterator[Client]:
     app = api_over(world, access=access)
     plans = Plans(make_presets({"community": {}}, STAGES), STAGES)
     app[SERVICES] = replace(app[SERVICES], plans=plans)
-    async with TestClient(TestServer(app)) as client:
-        yield client
+    return app
 
 
 async def _post(

@@ -1,13 +1,11 @@
 """Upload URLs: what they allow, and what uses them up."""
 
 import asyncio
-from collections.abc import AsyncIterator
 from datetime import timedelta
 from typing import Any
 
 import pytest
-from aiohttp import ClientResponse, FormData, WSCloseCode
-from aiohttp.test_utils import TestClient, TestServer
+from aiohttp import ClientResponse, FormData, WSCloseCode, web
 
 from photo_pipeline.api.access import control
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key, parse_keys
@@ -25,11 +23,10 @@ OTHER_PHOTO = PHOTO + b"after the end of the picture"
 
 
 @pytest.fixture
-async def client(world: World) -> AsyncIterator[Client]:
+def app(world: World) -> web.Application:
     keys = parse_keys(key_line("shop", [Scope.UPLOAD], KEY))
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(keys))
-    async with TestClient(TestServer(api_over(world, access=access))) as client:
-        yield client
+    return api_over(world, access=access)
 
 
 async def create_url(client: Client, **body: Any) -> dict[str, Any]:

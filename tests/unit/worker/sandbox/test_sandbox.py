@@ -255,7 +255,7 @@ async def test_an_idle_child_returns_the_buffers_of_the_resampler() -> None:
         before = child.memory_info().rss
         await run_one(pool, {ORIGINAL: photo}, Step("resize", {"sizes": [100]}))
 
-        async def memory_is_returned() -> bool:
+        def memory_is_returned() -> bool:
             return child.memory_info().rss < before + MAX_IDLE_GROWTH_BYTES
 
         await until(memory_is_returned)
@@ -353,7 +353,7 @@ async def test_a_cancelled_run_ends_its_child(pool: Sandbox) -> None:
     await until(lambda: _gone(int(str(before["pid"]))))
 
 
-async def _gone(pid: int) -> bool:
+def _gone(pid: int) -> bool:
     return not psutil.pid_exists(pid)
 
 
