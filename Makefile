@@ -14,7 +14,8 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 
 .DEFAULT_GOAL := help
 .PHONY: bench byte-code check clean compose-check coverage demo docs example format help lock run servers
-.PHONY: bench-publish cluster-check image-name models test test-long test-newest test-programs test-quick
+.PHONY: bench-publish cluster-check image-name test test-long test-newest test-quick test-system
+.PHONY: always large-models quick-and-smoke small-models system-test-programs
 
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
@@ -40,19 +41,28 @@ docs: $(VENV)/.dev ## Generate the reference pages, and build the manual into bu
 	$(BIN)/zensical build --strict --clean
 	@echo "read it: $(BIN)/python -m http.server --bind 127.0.0.1 --directory build/site 8001"
 
-test: ## Run linters, type checks and all tests except the long ones
-	@$(MAKE) --no-print-directory --jobs=2 test-programs models check byte-code
-	$(BIN)/python -m pytest $(SIDE_BY_SIDE) -m "not long"
+test: servers ## Run linters, type checks, the quick tests, and the main job on real servers
+	@$(MAKE) --no-print-directory --jobs=2 check small-models byte-code
+	@$(MAKE) --no-print-directory quick-and-smoke
 
-test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the tests that need no server, browser or model; T=path runs a part
-	PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest -q -m quick \
-		$(or $(T),--numprocesses=auto --dist=loadfile tests/unit)
+test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no server, browser or model; T=path runs a part
+	$(PYTEST) -q -m quick $(or $(T),--numprocesses=auto --dist=loadfile tests/unit)
 
-test-newest: $(VENV)/.dev ## Run the quick tests on the newest supported Python
+test-newest: $(VENV)/.dev ## Run the tests of "make test" on the newest supported Python
 	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
-		$(MAKE) --no-print-directory test-quick PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
+		$(MAKE) --no-print-directory quick-and-smoke PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
 
-coverage: $(VENV)/.dev $(NODE_TOOLS) test-programs byte-code ## Measure branch coverage, also in child processes; T=path
+test-system: system-test-programs large-models byte-code ## Run the other tests: browser, large models, failures, upgrade; T=path
+	$(PYTEST) $(SIDE_BY_SIDE) -m system $(T)
+
+test-long: system-test-programs large-models byte-code ## Run the tests of sheer volume, and upgrades from older releases; T=path
+	$(PYTEST) $(SIDE_BY_SIDE) -m long $(T)
+
+# The folders are named, because every test process imports all that it collects.
+quick-and-smoke: servers $(NODE_TOOLS) small-models byte-code
+	$(PYTEST) $(SIDE_BY_SIDE) -m "quick or smoke" tests/smoke tests/unit tests/released tests/deploy
+
+coverage: system-test-programs large-models byte-code ## Measure branch coverage, also in child processes; T=path
 	$(BIN)/coverage erase
 	$(BIN)/coverage run -m pytest $(SIDE_BY_SIDE) -m "not long" $(T); tests=$$?; \
 		$(BIN)/coverage combine -q && $(BIN)/coverage html -q && $(BIN)/coverage report && exit $$tests
@@ -62,26 +72,25 @@ format: $(VENV)/.dev $(NODE_TOOLS) ## Format the code, and sort imports
 	$(BIN)/ruff format
 	$(WITH_NODE) biome check --write --linter-enabled=false
 
-# Hundreds of processes start, and may keep no byte code (PYTHONDONTWRITEBYTECODE). Errors in tests
-# are for pytest itself to report.
+# Hundreds of processes start, and may keep no byte code (PYTHONDONTWRITEBYTECODE).
 byte-code: $(VENV)/.dev
 	@$(BIN)/python -m compileall -q src
-	@PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest --collect-only -qq >/dev/null || true
 
-# Not within the time limit of the first test that needs them: 1.5 GB, once per machine.
-models: $(VENV)/.dev
+# The models are downloaded once per user, and not within the time limit of the first test.
+small-models: $(VENV)/.dev
+	@PHOTO_UNDERSTANDING=off $(BIN)/photo-pipeline download-models
+
+large-models: $(VENV)/.dev
 	@PHOTO_UNDERSTANDING=search $(BIN)/photo-pipeline download-models
 
-test-long: $(VENV)/.dev test-programs models ## Run the longest tests, which are left out of "make test"
-	@sh .ci/install-package awscli /usr/bin/aws aws
-	$(BIN)/python -m pytest $(SIDE_BY_SIDE) -m long
-
+# pytest keeps the byte code of the tests, because rewriting their assertions is slow.
+PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
 # The tests of a file share servers, so each file runs in one process, in the order of testpaths.
 # Three processes keep two cores busy, because many tests wait for servers.
 SIDE_BY_SIDE := --numprocesses=$(TEST_PROCESSES) --dist=loadfile --no-loadscope-reorder
 
 bench: $(VENV)/.bench $(VENV)/thumbor/.installed servers ## Compare the speed with thumbor, Celery and others; PARTS=names
-	@sh .ci/install-package nginx /usr/sbin/nginx nginx
+	@sh .ci/install-packages nginx
 	@PHOTO_UNDERSTANDING=tags $(BIN)/photo-pipeline download-models
 	$(BIN)/python tests/bench/run.py $(PARTS) --folder $(DATA)/bench
 
@@ -124,11 +133,11 @@ COMPILE := $(BIN)/uv pip compile -q --universal --generate-hashes --no-header \
 
 # -- set-up --------------------------------------------------------------------------------
 
-# The package is built without isolation, so that its build backend comes from a lock file too.
-$(VENV)/.python:
-	$(PYTHON) -m venv $(VENV)
-	@touch $@
+# Whatever installs something depends on this, so the system and Python are checked first.
+$(VENV)/.python: always
+	@sh .ci/make-venv "$(PYTHON)" $(VENV)
 
+# The package is built without isolation, so that its build backend comes from a lock file too.
 $(VENV)/.embedded: $(VENV)/.python $(LOCKS)/embedded.lock $(LOCKS)/build.lock pyproject.toml
 	@echo "installing Python packages: 120 MB, if they are not cached"
 	$(BIN)/python -m pip install --quiet --require-hashes -r $(LOCKS)/embedded.lock \
@@ -164,20 +173,14 @@ $(VENV)/thumbor/.installed: $(VENV)/.python $(LOCKS)/thumbor.lock
 	$(@D)/bin/python -m pip install --quiet --require-hashes -r $(LOCKS)/thumbor.lock
 	@touch $@
 
-servers: ## Install RabbitMQ if it is missing (Debian)
-	@sh .ci/install-package rabbitmq-server /usr/lib/rabbitmq/bin/rabbitmq-server rabbitmq-server
+servers: $(VENV)/.python ## Install RabbitMQ if it is missing (Debian, Ubuntu)
+	@sh .ci/install-packages rabbitmq-server
 
-test-programs: servers ## Install Chromium, nginx and other programs for the tests (Debian)
-	@sh .ci/install-package curl /usr/bin/curl curl
-	@sh .ci/install-package jq /usr/bin/jq jq
-	@sh .ci/install-package chromium-headless-shell /usr/lib/chromium/chromium-headless-shell \
-		chromium-headless-shell
-	@sh .ci/install-package nginx /usr/sbin/nginx nginx
-	@sh .ci/install-package varnish /usr/sbin/varnishd varnishd
-	@sh .ci/install-package rsync /usr/bin/rsync rsync
-	@sh .ci/install-package openssl /usr/bin/openssl openssl
-	@sh .ci/install-package libimage-exiftool-perl /usr/bin/exiftool exiftool
+system-test-programs: servers $(NODE_TOOLS)
+	@sh .ci/install-packages awscli chromium-headless-shell curl git jq libimage-exiftool-perl nginx \
+		openssl rsync varnish
 
-clean: ## Delete the virtual environment and the demo data
-	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) $(DATA) htmlcov .coverage*
+clean: ## Delete the virtual environments, caches and build results, but keep the photos
+	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) htmlcov .coverage*
 	rm -rf node_modules build .mypy_cache .ruff_cache .pytest_cache .import_linter_cache
+	@[ ! -d "$(DATA)" ] || echo "kept the photos and the database in $(DATA)"

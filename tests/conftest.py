@@ -19,7 +19,8 @@ from support.servers.template import end_templates
 pytest_plugins = ["support.cost"]
 
 
-UNIT = Path(__file__).with_name("unit")
+TESTS = Path(__file__).parent
+WITHOUT_SERVERS = {"unit", "released", "deploy"}
 
 
 def pytest_configure():
@@ -42,13 +43,24 @@ def pytest_collection():
 
 @pytest.hookimpl(tryfirst=True)  # before ``-m`` selects
 def pytest_collection_modifyitems(items):
-    """Mark the quick tests, and let all others request the models."""
+    """Put each test into exactly one suite, and give all models to the suites that need them."""
     for item in items:
-        is_slow = item.get_closest_marker("slow") or item.get_closest_marker("long")
-        if item.path.is_relative_to(UNIT) and not is_slow:
-            item.add_marker("quick")
-        elif "models" not in item.fixturenames:
+        suite = suite_of(item)
+        item.add_marker(suite)
+        if suite in {"system", "long"} and "models" not in item.fixturenames:
             item.fixturenames.insert(0, "models")
+
+
+def suite_of(item: pytest.Item) -> str:
+    """Return the marker by which the Makefile selects a test."""
+    folder = item.path.relative_to(TESTS).parts[0]
+    if item.get_closest_marker("long"):
+        return "long"
+    if folder == "smoke":
+        return "smoke"
+    if folder in WITHOUT_SERVERS and not item.get_closest_marker("slow"):
+        return "quick"
+    return "system"
 
 
 @pytest.fixture(scope="session", autouse=True)

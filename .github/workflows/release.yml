@@ -41,6 +41,9 @@ jobs:
   tests:
     needs: wheel
     uses: ./.github/workflows/tests.yml
+    with:
+      # A release waits only for tests that have passed before. Add ARM once its job has.
+      runners: '["ubuntu-24.04"]'
 
   # Each processor builds its own image, because emulation is too slow to convert the models.
   images:

@@ -9,6 +9,9 @@ on:
       long:
         description: Run the long tests instead of the others
         type: boolean
+      runners:
+        description: The runners, as a JSON list; by default x86-64 and ARM
+        type: string
 
 permissions:
   contents: read
@@ -23,11 +26,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        runner: ${{ fromJSON(inputs.runners || '["ubuntu-24.04", "ubuntu-24.04-arm"]') }}
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: ${{ inputs.long && 180 || 60 }}
+    timeout-minutes: ${{ inputs.long && 180 || 120 }}
     container:
-      # The Makefile installs Debian packages that Ubuntu lacks, such as chromium-headless-shell.
+      # The system tests need Debian packages that Ubuntu lacks, such as chromium-headless-shell.
       # Python is the oldest that the project supports; test-newest adds the newest.
       image: docker.io/library/python:3.11-bookworm
       # --init: tests wait until the orphans of a killed process are gone.
@@ -49,7 +52,7 @@ jobs:
       - name: Let root read the runner's repository
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - name: Install zstd, which compresses the cache faster than gzip
-        run: sh .ci/install-package zstd /usr/bin/zstd zstd
+        run: sh .ci/install-packages zstd
       - name: Cache the models and the programs from conda-forge
         uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
@@ -61,7 +64,5 @@ jobs:
             'src/photo_pipeline/tools/embedded/mongod.py', 'tests/support/programs.py') }}
       - if: ${{ !inputs.long }}
         run: .ci/run
-      - if: ${{ !inputs.long }}
-        run: make test-newest
       - if: ${{ inputs.long }}
         run: make test-long

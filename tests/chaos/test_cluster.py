@@ -77,7 +77,6 @@ async def cluster(tmp_path: Path) -> AsyncIterator[EmbeddedCluster]:
         await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))
 
 
-@pytest.mark.long
 async def test_losing_queue_leader_and_primary_loses_no_photo(
     cluster: EmbeddedCluster, tmp_path: Path
 ) -> None:
@@ -127,7 +126,6 @@ async def cluster_4(tmp_path: Path) -> AsyncIterator[EmbeddedCluster]:
         await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))
 
 
-@pytest.mark.long
 @pytest.mark.timeout(400)
 async def test_processing_resumes_while_the_leader_is_frozen(
     cluster_4: EmbeddedCluster, tmp_path: Path

@@ -99,7 +99,6 @@ async def _published(fleet: Fleet, api: RoleProcess, preset: str = "default") ->
     return f"/photos/{photo_id}"
 
 
-@pytest.mark.long
 @pytest.mark.timeout(600)
 async def test_no_public_picture_fails_during_a_failover(tmp_path: Path) -> None:
     presets = tmp_path / "presets.toml"

@@ -9,7 +9,6 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import psutil
-import pytest
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.outcome_watcher import watching_outcomes
@@ -41,7 +40,6 @@ lost_messages.INTERVAL_S = 0.5
 """Runs first in the process of the role, and only shortens its margin and interval."""
 
 
-@pytest.mark.long  # the soak test kills it too
 async def test_the_broker_is_killed_under_50_photos_and_no_role_restarts(
     fleet: Fleet, space: Space, servers: EmbeddedServers
 ) -> None:
@@ -74,7 +72,6 @@ async def test_the_broker_is_killed_under_50_photos_and_no_role_restarts(
         await watcher.until_queues_empty()
 
 
-@pytest.mark.long
 async def test_api_serves_during_a_broker_outage(fleet: Fleet, servers: EmbeddedServers) -> None:
     """Kubernetes keeps its replicas in the Service: uploads, status and pictures keep working."""
     replicas = await asyncio.gather(*(fleet.start_api(environment=QUICK_PRESETS) for _ in range(2)))
@@ -142,7 +139,6 @@ async def test_a_connection_closed_by_force_loses_no_photo_in_progress(
     assert (api.process.returncode, stage.process.returncode) == (None, None)
 
 
-@pytest.mark.long
 async def test_without_the_broker_photos_can_be_deleted_but_queues_not_counted(
     fleet: Fleet, space: Space, servers: EmbeddedServers
 ) -> None:
@@ -206,7 +202,6 @@ async def test_reconcile_republishes_one_message_per_photo_after_the_broker_lost
         assert sorted(event.photo_id for event in events) == sorted(ids)
 
 
-@pytest.mark.long
 async def test_the_outbox_of_a_killed_api_is_flushed(
     fleet: Fleet, servers: EmbeddedServers
 ) -> None:
@@ -221,7 +216,6 @@ async def test_the_outbox_of_a_killed_api_is_flushed(
     assert (await fleet.outcome(api, photo_id))["status"] == "done"
 
 
-@pytest.mark.long  # the soak test kills it too
 async def test_roles_recover_after_the_database_is_killed(
     fleet: Fleet, servers: EmbeddedServers
 ) -> None:
@@ -294,7 +288,6 @@ async def test_pictures_follow_changes_at_another_api_and_outlast_frozen_servers
         await until(recovered)
 
 
-@pytest.mark.long
 async def test_a_memory_alarm_delays_photos_and_loses_none(
     fleet: Fleet, space: Space, servers: EmbeddedServers
 ) -> None:

@@ -21,7 +21,6 @@ async def servers(tmp_path: Path) -> AsyncIterator[EmbeddedServers]:
         yield servers
 
 
-@pytest.mark.long
 async def test_every_owed_purge_arrives(
     fleet: Fleet, servers: EmbeddedServers, tmp_path: Path
 ) -> None:

@@ -23,7 +23,6 @@ async def s3(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[S3Server
         yield server
 
 
-@pytest.mark.long
 async def test_no_photo_is_lost_when_s3_is_killed(
     s3_fleet: Fleet, s3_space: Space, s3: S3Server
 ) -> None:
@@ -57,7 +56,6 @@ async def test_no_photo_is_lost_when_s3_is_killed(
                 assert len(await response.read()) == rendition["bytes"]
 
 
-@pytest.mark.long
 async def test_photos_wait_while_credentials_are_refused(s3_fleet: Fleet, s3: S3Server) -> None:
     fleet = s3_fleet
     api = await fleet.start_api("api,reconcile")
@@ -76,7 +74,6 @@ async def test_photos_wait_while_credentials_are_refused(s3_fleet: Fleet, s3: S3
     assert {entry["attempt"] for entry in timelines if entry["type"] == "stage.done"} == {1}
 
 
-@pytest.mark.long
 async def test_photos_wait_while_s3_may_only_be_read(s3_fleet: Fleet, s3: S3Server) -> None:
     fleet = s3_fleet
     api = await fleet.start_api("api,reconcile")
@@ -93,7 +90,6 @@ async def test_photos_wait_while_s3_may_only_be_read(s3_fleet: Fleet, s3: S3Serv
     assert "stage.retrying" not in worker.log.read_text()
 
 
-@pytest.mark.long
 async def test_a_worker_that_starts_without_s3_connects_to_rabbitmq_and_waits(
     fleet: Fleet, closed_port: int
 ) -> None:

@@ -20,8 +20,6 @@ BROKEN: Final = ROOT / "tests" / "broken"
 QUICK: Final = Path(__file__).with_name("quick_soak")
 WITHIN_S: Final = 240  # a busy machine; at rest it takes a minute
 
-pytestmark = pytest.mark.long
-
 
 @dataclass(frozen=True, slots=True)
 class Soak:

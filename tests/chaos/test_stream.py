@@ -4,8 +4,6 @@ import asyncio
 import random
 from typing import Any
 
-import pytest
-
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
@@ -32,7 +30,6 @@ WAYS = (*[over_websocket] * 12, *[over_events] * 5, *[over_long_poll] * 3)
 SEED = 20260131
 
 
-@pytest.mark.long
 async def test_60_clients_cut_10_times_each_miss_nothing_and_see_nothing_twice(
     fleet: Fleet, servers: EmbeddedServers
 ) -> None:
@@ -76,7 +73,6 @@ async def test_60_clients_cut_10_times_each_miss_nothing_and_see_nothing_twice(
             _assert_same(one.seen[document["id"]], document)
 
 
-@pytest.mark.long
 async def test_streams_show_changes_while_the_broker_is_unavailable(
     fleet: Fleet, servers: EmbeddedServers
 ) -> None:

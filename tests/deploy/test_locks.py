@@ -20,14 +20,10 @@ PYTHONS = re.findall(r"Python :: (3\.\d+)", "\n".join(PROJECT["classifiers"]))
 GLIBC = "2_28"  # the minimum that docs/start/install.md names
 PURE_PYTHON_WITHOUT_WHEEL = "pyvips"
 
-# dev.lock has the packages of all extras, and x86-64 installs it in every run of the tests.
-QUICK = {("dev", "aarch64", PYTHONS[0]), ("dev", "aarch64", PYTHONS[-1])}
-CASES = [
-    pytest.param(*case, marks=() if case in QUICK else pytest.mark.long)
-    for case in product(NAMES, ("x86_64", "aarch64"), PYTHONS)
-]
+CASES = list(product(NAMES, ("x86_64", "aarch64"), PYTHONS))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("lock", "processor", "python"), CASES)
 def test_lock_resolves_from_wheels(lock: str, processor: str, python: str, tmp_path: Path) -> None:
     excluded = tmp_path / "excluded.txt"

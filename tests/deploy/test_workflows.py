@@ -33,9 +33,11 @@ def test_workflows_and_their_scripts_pass_the_linters() -> None:
 
 
 def test_called_targets_exist() -> None:
-    called = set(re.findall(r"\bmake ([\w-]+)", "\n".join(step.get("run", "") for step in STEPS)))
+    scripts = [step.get("run", "") for step in STEPS] + [(ROOT / ".ci/run").read_text()]
+    called = set(re.findall(r"\bmake ([\w-]+)", "\n".join(scripts)))
     targets = re.findall(r"^([\w-]+):", (ROOT / "Makefile").read_text(), flags=re.MULTILINE)
-    assert {"test-newest", "test-long", "compose-check", "cluster-check"} <= called <= set(targets)
+    suites = {"test", "test-newest", "test-system", "test-long", "compose-check", "cluster-check"}
+    assert suites <= called <= set(targets)
 
 
 def test_named_files_exist() -> None:

@@ -1,14 +1,32 @@
 """The releases whose promises are kept. Each has a folder, named by its commit: see ``pin.py``."""
 
+import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from released.pin import unpack
+
 FOLDER = Path(__file__).parent
 RELEASES = tuple(FOLDER / name for name in (FOLDER / "releases.txt").read_text().split())
 """The oldest first."""
+
+
+NEEDS = dict.fromkeys(("68c151b", "4a95f8c", "69338d9", "4f10142"), "cykooz_resizer")
+"""The module without which a release does not start. This one has no wheel for ARM Linux."""
+
+
+def source_of(name: str, folder: Path) -> Path:
+    """Unpack a release into *folder*, and return its source. Skip the test if it cannot run."""
+    if module := NEEDS.get(name):
+        pytest.importorskip(module, reason=f"release {name} needs {module}")
+    try:
+        unpack(name, folder)
+    except subprocess.CalledProcessError:
+        pytest.skip("needs the repository with its history")
+    return folder / "src"
 
 
 def since(commit: str) -> Sequence[Path]:

@@ -53,6 +53,7 @@ def todays() -> dict[str, Output]:
     return outputs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", WITH_BUILT_IN_STAGES, ids=lambda release: release.name)
 @may_use_old_names
 def test_released_stages_match_the_current_ones(release: Path, todays: dict[str, Output]) -> None:

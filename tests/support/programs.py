@@ -1,21 +1,27 @@
 """Install the programs that tests call, and that Debian does not have."""
 
 import asyncio
+import os
 import platform
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
 
+import pytest
+
 from photo_pipeline.tools.embedded.conda_forge import install_program
 
 
 @cache
 def kubectl() -> Path:
-    """Return kubectl, which includes kustomize."""
+    """Return kubectl, which includes kustomize. Outside CI, skip the tests if ARM lacks it."""
     if platform.machine() == "aarch64":
         on_path = shutil.which("kubectl")
-        assert on_path, "install kubectl: conda-forge has none for ARM Linux"
+        if on_path is None:
+            reason = "install kubectl: conda-forge has none for ARM Linux"
+            assert not os.environ.get("CI"), reason
+            pytest.skip(reason, allow_module_level=True)
         return Path(on_path)
     return _install("kubectl", "kubernetes-client=1.34")
 

@@ -43,7 +43,6 @@ async def test_one_variable_makes_all_roles_trust_a_private_ca(
         assert (await fleet.outcome(api, photo))["status"] == "done"
 
 
-@pytest.mark.long
 async def test_the_same_variable_serves_s3(
     encrypted: EmbeddedServers, certificates: Certificates, tmp_path: Path
 ) -> None:

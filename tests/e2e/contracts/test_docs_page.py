@@ -104,7 +104,6 @@ async def test_try_it_out_sends_an_upload(
     assert seen.complaints == []
 
 
-@pytest.mark.long
 async def test_shows_a_picture_that_was_fetched(url: str, page: Page, seen: Seen) -> None:
     await page.route(
         "**/photos/*/original", lambda route: route.fulfill(body=PIXEL, content_type="image/png")
@@ -120,7 +119,6 @@ async def test_shows_a_picture_that_was_fetched(url: str, page: Page, seen: Seen
     assert seen.complaints == []
 
 
-@pytest.mark.long
 async def test_authorize_sends_the_key(fleet: Fleet, page: Page) -> None:
     key = make_key()
     environment = {"PHOTO_API_KEYS": key_line("page", [Scope.READ], key)}

@@ -7,7 +7,6 @@ import sys
 from pathlib import Path
 
 import psutil
-import pytest
 
 from support.paths import ROOT
 
@@ -105,7 +104,6 @@ def run_pytest(folder: Path, tests: str) -> str:
     return result.stdout + result.stderr
 
 
-@pytest.mark.long
 def test_application_tests_get_a_service_each(tmp_path: Path) -> None:
     guide = (ROOT / "docs" / "guides/build-an-app.md").read_text()
     (example,) = re.findall(r"```python\n(import pytest.*?)```", guide, flags=re.DOTALL)

@@ -46,7 +46,6 @@ CHECKS = (
 )
 
 
-@pytest.mark.long
 @pytest.mark.timeout(LIMIT_S + 60)
 @pytest.mark.parametrize("ids", ["made up", "of a photo"])
 async def test_no_request_causes_an_undocumented_response(

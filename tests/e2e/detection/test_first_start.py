@@ -5,7 +5,6 @@ from pathlib import Path
 from typing import Any
 
 import psutil
-import pytest
 
 from photo_pipeline.detectors.models import HUB_FACE_MODEL, LABEL_MODEL, PACKAGED_FACE_MODEL
 from support.mock_hub import FACES, LABELS, mock_hub
@@ -43,7 +42,6 @@ async def test_only_detect_waits_for_its_model(fleet: Fleet, tmp_path: Path) -> 
     assert not _warnings(role)
 
 
-@pytest.mark.long
 async def test_photo_to_blur_finishes_when_another_process_installs_the_face_model(
     fleet: Fleet, tmp_path: Path
 ) -> None:
@@ -91,7 +89,6 @@ async def test_sigterm_ends_the_download(fleet: Fleet, tmp_path: Path) -> None:
     assert "model.download_failed" not in role.log.read_text()
 
 
-@pytest.mark.long
 async def test_photos_finish_without_labels_until_a_retry_gets_the_model(
     fleet: Fleet, tmp_path: Path
 ) -> None:
@@ -112,7 +109,6 @@ async def test_photos_finish_without_labels_until_a_retry_gets_the_model(
     assert [warning["needed_for"] for warning in _warnings(role)] == ["labels"]
 
 
-@pytest.mark.long
 async def test_sigterm_ends_the_wait_for_a_retry(fleet: Fleet, tmp_path: Path) -> None:
     def failed() -> bool:
         return "model.download_failed" in role.log.read_text()

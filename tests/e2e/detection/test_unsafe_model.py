@@ -14,7 +14,7 @@ from support.servers.processes import Fleet
 from support.waiting import until
 
 
-@pytest.mark.parametrize("source", ["folder", pytest.param("hub", marks=pytest.mark.long)])
+@pytest.mark.parametrize("source", ["folder", "hub"])
 async def test_gate_holds_the_named_classes(fleet: Fleet, tmp_path: Path, source: str) -> None:
     (presets := tmp_path / "presets.toml").write_text('[no-cats]\ngate = "hold"')
     files = imagenet_classifier()
@@ -44,7 +44,6 @@ async def test_wrong_label_stops_detect(fleet: Fleet, tmp_path: Path) -> None:
     assert "its classes are: Red; green, lime green; blue" in role.log.read_text()
 
 
-@pytest.mark.long
 async def test_sigterm_ends_the_download(fleet: Fleet, tmp_path: Path) -> None:
     async with mock_hub("no response") as hub:
         environment = hub.environment(tmp_path) | {"PHOTO_UNSAFE_MODEL": "zoo/animals"}

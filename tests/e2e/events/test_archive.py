@@ -132,7 +132,6 @@ async def test_events_wait_while_the_archive_is_unavailable(fleet: Fleet, root: 
     await _check(fleet, api, root, document)
 
 
-@pytest.mark.long
 async def test_nothing_is_archived_while_the_volume_is_missing(
     fleet: Fleet, space: Space, root: Path
 ) -> None:

@@ -8,7 +8,6 @@ from urllib.parse import urlsplit
 
 import aio_pika
 import psutil
-import pytest
 from playwright.async_api import Page
 
 from photo_pipeline.broker.topology import Names
@@ -49,7 +48,6 @@ def _long_hint(photo_id: str, revision: int) -> bytes:
     return StatusEvent.model_validate({**hint, "worker": "w" * HINT_BYTES}).encode()
 
 
-@pytest.mark.long
 async def test_clients_that_never_read_are_cut_off_and_do_not_delay_others(
     fleet: Fleet, space: Space
 ) -> None:

@@ -7,7 +7,6 @@ import sys
 import venv
 from pathlib import Path
 
-import pytest
 from PIL import Image, ImageStat
 
 from support.paths import ROOT
@@ -87,7 +86,6 @@ class Reader:
         assert process.returncode == 0, (script, out.decode())
 
 
-@pytest.mark.long
 async def test_a_package_adds_a_stage_and_a_subscriber(tmp_path: Path, fleet: Fleet) -> None:
     folder = tmp_path / "checkout"
     folder.mkdir()

@@ -10,8 +10,6 @@ from asyncio.subprocess import PIPE, Process
 from collections.abc import Mapping
 from pathlib import Path
 
-import pytest
-
 from support.paths import SAMPLES
 
 PHOTO = SAMPLES / "cat-small.jpg"
@@ -41,7 +39,6 @@ async def _read_until(process: Process, pattern: str) -> tuple[str, re.Match[str
     raise AssertionError(output)
 
 
-@pytest.mark.long
 async def test_submit_recognizes_the_photos_of_the_first_demo(tmp_path: Path) -> None:
     environment = {**os.environ, "PHOTO_HTTP_PORT": "0"}
     data = ("--data", tmp_path / "data")

@@ -110,7 +110,6 @@ async def retry_renew_and_delete(page: Page, client: Client) -> None:
     assert len((await client.search()).items) == 1
 
 
-@pytest.mark.long
 async def test_users_publish_their_own_photos_and_leave(
     site: Site, pages: tuple[Page, Page]
 ) -> None:

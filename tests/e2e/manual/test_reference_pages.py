@@ -4,8 +4,6 @@ import json
 import re
 from pathlib import Path
 
-import pytest
-
 from support.guides import Reader
 from support.manual import blocks, page, section
 from support.paths import SAMPLES
@@ -48,7 +46,6 @@ async def test_examples_of_the_http_api_work(fleet: Fleet, tmp_path: Path) -> No
     assert json.loads(out)["max_bytes"] == 5_000_000_000
 
 
-@pytest.mark.long
 async def test_examples_of_jobs_work(fleet: Fleet, tmp_path: Path) -> None:
     presets = tmp_path / "presets.toml"
     presets.write_text("[web]\nresize.sizes = [320]\n")

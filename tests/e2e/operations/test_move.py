@@ -48,7 +48,6 @@ async def _running(folder: Path, options: str) -> AsyncIterator[Any]:
         assert await asyncio.wait_for(process.wait(), 60) == 0
 
 
-@pytest.mark.long
 async def test_all_photos_and_dead_letters_move_to_other_servers(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:

@@ -97,7 +97,6 @@ async def test_photos_that_are_newer_than_the_database_are_recovered(
     assert (status, report["photos"], report["unknown"]) == (0, 2, 0)
 
 
-@pytest.mark.long
 async def test_photos_that_are_older_than_the_database_are_named(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:
@@ -124,7 +123,6 @@ async def test_photos_that_are_older_than_the_database_are_named(
     assert {v["photo_id"] for v in report["violations"]} == {late}
 
 
-@pytest.mark.long
 async def test_missing_files_are_replaced_from_the_archive_and_by_another_run(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:

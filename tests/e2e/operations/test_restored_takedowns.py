@@ -162,7 +162,7 @@ async def take_down(photos: Library) -> None:
     await photos.remove("/owners/wombat")
 
 
-@pytest.fixture(params=["local", pytest.param("s3", marks=pytest.mark.long)])
+@pytest.fixture(params=["local", "s3"])
 def terminal(space: Space, tmp_path: Path, request: pytest.FixtureRequest) -> Terminal:
     (tmp_path / "presets.toml").write_text(PRESETS)
     s3 = request.getfixturevalue("s3") if request.param == "s3" else None
@@ -216,7 +216,6 @@ async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -
     assert [data for data in stored if b"quokka" in data or b"wombat" in data] == []
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("terminal", ["local"], indirect=True)
 @pytest.mark.parametrize("old_database", [False, True])
 async def test_replaced_picture_stays_away_if_the_new_file_is_lost(

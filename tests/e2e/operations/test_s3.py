@@ -33,7 +33,6 @@ MIB = 1024 * 1024
 REDIRECT = {"PHOTO_PICTURE_DELIVERY": "redirect"}
 
 
-@pytest.mark.long
 async def test_a_hundred_megabytes_reach_s3_with_flat_memory(s3_fleet: Fleet) -> None:
     api = await s3_fleet.start_api()
     await s3_fleet.upload(api, PHOTO)

@@ -76,7 +76,6 @@ async def test_stages_take_no_photo_while_they_cannot_write(fleet: Fleet, space:
     await fleet.until_ready(worker)
 
 
-@pytest.mark.long
 async def test_a_volume_that_disappears_fails_no_photo(fleet: Fleet, space: Space) -> None:
     api = await fleet.start_api("all")
     photo = await fleet.upload(api, PHOTO)

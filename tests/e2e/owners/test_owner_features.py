@@ -4,8 +4,6 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-import pytest
-
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.servers.processes import Fleet
@@ -46,7 +44,6 @@ async def _finds(caller: Caller, path: str, expected: set[str]) -> None:
     await until(found)
 
 
-@pytest.mark.long
 async def test_token_searches_corrects_and_edits_only_its_photos(
     fleet: Fleet, tmp_path: Path
 ) -> None:

@@ -200,7 +200,6 @@ async def repeat(request: Callable[[int], Awaitable[int]]) -> Counter[int]:
     return statuses
 
 
-@pytest.mark.long
 @pytest.mark.timeout(1800)
 async def test_repeated_requests_stay_within_the_limits(space: Space, tmp_path: Path) -> None:
     presets, archive = tmp_path / "presets.toml", tmp_path / "archive"

@@ -122,7 +122,6 @@ async def _overflows(page: Page) -> list[str]:
     return found
 
 
-@pytest.mark.long
 @pytest.mark.timeout(1800)
 async def test_all_views_are_accessible(fleet: Fleet, browser: Browser, tmp_path: Path) -> None:
     presets = tmp_path / "presets.toml"

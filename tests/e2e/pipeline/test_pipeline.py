@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any
 
 import psutil
-import pytest
 from PIL import ExifTags, Image
 
 from photo_pipeline.domain.pipeline import SUBSCRIBERS
@@ -52,7 +51,6 @@ async def test_every_sample_goes_through_a_process_for_each_role(
     assert not [p for p in space.files() if p.parent.name == "tmp"]
 
 
-@pytest.mark.long
 async def test_a_preset_may_have_many_large_logos(fleet: Fleet, tmp_path: Path) -> None:
     lines = ["[logos]", "detect = false", "resize.sizes = []"]
     for n in range(14):

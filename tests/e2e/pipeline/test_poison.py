@@ -11,7 +11,6 @@ from typing import Any
 
 import aio_pika
 import aiohttp
-import pytest
 from aio_pika.abc import AbstractIncomingMessage
 
 from support.outcome_watcher import watching_outcomes
@@ -47,7 +46,6 @@ if "--stage=resize" in sys.orig_argv:
 '''
 
 
-@pytest.mark.long
 async def test_3_poison_photos_do_not_delay_17_others(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:

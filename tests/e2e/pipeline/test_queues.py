@@ -5,7 +5,6 @@ from pathlib import Path
 from typing import Any
 
 import aio_pika
-import pytest
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
@@ -111,7 +110,6 @@ async def test_queues_show_waiting_running_and_failed_photos(fleet: Fleet, tmp_p
     assert (row["running"], row["retrying"], row["oldest_s"]) == (0, 1, None)
 
 
-@pytest.mark.long
 async def test_a_paused_stage_lets_photos_wait_and_is_healthy(fleet: Fleet) -> None:
     async def pause(paused: bool) -> None:
         url = f"{api.url}/queues/watermark"

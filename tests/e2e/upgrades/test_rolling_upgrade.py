@@ -5,7 +5,6 @@ Every photo goes from one version to the other and back.
 
 import asyncio
 import json
-import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -13,8 +12,7 @@ import aiohttp
 import pytest
 
 from photo_pipeline.client import Client
-from released.pin import unpack
-from released.releases import LATEST_FIRST, latest_first, older, since
+from released.releases import LATEST_FIRST, latest_first, older, since, source_of
 from support.paths import SAMPLES
 from support.servers.commands import NO_UNDERSTANDING, run_command
 from support.servers.processes import Fleet, Space
@@ -29,12 +27,7 @@ ROLES = ("api,resize,detect,notify,monitor", "api,watermark,archive,reconcile")
 @pytest.fixture(scope="module")
 def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return the source folder of a release, from the history of the repository."""
-    folder = tmp_path_factory.mktemp("released")
-    try:
-        unpack(request.param.name, folder)
-    except subprocess.CalledProcessError:
-        pytest.skip("needs the repository with its history")
-    return folder / "src"
+    return source_of(request.param.name, tmp_path_factory.mktemp("released"))
 
 
 @pytest.mark.parametrize("released", LATEST_FIRST, indirect=True)
@@ -42,7 +35,7 @@ def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
     ("old_roles", "new_roles"),
     [
         pytest.param(*ROLES, id="new-watermark"),
-        pytest.param(*ROLES[::-1], id="old-watermark", marks=pytest.mark.long),
+        pytest.param(*ROLES[::-1], id="old-watermark"),
     ],
 )
 async def test_versions_work_side_by_side(

@@ -17,8 +17,7 @@ from PIL import Image
 
 from photo_pipeline.client import Client
 from photo_pipeline.storage.mongo.client import Database
-from released.pin import unpack
-from released.releases import LATEST_FIRST
+from released.releases import LATEST_FIRST, source_of
 from support import manual
 from support.guides import UNDERSTANDING, Reader
 from support.paths import SAMPLES
@@ -68,9 +67,8 @@ def presets(tmp_path: Path) -> Path:
 @pytest.fixture
 def old(release: str, presets: Path, tmp_path: Path) -> dict[str, Any]:
     """Return the arguments with which the fleet starts a process of the release."""
-    unpack(release, tmp_path / release)
     environment = {"PHOTO_PRESETS_FILE": str(presets)}
-    return {"source": tmp_path / release / "src", "environment": environment}
+    return {"source": source_of(release, tmp_path / release), "environment": environment}
 
 
 @pytest.fixture

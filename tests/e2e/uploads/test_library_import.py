@@ -117,7 +117,6 @@ async def test_sidecars_are_read_from_s3(s3: S3Server, monkeypatch: pytest.Monke
         assert photo.sidecar["web_statement"] == "https://example.org/terms"
 
 
-@pytest.mark.long
 def test_dry_run_needs_flat_memory(tmp_path: Path, unused_tcp_port: int) -> None:
     peaks = []
     for count in (LISTED_PHOTOS // 10, LISTED_PHOTOS):
@@ -132,7 +131,6 @@ def test_dry_run_needs_flat_memory(tmp_path: Path, unused_tcp_port: int) -> None
     assert peaks[1] < peaks[0] * 1.05
 
 
-@pytest.mark.long
 @pytest.mark.timeout(120 + PHOTOS)
 async def test_second_import_of_a_takeout_uploads_nothing(fleet: Fleet, tmp_path: Path) -> None:
     api = await fleet.start_api("api,resize,watermark,detect,reconcile")

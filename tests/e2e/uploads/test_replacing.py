@@ -108,7 +108,6 @@ async def test_a_photo_from_its_replacement_to_its_erasure(
     assert not any(b"quokka" in data or new.sha256.encode() in data for data in left)
 
 
-@pytest.mark.long
 async def test_concurrent_replacements_respect_each_other_and_the_quota(
     fleet: Fleet, environment: dict[str, str]
 ) -> None:
@@ -135,7 +134,6 @@ async def test_concurrent_replacements_respect_each_other_and_the_quota(
     assert (await client.owner("ada")).bytes == len(OLD) + len(NEW)
 
 
-@pytest.mark.long
 async def test_photo_is_whole_while_its_workers_are_killed(
     fleet: Fleet, space: Space, environment: dict[str, str]
 ) -> None:

@@ -89,7 +89,6 @@ class BadConnection:
         assert self.proxy.sent <= max_ratio * SIZE
 
 
-@pytest.mark.long
 async def test_uppy_finishes_despite_cuts_and_a_kill(
     roles: Fleet, page: Page, tmp_path: Path
 ) -> None:
@@ -104,7 +103,6 @@ async def test_uppy_finishes_despite_cuts_and_a_kill(
             await bad.check(await page.evaluate("each => send(...each)", arguments))
 
 
-@pytest.mark.long
 async def test_tuspy_finishes_despite_cuts_and_a_kill(roles: Fleet, tmp_path: Path) -> None:
     bad = await BadConnection.start(roles, tmp_path)
     async with bad.proxy.running():
@@ -115,7 +113,6 @@ async def test_tuspy_finishes_despite_cuts_and_a_kill(roles: Fleet, tmp_path: Pa
     await bad.check(uploader.request.response_headers["photo-id"])
 
 
-@pytest.mark.long
 async def test_web_ui_finishes_despite_cuts_a_kill_and_a_reload(
     fleet: Fleet, page: Page, tmp_path: Path
 ) -> None:
@@ -160,7 +157,6 @@ async def test_web_ui_ends_an_upload_that_it_gives_up(
     assert (await ending.value).status == 204
 
 
-@pytest.mark.long
 async def test_memory_does_not_grow_with_the_file(roles: Fleet) -> None:
     api = await roles.start_api(environment={"PHOTO_MAX_UPLOAD_BYTES": str(400 * MB)})
     tus, peaks = TusClient(Caller(roles.http, api.url)), []
@@ -178,7 +174,6 @@ async def test_memory_does_not_grow_with_the_file(roles: Fleet) -> None:
     assert peaks[-1] - peaks[1] < 60  # allocators keep some of the buffers of their threads
 
 
-@pytest.mark.long
 async def test_abandoned_uploads_leave_nothing(roles: Fleet, storage: Space) -> None:
     back_end = Caller(roles.http, (await roles.start_api()).url)
     await back_end.json("/owners/ada", "PUT", json={"max_photos": 1000})

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import psutil
-import pytest
 
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.errors import BadInputError, MemoryLimitError, PhotoPipelineError
@@ -20,6 +19,7 @@ from support.paths import ROOT, SAMPLES
 from support.pictures import gaussian_noise, save
 
 GOLDEN = ROOT / "tests" / "golden"
+CASES = 2_100
 SEED = 20_261_124  # seed and case number reproduce a failure
 CHILDREN = 2
 LIMIT_S = 10.0
@@ -79,11 +79,11 @@ def damaged(data: bytes, other: bytes, chance: random.Random) -> bytes:
     return bytes(body)
 
 
-def cases(count: int) -> Iterator[tuple[str, bytes]]:
-    """Yield *count* damaged files with names from which they can be reproduced."""
+def cases() -> Iterator[tuple[str, bytes]]:
+    """Yield CASES damaged files with names from which they can be reproduced."""
     files = seeds()
     names = list(files)
-    for number in range(count):
+    for number in range(CASES):
         chance = random.Random(f"{SEED} {number}")  # noqa: S311  # reproducible
         name = names[number % len(names)]
         yield f"{name} #{number}", damaged(files[name], files[chance.choice(names)], chance)
@@ -101,10 +101,9 @@ async def one(pool: Sandbox, name: str, data: bytes) -> str:
     return ended
 
 
-@pytest.mark.parametrize("count", [700, pytest.param(2_100, marks=pytest.mark.long)])
-async def test_damaged_files_are_done_or_refused_and_no_worker_dies(count: int) -> None:
+async def test_damaged_files_are_done_or_refused_and_no_worker_dies() -> None:
     found: Counter[str] = Counter()
-    waiting = cases(count)
+    waiting = cases()
     async with sandbox(["resize"], SETTINGS) as pool:
         before = children()
 
@@ -114,13 +113,12 @@ async def test_damaged_files_are_done_or_refused_and_no_worker_dies(count: int) 
 
         await asyncio.gather(*(worker() for _ in range(CHILDREN)))
         after = children()
-    assert sum(found.values()) == count
+    assert sum(found.values()) == CASES
     assert found["memory_limit_exceeded"] > 0 or before == after, "the same children to the end"
-    assert found["done"] > count / 20, found
-    assert found["unreadable_image"] > count / 5, found
+    assert found["done"] > CASES / 20, found
+    assert found["unreadable_image"] > CASES / 5, found
 
 
-@pytest.mark.long
 async def test_memory_does_not_grow_with_the_photos() -> None:
     # Each decoder has done its first photo before the first measurement.
     photos = [data for name, data in seeds().items() if "turn" not in name][::2]

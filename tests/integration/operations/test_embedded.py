@@ -119,7 +119,6 @@ async def test_rabbitmqctl_responds_and_leaves_no_epmd(
     assert at_work_in(data) == before
 
 
-@pytest.mark.long  # the soak test restarts them too
 async def test_servers_restart_in_place_with_their_data(running: EmbeddedServers) -> None:
     await put(running, "before")
     # The clean stop comes first: it persists the new queue, which a kill soon after its
@@ -154,7 +153,6 @@ async def test_a_folder_in_use_is_refused(running: EmbeddedServers, data: Path) 
     assert "\n" not in str(caught.value)
 
 
-@pytest.mark.long  # starts servers again and again
 async def test_two_pairs_of_servers_are_independent(
     running: EmbeddedServers, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -281,7 +279,6 @@ async def test_a_server_gets_more_time_while_its_log_grows(
     assert at_work_in(tmp_path) == set()
 
 
-@pytest.mark.long
 async def test_a_server_that_spins_gets_more_time_but_is_killed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -347,7 +344,6 @@ async def test_a_wrapper_on_the_path_is_ignored(
     assert rabbitmq.find_rabbitmq() == tmp_path / "home/sbin"
 
 
-@pytest.mark.long  # starts servers again and again
 async def test_servers_of_a_normal_user_die_with_their_parent(open_folder: Path) -> None:
     """They need no privileges, not even to be installed, and die even if the parent is killed."""
     uid, folder = open_folder.stat().st_uid, open_folder / "data"
@@ -366,7 +362,6 @@ async def test_servers_of_a_normal_user_die_with_their_parent(open_folder: Path)
     assert stat.S_IMODE((folder / "mongod").stat().st_mode) == 0o700
 
 
-@pytest.mark.long  # starts servers again and again
 async def test_the_next_run_finds_the_data_and_ends_orphaned_servers(
     tmp_path: Path,
 ) -> None:
@@ -383,7 +378,6 @@ async def test_the_next_run_finds_the_data_and_ends_orphaned_servers(
     assert at_work_in(tmp_path) == set()
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("by_earlier_release", [False, True])
 async def test_a_moved_folder_opens_with_its_data_under_any_name(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, by_earlier_release: bool
@@ -403,7 +397,6 @@ async def test_a_moved_folder_opens_with_its_data_under_any_name(
     assert "badarg" not in log.read_text()  # how Erlang fails on a path beyond Latin-1
 
 
-@pytest.mark.long
 async def test_other_processes_find_the_servers(tmp_path: Path) -> None:
     environment = {**os.environ, "PYTHONPATH": PYTHONPATH, "PHOTO_EMBEDDED_PORT": "23000"}
     data = tmp_path / "private data"

@@ -17,8 +17,6 @@ from photo_pipeline.tools.embedded.mongod import find_mongod
 from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
 from support import many_photos
 
-pytestmark = pytest.mark.long
-
 PATHS = (
     *("/counts", "/review", "/days", "/days?by=taken&limit=3"),
     *("/photos?count=true", "/photos?order=taken&color=red", "/photos?owner=owner-3&label=tag-1"),

@@ -95,7 +95,7 @@ async def test_wrong_file_is_reported(use_hub: UseHub) -> None:
         assert await _failure() == "model has another sha256"
 
 
-@pytest.mark.long
+@pytest.mark.slow
 async def test_slow_download_succeeds_also_for_a_process_that_waits_for_it(use_hub: UseHub) -> None:
     """It takes three intervals or more."""
     async with mock_hub() as hub:

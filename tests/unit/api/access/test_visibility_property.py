@@ -39,9 +39,7 @@ from support.paths import SAMPLES
 from support.pictures import raw_png, save
 from support.pipeline import World, make_photo
 
-SEEDS = [
-    seed if seed % 2 == 0 else pytest.param(seed, marks=pytest.mark.long) for seed in range(16)
-]
+SEEDS = range(16)
 SIGNER = Signer(secrets=(b"a secret of this test",))
 READER, UPLOADER, OPERATOR = make_key(), make_key(), make_key()
 SCOPES = {READER: Scope.READ, UPLOADER: Scope.UPLOAD, OPERATOR: Scope.OPERATE}

@@ -38,7 +38,7 @@ def test_every_program_reads_the_files_before_and_after_a_large_one(
         assert b"\x01\x00\x10\x00" not in path.read_bytes()  # no ZIP64 where nothing needs it
 
 
-@pytest.mark.long
+@pytest.mark.slow
 def test_more_files_than_the_old_format_can_count(tmp_path: Path) -> None:
     path, zipped = tmp_path / "photos.zip", ZipWriter()
     files = b"".join(zipped.begin(f"{n}", AT, size=0, crc=0) for n in range(70_000))

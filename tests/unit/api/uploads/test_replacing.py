@@ -158,9 +158,7 @@ async def test_photo_gets_the_new_file_and_keeps_what_clients_sent(site: Site) -
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "fused", [True, *(pytest.param(way, marks=pytest.mark.long) for way in (False, "slow"))]
-)
+@pytest.mark.parametrize("fused", [True, False, "slow"])
 @AFTER
 @pytest.mark.parametrize("fails", [False, True], ids=["succeeds", "fails"])
 async def test_photo_is_whole_wherever_the_worker_dies(

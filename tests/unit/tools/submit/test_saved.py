@@ -102,7 +102,7 @@ async def test_longest_file_names_are_saved(tmp_path: Path) -> None:
     assert len([*(tmp_path / "out").glob("aaa*.webp")]) == 2 * len(STAGES)
 
 
-@pytest.mark.long
+@pytest.mark.slow
 async def test_deeply_nested_folders_are_imported_and_saved(tmp_path: Path) -> None:
     below = [Path("d/" * depth) for depth in range(sys.getrecursionlimit() + 100)]
     photos, out = tmp_path / "in", tmp_path / "out"
