@@ -253,6 +253,9 @@ class WorkSettings(Section):
     unsafe_labels: Phrases = Field(("nsfw",), min_length=1)
     """The classes of that classifier whose probabilities add up to the NSFW score, separated by
     commas, in any letter case."""
+    ocr_model: FilePath | None = None
+    """A folder with `det.onnx`, `rec.onnx` and `rec.yml` of PP-OCR, which reads text in pictures.
+    Default: the model is downloaded when a preset needs it. See docs/reference/detection.md."""
     c2pa_trust_file: FilePath | None = None
     """A PEM file with the certificates to trust in the Content Credentials of uploads."""
 

@@ -29,15 +29,19 @@ class HubModel:
     sha256: str
     convert: Callable[[memoryview], bytes] = bytes  # by default, the file is used as it is
     name: str
-    converted_sha256: str
+    converted_sha256: str = ""  # only needed with ``convert``
     needed_for: str  # the features that do not work without the model, for messages
     accepts_original: bool = False
     """Whether an operator may put the unconverted ``file`` into the folder of models by hand."""
 
     @property
+    def stored_sha256(self) -> str:
+        return self.converted_sha256 or self.sha256
+
+    @property
     def stored_name(self) -> str:
         """The converted file's name. It contains the hash, so that releases can share a folder."""
-        return f"{self.converted_sha256[:16]}-{self.name}"
+        return f"{self.stored_sha256[:16]}-{self.name}"
 
     @property
     def partial_name(self) -> str:
@@ -75,7 +79,7 @@ class HubModel:
     def _converted(self) -> Path | None:
         if problem := missing_runtime():
             raise ModelFileError(problem)
-        return model_folder.find_stored(self.stored_name, self.converted_sha256)
+        return model_folder.find_stored(self.stored_name, self.stored_sha256)
 
     def _original(self) -> bytes:
         if self.accepts_original and (data := model_folder.read_stored(self.file, self.sha256)):
