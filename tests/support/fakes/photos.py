@@ -8,7 +8,7 @@ from operator import itemgetter
 from statistics import median_low
 from typing import Any
 
-from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.changes import Change, PurgeCause
 from photo_pipeline.domain.moderation import WAITING, Verdict
 from photo_pipeline.domain.photo import Photo, Position, Replacement, utc_now
 from photo_pipeline.domain.search.index_keys import keys_of
@@ -48,6 +48,9 @@ class FakePhotos:
         self._injector = injector or FaultInjector()
         self.counts = FakePhotoCounts(self)
         self.vectors = FakeVectors()
+        self.purges: list[
+            tuple[str, PurgeCause]
+        ] = []  # what applied changes asked for, by photo id
         self._on_change: Callable[[str, int], None] = lambda *_: None
 
     def on_change(self, callback: Callable[[str, int], None]) -> None:
@@ -99,6 +102,8 @@ class FakePhotos:
             applied = all(self._apply(photo_id, run, change) for change in changes)
             if before is not None and not applied:
                 self._documents[photo_id] = before
+            if applied:
+                self.purges += [(photo_id, change.purge) for change in changes if change.purge]
         photo = await self.get(photo_id)
         self._on_change(photo_id, photo.revision)
         return Applied(photo, applied=applied)

@@ -1,6 +1,7 @@
-"""Tokens without access control, and after changes of the keys."""
+"""What a token shows, and when it stops working."""
 
 from collections.abc import AsyncIterator
+from datetime import timedelta
 
 import aiohttp
 import pytest
@@ -9,6 +10,7 @@ from aiohttp.test_utils import TestServer
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
+from photo_pipeline.domain.photo import utc_now
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.owners import Caller
@@ -50,3 +52,40 @@ async def test_token_survives_only_the_rotation_of_its_key(
     token = await Caller(anybody.http, anybody.url, "old").token("ada", scopes=["read"])
     keyring.keys = parse_keys(key_line(name, [scope], "new"))
     assert await token.status("/photos") == status
+
+
+async def test_expired_token_and_its_session_are_refused(
+    anybody: Caller, keyring: Keyring, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    keyring.keys = parse_keys(key_line("site", Scope, "key"))
+    token = await Caller(anybody.http, anybody.url, "key").token("ada")
+    session = await token.session()
+    assert await session.status("/photos") == 200
+    monkeypatch.setattr("support.fakes.owners.utc_now", lambda: utc_now() + timedelta(days=1))
+    assert await token.status("/photos") == 401
+    assert await session.status("/photos") == 401
+
+
+@pytest.mark.parametrize(
+    "path", ["/ws/{id}", "/ws/{id}?since=0", "/ws?since={at}", "/ws?since={at}&photos=true"]
+)
+async def test_websocket_hides_the_moderator_from_the_owner(
+    anybody: Caller, world: World, path: str
+) -> None:
+    photo = make_photo(owner="ada")
+    await world.accept(photo)
+    await world.run()
+    await anybody.json(
+        f"/review/{photo.id}", "POST", json={"verdict": "reject", "by": "night-shift"}
+    )
+    path = path.format(id=photo.id, at=f"{photo.created_at:%Y-%m-%dT%H:%M:%SZ}")
+
+    async def frames_until_rejection(caller: Caller) -> str:
+        text = ""
+        async with caller.stream(path) as socket:
+            while "photo.rejected" not in text:
+                text += await socket.receive_str()
+        return text
+
+    assert "night-shift" in await frames_until_rejection(anybody)
+    assert "night-shift" not in await frames_until_rejection(await anybody.token("ada"))

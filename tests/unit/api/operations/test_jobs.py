@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.status import PhotoStatus
@@ -118,6 +119,20 @@ async def test_job_is_paused_resumed_and_stopped(world: World, client: Client) -
     async with client.get(f"/jobs?cursor={page['next_cursor']}") as response:
         page = await response.json()
     assert ([job["id"] for job in page["items"]], page["next_cursor"]) == ([jobs[0]["id"]], None)
+
+
+async def test_delayed_deletion_gets_no_work_before_its_time(
+    world: World, client: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await _photos(world)
+    jobs = client.app[SERVICES].stores.jobs
+    _, job = await _post(client, "/jobs", {"action": "delete", "photos": {}, "begins_in_s": 600})
+    await jobs.begin_due()
+    assert await jobs.to_do() == []
+    begins_at = datetime.fromisoformat(job["begins_at"])
+    monkeypatch.setattr("support.fakes.jobs.utc_now", lambda: begins_at)
+    await jobs.begin_due()
+    assert [str(due.id) for due in await jobs.to_do()] == [job["id"]]
 
 
 async def test_delayed_job_can_be_undone(world: World, client: Client) -> None:

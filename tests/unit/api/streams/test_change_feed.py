@@ -199,18 +199,18 @@ async def test_sweep_precedes_hints_after_a_failure(
 async def test_a_slow_client_is_cut_off_and_others_get_everything(
     photos: WatchedPhotos, feed: ChangeFeed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(change_feed, "_INBOX", 5)
-    with feed.subscribe() as slow, feed.subscribe() as quick_inbox:
+    monkeypatch.setattr(change_feed, "_INBOX", 3)
+    with feed.subscribe() as earlier, feed.subscribe() as slow, feed.subscribe() as later:
         story = await PhotoLifecycle.begin(photos)
-        await story.turns()
-        feed.offer((await _events(photos, story))[-1])
-        read: list[StatusEvent | None] = []
-        async with asyncio.timeout(10):
-            read = [await slow.get() for _ in range(6)]
-        assert [event and event.revision for event in read] == [1, 2, 3, 4, 5, None]
-        assert slow.empty()
-        assert slow not in feed._inboxes
-        assert quick_inbox.qsize() == 6
+        (hint,) = await _events(photos, story)
+        for revision in range(1, REVISIONS + 1):
+            if revision > 1:
+                hint = await story.turn()
+            feed.offer(hint)
+            for inbox in (earlier, later):
+                assert _revisions(await _take(inbox, 1)) == {story.id: [revision]}
+        unread = [slow.get_nowait() for _ in range(slow.qsize())]
+    assert [event and event.revision for event in unread] == [1, 2, 3, None]
 
 
 async def _events(photos: FakePhotos, story: PhotoLifecycle) -> list[StatusEvent]:

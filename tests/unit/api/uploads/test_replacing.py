@@ -12,7 +12,7 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.changes import photo_done
+from photo_pipeline.domain.changes import PurgeCause, photo_done
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.messages import first_message
 from photo_pipeline.domain.moderation import Gate, Verdict
@@ -43,6 +43,8 @@ def _detect(inputs: Mapping[str, bytes], _: object) -> Output:
     band = "review" if inputs["original"].endswith(b"unsafe") else "ok"
     detectors = {"tags": {"status": "run"}, "unsafe": {"status": "run"}}
     facts = {"detectors": detectors, "unsafe": {"score": 0.5, "band": band}}
+    # Without a perceptual hash, a blocked photo would stay held whatever its new file is.
+    facts["dct_hash"] = {"value": _hash(inputs["original"])[:16]}
     return Output(facts=facts, vector=vector(1.0 if inputs["original"] == OLD else 0.5))
 
 
@@ -346,6 +348,29 @@ async def test_blocklisted_file_is_blocked_and_another_file_does_not_release_it(
             await site.replace(data)
             await site.world.run()
             assert site.photo.moderation.verdict is Verdict.BLOCKED
+
+
+@pytest.mark.parametrize("gate", list(Gate))
+async def test_harmless_file_does_not_release_a_blocked_upload(gate: Gate) -> None:
+    async with serving(gate=gate) as site:
+        entry = listed_picture(_hash(OLD), None, label="spam", by=None, at=utc_now())
+        await site.world.blocklist.put([entry])
+        await upload(site)
+        await site.replace(NEW)
+        await site.world.run()
+        site.assert_whole(NEW)
+        assert site.photo.moderation.verdict is Verdict.BLOCKED
+        (rendition,) = site.photo.renditions
+        await site.call("GET", f"/photos/{site.id}/{rendition.name}", 403)
+
+
+async def test_caches_are_purged_when_the_new_file_is_swapped_in(site: Site) -> None:
+    purges = site.world.photos.purges
+    purges.clear()
+    await site.replace(NEW)
+    assert purges == []
+    await site.world.run()
+    assert (site.id, PurgeCause.TAKEDOWN) in purges
 
 
 async def test_blocklist_entry_keeps_covering_the_rejected_picture(site: Site) -> None:
