@@ -60,7 +60,8 @@ test-long: system-test-programs large-models byte-code ## Run the tests of sheer
 
 # The folders are named, because every test process imports all that it collects.
 quick-and-smoke: servers $(NODE_TOOLS) small-models byte-code
-	$(PYTEST) $(SIDE_BY_SIDE) -m "quick or smoke" tests/smoke tests/unit tests/released tests/deploy
+	$(PYTEST) $(SIDE_BY_SIDE) -m "quick or smoke" \
+		tests/smoke tests/integration/stores tests/unit tests/released tests/deploy
 
 coverage: system-test-programs large-models byte-code ## Measure branch coverage, also in child processes; T=path
 	$(BIN)/coverage erase

@@ -20,6 +20,7 @@ pytest_plugins = ["support.cost"]
 
 
 TESTS = Path(__file__).parent
+STORES = TESTS / "integration" / "stores"  # "make test" collects no other integration tests
 WITHOUT_SERVERS = {"unit", "released", "deploy"}
 
 
@@ -57,6 +58,8 @@ def suite_of(item: pytest.Item) -> str:
     if item.get_closest_marker("long"):
         return "long"
     if folder == "smoke":
+        return "smoke"
+    if item.path.parent == STORES and item.get_closest_marker("smoke"):
         return "smoke"
     if folder in WITHOUT_SERVERS and not item.get_closest_marker("slow"):
         return "quick"

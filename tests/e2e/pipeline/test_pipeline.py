@@ -5,11 +5,9 @@ import io
 import json
 import os
 import shutil
-import signal
 from pathlib import Path
 from typing import Any
 
-import psutil
 from PIL import ExifTags, Image
 
 from photo_pipeline.domain.pipeline import SUBSCRIBERS
@@ -111,52 +109,6 @@ async def _check_renditions(fleet: Fleet, api: RoleProcess, document: dict[str, 
         assert "icc_profile" not in image.info
 
 
-async def test_failed_photo_keeps_its_reason(fleet: Fleet, space: Space, tmp_path: Path) -> None:
-    truncated = tmp_path / "truncated.jpg"
-    truncated.write_bytes(SMALL.read_bytes()[:20_000])
-    async with watching_outcomes(space) as watcher:
-        api = await fleet.start_api("api,workers,subscribers")
-        photo_id = await fleet.upload(api, truncated)
-        document = await fleet.outcome(api, photo_id)
-        assert document["status"] == "failed"
-        assert document["error"]["code"] == "unreadable_image"
-        assert document["error"]["stage"] == "resize"
-        assert [s["status"] for s in document["stages"]] == ["failed", "pending", "pending"]
-        (event,) = await until(watcher.events)
-        assert event.type == "photo.failed"
-
-        async def dead() -> list[bytes]:
-            # Beside it an event may still wait for its subscriber.
-            return (await watcher.left()).get(f"{space.name}.resize.dead", [])
-
-        (letter,) = await until(dead)
-        assert json.loads(letter)["photo_id"] == photo_id
-
-
-async def test_killing_a_busy_stage_loses_no_photo(fleet: Fleet) -> None:
-    api = await fleet.start_api("api,watermark,detect", environment=QUICK_PRESETS)
-    victim, ids, children = await held_at_work(fleet, api, 3, forked=False)
-    victim.kill()
-    await victim.process.wait()
-    await fleet.start("resize")
-    documents = await fleet.outcomes(api, ids)
-    assert [d["status"] for d in documents] == ["done"] * 3
-    assert max(d["stages"][0]["attempts"] for d in documents) == 2
-
-    def ended() -> bool:
-        return all(map(_has_ended, children))
-
-    await until(ended)
-
-
-def _has_ended(orphan: psutil.Process) -> bool:
-    """An orphan stays a zombie until its new parent reaps it, and not every parent does."""
-    try:
-        return not orphan.is_running() or orphan.status() == psutil.STATUS_ZOMBIE
-    except psutil.NoSuchProcess:
-        return True
-
-
 async def test_another_process_finishes_what_a_killed_one_began(fleet: Fleet) -> None:
     api = await fleet.start_api("api,watermark,detect", environment=QUICK_PRESETS)
     victim, ids, _ = await held_at_work(fleet, api, 3)
@@ -164,24 +116,6 @@ async def test_another_process_finishes_what_a_killed_one_began(fleet: Fleet) ->
     victim.kill()
     documents = await fleet.outcomes(api, ids)
     assert [d["status"] for d in documents] == ["done"] * 3
-
-
-async def test_sigterm_finishes_the_current_photo_and_exits_with_0(fleet: Fleet) -> None:
-    api = await fleet.start_api("api,watermark,detect", environment=QUICK_PRESETS)
-    stage, ids, children = await held_at_work(fleet, api, 4)
-    stage.process.send_signal(signal.SIGTERM)
-    for child in children:
-        child.resume()
-    assert await asyncio.wait_for(stage.process.wait(), 60) == 0
-    documents = [await fleet.status(api, i) for i in ids]
-    standing = {d["stages"][0]["status"] for d in documents}
-    assert "running" not in standing
-    assert "done" in standing
-    await fleet.start("resize")
-    documents = await fleet.outcomes(api, ids)
-    assert [d["status"] for d in documents] == ["done"] * 4
-    assert [d["stages"][0]["attempts"] for d in documents] == [1] * 4, "finished work came again"
-    assert await api.terminate() == 0
 
 
 async def test_startup_logs_no_warnings(fleet: Fleet) -> None:

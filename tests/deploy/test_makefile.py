@@ -1,0 +1,81 @@
+"""The Makefile checks the system before it installs anything, and deletes no photos."""
+
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from support.paths import ROOT
+
+OLD_PYTHON = "echo 3.10"
+
+
+@pytest.fixture
+def clone(tmp_path: Path) -> Path:
+    """Return a folder with the files that the Makefile needs."""
+    for name in ("Makefile", "pyproject.toml"):
+        shutil.copy(ROOT / name, tmp_path)
+    for name in (".ci", "deploy/requirements"):
+        shutil.copytree(ROOT / name, tmp_path / name)
+    return tmp_path
+
+
+def _write_program(path: Path, script: str) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(f"#!/bin/sh\n{script}\n")
+    path.chmod(0o755)
+
+
+def _make(clone: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
+    """Run make with the programs in ``bin``, and without the variables of an outer make."""
+    environment = {"PATH": f"{clone / 'bin'}:{os.environ['PATH']}"}
+    command = ["make", *arguments]
+    return subprocess.run(
+        command, cwd=clone, env=environment, capture_output=True, text=True, check=False
+    )
+
+
+@pytest.mark.parametrize("target", ["demo", "test"])
+@pytest.mark.parametrize(
+    ("program", "script", "remedy"),
+    [
+        ("python3", OLD_PYTHON, "PYTHON=python3.11"),
+        ("python3", "exit 127", "PYTHON=python3.11"),
+        ("python3", "case $2 in *venv*) exit 1;; esac; echo 3.12", "install python3.12-venv"),
+        ("uname", "echo Darwin", "Docker Compose"),
+        ("getconf", "echo glibc 2.17", "Docker Compose"),
+    ],
+)
+def test_unsupported_system_gets_a_remedy(
+    clone: Path, target: str, program: str, script: str, remedy: str
+) -> None:
+    _write_program(clone / "bin" / program, script)
+    result = _make(clone, target)
+    assert result.returncode != 0
+    assert remedy in result.stderr
+    assert not (clone / ".venv").exists()
+
+
+@pytest.mark.slow
+def test_environment_of_an_old_python_is_replaced_once(clone: Path) -> None:
+    venv = clone / ".venv"
+    _write_program(venv / "bin/python", OLD_PYTHON)
+    for name in ("pyvenv.cfg", ".python", ".embedded"):
+        (venv / name).touch()
+    assert "too old" in _make(clone, ".venv/.python", f"PYTHON={sys.executable}").stdout
+    assert (venv / "bin/python").resolve() == Path(sys.executable).resolve()
+    assert not (venv / ".embedded").exists()
+    created_at = (venv / ".python").stat().st_mtime_ns
+    assert _make(clone, ".venv/.python").returncode == 0
+    assert (venv / ".python").stat().st_mtime_ns == created_at
+
+
+def test_clean_keeps_the_photos(clone: Path) -> None:
+    (clone / ".venv").mkdir()
+    (clone / "data/photos").mkdir(parents=True)
+    assert _make(clone, "clean").returncode == 0
+    assert not (clone / ".venv").exists()
+    assert (clone / "data/photos").is_dir()
