@@ -24,8 +24,8 @@ from photo_pipeline.detectors.inference.siglip import (
 )
 from photo_pipeline.detectors.models import IMAGE_MODEL, image_model_problem, siglip_turned_off
 from photo_pipeline.detectors.vocabulary import Word, vocabulary
-from photo_pipeline.domain.moderation import RULES
-from photo_pipeline.domain.presets.detect import EXTRA_TAGS_MISSING, DetectParameters
+from photo_pipeline.domain.facts.detect import EXTRA_TAGS_MISSING, RULES
+from photo_pipeline.domain.presets.detect import DetectParameters
 
 VECTORS_FILE: Final = "vocabulary.npy"
 

@@ -12,6 +12,7 @@ from enum import Enum, auto
 from functools import partial
 from typing import Any, Final
 
+from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.moderation import (
     FLAGGED,
     WAITING,
@@ -35,7 +36,7 @@ from photo_pipeline.domain.photo import (
     StageSlot,
     TimelineEntry,
 )
-from photo_pipeline.domain.pictures.personal_watermark import WATERMARK, shows_more
+from photo_pipeline.domain.pictures.personal_watermark import shows_more
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, KEYWORDS
@@ -213,7 +214,7 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
     # Earlier releases approved photos without a version or a record of the logo. Assume that the
     # logo of such a photo is unchanged.
     trusts_logo = bool(before and before.verdict is Verdict.APPROVED and before.version is None)
-    if not shows_more(earlier_facts, photo.facts(WATERMARK), trusts_logo=trusts_logo):
+    if not shows_more(WatermarkFacts(earlier_facts), photo.watermarking, trusts_logo=trusts_logo):
         return done
     after = after_new_watermark(before, done.entry.at)
     sets = {"moderation": after.model_dump(mode="python") if after else None}

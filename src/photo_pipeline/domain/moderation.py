@@ -14,10 +14,7 @@ from typing import Any, Final, Literal
 
 from pydantic import BaseModel, Field
 
-UNSAFE: Final = "unsafe"  # The detector for moderation, and its fact with ``score`` and ``band``.
-RULES: Final = "rules"  # The detector for a preset's own rules, and its fact.
-CODES: Final = "codes"  # The detector for QR codes and barcodes, and its fact.
-FLAGS: Final = "flags"  # The fact with each ``Flag`` that detection has raised.
+from photo_pipeline.domain.facts.detect import CODES, RULES, UNSAFE, DetectFacts
 
 
 class Gate(StrEnum):
@@ -186,20 +183,21 @@ def judged(
     because detection does not see all frames. The facts ``unchecked`` (parts that detection
     skipped) and ``flags`` also send a photo to review, but never block it.
     """
-    report = facts.get("detectors", {}).get(UNSAFE, {})
-    result = facts.get(UNSAFE, {}) if report.get("status") == "run" else {}
-    update = {"score": result.get("score"), "band": result.get("band")}
+    detection = DetectFacts(facts)
+    unsafe = detection.unsafe
+    band = unsafe["band"] if unsafe else None
+    update: dict[str, Any] = {"score": unsafe["score"] if unsafe else None, "band": band}
     if before.verdict in BY_A_PERSON:
         return before.model_copy(update=update)
     if known is not None:
         return _blocked(before.model_copy(update=update), known, at)
     verdict, reason = Verdict.REVIEW, None
-    view = f" (view: {result['view']})" if "view" in result else ""  # such as a later frame
-    match result.get("band"):
+    view = f" (view: {unsafe['view']})" if unsafe and "view" in unsafe else ""
+    match band:
         case "ok" if moves:
             reason = "detection checked only the first frame of the animation"
-        case "ok" if facts.get("unchecked"):
-            reason = f"detection did not check: {', '.join(facts['unchecked'])}"
+        case "ok" if detection.unchecked:
+            reason = f"detection did not check: {', '.join(detection.unchecked)}"
         case "ok":
             verdict = Verdict.PASSED
         case "review":
@@ -208,22 +206,23 @@ def judged(
             reason = f"flagged as unsafe by detection{view}"
             verdict = Verdict.BLOCKED if before.gate is Gate.BLOCK else Verdict.REVIEW
         case _:
-            reason = f"detection did not run: {report.get('reason') or 'no unsafe detector'}"
-    if flags := tuple(map(Flag.model_validate, facts.get(FLAGS, ()))):
-        reason = "; ".join(filter(None, (reason, *_flag_reasons(flags, facts))))
+            cause = detection.report(UNSAFE).reason or "no unsafe detector"
+            reason = f"detection did not run: {cause}"
+    if flags := tuple(map(Flag.model_validate, detection.flags)):
+        reason = "; ".join(filter(None, (reason, *_flag_reasons(flags, detection))))
         verdict = Verdict.REVIEW if verdict is Verdict.PASSED else verdict
     update |= {"verdict": verdict, "reason": reason, "at": at, "flags": flags}
     return before.model_copy(update=update)
 
 
-def _flag_reasons(flags: Sequence[Flag], facts: Mapping[str, Any]) -> Iterator[str]:
+def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str]:
     for kind, detector, verb in (("rule", RULES, "met"), ("code", CODES, "found")):
         of_kind = [flag for flag in flags if flag.kind == kind]
         names = ", ".join(flag.name for flag in of_kind)
         if of_kind and of_kind[0].checked:  # all flags of a detector have the same `checked`
             yield f"{kind} {verb}: {names}"
         elif of_kind:
-            yield f"{kind} not checked: {names} ({facts['detectors'][detector]['reason']})"
+            yield f"{kind} not checked: {names} ({detection.reports[detector].reason})"
 
 
 def _blocked(before: Moderation, known: str, at: datetime | None) -> Moderation:

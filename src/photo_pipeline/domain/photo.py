@@ -11,16 +11,19 @@ from pydantic import BaseModel, ConfigDict, Field
 from pydantic.json_schema import SkipJsonSchema
 from uuid_utils import uuid7
 
+from photo_pipeline.domain.facts.detect import DetectFacts
+from photo_pipeline.domain.facts.resize import ResizeFacts
+from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.pictures.content_credentials import Credentials, Edit
 from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
-from photo_pipeline.domain.pictures.personal_watermark import OWNER_LOGO, USER_TEXTS, WATERMARK
+from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.presets.visibility import Access, Restriction
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, EDITED, ORIGINAL, Box, Subject
+from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, ORIGINAL, Box, Subject
 from photo_pipeline.domain.status import EventType, PhotoStatus, ReplacementStatus, StageStatus
 from photo_pipeline.domain.texts.fields import TAKEN_AT, Camera, TextLayers, Texts, embedded_layer
 from photo_pipeline.domain.trace_context import Trace
@@ -310,6 +313,18 @@ class Photo(OriginalFile):
         """Return what *stage* has found, which is nothing before it has run."""
         return self.stages[stage].facts if stage in self.stages else {}
 
+    @property
+    def resizing(self) -> ResizeFacts:
+        return ResizeFacts(self.facts(RESIZE))
+
+    @property
+    def watermarking(self) -> WatermarkFacts:
+        return WatermarkFacts(self.facts(WATERMARK))
+
+    @property
+    def detection(self) -> DetectFacts:
+        return DetectFacts(self.facts(DETECT))
+
     def access(self, name: str, stage: str | None = None) -> Access:
         """Return who gets the picture *name*.
 
@@ -348,8 +363,7 @@ class Photo(OriginalFile):
         """Return whether *name* was made by an older worker, which ignored the edit."""
         if self.edit is None or name == ORIGINAL:
             return False
-        was_resized = "width" in self.facts(RESIZE)
-        return was_resized and EDITED not in self.facts(RESIZE)
+        return self.resizing.has_run and not self.resizing.is_edited
 
     @property
     def original_size(self) -> tuple[int, int]:
@@ -367,9 +381,9 @@ class Photo(OriginalFile):
     @property
     def version(self) -> str:
         """A hash of what the user controls in the picture: original, edit and watermark."""
-        watermark = self.facts(WATERMARK)
+        watermark = self.watermarking
         edit = self.edit.model_dump() if self.edit else None
-        parts = [self.sha256, edit, watermark.get(USER_TEXTS), watermark.get(OWNER_LOGO)]
+        parts = [self.sha256, edit, watermark.user_texts or None, watermark.owner_logo]
         return sha256(json.dumps(parts).encode()).hexdigest()[:16]
 
     @property
@@ -403,12 +417,12 @@ class Photo(OriginalFile):
     @property
     def faces(self) -> tuple[Box, ...]:
         """The boxes of the faces that this or an earlier run has detected."""
-        return tuple(tuple(face["box"]) for face in self.facts(DETECT).get(FACES, ()))
+        return self.detection.face_boxes
 
     @property
     def subject(self) -> Subject:
         """The client's focal point and texts, and the faces that an earlier run detected."""
-        layers, file_alt_text = self.layers, self.facts(RESIZE).get(ALT_TEXT)
+        layers = self.layers
         texts = {k: v for k, v in layers.given.items() if k not in (ALT_TEXT, TAKEN_AT)}
         if ALT_TEXT in self.texts:  # only after an edit, or stored stage hashes would change
             texts[ALT_TEXT] = self.texts[ALT_TEXT]
@@ -416,7 +430,7 @@ class Photo(OriginalFile):
             focal_point=self.focal_point,
             faces=self.faces,
             edit=self.edit,
-            alt_text=None if self.alt_text == file_alt_text else self.alt_text,
+            alt_text=None if self.alt_text == self.resizing.alt_text else self.alt_text,
             texts=texts,
             taken_at=layers.given.get(TAKEN_AT),
             sidecar=layers.sidecar,

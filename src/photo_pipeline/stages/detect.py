@@ -4,13 +4,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from photo_pipeline.detectors.models import NOT_WANTED, PROBLEMS, chosen, missing
-from photo_pipeline.domain.moderation import UNSAFE
-from photo_pipeline.domain.presets.detect import (
-    EXTRA_TAGS_MISSING,
-    RENDITION,
-    DetectParameters,
-    blurred_name,
-)
+from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts
+from photo_pipeline.domain.presets.detect import RENDITION, DetectParameters, blurred_name
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Output, Stage, Subject
 
@@ -47,13 +42,14 @@ def _facts_are_current(facts: Mapping[str, Any]) -> bool:
     model, or upgraded to a release with a new detector.
     """
     problems = {name: find_problem() for name, find_problem in PROBLEMS.items()}
-    reports = facts["detectors"]
+    detection = DetectFacts(facts)
+    reports = detection.reports
     has_new_detector = any(name not in reports for name in problems)
-    if has_new_detector or EXTRA_TAGS_MISSING in facts:
+    if has_new_detector or detection.lacks_extra_tags:
         return False
     # Each detector has run, was not wanted, or still has the same problem.
     return all(
-        report["status"] == "run" or report.get("reason") in {NOT_WANTED, problems.get(name)}
+        report.has_run or report.reason in {NOT_WANTED, problems.get(name)}
         for name, report in reports.items()
     )
 

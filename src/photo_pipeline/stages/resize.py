@@ -5,9 +5,10 @@ from typing import Any, Final
 
 from photo_pipeline.detectors import models
 from photo_pipeline.detectors.inference.problems import ModelProblem
+from photo_pipeline.domain.facts.resize import ResizeFacts
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.stage import CREDENTIALS, ORIGINAL, Output, Stage, Subject
+from photo_pipeline.domain.stage import ORIGINAL, Output, Stage, Subject
 from photo_pipeline.domain.texts.fields import with_texts
 
 CROPS: Final = "5"
@@ -48,7 +49,7 @@ def _missing_models() -> dict[str, str]:
 def _facts_are_current(facts: Mapping[str, Any]) -> bool:
     from photo_pipeline.imaging.metadata.manifests import could_read_more
 
-    return not could_read_more(facts.get(CREDENTIALS, {}))
+    return not could_read_more(ResizeFacts(facts).credentials)
 
 
 def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParameters:

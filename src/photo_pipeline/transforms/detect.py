@@ -14,6 +14,7 @@ from photo_pipeline.detectors.flags import add_flags, add_small_codes
 from photo_pipeline.detectors.inference.siglip import picture_vector
 from photo_pipeline.detectors.registry import detectors_for, run_detectors
 from photo_pipeline.detectors.views import judge_views
+from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.presets.detect import DetectParameters, blurred_name
 from photo_pipeline.domain.presets.rendition import MAX_SIDE
 from photo_pipeline.domain.receipt import Receipt
@@ -90,7 +91,8 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     opaque = on_grey(large)
     detectors = detectors_for(parameters)
     found = run_detectors(opaque, parameters.wanted, detectors)
-    vector = picture_vector(opaque).astype(_FLOAT16).tobytes() if "tags" in found.facts else None
+    is_tagged = DetectFacts(found.facts).is_tagged
+    vector = picture_vector(opaque).astype(_FLOAT16).tobytes() if is_tagged else None
     views = other_views(inputs.get(ORIGINAL, data), data, image, parameters.edit)
     if logo := parameters.drawn_logo:
         logo_only = logo_views(b64decode(logo.data) if logo.data else inputs[logo.rendition])
@@ -172,7 +174,7 @@ class Blurred(NamedTuple):
 
 
 def _known_faces(picture: Image.Image, facts: Facts) -> KnownFaces:
-    return KnownFaces(picture.size, tuple(tuple(face["box"]) for face in facts.get(FACES.name, ())))
+    return KnownFaces(picture.size, DetectFacts(facts).face_boxes)
 
 
 def _blur_all(

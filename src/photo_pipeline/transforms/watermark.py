@@ -4,7 +4,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
 from typing import Any, Final
 
-from photo_pipeline.domain.pictures.personal_watermark import OWNER_LOGO, USER_TEXTS, logo_digest
+from photo_pipeline.domain.facts.watermark import OWNER_LOGO, USER_TEXTS
+from photo_pipeline.domain.pictures.personal_watermark import logo_digest
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Note, Output

@@ -10,7 +10,7 @@ from typing import Final
 
 from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
-from photo_pipeline.domain.pictures.personal_watermark import WATERMARK, drawn_texts
+from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.encoding import MAX_QUALITY, Encoding
 from photo_pipeline.domain.presets.resize import WATERMARK_SHARE, ResizeParameters
 from photo_pipeline.domain.stage import ORIGINAL, Output
@@ -29,7 +29,7 @@ async def watermarked_crop(
 ) -> bytes | None:
     """Return *picture* at a high quality, for the final encoding; None if a plain crop will do."""
     photo, name = picture.photo, picture.source.name.rpartition("-watermarked")[0]
-    box = photo.facts(WATERMARK).get("marks", {}).get(name, {}).get("box")
+    box = photo.watermarking.box(name)
     if box is None or not picture.is_public_crop:
         return None
     preset = watermark.STAGE.typed(photo.preset.stages.get(WATERMARK, {}))
@@ -51,7 +51,7 @@ async def watermarked_crop(
     if share:  # keep clear of the rest of the first watermark
         fields["position"] = "top-right" if "bottom" in style.position else "bottom-right"
     # Repeat what the rendition shows: moderation may not have seen a user's current name or logo.
-    text = drawn_texts(photo.facts(WATERMARK))[name]
+    text = photo.watermarking.drawn_texts[name]
     fields["placeholder_values"] = {"year": (photo.taken_at or photo.created_at.isoformat())[:4]}
     if text is None:
         logo = (await subject_for(resize.STAGE, ResizeParameters(), photo, owners)).drawn_logo

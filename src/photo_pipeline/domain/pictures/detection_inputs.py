@@ -9,7 +9,7 @@ from typing import Final
 
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo
 from photo_pipeline.domain.presets.stored import keeps_hdr
-from photo_pipeline.domain.stage import HDR, ORIGINAL
+from photo_pipeline.domain.stage import ORIGINAL
 
 MIN_HDR_SIDE: Final = 640
 """Smaller renditions (longest side in pixels) get no gain map: it would be a fifth of the file."""
@@ -24,14 +24,14 @@ def needs_original(stage: str, photo: Photo) -> bool:
     """
     if stage != DETECT:
         return False
-    facts = photo.facts(RESIZE)
+    facts = photo.resizing
     looked_for_map = keeps_hdr(photo.preset.stages) and any(
         max(each.width, each.height) >= MIN_HDR_SIDE
         for each in photo.renditions
         if each.stage == RESIZE
     )
     # If `resize` finds a gain map but has to drop it, it may record a note instead of HDR.
-    has_no_map = looked_for_map and photo.run == 1 and HDR not in facts and "notes" not in facts
+    has_no_map = looked_for_map and photo.run == 1 and not facts.is_hdr and not facts.has_notes
     return not (photo.format == "jpeg" and has_no_map)
 
 

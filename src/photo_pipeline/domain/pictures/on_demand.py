@@ -17,12 +17,12 @@ from typing import Any, Final, Self
 from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
 from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
 from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.pictures.personal_watermark import WATERMARK, drawn_texts
+from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.rendition import MAX_SIDE, RenditionParameters, scaled
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.presets.stored import on_demand_options, sets_quality
 from photo_pipeline.domain.presets.visibility import Access
-from photo_pipeline.domain.stage import GRAPHIC, HDR, ORIGINAL, PLACEHOLDER, TRANSPARENT
+from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.views.uncropped import whole_pictures
 
@@ -140,7 +140,7 @@ class SizedPicture:
         has_only_sizes = not photo.preset.stages.get(RESIZE, {}).get("renditions")
         has_webp = any((r.stage, r.format) == (RESIZE, "webp") for r in photo.renditions)
         is_unrecorded = has_only_sizes and has_webp and not _is_transparent(photo)
-        return GRAPHIC in photo.facts(RESIZE) or is_unrecorded
+        return photo.resizing.is_graphic or is_unrecorded
 
     @property
     def larger_copies(self) -> list[Rendition]:
@@ -318,7 +318,7 @@ def _has_extras(plain: SizedPicture) -> bool:
     """Return whether *plain* has a gain map or Content Credentials, which a conversion loses."""
     credentials = plain.source.credentials
     is_signed = plain.source_suffices and credentials is not None and credentials.kind == "embedded"
-    is_hdr = HDR in plain.photo.facts(RESIZE) and plain.format == plain.source.format == "jpeg"
+    is_hdr = plain.photo.resizing.is_hdr and plain.format == plain.source.format == "jpeg"
     return is_signed or (is_hdr and max(plain.dimensions) >= MIN_HDR_SIDE)
 
 
@@ -349,14 +349,16 @@ def _is_larger_copy(other: Rendition, picture: SizedPicture) -> bool:
         return False
     if source.stage != WATERMARK:
         return source.stage == RESIZE
-    facts, listed = photo.facts(WATERMARK), stages.get(WATERMARK, {}).get("renditions")
+    facts = photo.watermarking
+    listed = stages.get(WATERMARK, {}).get("renditions")
     small, large = (r.name.rpartition("-watermarked")[0] for r in (source, other))
-    texts = drawn_texts(facts)  # lacks a watermark that was omitted as illegible
+    texts = facts.drawn_texts  # lacks a watermark that was omitted as illegible
     has_own_styles = any(isinstance(each, Mapping) for each in listed or ())
     if has_own_styles or not {small, large} <= texts.keys() or texts[small] != texts[large]:
         return False
     # A small watermark is enlarged to be legible. The box of a tiled one does not show that.
-    width, other_width = (facts["marks"][name].get("box", (0, 0, 1))[2] for name in (small, large))
+    boxes = (facts.box(small), facts.box(large))
+    width, other_width = (box[2] if box else 1 for box in boxes)
     return bool(width < 1 and width <= MAX_WATERMARK_GROWTH * other_width)
 
 
@@ -366,10 +368,10 @@ def _is_transparent(photo: Photo) -> bool:
     Release 0.2.0 did not record TRANSPARENT. But the placeholder of its photos is a WebP, whose
     header has an alpha flag (RFC 9649, 2.7).
     """
-    facts = photo.facts(RESIZE)
-    webp = b64decode(facts.get(PLACEHOLDER, "").partition(",")[2])  # the payload of the data URI
+    facts = photo.resizing
+    webp = b64decode(facts.placeholder.partition(",")[2])  # the payload of the data URI
     has_alpha_flag = webp[12:16] == b"VP8X" and bool(webp[20] & 0x10)
-    return TRANSPARENT in facts or has_alpha_flag
+    return facts.is_transparent or has_alpha_flag
 
 
 def _pixels(rendition: Rendition) -> int:

@@ -27,7 +27,6 @@ It lists only names that earlier releases know, so their workers can read it and
 version. If a presets file has this list, ``_only_listed`` reorders it to mean just these four."""
 
 DEFAULT_MIN_SCORE: Final = 0.5
-EXTRA_TAGS_MISSING: Final = "extra_tags_missing"  # a fact: why they were not checked
 
 _MinScore = Annotated[
     float, Field(ge=0.1, le=1, exclude_if=lambda score: score == DEFAULT_MIN_SCORE)

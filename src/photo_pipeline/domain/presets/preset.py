@@ -14,7 +14,8 @@ from typing import Any, Final, Self, TypeVar
 from pydantic import BaseModel, ModelWrapValidatorHandler, ValidationError, model_validator
 from pydantic_core import to_jsonable_python
 
-from photo_pipeline.domain.moderation import UNSAFE, Gate
+from photo_pipeline.domain.facts.detect import UNSAFE
+from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets import validation, visibility
 from photo_pipeline.domain.presets.detect import blurred_name

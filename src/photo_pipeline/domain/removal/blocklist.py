@@ -6,7 +6,7 @@ from typing import Annotated, Any, Final, NamedTuple, Self
 
 from pydantic import BaseModel, BeforeValidator, Field
 
-from photo_pipeline.domain.photo import DETECT, Photo, new_photo_id
+from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW
 from photo_pipeline.domain.search.terms import HASH_BITS, NEAR, bands, hamming
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
@@ -50,7 +50,7 @@ class Likeness(NamedTuple):
     @classmethod
     def of(cls, photo: Photo) -> Self:
         """Return the likeness of *photo*, without a hash before detection."""
-        found = cls(photo.sha256, photo.facts(DETECT).get("dct_hash", {}).get("value"))
+        found = cls(photo.sha256, photo.detection.dct_hash)
         return found if found.is_distinct else cls(photo.sha256)
 
     @property
@@ -88,7 +88,7 @@ class Likeness(NamedTuple):
 
 def likenesses(photo: Photo) -> list[Likeness]:
     """Return the likenesses of *photo* and of its other views, such as the HDR view."""
-    views = (Likeness(None, view["dct_hash"]) for view in photo.facts(DETECT).get("views", ()))
+    views = (Likeness(None, view["dct_hash"]) for view in photo.detection.views)
     return [Likeness.of(photo), *dict.fromkeys(view for view in views if view.is_distinct)]
 
 
@@ -118,11 +118,10 @@ class BlocklistEntry(BaseModel, frozen=True, extra="ignore", populate_by_name=Tr
 
 def picture_hashes(photo: Photo) -> tuple[str | None, str | None]:
     """Return the perceptual hashes of the picture that detection saw last, and of the original."""
-    facts = photo.facts(DETECT)
-    if not facts and photo.last_edit:  # until detection runs again, a rejection needs these
+    if not photo.detection and photo.last_edit:  # a rejection needs these until detection has run
         return photo.last_edit.earlier_hash, photo.last_edit.unedited_hash
     seen_hash = Likeness.of(photo).hash
-    views = {view["name"]: view["dct_hash"] for view in facts.get("views", ())}
+    views = {view["name"]: view["dct_hash"] for view in photo.detection.views}
     unedited = Likeness(None, views.get(UNEDITED_VIEW) if photo.edit else seen_hash)
     return seen_hash, (unedited.hash if unedited.is_distinct else None)
 

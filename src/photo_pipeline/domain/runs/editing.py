@@ -10,10 +10,11 @@ from datetime import datetime
 from typing import Any, Final
 
 from photo_pipeline.domain.changes import Change, PurgeCause, same_verdict, swapped
+from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.moderation import after_edit
 from photo_pipeline.domain.photo import RESIZE, Photo, StageSlot
 from photo_pipeline.domain.pictures.edit import UNEDITED, LastEdit, PhotoEdit, Point
-from photo_pipeline.domain.pictures.personal_watermark import OWNER_LOGO, USER_TEXTS, WATERMARK
+from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import analysed_picture
 from photo_pipeline.domain.removal.blocklist import picture_hashes
@@ -127,7 +128,7 @@ def _without_picture(stage: str, slot: StageSlot) -> dict[str, Any]:
     """Return the fields that clear the results of *stage*, and list its files for deletion."""
     facts = slot.facts if stage == RESIZE else {}
     if stage == WATERMARK:  # kept to detect whether the next watermark shows something new
-        facts = {name: slot.facts[name] for name in (USER_TEXTS, OWNER_LOGO) if name in slot.facts}
+        facts = WatermarkFacts(slot.facts).personal
     return {
         "recipe": None,  # the hash of the inputs, which only a stage with a result has
         "renditions": [],

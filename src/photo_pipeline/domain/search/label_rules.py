@@ -5,9 +5,11 @@ cover the photos of earlier releases. An operator's own objects, tags and rules 
 """
 
 import tomllib
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from importlib.resources import files
 from typing import Any, Final
+
+from photo_pipeline.domain.facts.detect import DetectFacts, ScoredName
 
 IMAGENET: Final = tuple((files(__package__) / "imagenet.txt").read_text("utf-8").splitlines())
 _RULES: Final = tomllib.loads((files(__package__) / "label_rules.toml").read_text("utf-8"))
@@ -26,29 +28,32 @@ CERTAIN: Final = 0.8
 
 def shown_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
     """Return the *facts* of ``detect`` without demeaning labels, and with the tag ``person``."""
-    shown, withheld = dict(facts), NEVER
+    detection = DetectFacts(facts)
+    shown = dict(facts)
+    withheld = NEVER
     if shows_person(facts):
-        withheld = _WITH_PERSON_AND_ANIMAL if _shows_animal(facts) else _WITH_PERSON_ALONE
-        if "tags" in facts and PERSON not in _names(facts, "tags"):
+        withheld = _WITH_PERSON_AND_ANIMAL if _shows_animal(detection) else _WITH_PERSON_ALONE
+        if detection.is_tagged and PERSON not in _names(detection.tags):
             # The model's subject stays first, because the person may be a detail.
-            score = min((tag["score"] for tag in facts["tags"]), default=LIKELY)
-            shown["tags"] = [*facts["tags"], {"name": PERSON, "score": score}]
+            score = min((tag["score"] for tag in detection.tags), default=LIKELY)
+            shown["tags"] = [*detection.tags, {"name": PERSON, "score": score}]
     for kind in facts.keys() & {"labels", "groups"}:
         shown[kind] = [each for each in facts[kind] if each["name"] not in withheld]
     return shown
 
 
 def shows_person(facts: Mapping[str, Any]) -> bool:
-    names = _names(facts, "tags") | _names(facts, "labels", LIKELY)
-    return bool(facts.get("faces") or names & PEOPLE)
+    detection = DetectFacts(facts)
+    names = _names(detection.tags) | _names(detection.labels, LIKELY)
+    return bool(detection.face_count or names & PEOPLE)
 
 
-def _shows_animal(facts: Mapping[str, Any]) -> bool:
-    if "tags" in facts:  # unlike ImageNet, their model can tell people from animals
-        return "animal" in _names(facts, "tags")
-    names = _names(facts, "labels", CERTAIN) | _names(facts, "groups", CERTAIN)
+def _shows_animal(detection: DetectFacts) -> bool:
+    if detection.is_tagged:  # unlike ImageNet, their model can tell people from animals
+        return "animal" in _names(detection.tags)
+    names = _names(detection.labels, CERTAIN) | _names(detection.groups, CERTAIN)
     return bool(names & (ANIMALS - NEVER))
 
 
-def _names(facts: Mapping[str, Any], kind: str, min_score: float = 0) -> set[str]:
-    return {each["name"] for each in facts.get(kind, ()) if each.get("score", 0) >= min_score}
+def _names(found: Iterable[ScoredName], min_score: float = 0) -> set[str]:
+    return {each["name"] for each in found if each.get("score", 0) >= min_score}

@@ -6,6 +6,7 @@ from typing import Annotated, Any, Final, Self
 
 from pydantic import BaseModel, BeforeValidator, Field
 
+from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.search.label_rules import PERSON, shown_facts, shows_person
 
 NAMED: Final = (
@@ -51,12 +52,12 @@ class SearchTerms(BaseModel, frozen=True, extra="ignore"):
     @classmethod
     def of(cls, facts: Mapping[str, Any]) -> Self:
         """Return the search terms in the *facts* of the stage ``detect``."""
-        faces = facts.get("faces")
-        value = facts.get("dct_hash", {}).get("value")
+        detection = DetectFacts(facts)
+        value = detection.dct_hash
         return cls(
             tags=tuple(sorted(_words(facts))),
-            faces=None if faces is None else len(faces),
-            colours=tuple(dict.fromkeys(each["name"] for each in facts.get("colours", ()))),
+            faces=detection.face_count,
+            colours=tuple(dict.fromkeys(detection.colour_names)),
             hash=value,
             bands=bands(value) if value else (),
         )
@@ -64,9 +65,9 @@ class SearchTerms(BaseModel, frozen=True, extra="ignore"):
 
 def _words(facts: Mapping[str, Any]) -> set[str]:
     """Return all tags; the synonyms in a label are separate tags."""
-    kinds = (("tags", "name"), ("labels", "name"), ("groups", "name"), ("objects", "label"))
-    shown = shown_facts(facts)
-    names = [each[key] for kind, key in kinds for each in shown.get(kind, ())]
+    shown = DetectFacts(shown_facts(facts))
+    names = [each["name"] for each in (*shown.tags, *shown.labels, *shown.groups)]
+    names += shown.object_names
     if shows_person(facts):  # also if the detector `tags` has not run
         names.append(PERSON)
     return {word for name in names for part in name.split(",") if (word := as_tag(part))}

@@ -6,7 +6,7 @@ Vectors are stored apart from ``facts``, which clients can read.
 
 from typing import Final
 
-from photo_pipeline.domain.photo import DETECT, Photo
+from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.visibility import allows_vector
 from photo_pipeline.domain.status import PhotoStatus
 
@@ -18,8 +18,7 @@ VECTOR_BYTES: Final = 2 * DIMENSIONS
 
 def expects_vector(photo: Photo) -> bool:
     """Return whether detection has computed a vector, and the preset allows storing it."""
-    tags = photo.facts(DETECT).get("detectors", {}).get("tags", {})
-    return tags.get("status") == "run" and allows_vector(photo.preset.stages)
+    return photo.detection.report("tags").has_run and allows_vector(photo.preset.stages)
 
 
 def is_searchable(photo: Photo) -> bool:

@@ -7,10 +7,10 @@ from typing import Any, Final, Self
 from pydantic import BaseModel, Field
 
 from photo_pipeline.domain import document
-from photo_pipeline.domain.moderation import CODES, RULES, UNSAFE, WAITING, Moderation, Verdict
+from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts
+from photo_pipeline.domain.moderation import WAITING, Moderation, Verdict
 from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, TimelineEntry
-from photo_pipeline.domain.pictures.personal_watermark import USER_TEXTS, WATERMARK, logo_rendition
 from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.stage import ORIGINAL
@@ -132,7 +132,7 @@ def review_item(
     of_uploader: Mapping[Verdict, int] | None = None,
 ) -> ReviewItem:
     """Return what moderators see of *photo*; *of_uploader* counts its uploader's photos."""
-    detection = shown_facts(photo.facts(DETECT))
+    detection = DetectFacts(shown_facts(photo.facts(DETECT)))
     names = [ORIGINAL, *(rendition.name for rendition in photo.renditions)]
     decisions = [entry for entry in photo.timeline if entry.type in VERDICT_EVENTS]
     fields = {
@@ -144,12 +144,12 @@ def review_item(
         "whole": _whole(photo),
         "same_uploader": of_uploader and _others(moderation, of_uploader),
         "keywords": photo.keywords or (),
-        "labels": [label["name"] for label in detection.get("labels", ())],
-        "tags": [tag["name"] for tag in detection.get("tags", ())],
-        "rules": detection.get(RULES, ()),
-        "codes": detection.get(CODES, ()),
-        "watermark_texts": photo.facts(WATERMARK).get(USER_TEXTS, ()),
-        "logo_picture": logo_rendition(photo.facts(WATERMARK)),
+        "labels": [label["name"] for label in detection.labels],
+        "tags": [tag["name"] for tag in detection.tags],
+        "rules": detection.rules,
+        "codes": detection.codes,
+        "watermark_texts": photo.watermarking.user_texts,
+        "logo_picture": photo.watermarking.logo_rendition,
         "decisions": list(map(DecisionDocument.of_entry, decisions[-document.MAX_DECISIONS :])),
     }
     return ReviewItem(**fields)
@@ -165,11 +165,11 @@ def _whole(photo: Photo) -> dict[str, int]:
     return {r.name: max(r.width, r.height) for r in with_all_frames or unwatermarked}
 
 
-def _thresholds(detection: Mapping[str, Any]) -> ReviewThresholds | None:
-    report = detection.get("detectors", {}).get(UNSAFE, {})
-    if report.get("status") != "run":
+def _thresholds(detection: DetectFacts) -> ReviewThresholds | None:
+    report = detection.report(UNSAFE)
+    if not report.has_run:
         return None
-    return ReviewThresholds.model_validate(report["thresholds"])
+    return ReviewThresholds.model_validate(report.thresholds)
 
 
 def _others(moderation: Moderation, counts: Mapping[Verdict, int]) -> OtherPhotos:

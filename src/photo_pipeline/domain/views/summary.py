@@ -7,6 +7,7 @@ from typing import Any, Final, NamedTuple
 from pydantic import BaseModel, Field
 
 from photo_pipeline.domain import document
+from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, Photo, PhotoError
@@ -84,14 +85,14 @@ class Listed(NamedTuple):
 
 def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
     renditions = document.rendition_documents(photo, public_url)
-    detection = shown_facts(photo.facts(DETECT))
+    detection = DetectFacts(shown_facts(photo.facts(DETECT)))
     fields = {
         **vars(photo),
         "stage": photo.position.stage if photo.position else None,
         "preset": photo.preset.name,
         "preset_version": photo.preset.version,
-        "labels": [each["name"] for each in detection.get("labels", ())[:SHOWN_LABELS]],
-        "tags": [each["name"] for each in detection.get("tags", ())],
+        "labels": [each["name"] for each in detection.labels[:SHOWN_LABELS]],
+        "tags": [each["name"] for each in detection.tags],
         "keywords": photo.keywords or (),
         "picture_version": document.picture_version(photo),
         "renditions": renditions,

@@ -6,11 +6,8 @@ from typing import Any
 
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.personal_watermark import (
-    OWNER_LOGO,
-    WATERMARK,
     DrawnLogo,
     logo_digest,
-    logo_rendition,
 )
 from photo_pipeline.domain.stage import Attribution, Parameters, Stage, Subject
 from photo_pipeline.domain.texts.fields import CREATOR, TAKEN_AT
@@ -26,14 +23,14 @@ async def subject_for(
     the next run.
     """
     is_needed = stage.needs_attribution(parameters)
-    logo_source = logo_rendition(photo.facts(WATERMARK))  # a rendition that shows the owner's logo
+    logo_source = photo.watermarking.logo_rendition
     if not is_needed and not logo_source:
         return photo.subject
     owner = await owners.get(photo.owner) if owners and photo.owner is not None else None
     logo = b64encode(owner.logo).decode() if owner and owner.logo else None
     if logo_source and not is_needed:
         # Pass the owner's logo only if it is still the logo that was drawn.
-        is_same = logo is not None and logo_digest(logo) == photo.facts(WATERMARK)[OWNER_LOGO]
+        is_same = logo is not None and logo_digest(logo) == photo.watermarking.owner_logo
         return replace(photo.subject, drawn_logo=DrawnLogo(logo_source, logo if is_same else None))
     layers = photo.layers
     texts = layers.resolved

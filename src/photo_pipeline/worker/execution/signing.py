@@ -8,7 +8,7 @@ from typing import Final
 
 from photo_pipeline.content_credentials.embedding import can_embed
 from photo_pipeline.content_credentials.manifest import Certificate, sign
-from photo_pipeline.domain.photo import RESIZE, Photo
+from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.content_credentials import (
     EMBED_FROM,
     EXTENSION,
@@ -18,7 +18,7 @@ from photo_pipeline.domain.pictures.content_credentials import (
 )
 from photo_pipeline.domain.presets.stored import credentials_choice
 from photo_pipeline.domain.provenance import read_source_type
-from photo_pipeline.domain.stage import CREDENTIALS, Picture
+from photo_pipeline.domain.stage import Picture
 from photo_pipeline.domain.texts.fields import SOURCE_TYPE
 from photo_pipeline.storage.blobs import rendition_key
 
@@ -70,7 +70,7 @@ def sign_picture(photo: Photo, picture: Picture, recipe: str, signer: Certificat
     # Validate the source type again: it may come from the sandbox, which we do not trust.
     source_type = read_source_type(photo.layers.resolved.get(SOURCE_TYPE, ""))
     signed = sign(picture.data, signer, history, source_type=source_type, embed=embed)
-    upload_had_manifest = photo.facts(RESIZE).get(CREDENTIALS, NO_MANIFEST) != NO_MANIFEST
+    upload_had_manifest = photo.resizing.credentials not in ({}, NO_MANIFEST)
     credentials = Credentials(
         kind="embedded" if embed else "sidecar",
         bytes=len(signed.store),

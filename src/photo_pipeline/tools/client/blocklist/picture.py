@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from photo_pipeline.client.files import checksum
+from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.removal.blocklist import Likeness
@@ -44,6 +45,6 @@ async def _hashes_of(children: Sandbox, steps: list[Step], path: Path) -> Mappin
         async with aclosing(children.run_all({ORIGINAL: file}, steps)) as outputs:
             async for output in outputs:
                 facts = output.facts  # keep those of the last stage, detect
-    likeness = Likeness(checksum(path), facts["dct_hash"]["value"])
+    likeness = Likeness(checksum(path), DetectFacts(facts).dct_hash)
     dct_hash = {"hash": likeness.hash} if likeness.hash and likeness.is_distinct else {}
     return {"sha256": likeness.sha256 or "", **dct_hash}

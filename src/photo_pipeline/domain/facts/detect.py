@@ -1,0 +1,156 @@
+"""Read the facts of the stage ``detect``. ``views/detection.py`` describes them for clients."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final, Literal, NotRequired, TypedDict, cast
+
+from photo_pipeline.domain.stage import Box
+
+# Each of these names a detector and its fact.
+UNSAFE: Final = "unsafe"
+RULES: Final = "rules"
+CODES: Final = "codes"
+
+FLAGS: Final = "flags"
+EXTRA_TAGS_MISSING: Final = "extra_tags_missing"
+
+ReportName = Literal["labels", "faces", "unsafe", "objects", "tags", "codes", "rules"]
+
+
+class ScoredName(TypedDict):
+    """A tag, label, group or rule."""
+
+    name: str
+    score: float
+
+
+class CodeFact(TypedDict):
+    """A QR code or barcode."""
+
+    format: str
+    text: str
+    box: Sequence[float]
+
+
+class UnsafeFact(TypedDict):
+    """The unsafe score of the worst view; the ordinary picture has no ``view``."""
+
+    score: float
+    band: Literal["ok", "review", "block"]
+    view: NotRequired[str]
+
+
+class ViewFact(TypedDict):
+    """Another picture that the file can show."""
+
+    name: str
+    dct_hash: str
+
+
+@dataclass(frozen=True, slots=True)
+class ReportFacts:
+    """What a detector has reported about its own run."""
+
+    stored: Mapping[str, Any]
+
+    @property
+    def has_run(self) -> bool:
+        return self.stored.get("status") == "run"
+
+    @property
+    def reason(self) -> str | None:
+        """Why the detector did not run, or failed."""
+        return self.stored.get("reason")
+
+    @property
+    def thresholds(self) -> Mapping[str, float]:
+        return self.stored.get("thresholds") or {}
+
+
+@dataclass(frozen=True, slots=True)
+class DetectFacts:
+    """What detection has found. A list is also empty if its detector has not run."""
+
+    stored: Mapping[str, Any]
+
+    def __bool__(self) -> bool:
+        return bool(self.stored)
+
+    @property
+    def reports(self) -> Mapping[str, ReportFacts]:
+        return {name: ReportFacts(each) for name, each in self.stored.get("detectors", {}).items()}
+
+    def report(self, detector: ReportName) -> ReportFacts:
+        return ReportFacts(self.stored.get("detectors", {}).get(detector, {}))
+
+    @property
+    def is_tagged(self) -> bool:
+        """Whether the detector ``tags`` has a result, even an empty one."""
+        return "tags" in self.stored
+
+    @property
+    def tags(self) -> Sequence[ScoredName]:
+        return self.stored.get("tags") or ()
+
+    @property
+    def lacks_extra_tags(self) -> bool:
+        """Whether the preset's ``extra_tags`` could not be checked."""
+        return EXTRA_TAGS_MISSING in self.stored
+
+    @property
+    def labels(self) -> Sequence[ScoredName]:
+        return self.stored.get("labels") or ()
+
+    @property
+    def groups(self) -> Sequence[ScoredName]:
+        return self.stored.get("groups") or ()
+
+    @property
+    def object_names(self) -> Sequence[str]:
+        return [each["label"] for each in self.stored.get("objects", ())]
+
+    @property
+    def colour_names(self) -> Sequence[str]:
+        return [each["name"] for each in self.stored.get("colours", ())]
+
+    @property
+    def face_boxes(self) -> tuple[Box, ...]:
+        return tuple(tuple(face["box"]) for face in self.stored.get("faces", ()))
+
+    @property
+    def face_count(self) -> int | None:
+        """The number of faces, or None if the detector has not run."""
+        faces = self.stored.get("faces")
+        return None if faces is None else len(faces)
+
+    @property
+    def unsafe(self) -> UnsafeFact | None:
+        """The unsafe score, or None unless the detector has checked every view."""
+        return self.stored.get(UNSAFE) if self.report(UNSAFE).has_run else None
+
+    @property
+    def rules(self) -> Sequence[ScoredName]:
+        """The preset's rules that the photo meets."""
+        return self.stored.get(RULES) or ()
+
+    @property
+    def codes(self) -> Sequence[CodeFact]:
+        return self.stored.get(CODES) or ()
+
+    @property
+    def flags(self) -> Sequence[object]:
+        """The reasons to hold the photo, each as a stored ``moderation.Flag``."""
+        return self.stored.get(FLAGS) or ()
+
+    @property
+    def views(self) -> Sequence[ViewFact]:
+        return self.stored.get("views") or ()
+
+    @property
+    def unchecked(self) -> Sequence[str]:
+        """The parts of the file that could not be rendered."""
+        return self.stored.get("unchecked") or ()
+
+    @property
+    def dct_hash(self) -> str | None:
+        return cast("str | None", self.stored.get("dct_hash", {}).get("value"))
