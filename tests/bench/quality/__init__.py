@@ -1,0 +1,1 @@
+"""The parts of ``detection_quality.py``. Each has ``measure(photos: Path) -> list[Row]``."""
