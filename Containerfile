@@ -11,6 +11,8 @@
 #   UNDERSTANDING=tags             omits the text model (290 MB); off also omits the image model (117 MB)
 #   PHOTO_UNSAFE_MODEL=owner/name  includes that model; also give containers the setting
 #   BASE=…                         pins the base image; by default, each rebuild gets its latest security updates
+#
+# To build without access to Hugging Face, see deploy/models/README.md.
 
 ARG PYTHON_VERSION=3.13
 ARG BASE=docker.io/library/python:${PYTHON_VERSION}-slim-trixie
@@ -24,7 +26,7 @@ COPY deploy/requirements/build.lock ./
 RUN python -m venv --without-pip /build/backend \
  && pip --python /build/backend install --require-hashes --only-binary :all: -r build.lock
 
-# The dependencies, with two detection models, in their own layer because they change rarely.
+# The dependencies, in their own layer because they change rarely.
 # Without pip, because nothing is installed in a running container.
 COPY deploy/requirements/runtime.lock ./
 RUN python -m venv --without-pip /opt/photo-pipeline \
@@ -45,8 +47,13 @@ RUN /build/backend/bin/hatchling build -t wheel \
 ARG UNDERSTANDING=search
 # A repository to download too. Containers use it if they have the setting with the same value.
 ARG PHOTO_UNSAFE_MODEL
-RUN XDG_CACHE_HOME=/models HF_HOME=/build/huggingface PHOTO_UNDERSTANDING=${UNDERSTANDING} \
-    /opt/photo-pipeline/bin/photo-pipeline download-models \
+COPY deploy/models /models/photo-pipeline
+# Only presets that read text need the OCR model, so the build continues without it.
+RUN export XDG_CACHE_HOME=/models HF_HOME=/build/huggingface PHOTO_UNDERSTANDING="${UNDERSTANDING}"; \
+    /opt/photo-pipeline/bin/photo-pipeline download-models --ocr || { \
+      echo "To supply the models from a folder, see deploy/models/README.md." >&2; \
+      HF_HUB_OFFLINE=1 /opt/photo-pipeline/bin/photo-pipeline download-models; \
+    } \
  && chmod -R a+rX /models
 
 RUN mkdir /volumes && mkdir -m 0750 /volumes/photos /volumes/archive

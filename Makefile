@@ -79,10 +79,10 @@ byte-code: $(VENV)/.dev
 
 # The models are downloaded once per user, and not within the time limit of the first test.
 small-models: $(VENV)/.dev
-	@PHOTO_UNDERSTANDING=off $(BIN)/photo-pipeline download-models
+	@PHOTO_UNDERSTANDING=off PHOTO_UNSAFE_MODEL=open-nsfw $(BIN)/photo-pipeline download-models
 
 large-models: $(VENV)/.dev
-	@PHOTO_UNDERSTANDING=search $(BIN)/photo-pipeline download-models
+	@PHOTO_UNDERSTANDING=search PHOTO_UNSAFE_MODEL=open-nsfw $(BIN)/photo-pipeline download-models
 
 # pytest keeps the byte code of the tests, because rewriting their assertions is slow.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest

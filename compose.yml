@@ -76,6 +76,8 @@ x-role: &role
     # docs/guides/moderation.md#choose-the-nsfw-model: after a change, run `docker compose up --build`.
     PHOTO_UNSAFE_MODEL: ${PHOTO_UNSAFE_MODEL:-}
     PHOTO_UNSAFE_LABELS: ${PHOTO_UNSAFE_LABELS:-}
+    # Empty: the model in the image. docs/reference/detection.md#models-from-a-folder
+    PHOTO_OCR_MODEL: ${PHOTO_OCR_MODEL:-}
   stop_grace_period: 40s # PHOTO_SHUTDOWN_GRACE_S, and 10 s to close connections
   volumes:
     - photos:/var/lib/photo-pipeline/photos

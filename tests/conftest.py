@@ -13,7 +13,7 @@ import structlog
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.running.garbage import collect_seldom, keep_freed_memory
 from photo_pipeline.settings import WorkSettings
-from support.models import change_model_settings, download_models
+from support.models import OPEN_NSFW, USUAL_NSFW_MODEL, change_model_settings, download_models
 from support.servers.template import end_templates
 
 pytest_plugins = ["support.cost"]
@@ -75,8 +75,15 @@ def no_process_left() -> Iterator[None]:
     assert not left, f"tests have left child processes: {left}"
 
 
+@pytest.fixture(scope="session", autouse=True)
+def usual_nsfw_model() -> None:
+    """Select it for this process, and for processes that inherit the environment."""
+    os.environ.update(USUAL_NSFW_MODEL)
+    change_model_settings(unsafe_model=OPEN_NSFW)
+
+
 @pytest.fixture(scope="session")
-def models() -> None:
+def models(usual_nsfw_model: None) -> None:
     """Download all models, unless this machine has them."""
     change_model_settings(understanding="search")
     download_models()
@@ -85,9 +92,10 @@ def models() -> None:
 @pytest.fixture(autouse=True)
 def no_understanding() -> Iterator[None]:
     """Turn SigLIP off in this process, because it doubles the CPU time of ``detect``."""
-    change_model_settings(understanding="off")
+    change_model_settings(understanding="off", unsafe_model=OPEN_NSFW)
     yield
-    use_model_settings(WorkSettings(understanding="off"))  # also what the test has changed
+    # Also reset what the test has changed.
+    use_model_settings(WorkSettings(understanding="off", unsafe_model=OPEN_NSFW))
 
 
 @pytest.fixture

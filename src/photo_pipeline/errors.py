@@ -141,8 +141,7 @@ class DailyLimitError(RetryableError, http_status=429):
 class DetectionUnavailableError(RetryableError):
     """The preset needs a detector that is not installed.
 
-    Remedy: The preset has a gate, so install the model that checks its photos: `photo-pipeline
-    download-models`.
+    Remedy: The preset has a gate, so install the extra `detect`, which checks its photos.
     """
 
     retry_after_s = 60  # an operator has to install it
@@ -254,6 +253,10 @@ class BlurUnavailableError(UnexpectedError):
 
 class FaceModelPendingError(BlurUnavailableError, own_code=False):
     """Faces must be blurred, but the face model could not be downloaded yet."""
+
+
+class OcrModelPendingError(DetectionUnavailableError, own_code=False):
+    """Text must be read, and the OCR model is being downloaded."""
 
 
 class BlobUnavailableError(RetryableError, code="storage_unavailable"):

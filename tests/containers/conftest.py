@@ -14,6 +14,7 @@ import pytest
 
 from photo_pipeline.tools.embedded.ports import free_ports
 from support.deployment.containers import read_compose
+from support.models import DEFAULT_NSFW_MODEL
 from support.paths import ROOT
 from support.servers.compose_stack import Stack, run, show
 from support.servers.processes import Fleet, Space
@@ -65,6 +66,7 @@ def _running(request: pytest.FixtureRequest, **environment: str) -> Iterator[Sta
         management_url=f"http://127.0.0.1:{management}",
         environment={
             **os.environ,
+            **DEFAULT_NSFW_MODEL,
             "API_PORT": str(api),
             "MANAGEMENT_PORT": str(management),
             **environment,

@@ -42,6 +42,7 @@ from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.tools.verify.run import verify
 from photo_pipeline.worker.on_demand import Sizes
+from support.models import USUAL_NSFW_MODEL
 from support.servers.processes import Space
 from support.waiting import DEADLINE_S
 
@@ -105,6 +106,7 @@ class Service:
         hashes = {name: hashlib.sha256(key.encode()).hexdigest() for name, key in self.keys.items()}
         return {
             **self._space.environment,
+            **USUAL_NSFW_MODEL,
             "PHOTO_API_KEYS": ";".join(f"{name} {SCOPES[name]} {hashes[name]}" for name in SCOPES),
             "PHOTO_ARCHIVE_URL": self.archive.as_uri(),
             "PHOTO_GATED_MAX_AGE_S": "3600",

@@ -24,6 +24,7 @@ from typing import Any, Final
 
 import aiohttp
 
+from support.models import USUAL_NSFW_MODEL
 from support.paths import SAMPLES
 from support.servers.commands import forking_functions
 from support.servers.ports import own_ports
@@ -57,6 +58,7 @@ class Reader:
         self.url, self.site = (f"http://localhost:{port}" for port in self._ports.values())
         self.variables = {
             **{name: value for name, value in os.environ.items() if not name.startswith("PHOTO_")},
+            **USUAL_NSFW_MODEL,
             "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
             "PHOTO_HTTP_PORT": self._ports["8000"],
         }

@@ -13,16 +13,19 @@ from aiohttp import web
 from aiohttp.test_utils import TestServer
 from huggingface_hub import hf_hub_download
 
+from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.models import HUB_FACE_MODEL, LABEL_MODEL
 
 CHUNK_INTERVAL_S: Final = 0.05
 
 Fault = Literal["429", "no response", "no body", "trickle", "no ranges", "cut", "subset", "reset"]
 
-LABELS, FACES = (
-    f"/{model.repository}/resolve/{model.revision}/{model.file}"
-    for model in (LABEL_MODEL, HUB_FACE_MODEL)
-)
+
+def hub_path(model: HubModel) -> str:
+    return f"/{model.repository}/resolve/{model.revision}/{model.file}"
+
+
+LABELS, FACES = hub_path(LABEL_MODEL), hub_path(HUB_FACE_MODEL)
 
 
 def hub_face_file() -> bytes:

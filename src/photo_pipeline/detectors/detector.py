@@ -24,6 +24,7 @@ class Loaded(Generic[M]):
 
     model: M
     sha256: str | None
+    name: str | None = None  # if the detector can run different models
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,7 +10,7 @@ from PIL import Image
 from photo_pipeline.detectors.codes import CODES
 from photo_pipeline.detectors.detector import Detector, Thresholds
 from photo_pipeline.detectors.faces import FACES
-from photo_pipeline.detectors.inference.model_settings import model_settings
+from photo_pipeline.detectors.inference.classifier_files import custom_classifier
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.labels import LABELS
 from photo_pipeline.detectors.models import NOT_WANTED, chosen, missing  # noqa: F401  # public API
@@ -44,7 +44,7 @@ def warm() -> None:
         try:
             detector.loaded()
         except ModelUnavailableError as error:
-            if detector is UNSAFE and (source := model_settings().unsafe_model):
+            if detector is UNSAFE and (source := custom_classifier()):
                 raise SettingsError(f"PHOTO_UNSAFE_MODEL: {source}: {error}") from None
 
 
@@ -81,10 +81,16 @@ def _run(
     detector: Detector[Any], picture: Image.Image, thresholds: Thresholds, found: Detections
 ) -> dict[str, Any]:
     try:
-        sha256 = detector.loaded().sha256
+        loaded = detector.loaded()
     except ModelUnavailableError as error:
         return {"status": "not_run", "reason": str(error)[:MAX_REASON]}
-    details = {"version": detector.version, "model_sha256": sha256, "thresholds": dict(thresholds)}
+    details = {
+        "version": detector.version,
+        "model_sha256": loaded.sha256,
+        "thresholds": dict(thresholds),
+    }
+    if loaded.name:
+        details["model"] = loaded.name
     started = time.process_time()
     try:
         facts = detector.detect(picture, thresholds)

@@ -1,30 +1,50 @@
-"""Estimate how likely a picture is to be pornographic, with PHOTO_UNSAFE_MODEL or Open-NSFW.
+"""Estimate how likely a picture is to be pornographic.
 
-Yahoo's Open-NSFW (2016, BSD-2-Clause) recognises nothing else: no violence, weapons or hate. The
-default thresholds are those of its publisher.
+The model is Marqo's (Apache-2.0), or that in PHOTO_UNSAFE_MODEL. While Marqo's is missing, Yahoo's
+Open-NSFW (2016, BSD-2-Clause) replaces it if it is installed. Neither recognizes violence, weapons
+or hate. The default thresholds are those that Yahoo published.
 """
 
 import io
 from collections.abc import Callable
 from functools import partial
+from pathlib import Path
 from typing import Final, Literal
 
 import numpy as np
 from PIL import Image
 
 from photo_pipeline.detectors.detector import SCORE_DIGITS, Detector, Facts, Loaded, Thresholds
-from photo_pipeline.detectors.inference.classifier import ImageClassifier
+from photo_pipeline.detectors.inference.classifier import ImageClassifier, TimmClassifier
 from photo_pipeline.detectors.inference.classifier_files import (
+    CONFIG,
+    MARQO,
+    OPEN_NSFW,
+    WEIGHTS,
     classifier_folder,
-    onnx_files,
+    custom_classifier,
     sha256_of,
+    weight_files,
 )
 from photo_pipeline.detectors.inference.model_settings import model_settings
+from photo_pipeline.detectors.inference.nsfw_files import (
+    NSFW_CONFIG,
+    NSFW_WEIGHTS,
+    open_nsfw_problem,
+    unsafe_model_problem,
+    wants_marqo,
+)
+from photo_pipeline.detectors.inference.problems import ModelFileError, ModelUnavailableError
 from photo_pipeline.detectors.inference.session import Session, open_session, run
 from photo_pipeline.detectors.models import UNSAFE_MODEL as MODEL
-from photo_pipeline.detectors.models import unsafe_model_problem
 from photo_pipeline.imaging.scale import BILINEAR, shrink
 
+SAMPLES: Final = Path(__file__).parents[1] / "samples"
+MARQO_REVIEW, MARQO_BLOCK = 0.5, 0.9  # probabilities; chosen, not measured
+MARQO_SCALE: Final = {0.0: 0.0, MARQO_REVIEW: 0.2, MARQO_BLOCK: 0.8, 1.0: 1.0}
+"""Maps Marqo's probabilities to scores, so that the thresholds of presets keep their meaning."""
+
+# Open-NSFW's input:
 RESIZED_SIDE: Final = 256
 CROP_SIDE: Final = 224
 MEAN: Final = np.array([104, 117, 123], np.float32)  # blue, green, red
@@ -60,13 +80,68 @@ def _open_nsfw_score(session: Session, picture: Image.Image) -> float:
     return float(probabilities[0][1])  # class 0 is safe, class 1 unsafe
 
 
+def _marqo_score(classifier: TimmClassifier, picture: Image.Image) -> float:
+    probability = classifier.score(picture)
+    return float(np.interp(probability, list(MARQO_SCALE), list(MARQO_SCALE.values())))
+
+
+def _checked_scorer(weights: Path, config: Path) -> Scorer:
+    """Load a model like Marqo's. Swapped classes or a wrong conversion fail the self-check."""
+    classifier = TimmClassifier(weights, config, model_settings().unsafe_labels)
+    for path in sorted(SAMPLES.glob("*.jpg")):
+        with Image.open(path) as sample:
+            probability = classifier.score(sample.convert("RGB"))
+        if probability >= MARQO_REVIEW:
+            raise ModelUnavailableError(f"failed its self-check: it flags the sample {path.name}")
+    return partial(_marqo_score, classifier)
+
+
+def _load_marqo() -> Loaded[Scorer]:
+    scorer = _checked_scorer(NSFW_WEIGHTS.path(), NSFW_CONFIG.path())
+    return Loaded(scorer, NSFW_WEIGHTS.sha256, MARQO)
+
+
+def _load_open_nsfw() -> Loaded[Scorer]:
+    if problem := open_nsfw_problem():
+        raise ModelFileError(problem)
+    return Loaded(partial(_open_nsfw_score, open_session(MODEL.read())), MODEL.sha256, OPEN_NSFW)
+
+
+def _load_custom(source: str) -> Loaded[Scorer]:
+    folder = classifier_folder(source)
+    files = weight_files(folder)
+    if files == [folder / WEIGHTS]:
+        scorer = _checked_scorer(folder / WEIGHTS, folder / CONFIG)
+    else:
+        scorer = ImageClassifier(folder, model_settings().unsafe_labels).score
+    sha256 = sha256_of(*files)
+    if sha256 == NSFW_WEIGHTS.sha256:
+        return Loaded(scorer, sha256, MARQO)
+    is_local = folder == Path(source).expanduser()  # clients must not see the server's paths
+    return Loaded(scorer, sha256, folder.name if is_local else source)
+
+
 def _load() -> Loaded[Scorer]:
-    settings = model_settings()
-    if settings.unsafe_model is None:
-        return Loaded(partial(_open_nsfw_score, open_session(MODEL.read())), MODEL.sha256)
-    folder = classifier_folder(settings.unsafe_model)
-    classifier = ImageClassifier(folder, settings.unsafe_labels)
-    return Loaded(classifier.score, sha256_of(*onnx_files(folder)))
+    if source := custom_classifier():
+        return _load_custom(source)
+    if wants_marqo():
+        try:
+            return _load_marqo()
+        except Exception:
+            if open_nsfw_problem():
+                raise
+    return _load_open_nsfw()
+
+
+def default_model_failure() -> str | None:
+    """Load the default model if it is selected; return why that fails, and what follows."""
+    try:
+        if wants_marqo():
+            _load_marqo()
+    except Exception as error:  # noqa: BLE001  # onnxruntime's errors have no common class
+        effect = "gates hold every photo" if open_nsfw_problem() else "Open-NSFW replaces it"
+        return f"the NSFW model is unavailable ({error}), so {effect}"
+    return None
 
 
 UNSAFE: Final = Detector(

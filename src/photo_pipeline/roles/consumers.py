@@ -1,10 +1,9 @@
 """The roles of stages, and what all consumers of a queue share."""
 
 import asyncio
-from collections.abc import AsyncIterator, Collection, Sequence
+from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
-from typing import Any
 
 import structlog
 
@@ -13,22 +12,13 @@ from photo_pipeline.broker.deliveries import ConsumerLimits, Handler
 from photo_pipeline.broker.topology import SIZES, Topology
 from photo_pipeline.content_credentials.opening import open_signer
 from photo_pipeline.detectors.inference.classifier_files import classifier_fingerprint
-from photo_pipeline.detectors.inference.hub_models import HubModel
-from photo_pipeline.detectors.inference.problems import ModelProblem
-from photo_pipeline.detectors.models import (
-    HUB_FACE_MODEL,
-    can_find_faces,
-    face_model_sha256,
-    problems,
-)
 from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.runs.job import JobAction
-from photo_pipeline.domain.stage import Stage
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.migrations.read_metadata import ReadMetadata
-from photo_pipeline.model_download.download import detector_models, keep_downloading
 from photo_pipeline.roles.resources import Resources
+from photo_pipeline.roles.stage_models import StageModels
 from photo_pipeline.running.garbage import keep_freed_memory
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
@@ -65,11 +55,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
         expiry = resources.metrics.certificate_expiry.labels("content credentials")
         expiry.set(signer.expires.timestamp())
     pauses = Pauses(MongoStagePauses(resources.database), resources.metrics)
-    # Look for missing models before the sandbox starts. Later, another process may have installed
-    # a model that the sandbox has not loaded.
-    to_download = {name: lacks for name, stage in stages.items() if (lacks := _downloadable(stage))}
-    face_model_sha256()  # caches the model that the sandbox will load, for recipe hashes
-    pauses.downloading = frozenset(to_download) - {RESIZE}  # resize can run without its model
+    models = StageModels(stages, pauses)
     # The stage `resize` also makes on-demand crops, which may need a watermark.
     in_sandbox = [*names, WATERMARK] if RESIZE in names and WATERMARK not in names else names
     async with sandbox(in_sandbox, work) as executor, AsyncExitStack() as stack:
@@ -83,12 +69,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             signer=signer,
             phrase_vectors=PhraseVectors(resources.search.ask),
         )
-        for name, stage in stages.items():
-            missing = dict(stage.missing())  # raises if a setting for a model is invalid
-            for detector in to_download.get(name, ()):  # a download reports its own failure
-                missing.pop(detector, None)
-            if missing:
-                log.warning("stage.incomplete", stage=name, missing=missing)
+        for name in stages:
             consumer = StageConsumer(
                 name=name,
                 runner=runner,
@@ -115,9 +96,8 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
             consuming_sizes = consuming_queue(resources, SIZES, queue, sizes, prefetch=16)
             await stack.enter_async_context(consuming_sizes)
             await stack.enter_async_context(_reading_metadata(executor, resources))
-        if to_download:  # start the download last, so that a shutdown cancels it first
-            download = _download_and_use(to_download, executor, pauses)
-            await stack.enter_async_context(run_in_background(download))
+        # Start the download last, so that a shutdown cancels it first.
+        await stack.enter_async_context(run_in_background(models.download(executor)))
         yield
 
 
@@ -136,26 +116,6 @@ async def _reading_metadata(executor: Sandbox, resources: Resources) -> AsyncIte
     task = PeriodicTask("metadata jobs", jobs.INTERVAL_S, runner.run)
     async with run_in_background(run_periodic_tasks([task], asyncio.Event(), create_indexes=())):
         yield
-
-
-def _downloadable(stage: Stage[Any]) -> set[str]:
-    """Return the detectors that *stage* lacks, and that a download would provide."""
-    curable = {ModelProblem.NOT_DOWNLOADED, ModelProblem.OTHER_HASH}
-    return {name for name, problem in problems(stage.missing()).items() if problem in curable}
-
-
-async def _download_and_use(stages: Collection[str], executor: Sandbox, pauses: Pauses) -> None:
-    """Download the models that *stages* lack; resume the stages even if the first attempts fail."""
-
-    def use_models(missing: Collection[HubModel]) -> None:
-        for name in stages:
-            executor.pools[name].renew()  # a child process loads models only at its start
-        face_model_sha256.cache_clear()
-        pauses.awaits_face_model = not can_find_faces() and HUB_FACE_MODEL in missing
-        pauses.downloading = frozenset()
-
-    only_resize = set(stages) == {RESIZE}
-    await keep_downloading([HUB_FACE_MODEL] if only_resize else detector_models(), use_models)
 
 
 async def _require_usable(stage: str, pauses: Pauses, resources: Resources) -> None:

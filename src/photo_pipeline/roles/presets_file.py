@@ -14,6 +14,7 @@ from typing import Any, Final
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Serve, make_presets
+from photo_pipeline.domain.presets.stored import reads_text
 from photo_pipeline.errors import InvalidPresetError, SettingsError
 from photo_pipeline.settings import Settings
 from photo_pipeline.stages import load_all
@@ -48,6 +49,14 @@ class PresetsFile:
 def read_plans(settings: Settings) -> Plans:
     """Return all presets, validated by the stages; raise SettingsError if one is invalid."""
     return make_plans(read_presets_file(settings.process.presets_file), settings)
+
+
+def any_preset_reads_text(settings: Settings) -> bool:
+    """Return whether the OCR model is needed. Invalid presets are left for the API to report."""
+    try:
+        return any(reads_text(preset.stages) for preset in read_plans(settings).presets)
+    except SettingsError:
+        return False
 
 
 def read_presets_file(path: Path | None) -> PresetsFile:

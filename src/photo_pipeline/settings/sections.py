@@ -231,7 +231,7 @@ class WorkSettings(Section):
     can be at most 690 seconds."""
     stage_memory_bytes: Bytes = Field(2048 * MIB, ge=256 * MIB)
     """The address space of a child process. Libraries get 96 MiB more, the image model 160 MiB,
-    and `PHOTO_UNSAFE_MODEL` 1.5 times its size."""
+    the OCR model 256 MiB, and the NSFW model 1.5 times its size."""
     consumer_timeout_s: Seconds = Field(1800, ge=600, le=7 * 86_400)
     """RabbitMQ's `consumer_timeout`. Set it if your broker uses another value. RabbitMQ redelivers
     messages that are not acknowledged in this time, so workers acknowledge or requeue them before
@@ -248,8 +248,8 @@ class WorkSettings(Section):
     """A text file with the object detector's class names, one per line. `detect` checks it at
     startup. Default: the names in the model, or else those of COCO."""
     unsafe_model: str | None = None
-    """An ONNX image classifier that replaces Open-NSFW: a folder, or a Hugging Face repository as
-    `owner/name` or `owner/name@revision`. See docs/reference/detection.md."""
+    """The NSFW model: a folder, a Hugging Face repository as `owner/name` or `owner/name@revision`,
+    or `open-nsfw`. Default: `Marqo/nsfw-image-detection-384`. See docs/reference/detection.md."""
     unsafe_labels: Phrases = Field(("nsfw",), min_length=1)
     """The classes of that classifier whose probabilities add up to the NSFW score, separated by
     commas, in any letter case."""

@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
+from photo_pipeline.detectors.inference.model_files import missing_runtime
+from photo_pipeline.detectors.inference.nsfw_files import is_superseded
 from photo_pipeline.detectors.models import NOT_WANTED, PROBLEMS, chosen, missing
 from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts
 from photo_pipeline.domain.presets.detect import RENDITION, DetectParameters, blurred_name
@@ -47,11 +49,24 @@ def _facts_are_current(facts: Mapping[str, Any]) -> bool:
     has_new_detector = any(name not in reports for name in problems)
     if has_new_detector or detection.lacks_extra_tags:
         return False
+    if is_superseded(detection.report(UNSAFE).model_sha256):
+        return False
     # Each detector has run, was not wanted, or still has the same problem.
     return all(
         report.has_run or report.reason in {NOT_WANTED, problems.get(name)}
         for name, report in reports.items()
     )
+
+
+def _missing() -> dict[str, str]:
+    """Return why detectors cannot run, but omit an NSFW model whose files are missing.
+
+    The API refuses gated photos if their detector is listed, and only workers have those files.
+    """
+    reasons = missing()
+    if not missing_runtime():
+        reasons.pop(UNSAFE, None)
+    return reasons
 
 
 def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:
@@ -112,6 +127,6 @@ STAGE: Final = Stage(
     confined=True,
     complete=_facts_are_current,
     ingredients=_ingredients,
-    missing=missing,
+    missing=_missing,
     judge=lambda parameters: UNSAFE if UNSAFE in parameters.detectors else None,
 )

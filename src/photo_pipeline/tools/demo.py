@@ -3,17 +3,23 @@
 import asyncio
 import shlex
 import sys
-from collections.abc import AsyncIterator, Iterable, Sequence
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
 from photo_pipeline.detectors.inference.hub_models import HubModel
+from photo_pipeline.detectors.inference.nsfw_files import NSFW_WEIGHTS, open_nsfw_problem
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import TEXT_MODELS, problems, text_model_problem
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.model_download.download import detector_models, download_missing_models
+from photo_pipeline.model_download.download import (
+    DownloadError,
+    detector_models,
+    download_missing_models,
+    nsfw_models,
+)
 from photo_pipeline.roles import expand_roles, run_roles
 from photo_pipeline.roles.resources import installed_subscribers
 from photo_pipeline.running.lifecycle import stop_on_signals
@@ -81,15 +87,25 @@ async def run_demo(
 
 async def _download_first(settings: Settings) -> None:
     """Download the models that the photos would wait for, and announce the text model."""
-    if ModelProblem.NOT_DOWNLOADED in problems().values():
+    found = [*problems().values(), *(model.problem() for model in nsfw_models())]
+    if ModelProblem.NOT_DOWNLOADED in found:
         size = _megabytes(model for model in detector_models() if model.problem())
         print(f"downloading detection models (first run only): {size} MB", file=sys.stderr)  # noqa: T201
-        await download_missing_models(show_bars=True, log_failures=False)  # detect logs them
+        if failures := await download_missing_models(show_bars=True, log_failures=False):
+            print(_describe_failures(failures), file=sys.stderr)  # noqa: T201
     needs_text_model = settings.work.understanding == "search"
     if needs_text_model and text_model_problem() is ModelProblem.NOT_DOWNLOADED:
         size = _megabytes(TEXT_MODELS)
         text = f"search by description needs another {size} MB: downloading in the background"
         print(text, file=sys.stderr)  # noqa: T201
+
+
+def _describe_failures(failures: Mapping[HubModel, DownloadError]) -> str:
+    features = dict.fromkeys(model.needed_for for model in failures)
+    reason = next(iter(failures.values()))
+    has_fallback = NSFW_WEIGHTS.needed_for in features and not open_nsfw_problem()
+    effect = "with Open-NSFW" if has_fallback else "without it"
+    return f"cannot download the model for {', '.join(features)} ({reason}); continuing {effect}"
 
 
 def _megabytes(models: Iterable[HubModel]) -> int:

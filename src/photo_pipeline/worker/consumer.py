@@ -33,7 +33,6 @@ from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.messages import WorkMessage, first_message
 from photo_pipeline.domain.photo import DETECT, Photo, utc_now
-from photo_pipeline.domain.presets.stored import renditions_to_blur
 from photo_pipeline.domain.status import STAGE_TRANSITIONS, PhotoStatus, StageStatus, sources
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import erase_bytes
@@ -147,13 +146,13 @@ class StageConsumer:
 
     async def _transform(self, attempt: Attempt, photo: Photo) -> None:
         message, stages = attempt.message, [self.name]
-        waits = self.pauses.awaits_face_model and renditions_to_blur(photo.preset.stages)
-        if waits and self.name == DETECT:
-            raise errors.FaceModelPendingError
+        pending = self.pauses.request_models(photo.preset.stages)
+        if pending and self.name == DETECT:
+            raise pending
         # Only a first attempt runs several stages, so that a retry shows which stage is at fault.
         if message.attempt == 1 and not attempt.redelivered:
             runnable = (
-                self.runner.stages.keys() - self.pauses.stages - ({DETECT} if waits else set())
+                self.runner.stages.keys() - self.pauses.stages - ({DETECT} if pending else set())
             )
             stages += takewhile(lambda stage: stage in runnable, message.remaining)
         if not attempt.replaces:

@@ -1,7 +1,15 @@
 """Track which stages are paused."""
 
+import asyncio
+
 from photo_pipeline.broker.consumer import QueuePausedError
-from photo_pipeline.errors import StoreUnavailableError
+from photo_pipeline.domain.presets.stored import StoredStages, reads_text, renditions_to_blur
+from photo_pipeline.errors import (
+    FaceModelPendingError,
+    OcrModelPendingError,
+    PhotoPipelineError,
+    StoreUnavailableError,
+)
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
 
@@ -11,6 +19,7 @@ class Pauses:
 
     Stages in ``downloading`` wait for their models, and are paused in this process only. If the
     download fails, they resume. While ``awaits_face_model`` is set, photos to blur still wait.
+    While ``awaits_ocr_model`` is set, photos whose text must be read wait, and set ``ocr_wanted``.
     """
 
     def __init__(self, store: MongoStagePauses, metrics: Metrics) -> None:
@@ -19,7 +28,18 @@ class Pauses:
         self._by_operator: frozenset[str] | None = None
         self.downloading: frozenset[str] = frozenset()
         self.awaits_face_model = False
+        self.awaits_ocr_model = False
+        self.ocr_wanted = asyncio.Event()
         self.stages: frozenset[str] = frozenset()
+
+    def request_models(self, preset: StoredStages) -> PhotoPipelineError | None:
+        """Ask for the models that *preset* needs; return why its detection must wait, or None."""
+        if self.awaits_ocr_model and reads_text(preset):
+            self.ocr_wanted.set()
+            return OcrModelPendingError()
+        if self.awaits_face_model and renditions_to_blur(preset):
+            return FaceModelPendingError()
+        return None
 
     async def require_running(self, stage: str) -> None:
         """Raise QueuePausedError if *stage* is paused now.

@@ -18,6 +18,7 @@ for ever, because each attempt adds to its timeline."""
 _INFRASTRUCTURE_ERRORS: Final = (
     errors.StoreUnavailableError, errors.StorageDownError, errors.StorageFullError,
     errors.WrongStorageError, errors.SandboxUnavailableError, errors.MissingSettingError,
+    errors.OcrModelPendingError,
 )  # fmt: skip
 """Errors that no photo causes, so they do not count as an attempt."""
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import psutil
 
+from support.models import USUAL_NSFW_MODEL
 from support.paths import ROOT
 
 INI = """
@@ -91,6 +92,9 @@ def test_misconfigured(photo_pipeline):
 def run_pytest(folder: Path, tests: str) -> str:
     (folder / "test_application.py").write_text(tests)
     (folder / "pytest.ini").write_text(INI)
+    (folder / "conftest.py").write_text(
+        f"from photo_pipeline.testing import launcher\nlauncher.DEFAULTS.update({USUAL_NSFW_MODEL})"
+    )
     plugins = ("-p", "photo_pipeline.testing", "-p", "pytest_asyncio.plugin")
     environment = {
         **os.environ,

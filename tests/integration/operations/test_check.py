@@ -47,8 +47,8 @@ async def _check(environment: Mapping[str, str], role: str) -> tuple[int, dict[s
 async def test_check_covers_everything_that_roles_need(space: Space) -> None:
     status, checks = await _check(space.environment, "all")
     assert status == 0, checks
-    subjects = ["RabbitMQ", "MongoDB", "storage", "presets", "access", "stages", "search"]
-    assert list(checks) == [*subjects, "webhooks", "archive"]
+    subjects = ["RabbitMQ", "MongoDB", "storage", "presets", "access", "stages", "NSFW model"]
+    assert list(checks) == [*subjects, "search", "webhooks", "archive"]
     assert "failed" not in {check["verdict"] for check in checks.values()}
     assert "will declare the queues" in checks["RabbitMQ"]["text"]
 

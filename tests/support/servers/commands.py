@@ -11,6 +11,7 @@ from contextlib import asynccontextmanager, closing
 from pathlib import Path
 from typing import NamedTuple
 
+from support.models import USUAL_NSFW_MODEL
 from support.servers.template import fork_command
 
 NO_UNDERSTANDING = {"PHOTO_UNDERSTANDING": "off"}
@@ -45,6 +46,7 @@ async def run_command(
 ) -> Ended:
     """Run a command in a fork, with *environment* as its only settings."""
     variables = {k: v for k, v in os.environ.items() if not k.startswith("PHOTO_")}
+    variables |= USUAL_NSFW_MODEL
     variables |= environment or {}
     with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
         files = (output.fileno(), errors.fileno())

@@ -22,6 +22,7 @@ from obstore.store import S3Store
 from photo_pipeline.storage.blobs import IDENTITIES, TAKEDOWNS
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.http_contract import checking, http_contract
+from support.models import USUAL_NSFW_MODEL
 from support.paths import ROOT
 from support.servers.cluster import EmbeddedCluster
 from support.servers.ports import own_ports
@@ -173,6 +174,7 @@ class Fleet:
         log = self._space.storage.parent / f"{roles.replace(',', '-')}-{port}.log"
         log.parent.mkdir(parents=True, exist_ok=True)
         changes = {**self._space.environment, **(environment or {})}
+        knows_open_nsfw = (source / "photo_pipeline/detectors/inference/nsfw_files.py").exists()
         variables = {
             **{k: v for k, v in os.environ.items() if not k.startswith("PHOTO_")},
             "PYTHONPATH": str(source),
@@ -180,6 +182,7 @@ class Fleet:
             "PHOTO_HEALTH_PORT": str(port),
             # It doubles the CPU time of a photo. Releases refuse settings that they do not know.
             **({"PHOTO_UNDERSTANDING": "off"} if source == ROOT / "src" else {}),
+            **(USUAL_NSFW_MODEL if knows_open_nsfw else {}),
             **({"HOME": str(folder), "TMPDIR": str(folder)} if folder else {}),
             **changes,
         }

@@ -20,10 +20,10 @@ from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.running.cache_folder import cache_folder
 from photo_pipeline.settings import read_settings
 from photo_pipeline.stages import load
-from support.models import change_model_settings
+from support.models import OPEN_NSFW, change_model_settings
 from support.paths import SAMPLES
 
-OTHER_MODELS = ('"models_dir"', '"object_model"', '"unsafe_model"')
+OTHER_MODELS = ('"models_dir"', '"object_model"', '"ocr_model"')
 """Settings of a child process that needs other models than the template has loaded."""
 MODELS_FOLDER = cache_folder()
 """The folder of the template's models. A fork with another home folder has its own."""
@@ -36,7 +36,7 @@ def warm_up() -> list[object]:
     SigLIP is left out, because it would take address space from processes that do not use it.
     """
     level = model_settings().understanding
-    change_model_settings(understanding="off")
+    change_model_settings(understanding="off", unsafe_model=OPEN_NSFW)
     pictures = {ORIGINAL: (SAMPLES / "cat-small.jpg").read_bytes()}
     for stage in map(load, PIPELINE):
         stage.warm()
@@ -65,7 +65,9 @@ def load_siglip() -> list[object]:
 def forget_models_unless_usual(arguments: Sequence[str], *, is_text_model: bool) -> None:
     """Leave each model only to a child process that would load the same one."""
     same_folder = cache_folder() == MODELS_FOLDER
-    is_usual = same_folder and not any(name in " ".join(arguments) for name in OTHER_MODELS)
+    command = " ".join(arguments)
+    same_nsfw_model = f'"unsafe_model": "{OPEN_NSFW}"' in command
+    is_usual = same_folder and same_nsfw_model and not any(name in command for name in OTHER_MODELS)
     if not (is_usual and "--stage=detect" in arguments):
         for cached in (
             *(detector._load_once, siglip._image_session),

@@ -171,10 +171,10 @@ async def test_command_resumes_after_a_kill_and_shows_a_bar(hub, folder) -> None
 
 @pytest.mark.parametrize(
     ("level", "megabytes", "names"),
-    [("off", 19, set()), ("tags", 391, {"tags"}), ("search", 1524, {"tags", "search"})],
+    [("off", 41, set()), ("tags", 413, {"tags"}), ("search", 1546, {"tags", "search"})],
 )
 def test_understanding_selects_the_downloads(level, megabytes, names, folder) -> None:
-    change_model_settings(understanding=level)
+    change_model_settings(understanding=level, unsafe_model=None)
     assert round(sum(model.size for model in all_models()) / 1e6) == megabytes
     assert all_missing().keys() & {"tags", "search"} == names
     assert not set(TEXT_MODELS) & set(detector_models())

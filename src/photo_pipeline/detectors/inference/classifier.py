@@ -1,6 +1,6 @@
-"""Run an image classifier that was exported from transformers as ONNX.
+"""Run an image classifier that was exported from transformers as ONNX, or timm's ViT.
 
-This module repeats the few preprocessing steps of transformers, which is a large dependency.
+This module repeats the few preprocessing steps of those libraries, which are large dependencies.
 """
 
 import json
@@ -11,6 +11,7 @@ from textwrap import shorten
 from typing import Any, Final
 
 import numpy as np
+from numpy.typing import NDArray
 from PIL import Image
 
 from photo_pipeline.detectors.inference.classifier_files import (
@@ -19,7 +20,9 @@ from photo_pipeline.detectors.inference.classifier_files import (
     PREPROCESSOR,
     onnx_files,
 )
+from photo_pipeline.detectors.inference.conversion import vit
 from photo_pipeline.detectors.inference.session import Array, open_session, run
+from photo_pipeline.imaging.scale import BICUBIC, shrink
 from photo_pipeline.text.user_input import read_text
 
 KEEPS_ASPECT_RATIO: Final = re.compile(r"Bit|CLIP|ConvNext|Levit|Mobile|PoolFormer")
@@ -47,10 +50,7 @@ class ImageClassifier:
         is_half = self._session.get_inputs()[0].type == "tensor(float16)"
         pixels = preprocess(picture, self._preprocessor).astype("f2" if is_half else "f4")
         values = run(self._session, pixels)[0].astype(np.float64).ravel()
-        if len(values) != self._class_count or not np.isfinite(values).all():  # NaN would pass
-            raise ValueError(
-                f"the model's output is not {self._class_count} numbers, one per class"
-            )
+        _check_output(values, self._class_count)
         independent = self._multi_label or len(values) == 1
         are_probabilities = (
             self._session.get_outputs()[0].name != "logits"
@@ -61,6 +61,43 @@ class ImageClassifier:
             total = np.logaddexp(0, values) if independent else np.logaddexp.reduce(values)
             values = np.exp(values - total)
         return min(float(values[self._indexes].sum()), 1.0)
+
+
+class TimmClassifier:
+    """A model of Marqo's architecture, and its classes named *labels*. Raises any error."""
+
+    def __init__(self, weights: Path, config_file: Path, labels: Collection[str]) -> None:
+        config = _read_json(config_file)
+        if config.get("architecture") != vit.ARCHITECTURE:
+            raise ValueError(f"it is not timm's {vit.ARCHITECTURE}, and {NO_ONNX}")
+        names = dict(enumerate(config.get("label_names", ())))
+        self._class_count = len(names)
+        self._indexes = list({index for label in labels for index in _find_class(label, names)})
+        self._mean = np.array(config["pretrained_cfg"]["mean"], np.float32)
+        self._deviation = np.array(config["pretrained_cfg"]["std"], np.float32)
+        self._session = open_session(vit.convert(weights.read_bytes()))
+
+    def preprocess(self, picture: Image.Image) -> Array:
+        """Squeeze *picture* into a square. A centre crop would leave its edges unchecked."""
+        square = shrink(picture, (vit.SIDE, vit.SIDE), by=BICUBIC)
+        pixels = (np.asarray(square, np.float32) / 255 - self._mean) / self._deviation
+        return np.ascontiguousarray(pixels.transpose(2, 0, 1)[None], np.float32)
+
+    def logits(self, pixels: Array) -> Array:
+        values = run(self._session, pixels)[0].ravel()
+        _check_output(values, self._class_count)
+        return values
+
+    def score(self, picture: Image.Image) -> float:
+        """Return the sum of the probabilities of the classes."""
+        logits = self.logits(self.preprocess(picture))
+        probabilities = np.exp(logits - np.logaddexp.reduce(logits))
+        return float(probabilities[self._indexes].sum())
+
+
+def _check_output(values: NDArray[Any], class_count: int) -> None:
+    if len(values) != class_count or not np.isfinite(values).all():  # NaN would pass a gate
+        raise ValueError(f"the model's output is not {class_count} numbers, one per class")
 
 
 def _read_json(path: Path) -> Any:

@@ -1,6 +1,7 @@
 """Find the files of the operator's image classifier, which PHOTO_UNSAFE_MODEL names."""
 
 import hashlib
+import os
 import re
 from functools import cache
 from pathlib import Path
@@ -11,12 +12,22 @@ from photo_pipeline.detectors.inference.model_folder import stored_path
 from photo_pipeline.detectors.inference.model_settings import model_settings
 
 CONFIG, PREPROCESSOR = "config.json", "preprocessor_config.json"
+WEIGHTS: Final = "model.safetensors"
+MARQO, OPEN_NSFW = "Marqo/nsfw-image-detection-384", "open-nsfw"  # the built-in models
 ONNX_FILES: Final = ("model.onnx", "onnx/model.onnx")
 REPOSITORY: Final = re.compile(r"(\w[\w.-]*/\w[\w.-]*)(?:@(\S+))?")
 NO_ONNX: Final = (
     f"it has neither {' nor '.join(ONNX_FILES)}; export it with "
     "`optimum-cli export onnx --task image-classification --model OWNER/NAME FOLDER`"
 )
+
+
+def custom_classifier() -> str | None:
+    """Return PHOTO_UNSAFE_MODEL, unless it names a built-in model and no model's folder."""
+    source = model_settings().unsafe_model
+    if source in {MARQO, OPEN_NSFW} and not os.path.isfile(Path(source, CONFIG)):  # noqa: PTH113
+        return None
+    return source
 
 
 def classifier_folder(source: str) -> Path:
@@ -28,7 +39,7 @@ def classifier_folder(source: str) -> Path:
 
 def repository_to_download() -> str | None:
     """Return PHOTO_UNSAFE_MODEL if it names a repository that is not downloaded yet."""
-    source = model_settings().unsafe_model or ""
+    source = custom_classifier() or ""
     is_missing = REPOSITORY.fullmatch(source) and not classifier_folder(source).is_dir()
     return source if is_missing else None
 
@@ -41,6 +52,11 @@ def onnx_files(folder: Path) -> list[Path]:
     return []
 
 
+def weight_files(folder: Path) -> list[Path]:
+    """Return the ONNX files in *folder*, or else timm's weights; empty if it has neither."""
+    return onnx_files(folder) or list(folder.glob(WEIGHTS))
+
+
 @cache  # like the loaded model, even if the files change later
 def sha256_of(*paths: Path) -> str:
     digest = hashlib.sha256()
@@ -51,10 +67,10 @@ def sha256_of(*paths: Path) -> str:
 
 
 def classifier_fingerprint() -> str | None:
-    """Return a text that changes with everything that decides the scores; None for Open-NSFW."""
-    settings = model_settings()
-    if settings.unsafe_model is None:
+    """Return a text that changes with everything that decides the scores; None if built in."""
+    if (source := custom_classifier()) is None:
         return None
-    folder = classifier_folder(settings.unsafe_model)
-    files = sha256_of(*onnx_files(folder), folder / CONFIG, folder / PREPROCESSOR)
-    return ",".join((files, *sorted(settings.unsafe_labels)))
+    folder = classifier_folder(source)
+    configs = [folder / CONFIG, folder / PREPROCESSOR] if onnx_files(folder) else [folder / CONFIG]
+    files = sha256_of(*weight_files(folder), *configs)
+    return ",".join((files, *sorted(model_settings().unsafe_labels)))

@@ -1,14 +1,14 @@
 """Find and verify the model files of installed packages."""
 
 import hashlib
+import os
 from collections.abc import Callable
 from dataclasses import dataclass
 from importlib import metadata
 from importlib.util import find_spec
 from pathlib import Path
 
-from photo_pipeline.detectors.inference.model_folder import read_stored, store
-from photo_pipeline.detectors.inference.model_settings import model_settings
+from photo_pipeline.detectors.inference.model_folder import read_stored, store, stored_path
 from photo_pipeline.detectors.inference.problems import (
     ModelFileError,
     ModelProblem,
@@ -20,7 +20,7 @@ from photo_pipeline.detectors.inference.problems import (
 class Model:
     """A model file in an installed package, its SHA-256, and the function that converts it to ONNX.
 
-    A file of that name in ``PHOTO_MODELS_DIR`` takes precedence.
+    A file of that name in the folder of models takes precedence.
     """
 
     distribution: str
@@ -59,8 +59,7 @@ class Model:
     def _locate(self) -> Path:
         if problem := missing_runtime():
             raise ModelFileError(problem)
-        folder = model_settings().models_dir
-        if folder and (path := folder / self.file).is_file():
+        if (path := stored_path(self.file)) and os.path.isfile(path):  # noqa: PTH113  # never raises
             return path
         try:
             distribution = metadata.distribution(self.distribution)

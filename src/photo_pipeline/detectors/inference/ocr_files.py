@@ -38,6 +38,7 @@ OCR_CONFIG: Final = HubModel(
 )
 OCR_MODELS: Final = (OCR_DETECTOR, OCR_RECOGNIZER, OCR_CONFIG)
 NAMES_IN_FOLDER: Final = ("det.onnx", "rec.onnx", "rec.yml")
+OCR_REMEDY: Final = "set PHOTO_OCR_MODEL to a folder with det.onnx, rec.onnx and rec.yml"
 
 
 class OcrFiles(NamedTuple):

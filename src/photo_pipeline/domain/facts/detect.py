@@ -63,6 +63,10 @@ class ReportFacts:
         return self.stored.get("reason")
 
     @property
+    def model_sha256(self) -> str | None:
+        return self.stored.get("model_sha256")
+
+    @property
     def thresholds(self) -> Mapping[str, float]:
         return self.stored.get("thresholds") or {}
 

@@ -66,6 +66,11 @@ def analysed_picture(stages: StoredStages) -> str:
     return str(stages.get("detect", {}).get("rendition", ORIGINAL))
 
 
+def reads_text(stages: StoredStages) -> bool:
+    detect = stages.get("detect", {})
+    return any(detect.get(name) for name in ("read_text", "review_text", "review_words"))
+
+
 def renditions_to_blur(stages: StoredStages) -> Sequence[str]:
     return tuple(stages.get("detect", {}).get("blur_faces") or ())
 

@@ -111,6 +111,7 @@ class DetectorReport(_Result):
     status: Literal["run", "not_run", "failed"] = Field(description="Whether the detector ran.")
     reason: str | None = Field(None, description="Why it did not run, or failed.")
     version: int | None = Field(None, description="The version of the detector.")
+    model: str | None = Field(None, description="The name of its model. Only `unsafe` has one.")
     model_sha256: str | None = Field(None, description="The SHA-256 of its model.")
     thresholds: dict[str, float] = Field(
         default_factory=dict, description="The lowest scores that it reported."

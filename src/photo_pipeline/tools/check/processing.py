@@ -6,7 +6,10 @@ from datetime import UTC, datetime
 from typing import Final
 
 from photo_pipeline.content_credentials.opening import EXPIRY_WARNING, open_signer
-from photo_pipeline.detectors.inference.classifier_files import repository_to_download
+from photo_pipeline.detectors.inference.classifier_files import MARQO, repository_to_download
+from photo_pipeline.detectors.inference.model_settings import model_settings
+from photo_pipeline.detectors.inference.nsfw_files import NSFW_REMEDY, unsafe_model_problem
+from photo_pipeline.detectors.inference.ocr_files import OCR_REMEDY, ocr_files
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import (
     TEXT_MODELS,
@@ -72,6 +75,29 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
         effect = "; photos with blur_faces cannot finish" if "faces" in missing else ""
         return _incomplete(f"some detectors are unavailable: {reasons}{effect}", missing)
     return ok("a child process starts, and its models load")
+
+
+async def check_nsfw_model() -> Finding:
+    """Load the default NSFW model, which includes its self-check."""
+    from photo_pipeline.detectors.unsafe import default_model_failure  # noqa: PLC0415  # NumPy
+
+    problem = unsafe_model_problem()
+    if problem and problem is not ModelProblem.NOT_DOWNLOADED:
+        return warning(f"no photo gets a score: {problem}", problem.remedy or NSFW_REMEDY)
+    if failure := await asyncio.to_thread(default_model_failure):
+        return warning(failure, f"run photo-pipeline download-models, or {NSFW_REMEDY}")
+    return ok(model_settings().unsafe_model or MARQO)
+
+
+async def check_ocr_model() -> Finding:
+    try:
+        await asyncio.to_thread(lambda: ocr_files().characters())
+    except Exception as error:  # noqa: BLE001
+        remedy = OCR_REMEDY
+        if not model_settings().ocr_model:
+            remedy = f"run photo-pipeline download-models --ocr, or {remedy}"
+        return warning(f"text in pictures cannot be read: {error}", remedy)
+    return ok("it loads")
 
 
 async def check_certificate(settings: SigningSettings) -> Finding:

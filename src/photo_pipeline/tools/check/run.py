@@ -9,10 +9,13 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from photo_pipeline.detectors.inference.classifier_files import custom_classifier
+from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.errors import SetupError
 from photo_pipeline.extensions import stage_names
 from photo_pipeline.migrations.legacy_defaults import insecure_defaults
 from photo_pipeline.roles import search_role_name
+from photo_pipeline.roles.presets_file import any_preset_reads_text
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.settings import Settings, setting_sources
 from photo_pipeline.subscribers import load
@@ -62,6 +65,8 @@ def checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Chec
         yield "probes", partial(check_probes, settings)
     if stages := [role for role in roles if role in stage_names()]:
         yield "stages", partial(processing.check_stages, stages, settings.work)
+        if DETECT in stages:
+            yield from _model_checks(settings)
         if settings.signing.c2pa_key_file:
             yield "certificate", partial(processing.check_certificate, settings.signing)
     if search_role_name() in roles:
@@ -69,6 +74,13 @@ def checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Chec
     yield from _subscriber_checks(roles, settings)
     if "notify" in roles and settings.notify.purge_urls:
         yield "purges", partial(check_purges, settings.notify)
+
+
+def _model_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
+    if not custom_classifier():  # the check of the stages loads a custom one
+        yield "NSFW model", processing.check_nsfw_model
+    if settings.work.ocr_model or any_preset_reads_text(settings):
+        yield "OCR model", processing.check_ocr_model
 
 
 def _subscriber_checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Check]]:

@@ -102,8 +102,12 @@ async def running_fleet(
 ) -> AsyncIterator[Mapping[str, RoleProcess]]:
     """Keep *processes* (name → roles) running; API replicas listen on *ports*."""
     free_ports = iter(ports)
-    # No setting of the pipeline may come from the environment of this process.
-    inherited = {name: value for name, value in os.environ.items() if not name.startswith(PREFIX)}
+    # Other settings of this process may name the servers of a real installation.
+    inherited = {
+        name: value
+        for name, value in os.environ.items()
+        if not name.startswith(PREFIX) or name in {"PHOTO_UNSAFE_MODEL", "PHOTO_UNSAFE_LABELS"}
+    }
     fleet: dict[str, RoleProcess] = {}
     for name, roles in processes.items():
         port = {"PHOTO_HTTP_PORT": str(next(free_ports))} if roles == "api" else {}

@@ -11,6 +11,7 @@ from typing import Final
 from rich.console import Console
 from rich.progress import Progress, SpinnerColumn, TextColumn, TimeElapsedColumn
 
+from photo_pipeline.detectors.inference.classifier_files import OPEN_NSFW
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.removal.takedowns import TakedownKind
@@ -118,7 +119,8 @@ async def _photo_check(
 ) -> AsyncIterator[PhotoCheck]:
     stages = {name: stage for name in stage_names() if (stage := load(name)).check is not None}
     # Tags and NSFW scores are not checked, so the child processes need neither model.
-    kept = settings.model_dump(exclude={"unsafe_model", "unsafe_labels"})
+    # Open-NSFW loads fastest, and may be absent.
+    kept = settings.model_dump(exclude={"unsafe_labels"}) | {"unsafe_model": OPEN_NSFW}
     work = WorkSettings.model_construct(**kept | {"concurrency": jobs, "understanding": "off"})
     async with sandbox(tuple(stages), work) as executor:
         use_model_settings(settings)  # recipes include the hash of the NSFW model

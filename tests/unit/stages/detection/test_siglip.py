@@ -91,7 +91,12 @@ async def test_stage_returns_a_vector_or_the_reason_within_its_memory_limit(
 ) -> None:
     """The other models need 350 MiB, so SigLIP fits only because it has an allowance."""
     folder = None if has_folder else tmp_path
-    settings = WorkSettings(understanding=level, models_dir=folder, stage_memory_bytes=384 * MIB)
+    settings = WorkSettings(
+        understanding=level,
+        unsafe_model="open-nsfw",
+        models_dir=folder,
+        stage_memory_bytes=384 * MIB,
+    )
     async with sandbox(["detect"], settings) as pool:
         inputs = {"1280": (SAMPLES / "cat-small.jpg").read_bytes()}
         output = await run_one(pool, inputs, Step("detect", {}))

@@ -314,7 +314,7 @@ async def test_confined_stages_make_the_same_bytes(tmp_path: Path) -> None:
     crop = {"name": "card", "width": 300, "height": 200, "fit": "fill"}  # around faces
     resize = Step("resize", {"renditions": [crop]})
     stages = {name: load(name) for name in ("resize", "watermark", "detect")}
-    async with sandbox([*stages], WorkSettings()) as confined:
+    async with sandbox([*stages], WorkSettings(unsafe_model="open-nsfw")) as confined:
         assert not confined.missing_barriers
         for photo in (*photos, *with_detectors):
             # Detectors get decoded pixels, so the format of the file makes no difference to them.

@@ -1,0 +1,102 @@
+"""Download the models that a worker's stages lack, and use each model when it arrives."""
+
+import asyncio
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any, Final
+
+import structlog
+
+from photo_pipeline.detectors.inference.hub_models import HubModel
+from photo_pipeline.detectors.inference.problems import ModelProblem
+from photo_pipeline.detectors.models import (
+    HUB_FACE_MODEL,
+    can_find_faces,
+    face_model_sha256,
+    missing,
+    problems,
+    verification_problem,
+)
+from photo_pipeline.domain.facts.detect import UNSAFE
+from photo_pipeline.domain.photo import DETECT, RESIZE
+from photo_pipeline.domain.stage import Stage
+from photo_pipeline.model_download.download import (
+    detector_models,
+    keep_downloading,
+    nsfw_models,
+    ocr_models,
+    reported_failures,
+)
+from photo_pipeline.worker.pauses import Pauses
+from photo_pipeline.worker.sandbox.executor import Sandbox
+
+log = structlog.get_logger()
+
+CURABLE: Final = {ModelProblem.NOT_DOWNLOADED, ModelProblem.OTHER_HASH}  # by a download
+
+
+class StageModels:
+    """The downloads that *stages* need. Raises SettingsError if a model's setting is invalid.
+
+    Create it before the sandbox starts. Later, another process may have installed a model that the
+    sandbox has not loaded.
+    """
+
+    def __init__(self, stages: Mapping[str, Stage[Any]], pauses: Pauses) -> None:
+        self._pauses = pauses
+        self._incomplete = {name for name, stage in stages.items() if _needs_download(name, stage)}
+        self._ocr = _lacking(ocr_models()) if DETECT in stages else []
+        self._models: Sequence[HubModel] = []
+        if self._incomplete - {RESIZE}:
+            self._models = _lacking(detector_models())
+        elif self._incomplete:
+            self._models = [HUB_FACE_MODEL]
+        if not reported_failures.keys() >= set(self._models):
+            pauses.downloading = frozenset(self._incomplete) - {RESIZE}  # resize needs no model
+        if DETECT in stages and not self._incomplete - {RESIZE}:
+            self._incomplete.add(DETECT)  # Open-NSFW scores photos meanwhile
+            self._models = [*self._models, *_lacking(nsfw_models())]
+        pauses.awaits_ocr_model = bool(self._ocr)
+        face_model_sha256()  # caches the model that the sandbox will load, for recipe hashes
+
+    async def download(self, executor: Sandbox) -> None:
+        """Download until all models are there. Photos wait only for the first attempts."""
+        async with asyncio.TaskGroup() as group:
+            if self._models:
+                group.create_task(self._download_at_start(executor))
+            if self._ocr:
+                group.create_task(self._download_ocr(executor))
+
+    async def _download_at_start(self, executor: Sandbox) -> None:
+        def use_models(failed: Collection[HubModel]) -> None:
+            if any(model not in failed and not model.problem() for model in self._models):
+                for name in self._incomplete:
+                    executor.pools[name].renew()  # a child process loads models only at its start
+                face_model_sha256.cache_clear()
+            self._pauses.awaits_face_model = not can_find_faces() and HUB_FACE_MODEL in failed
+            self._pauses.downloading = frozenset()
+
+        await keep_downloading(self._models, use_models)
+
+    async def _download_ocr(self, executor: Sandbox) -> None:
+        def use_model(failed: Collection[HubModel]) -> None:
+            if not failed:
+                executor.pools[DETECT].renew()
+            self._pauses.awaits_ocr_model = False
+
+        await self._pauses.ocr_wanted.wait()
+        await keep_downloading(self._ocr, use_model)
+
+
+def _lacking(models: Sequence[HubModel]) -> list[HubModel]:
+    return [model for model in models if verification_problem(model) in CURABLE]
+
+
+def _needs_download(name: str, stage: Stage[Any]) -> bool:
+    """Return whether a download would complete *stage*; log what no download provides."""
+    reasons = dict(stage.missing())
+    if name == DETECT and (reason := missing().get(UNSAFE)):
+        reasons[UNSAFE] = reason
+    curable = {detector for detector, problem in problems(reasons).items() if problem in CURABLE}
+    if lasting := {detector: why for detector, why in reasons.items() if detector not in curable}:
+        log.warning("stage.incomplete", stage=name, missing=lasting)
+    return bool(curable)

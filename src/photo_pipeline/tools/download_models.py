@@ -1,0 +1,33 @@
+"""Fill the folder of models, and report what is still missing."""
+
+import sys
+
+from photo_pipeline.detectors.inference.model_files import missing_runtime
+from photo_pipeline.detectors.inference.nsfw_files import NSFW_REMEDY, open_nsfw_problem
+from photo_pipeline.detectors.inference.ocr_files import OCR_REMEDY
+from photo_pipeline.detectors.models import verification_problem
+from photo_pipeline.detectors.unsafe import UNSAFE, default_model_failure
+from photo_pipeline.model_download import download
+from photo_pipeline.roles.presets_file import any_preset_reads_text
+from photo_pipeline.settings import Settings
+
+
+async def download_models(settings: Settings, *, ocr: bool) -> int:
+    """Return the exit status: 1 if a detector has neither its model nor a fallback."""
+    ocr_models = download.ocr_models() if ocr or any_preset_reads_text(settings) else ()
+    await download.download_missing_models([*download.all_models(), *ocr_models], show_bars=True)
+    await download.download_classifier()
+    download.copy_packaged_models()
+    missing = download.all_missing()
+    if problem := next(filter(None, map(verification_problem, ocr_models)), None):
+        missing["text"] = f"{problem}; try again, or {OCR_REMEDY}"
+    replaced: dict[str, str] = {}
+    if not missing_runtime() and (failure := default_model_failure()):
+        reasons = missing if open_nsfw_problem() else replaced
+        reasons[UNSAFE.name] = f"{failure}; try again, or {NSFW_REMEDY}"
+    for detector, reason in (missing | replaced).items():
+        print(f"{detector}: {reason}", file=sys.stderr)  # noqa: T201
+    if missing:
+        return 1
+    print("all detection models are ready")  # noqa: T201
+    return 0

@@ -1,0 +1,127 @@
+"""Workers, commands and the demo while the hub refuses the NSFW or OCR model, and afterwards."""
+
+import asyncio
+import hashlib
+import os
+import sys
+from asyncio.subprocess import PIPE
+from pathlib import Path
+
+import pytest
+
+from photo_pipeline.detectors.inference.classifier_files import MARQO, OPEN_NSFW
+from photo_pipeline.detectors.inference.hub_models import HubModel
+from photo_pipeline.detectors.inference.nsfw_files import NSFW_MODELS
+from photo_pipeline.detectors.models import HUB_FACE_MODEL, LABEL_MODEL
+from support.mock_hub import hub_face_file, hub_path, mock_hub
+from support.models import DEFAULT_NSFW_MODEL
+from support.nsfw_model import constant_model
+from support.paths import ROOT, SAMPLES
+from support.servers.processes import Fleet, RoleProcess
+from support.waiting import until
+
+PHOTO = SAMPLES / "cat-small.jpg"
+SITECUSTOMIZE = """\
+from photo_pipeline.detectors.inference import nsfw_files, ocr_files
+
+pins = {pins!r}
+for model in (*nsfw_files.NSFW_MODELS, *ocr_files.OCR_MODELS):
+    for name, value in pins.get(model.name, {{}}).items():
+        object.__setattr__(model, name, value)
+if not {has_open_nsfw}:
+    object.__setattr__(nsfw_files.OPEN_NSFW_MODEL, "distribution", "no-such-package")
+"""
+
+
+def _installation(
+    folder: Path, files: dict[HubModel, bytes], *, has_open_nsfw: bool
+) -> dict[str, str]:
+    """Return the variables for processes that accept *files*, and lack only NSFW and OCR models."""
+    pins = {
+        model.name: {"size": len(data), "sha256": hashlib.sha256(data).hexdigest()}
+        for model, data in files.items()
+    }
+    code = SITECUSTOMIZE.format(pins=pins, has_open_nsfw=has_open_nsfw)
+    (folder / "sitecustomize.py").write_text(code)
+    (folder / "presets.toml").write_text('[gated]\ngate = "hold"')
+    models = folder / "models"
+    models.mkdir()
+    (models / LABEL_MODEL.stored_name).symlink_to(LABEL_MODEL.path())
+    (models / HUB_FACE_MODEL.file).write_bytes(hub_face_file())
+    return {
+        **DEFAULT_NSFW_MODEL,
+        "PHOTO_MODELS_DIR": str(models),
+        "PHOTO_PRESETS_FILE": str(folder / "presets.toml"),
+        "PHOTO_UNDERSTANDING": "off",
+        "PYTHONPATH": f"{folder}:{ROOT / 'src'}",
+    }
+
+
+async def _run(environment: dict[str, str], *arguments: str) -> tuple[int | None, str, str]:
+    command = (sys.executable, "-m", "photo_pipeline", *arguments)
+    process = await asyncio.create_subprocess_exec(
+        *command, env=os.environ | environment, stdout=PIPE, stderr=PIPE
+    )
+    output, errors = await process.communicate()
+    return process.returncode, output.decode(), errors.decode()
+
+
+async def _logged(role: RoleProcess, event: str, times: int = 1) -> None:
+    await until(lambda: role.log.read_text().count(event) >= times, within_s=120)
+
+
+@pytest.mark.parametrize("has_open_nsfw", [False, True])
+async def test_worker_retries_until_it_has_the_nsfw_model(
+    fleet: Fleet, tmp_path: Path, has_open_nsfw: bool
+) -> None:
+    files = {model: constant_model(0.25)[model.file] for model in NSFW_MODELS}
+    settings = _installation(tmp_path, files, has_open_nsfw=has_open_nsfw)
+    async with mock_hub() as hub:
+        role = await fleet.start_api(
+            "api,workers", environment=hub.environment(tmp_path) | settings
+        )
+        ungated = await fleet.outcome(role, await fleet.upload(role, PHOTO))
+        before = await fleet.outcome(role, await fleet.upload(role, PHOTO, preset="gated"))
+        await _logged(role, "model.download_failed")
+        hub.files |= {hub_path(model): data for model, data in files.items()}
+        await _logged(role, "model.arrived", len(files))
+        after = await fleet.outcome(role, await fleet.upload(role, PHOTO, preset="gated"))
+    assert ungated["status"] == "done"
+    assert ungated["renditions"]
+    if has_open_nsfw:
+        assert before["moderation"]["verdict"] == "passed"
+        assert before["detection"]["detectors"]["unsafe"]["model"] == OPEN_NSFW
+    else:
+        assert before["moderation"]["verdict"] == "review"
+        assert before["moderation"]["reason"] == "detection did not run: not downloaded"
+    assert (after["moderation"]["verdict"], after["moderation"]["score"]) == ("passed", 0.1)
+    assert after["detection"]["detectors"]["unsafe"]["model"] == MARQO
+    assert role.log.read_text().count("model.download_failed") == 1
+    assert hub.requested == set(map(hub_path, NSFW_MODELS))
+
+
+@pytest.mark.parametrize(("has_open_nsfw", "expected"), [(False, 1), (True, 0)])
+async def test_download_models_says_how_to_supply_a_folder(
+    tmp_path: Path, has_open_nsfw: bool, expected: int
+) -> None:
+    settings = _installation(tmp_path, {}, has_open_nsfw=has_open_nsfw)
+    async with mock_hub() as hub:
+        status, _, errors = await _run(hub.environment(tmp_path) | settings, "download-models")
+    assert status == expected, errors
+    assert "set PHOTO_UNSAFE_MODEL to a folder" in errors
+    assert hub.requested == set(map(hub_path, NSFW_MODELS))
+
+
+async def test_demo_finishes_and_names_the_missing_model_once(tmp_path: Path) -> None:
+    settings = _installation(tmp_path, {}, has_open_nsfw=False) | {"PHOTO_HTTP_PORT": "0"}
+    async with mock_hub() as hub:
+        settings |= hub.environment(tmp_path)
+        del settings["XDG_CACHE_HOME"]  # the usual cache has MongoDB
+        status, _, errors = await _run(settings, "demo", str(PHOTO), f"--data={tmp_path}/data")
+    assert status == 0, errors
+    assert [line for line in errors.splitlines() if "nsfw" in line.lower()] == [
+        (
+            "cannot download the model for NSFW scores (127.0.0.1 responded with 404 Not Found); "
+            "continuing without it"
+        )
+    ]
