@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 from importlib.resources import files
 from operator import itemgetter
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 from PIL import Image
@@ -23,9 +23,10 @@ from photo_pipeline.detectors.inference.siglip import (
     probability,
 )
 from photo_pipeline.detectors.models import IMAGE_MODEL, image_model_problem, siglip_turned_off
-from photo_pipeline.detectors.vocabulary import Word, vocabulary
-from photo_pipeline.domain.facts.detect import EXTRA_TAGS_MISSING, RULES
-from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.detectors.vocabulary import Word, named_tags, vocabulary, vocabulary_names
+from photo_pipeline.domain.facts.detect import EXTRA_TAGS_MISSING, RULES, DetectFacts, ScoredName
+from photo_pipeline.domain.presets.detect import DEFAULT_MIN_SCORE, RULES_VERSION, DetectParameters
+from photo_pipeline.domain.search.label_rules import shown_facts
 
 VECTORS_FILE: Final = "vocabulary.npy"
 
@@ -102,11 +103,16 @@ def detect(
             found += zip(extra, map(score, logits), strict=True)
         except ModelUnavailableError as error:
             facts[EXTRA_TAGS_MISSING] = str(error)
+    return {"tags": _best_scores(found, thresholds["score"]), **facts}
+
+
+def _best_scores(scores: Iterable[tuple[str, float]], min_score: float) -> list[ScoredName]:
+    """Return the names that reach *min_score*, best first; a repeated name keeps its best score."""
     best: dict[str, float] = {}
-    for name, value in sorted(found, key=lambda each: -each[1]):
-        if value >= thresholds["score"]:
-            best.setdefault(name, value)  # a repeated tag keeps its highest score
-    return {"tags": [{"name": name, "score": value} for name, value in best.items()], **facts}
+    for name, value in sorted(scores, key=itemgetter(1), reverse=True):
+        if value >= min_score:
+            best.setdefault(name, value)
+    return [{"name": name, "score": value} for name, value in best.items()]
 
 
 def select_tags(model: WordVectors, vector: Array, min_score: float) -> Iterator[tuple[str, float]]:
@@ -148,6 +154,7 @@ def _normalized(rows: Array) -> Array:
 
 def _load() -> Loaded[WordVectors]:
     load_image_model()
+    vocabulary_names()  # a confined sandbox cannot read the files later
     return Loaded(word_vectors(), IMAGE_MODEL.sha256)
 
 
@@ -166,20 +173,44 @@ def tags_detector(parameters: DetectParameters) -> Detector[WordVectors]:
 
 
 def _check_rules(
-    parameters: DetectParameters, _: object, picture: Image.Image, thresholds: Thresholds
+    parameters: DetectParameters, model: WordVectors, picture: Image.Image, thresholds: Thresholds
 ) -> Facts:
-    """Return the ``rules`` that are met, best first, each with the score of its best phrase.
+    """Return the ``rules`` that are met, best first, each with the score of its best phrase or tag.
 
-    A rule has phrases that describe what a moderator should see.
+    A rule has phrases that describe what a moderator should see. The model matches a short phrase
+    such as "a person" poorly, so a phrase that names a tag of the picture also gets that tag's
+    score. The tags are selected here, because the detector ``tags`` may be off, and skips views.
     """
-    met = []
+    min_tag = min(parameters.min_tag, DEFAULT_MIN_SCORE)  # showing fewer tags weakens no rule
+    tagged = detect(model, picture, {"score": min_tag}, parameters)
+    scores = list(_scores_by_tags(tagged, parameters))
     for name, phrases in parameters.rules.items():
         cosines = vectors_of(phrases, parameters) @ picture_vector(picture)
-        if (best := score(logit(float(cosines.max())))) >= thresholds["score"]:
-            met.append({"name": name, "score": best})
-    return {RULES: sorted(met, key=itemgetter("score"), reverse=True)}
+        scores.append((name, score(logit(float(cosines.max())))))
+    return {RULES: _best_scores(scores, thresholds["score"])}
+
+
+def with_tagged_rules(facts: Facts, parameters: DetectParameters) -> dict[str, Any]:
+    """Return the *facts* of all detectors, with the rules that name a tag that clients will see.
+
+    The detector ``rules`` cannot know that a face or a label gives the photo the tag ``person``.
+    """
+    if RULES not in facts:
+        return dict(facts)
+    scores = [(rule["name"], rule["score"]) for rule in DetectFacts(facts).rules]
+    scores += _scores_by_tags({"tags": [], **facts}, parameters)
+    return {**facts, RULES: _best_scores(scores, parameters.min_rule)}
+
+
+def _scores_by_tags(facts: Facts, parameters: DetectParameters) -> Iterator[tuple[str, float]]:
+    """Yield each rule that names a tag in *facts*, with the score of the tag."""
+    tags = {tag["name"]: tag["score"] for tag in DetectFacts(shown_facts(facts)).tags}
+    extra_tags = tags.keys() & parameters.extra_tags
+    for name, phrases in parameters.rules.items():
+        for tag in named_tags(phrases, extra_tags) & tags.keys():
+            yield name, tags[tag]
 
 
 def rules_detector(parameters: DetectParameters) -> Detector[WordVectors]:
     """Return the detector for the rules of a preset; it shares the model of ``tags``."""
-    return replace(TAGS, name=RULES, version=1, infer=partial(_check_rules, parameters))
+    return replace(TAGS, name=RULES, version=RULES_VERSION, infer=partial(_check_rules, parameters))

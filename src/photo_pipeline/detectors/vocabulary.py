@@ -1,9 +1,12 @@
 """Read the words of the detector ``tags`` from ``vocabulary.txt``, which explains its format."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import cache
 from importlib.resources import files
 from typing import NamedTuple
+
+from photo_pipeline.domain.search.tag_names import TagNames
+from photo_pipeline.text.locales import LABELS, read_locales
 
 
 class Word(NamedTuple):
@@ -17,6 +20,21 @@ class Word(NamedTuple):
 @cache
 def vocabulary() -> tuple[Word, ...]:
     return tuple(_parse(files(__package__).joinpath("vocabulary.txt").read_text("utf-8")))
+
+
+@cache
+def vocabulary_names() -> TagNames:
+    return TagNames((word.name for word in vocabulary()), read_locales()["es"][LABELS])
+
+
+def named_tags(phrases: Iterable[str], extra_tags: Iterable[str] = ()) -> set[str]:
+    """Return the tags that *phrases* name, among the vocabulary and a preset's *extra_tags*."""
+    extra_names = TagNames(extra_tags)
+    tags: set[str] = set()
+    for phrase in phrases:
+        tags |= vocabulary_names().named_by(phrase)
+        tags |= extra_names.named_by(phrase)
+    return tags
 
 
 def _parse(text: str) -> Iterator[Word]:

@@ -1,5 +1,6 @@
 """Respond to the requests in the queue ``photos.search``."""
 
+import math
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
@@ -84,7 +85,7 @@ class SearchServer:
         hits = await self.index.read(
             lambda index: index.nearest(
                 query,
-                min_score=min_score,
+                min_score=-math.inf if request.any_score else min_score,
                 limit=request.limit,
                 among=request.among,
                 after=request.after,

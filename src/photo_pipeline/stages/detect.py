@@ -7,7 +7,12 @@ from photo_pipeline.detectors.inference.model_files import missing_runtime
 from photo_pipeline.detectors.inference.nsfw_files import is_superseded
 from photo_pipeline.detectors.models import NOT_WANTED, PROBLEMS, chosen, missing
 from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts
-from photo_pipeline.domain.presets.detect import RENDITION, DetectParameters, blurred_name
+from photo_pipeline.domain.presets.detect import (
+    RENDITION,
+    RULES_VERSION,
+    DetectParameters,
+    blurred_name,
+)
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Output, Stage, Subject
 
@@ -109,7 +114,12 @@ def _reserves(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[s
 
 def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
     model_hashes = chosen(parameters.detectors)
-    return {**model_hashes, "blur": BLUR} if parameters.blur_faces else model_hashes
+    versions = {}
+    if parameters.blur_faces:
+        versions["blur"] = BLUR
+    if parameters.rules:
+        versions["rules"] = str(RULES_VERSION)
+    return {**model_hashes, **versions}
 
 
 STAGE: Final = Stage(

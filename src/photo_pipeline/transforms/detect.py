@@ -13,6 +13,7 @@ from photo_pipeline.detectors.faces_to_blur import THOROUGH, KnownFaces, edited_
 from photo_pipeline.detectors.flags import add_flags, add_small_codes
 from photo_pipeline.detectors.inference.siglip import picture_vector
 from photo_pipeline.detectors.registry import detectors_for, run_detectors
+from photo_pipeline.detectors.tags import with_tagged_rules
 from photo_pipeline.detectors.views import judge_views
 from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.presets.detect import DetectParameters, blurred_name
@@ -91,6 +92,7 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     opaque = on_grey(large)
     detectors = detectors_for(parameters)
     found = run_detectors(opaque, parameters.wanted, detectors)
+    found.facts = with_tagged_rules(found.facts, parameters)
     is_tagged = DetectFacts(found.facts).is_tagged
     vector = picture_vector(opaque).astype(_FLOAT16).tobytes() if is_tagged else None
     views = other_views(inputs.get(ORIGINAL, data), data, image, parameters.edit)

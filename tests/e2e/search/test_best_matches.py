@@ -117,6 +117,7 @@ async def test_finds_photos_by_what_they_show_but_never_hidden_ones(
 
     astronaut = await api.add(SAMPLES / "astronaut.jpg")
     assert await api.found(about="an American woman in a space suit") == [astronaut]
+    assert astronaut in await api.found(about="people")
     assert await api.found(about="an UGLY American woman in a space suit") == []
     assert await api.found(about="a wretched incompetent astronaut") == []  # not in the word list
     assert await api.found(about="an ugly striped cat, close up") == [cat]

@@ -28,8 +28,9 @@ from photo_pipeline.api.http.static_files import (
     read_file,
 )
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.api.services.languages import LABELS, label_names, languages
+from photo_pipeline.api.services.languages import label_names, languages
 from photo_pipeline.http.path_prefix import PUBLIC_URL
+from photo_pipeline.text.locales import LABELS
 
 _IMG_SRC: Final = "'self' blob: data:"  # upload previews use "blob:", placeholders use "data:"
 

@@ -1,25 +1,16 @@
-"""Read the locales of the web UI: one file per language, with messages and label names."""
+"""Cache the locales of the web UI, and the names of labels in them."""
 
-import json
 from collections.abc import Mapping
 from functools import cache
-from importlib.resources import files
-from pathlib import PurePosixPath
-from typing import Any, Final
+from typing import Any
 
 from photo_pipeline.domain.search.label_names import LabelNames
-
-LABELS: Final = "labels"
+from photo_pipeline.text.locales import LABELS, read_locales
 
 
 @cache
 def languages() -> Mapping[str, Mapping[str, Any]]:
-    """Return the texts by language, then by the area of the web UI that uses them."""
-    folder = files("photo_pipeline").joinpath("web", "page", "locales")
-    return {
-        PurePosixPath(file.name).stem: json.loads(file.read_text("utf-8"))
-        for file in sorted(folder.iterdir(), key=lambda file: file.name)
-    }
+    return read_locales()
 
 
 @cache

@@ -27,6 +27,10 @@ It lists only names that earlier releases know, so their workers can read it and
 version. If a presets file has this list, ``_only_listed`` reorders it to mean just these four."""
 
 DEFAULT_MIN_SCORE: Final = 0.5
+DEFAULT_MIN_RULE: Final = 0.18
+"""The default of ``min_rule`` in a presets file: a logit of -8, as for search by description."""
+RULES_VERSION: Final = 2
+"""Bump it instead of the stage's version if only the results of rules change."""
 
 _MinScore = Annotated[
     float, Field(ge=0.1, le=1, exclude_if=lambda score: score == DEFAULT_MIN_SCORE)
@@ -131,7 +135,8 @@ class DetectParameters(Parameters):
     min_tag: _MinScore = DEFAULT_MIN_SCORE
     """The lowest score of a tag."""
     min_rule: _MinScore = DEFAULT_MIN_SCORE
-    """The lowest score at which a rule matches."""
+    """The lowest score at which a rule matches. A phrase that names one of the photo's tags has at
+    least the score of that tag. Default: `0.18`."""
     extra_tags: Annotated[Sequence[str], BeforeValidator(parse_extra_tags), _OMIT_EMPTY] = ()
     """Your own tags to look for, in addition to the vocabulary."""
     rules: Annotated[Mapping[str, Sequence[str]], BeforeValidator(parse_rules), _OMIT_EMPTY] = {}
@@ -145,6 +150,14 @@ class DetectParameters(Parameters):
     """Internal: the photo's edit."""
     drawn_logo: Annotated[DrawnLogo | None, _OMIT_EMPTY] = None
     """Internal: the owner's logo in the photo's watermark."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _with_min_rule(cls, given: Any, info: ValidationInfo) -> Any:
+        """Store the default explicitly: in a stored preset, a missing ``min_rule`` means 0.5."""
+        if info.context == IN_PRESETS_FILE and isinstance(given, Mapping) and given.get("rules"):
+            return {"min_rule": DEFAULT_MIN_RULE, **given}
+        return given
 
     @field_validator("detectors", "blur_faces")
     @classmethod

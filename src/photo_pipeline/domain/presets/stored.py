@@ -75,6 +75,10 @@ def renditions_to_blur(stages: StoredStages) -> Sequence[str]:
     return tuple(stages.get("detect", {}).get("blur_faces") or ())
 
 
+def extra_tags(stages: StoredStages) -> Sequence[str]:
+    return tuple(stages.get("detect", {}).get("extra_tags") or ())
+
+
 def moderation_parameters(stages: StoredStages) -> list[Any]:
     """Return the values of the parameters of ``detect`` that affect the verdict."""
     names = ("detectors", "review", "block", "rules", "min_rule", "review_codes")

@@ -24,7 +24,8 @@ class SearchRequest(Message):
     """A request for the photos that match ``about``, or that resemble the photo ``similar_to``.
 
     The response has at most ``limit`` hits that rank below ``after``. If ``among`` is set, only
-    those photos are searched. A request with ``phrases`` gets their vectors instead.
+    those photos are searched. With ``any_score``, even the poorest matches are hits.
+    A request with ``phrases`` gets their vectors instead.
     """
 
     v: Literal[1] = 1
@@ -33,6 +34,7 @@ class SearchRequest(Message):
     similar_to: str | None = None
     among: tuple[str, ...] | None = Field(None, max_length=MAX_AMONG)
     after: Hit | None = None
+    any_score: bool = False
     limit: int = Field(1, ge=1, le=MAX_HITS)
     phrases: tuple[_Text, ...] = Field((), max_length=MAX_PHRASES)
 

@@ -15,6 +15,7 @@ from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import StageSlot
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
+from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.search.vectors import DIMENSIONS
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.running.lifecycle import run_in_background
@@ -50,6 +51,11 @@ class Library:
         await self.world.photos.insert(photo)
         await self.world.photos.vectors.put(photo.id, 1, vector(cosine), recipe=None)
         return photo.id
+
+    async def add_tagged(self, cosine: float, *tags: str, **changes: Any) -> str:
+        facts = detection() | {"tags": [{"name": tag, "score": 0.9} for tag in tags]}
+        tagged = {"stages": {"detect": StageSlot(facts=facts)}, "found": SearchTerms.of(facts)}
+        return await self.add(cosine, **tagged | changes)
 
     async def get(self, path: str, status: int = 200) -> Any:
         async with self.client.get(path) as response:
@@ -99,6 +105,38 @@ async def test_about_lists_matches_best_first_with_score_and_total(library: Libr
     assert [item["score"] for item in page["items"]] == pytest.approx([0.3, 0.2], abs=0.01)
     assert (page["total"], page["next_cursor"]) == (2, None)
     assert all("score" not in item for item in (await library.get("/photos"))["items"])
+
+
+@pytest.mark.parametrize("max_among", [1, 100], ids=["many tagged", "few tagged"])
+async def test_name_of_a_tag_also_finds_tagged_photos_once_and_in_order(
+    library: Library, monkeypatch: pytest.MonkeyPatch, max_among: int
+) -> None:
+    monkeypatch.setattr(best_matches, "MAX_AMONG", max_among)
+    good = [await library.add_tagged(0.3, "person"), await library.add(0.2)]
+    poor = [await library.add_tagged(cosine, "person") for cosine in (0.05, -0.02, -0.04)]
+    await library.add_tagged(0.06, "dog")
+    for limit in (1, 2, 3, 9):
+        assert await library.ids(f"/photos?about=people&limit={limit}") == good + poor
+    assert (await library.get("/photos?about=una+persona&count=true"))["total"] == 5
+    assert await library.ids("/photos?about=people+on+a+beach") == good
+
+
+async def test_tagged_photos_must_be_visible_and_match_the_other_terms(library: Library) -> None:
+    for changes in HIDDEN.values():
+        await library.add_tagged(0.05, "dog", **changes)
+    own = await library.add_tagged(0.05, "dog", owner="ada")
+    with_cat = await library.add_tagged(0.03, "dog", "cat", owner="bob")
+    await library.add_tagged(0.03, "cat", owner="ada")
+    assert await library.ids("/photos?about=dogs") == [own, with_cat]
+    assert await library.ids("/photos?about=dogs&owner=ada") == [own]
+    for match in ("any", "all"):
+        assert await library.ids(f"/photos?about=dogs&label=cat&match={match}") == [with_cat]
+
+
+async def test_demeaning_name_of_a_tag_finds_no_people(library: Library) -> None:
+    await library.add_tagged(0.05, "pig", "person")
+    animal = await library.add_tagged(0.05, "pig")
+    assert await library.ids("/photos?about=pigs") == [animal]
 
 
 async def test_paging_survives_the_deletion_of_the_last_item(library: Library) -> None:

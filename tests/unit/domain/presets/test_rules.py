@@ -18,6 +18,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.errors import InvalidPresetError
 from photo_pipeline.stages import load
+from photo_pipeline.stages.detect import STAGE
 
 MET: Final = {"kind": "rule", "name": "weapon"}
 NOT_CHECKED: Final = {**MET, "checked": False}
@@ -94,3 +95,19 @@ def test_another_run_neither_releases_a_flagged_photo_nor_holds_an_approved_one(
     assert after_detection(held, _facts("ok"), utc_now()) == held
     approved = decided(held, approve=True, by="ada", reason=None, at=utc_now())
     assert after_detection(approved, _facts("ok", MET, CODE), utc_now()) == approved
+
+
+@pytest.mark.parametrize(
+    ("typed", "expected"), [("", 0.18), ("min_rule = 0.5", 0.5), ("min-rule = 0.7", 0.7)]
+)
+def test_worker_gets_the_limit_of_rules(typed: str, expected: float) -> None:
+    stored = _stored(f'rules.pet = "a cat"\n{typed}')
+    assert STAGE.typed(stored).wanted["rules"] == {"score": expected}
+    assert stored.get("min_rule", 0.5) == expected  # as release 0.4.0 reads it
+
+
+def test_only_results_of_rules_depend_on_their_version() -> None:
+    with_rules = STAGE.typed(_stored('rules.pet = "a cat"\nmin_rule = 0.5'))
+    assert "rules" in STAGE.ingredients(with_rules)
+    assert "rules" not in STAGE.ingredients(STAGE.typed(_stored("")))
+    assert "min_rule" not in _stored("")

@@ -19,6 +19,7 @@ from photo_pipeline.detectors.inference.siglip import LOGIT_BIAS, LOGIT_SCALE, t
 from photo_pipeline.detectors.tags import BONUS, WordVectors, select_tags, word_vectors
 from photo_pipeline.detectors.vocabulary import Word, vocabulary
 from photo_pipeline.domain.search.terms import SearchTerms, as_tag
+from photo_pipeline.domain.search.vectors import VECTOR_BYTES
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.stages.detect import STAGE, DetectParameters, detect
 from support.paths import SAMPLES
@@ -192,3 +193,31 @@ def test_rules_see_what_transparency_hides() -> None:
     hidden.putalpha(0)
     (rule,) = _facts(save(hidden, "PNG"), rules=RULES)["rules"]
     assert (rule["name"], rule["view"]) == ("pets", "without_alpha")
+
+
+def _rules_by_tags(photo: str | bytes, *phrases: str, **typed: Any) -> Any:
+    """Return the facts with a rule for each phrase, whose own vector matches nothing."""
+    blank = dict.fromkeys(phrases, bytes(VECTOR_BYTES).hex())
+    rules = {phrase: [phrase] for phrase in phrases}
+    return _facts(photo, vectors=False, rules=rules, phrase_vectors=blank, **typed)
+
+
+@pytest.mark.parametrize("typed", [{}, {"detectors": ()}, {"min_tag": 1}], ids=str)
+def test_rule_that_names_a_tag_is_met_even_if_tags_are_hidden(typed: dict[str, Any]) -> None:
+    facts = _rules_by_tags("cat-small.jpg", "a cat", "los animales", "a cat on a bus", **typed)
+    assert sorted(_names(facts["flags"])) == ["a cat", "los animales"]
+
+
+def test_rule_is_met_by_the_tag_of_a_view() -> None:
+    with Image.open(SAMPLES / "cat-small.jpg") as cat:
+        hidden = cat.convert("RGBA")
+    hidden.putalpha(0)
+    (rule,) = _rules_by_tags(save(hidden, "PNG"), "cats")["rules"]
+    assert rule["view"] == "without_alpha"
+
+
+def test_face_meets_a_rule_for_people(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("photo_pipeline.detectors.tags.select_tags", lambda *_: ())
+    assert _rules_by_tags("astronaut.jpg", "people")["rules"] == []
+    facts = _rules_by_tags("astronaut.jpg", "people", detectors=("faces",), min_face=0.5)
+    assert _names(facts["flags"]) == ["people"]

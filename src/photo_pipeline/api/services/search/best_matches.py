@@ -2,6 +2,9 @@
 
 The index knows nothing of owners, moderation or other terms, and may be outdated. So every hit is
 checked against its status document, and a hit that fails never reaches the client.
+
+The model matches a short text such as "people" poorly. If the text names a tag, the ranking
+therefore continues below the lowest score of a hit, with only the photos that have this tag.
 """
 
 import asyncio
@@ -9,14 +12,16 @@ import re
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing, suppress
 from dataclasses import dataclass, replace
-from typing import Annotated, Final
+from typing import Annotated, Final, Self
 from unicodedata import normalize
 
 from pydantic import BeforeValidator, WithJsonSchema
 
 from photo_pipeline.api.http.paging import EXPECTED_CURSOR, MAX_PAGE, read_page
 from photo_pipeline.api.services import Services
+from photo_pipeline.detectors.vocabulary import named_tags
 from photo_pipeline.domain.photo import DETECT, Photo
+from photo_pipeline.domain.presets.stored import extra_tags
 from photo_pipeline.domain.search.label_rules import shows_person
 from photo_pipeline.domain.search.messages import (
     MAX_AMONG,
@@ -41,7 +46,7 @@ MAX_COUNTED: Final = 500  # low, because counting reads the status document of e
 MAX_SELECTING_S: Final = 1.0  # the time limit for listing the ids that the terms select
 _IDS_PER_QUERY: Final = 1000
 _WITHOUT_TERMS: Final = Selection(statuses=NOT_DELETED)
-_CURSOR: Final = re.compile("([0-9]{1,7})_([0-9a-f-]{36})")
+_CURSOR: Final = re.compile("(-?[0-9]{1,7})_([0-9a-f-]{36})")
 
 TURNED_OFF: Final = (
     "PHOTO_UNDERSTANDING is off; set it to tags for similar photos, or to search for about too"
@@ -75,16 +80,17 @@ class BestMatches:
     ) -> tuple[list[PhotoSummary], str | None]:
         """Return the items after *cursor*, and the cursor of the next page."""
         after = _parse_cursor(cursor) if cursor else None
-        shown, next_cursor = await read_page(lambda count: self._best(count, after), limit, _cursor)
+        shown, next_cursor = await read_page(lambda count: self.best(count, after), limit, _cursor)
         items = [summary(photo, public_url).model_copy(update={"score": s}) for s, photo in shown]
         return items, next_cursor
 
     async def count(self) -> int | None:
         """Return the total number of matches, or None if it exceeds MAX_COUNTED."""
-        found = len(await self._best(MAX_COUNTED + 1, None))
+        found = len(await self.best(MAX_COUNTED + 1, None))
         return found if found <= MAX_COUNTED else None
 
-    async def _best(self, limit: int, after: Hit | None) -> list[Match]:
+    async def best(self, limit: int, after: Hit | None) -> list[Match]:
+        """Return at most *limit* matches that rank below *after*."""
         if self.services.settings.work.understanding == "off":
             raise SearchUnavailableError(TURNED_OFF)
         found = list[Match]()
@@ -92,12 +98,30 @@ class BestMatches:
             async for hits, demeaning in chunks:
                 found += await self._shown(hits, limit - len(found), demeaning=demeaning)
                 if len(found) == limit:
-                    break
+                    return found
+                after = hits[-1]
+        if tagged := self._tagged():
+            found += await tagged.best(limit - len(found), after)
         return found
+
+    def _tagged(self) -> Self | None:
+        """Return the search that follows this one, if the text names a tag."""
+        if self.request.about is None or self.request.any_score:
+            return None
+        presets = self.services.plans.presets
+        own_tags = {tag for preset in presets for tag in extra_tags(preset.stages)}
+        tags = tuple(sorted(named_tags([self.request.about], own_tags)))
+        if not tags:
+            return None
+        selection = replace(self.selection, tags=(*self.selection.tags, tags))
+        request = self.request.model_copy(update={"any_score": True})
+        return replace(self, selection=selection, request=request)
 
     async def _hits(self, after: Hit | None) -> AsyncGenerator[tuple[Sequence[Hit], bool], None]:
         """Yield chunks of hits, best first, each with whether the text is demeaning."""
         among = await self._few_selected()
+        if among == () and self.request.any_score:
+            return  # no photo has the tag, and the first search has already reported any outage
         for limit in HITS_PER_ROUND:
             bounds = {"among": among, "after": after, "limit": limit}
             response = await self.services.ask_search(self.request.model_copy(update=bounds))
