@@ -6,8 +6,14 @@ about 20 ms of CPU time. Tags, labels, faces and objects come only from the main
 
 from typing import Any
 
+from PIL import Image
+
 from photo_pipeline.detectors.registry import Detections, run_on_view
 from photo_pipeline.detectors.unsafe import UNSAFE
+from photo_pipeline.domain.facts.detect import MAIN_VIEW
+from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW
+from photo_pipeline.domain.removal.fingerprint import Fingerprint
+from photo_pipeline.imaging.analysis.fingerprint import detail, fingerprint
 from photo_pipeline.imaging.analysis.perceptual_hash import phash
 from photo_pipeline.imaging.gain_map.display import MAP_ALONE
 from photo_pipeline.imaging.views import Views
@@ -33,3 +39,15 @@ def judge_views(views: Views, found: Detections) -> None:
             found.facts[name] = {**result, "view": view}
     if views.missing:
         found.facts["unchecked"] = views.missing
+
+
+def fingerprint_views(luma: Image.Image, views: Views) -> dict[str, str]:
+    """Return the encoded fingerprints of the main picture *luma* and of its *views*, by name.
+
+    Crops take most of the time and space, so only pictures that can become an entry have them.
+    """
+    found = {MAIN_VIEW: fingerprint(luma)}
+    for name, picture in views.pictures.items():
+        grey = picture.convert("L")
+        found[name] = fingerprint(grey) if name == UNEDITED_VIEW else Fingerprint(detail(grey))
+    return {name: each.encode() for name, each in found.items()}

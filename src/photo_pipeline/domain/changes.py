@@ -383,6 +383,8 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
     cleared: dict[str, Any] = {"was_rejected": True} if is_rejected else {}
     for stage in photo.pipeline:
         cleared |= _slot(stage, recipe=None, renditions=[], facts={})
+    if photo.last_edit:
+        cleared |= {"last_edit.earlier_fingerprint": None, "last_edit.unedited_fingerprint": None}
     return Change(
         photo_status=PhotoStatus.DELETED,
         sets={

@@ -43,10 +43,20 @@ BY_A_PERSON: Final = (Verdict.APPROVED, Verdict.REJECTED)
 
 FLAGGED: Final = "flagged for review by detection"
 _KNOWN: Final = "known picture: "  # the reason for a blocklisted photo, before the entry's label
+_SIMILAR: Final = "similar to known picture: "
 _WAS_KNOWN: Final = "held as a known picture in an earlier run"
 _EDITED: Final = "edited after its approval"
 _NEW_WATERMARK: Final = "its watermark has changed since its approval"
 _LOST_GATE: Final = "moved to a preset without a gate before detection had passed it"
+
+
+class DoubtfulLabel(str):
+    """The label of a blocklist entry that a photo only resembles, so that it gets ``review``.
+
+    Every function that takes a blocklist label accepts it. A plain string blocks the photo.
+    """
+
+    __slots__ = ()
 
 
 class Flag(BaseModel, frozen=True, extra="ignore"):
@@ -74,7 +84,12 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
         exclude_if=lambda flags: not flags,
         description="Why detection held the photo. Missing if there are none.",
     )
-
+    blocklist_label: str | None = Field(
+        None,
+        exclude_if=lambda label: label is None,
+        description="The label of the blocklist entry that caused this verdict. Missing otherwise, "
+        "and in verdicts of releases up to 0.4.0.",
+    )
     version: str | None = Field(
         None,
         exclude_if=lambda version: version is None,
@@ -109,12 +124,12 @@ def awaiting(
         has_left_blocklist = known is None and bool(blocklist_label_of(before))
         if before.verdict in WAITING and not has_left_blocklist:
             kept = before if loses_gate else before.model_copy(update={"gate": gate})
-            return kept if known is None else _blocked(kept, known, at)
+            return kept if known is None else _held(kept, known, at)
         if loses_gate and not before.released:
             return Moderation(gate=before.gate, verdict=Verdict.REVIEW, reason=_LOST_GATE, at=at)
     if gate is not Gate.OFF:
         return Moderation(gate=gate)
-    return None if known is None else _blocked(Moderation(gate=gate), known, at)
+    return None if known is None else _held(Moderation(gate=gate), known, at)
 
 
 def after_edit(before: Moderation | None, at: datetime) -> Moderation | None:
@@ -159,13 +174,15 @@ def after_detection(
     decided_or_waiting = (*BY_A_PERSON, *WAITING)
     if before is None or (before.gate is Gate.OFF and before.verdict not in decided_or_waiting):
         return None if known is None else judged(Moderation(gate=Gate.OFF), facts, at, known=known)
+    if isinstance(known, DoubtfulLabel) and _waits_for_another_reason(before):
+        return _held(after_detection(before, facts, at, moves=moves) or before, known, at)
     after = judged(before, facts, at, moves=moves, known=known)
     passed_or_unscored = after.released or after.band is None
     if before.verdict in WAITING and known is None and passed_or_unscored:
         # Keep holding the photo: this run may have missed the blocklist only because its hash
         # differs. Drop the label, or `awaiting` would conclude that the entry was removed.
-        update = {"reason": _WAS_KNOWN} if blocklist_label_of(before) else {}
-        return before.model_copy(update=update)
+        update = {"reason": _WAS_KNOWN, "blocklist_label": None}
+        return before.model_copy(update=update) if blocklist_label_of(before) else before
     return after
 
 
@@ -179,7 +196,7 @@ def judged(
 ) -> Moderation:
     """Return the verdict after detection, from its *facts*; a moderator's decision stays valid.
 
-    A photo with the blocklist label *known* is blocked. An animation (*moves*) never passes,
+    A photo with the blocklist label *known* is held. An animation (*moves*) never passes,
     because detection does not see all frames. The facts ``unchecked`` (parts that detection
     skipped) and ``flags`` also send a photo to review, but never block it.
     """
@@ -189,8 +206,10 @@ def judged(
     update: dict[str, Any] = {"score": unsafe["score"] if unsafe else None, "band": band}
     if before.verdict in BY_A_PERSON:
         return before.model_copy(update=update)
+    if isinstance(known, DoubtfulLabel) and before.gate is not Gate.OFF:
+        return _held(judged(before, facts, at, moves=moves), known, at)  # the gate may block it
     if known is not None:
-        return _blocked(before.model_copy(update=update), known, at)
+        return _held(before.model_copy(update=update), known, at)
     verdict, reason = Verdict.REVIEW, None
     view = f" (view: {unsafe['view']})" if unsafe and "view" in unsafe else ""
     match band:
@@ -212,7 +231,7 @@ def judged(
         reason = "; ".join(filter(None, (reason, *_flag_reasons(flags, detection))))
         verdict = Verdict.REVIEW if verdict is Verdict.PASSED else verdict
     update |= {"verdict": verdict, "reason": reason, "at": at, "flags": flags}
-    return before.model_copy(update=update)
+    return before.model_copy(update=update | {"blocklist_label": None})
 
 
 def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str]:
@@ -225,21 +244,40 @@ def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str
             yield f"{kind} not checked: {names} ({detection.reports[detector].reason})"
 
 
-def _blocked(before: Moderation, known: str, at: datetime | None) -> Moderation:
-    reason = f"{_KNOWN}{known}"
-    return before.model_copy(update={"verdict": Verdict.BLOCKED, "reason": reason, "at": at})
+def _held(before: Moderation, known: str, at: datetime | None) -> Moderation:
+    """Return the verdict on a photo that matches a blocklist entry with the label *known*."""
+    verdict, reason = Verdict.BLOCKED, f"{_KNOWN}{known}"
+    if isinstance(known, DoubtfulLabel):
+        verdict, reason = Verdict.REVIEW, f"{_SIMILAR}{known}"
+        if _waits_for_another_reason(before):
+            # Only mention the entry, so that removing it does not release the photo.
+            other_reason, _, _ = (before.reason or FLAGGED).partition(f"; {_SIMILAR}")
+            return before.model_copy(update={"reason": f"{other_reason}; {reason}"})
+    update = {"verdict": verdict, "reason": reason, "blocklist_label": str(known), "at": at}
+    return before.model_copy(update=update)
+
+
+def _waits_for_another_reason(moderation: Moderation) -> bool:
+    return moderation.verdict in WAITING and blocklist_label_of(moderation) is None
 
 
 def blocklist_label_of(moderation: Moderation | None) -> str | None:
-    """Return the label of the blocklist entry that blocks the photo, or None."""
-    if moderation is None or moderation.verdict is not Verdict.BLOCKED:
+    """Return the label of the blocklist entry that holds the photo, or None."""
+    if moderation is None or moderation.verdict not in WAITING:
         return None
-    reason = moderation.reason or ""
-    return reason.removeprefix(_KNOWN) if reason.startswith(_KNOWN) else None
+    is_doubtful = moderation.verdict is Verdict.REVIEW
+    label = moderation.blocklist_label
+    if label is None:  # releases up to 0.4.0 do not store the field, and drop it from a verdict
+        prefix = _SIMILAR if is_doubtful else _KNOWN
+        if not moderation.reason or not moderation.reason.startswith(prefix):
+            return None
+        label = moderation.reason.removeprefix(prefix)
+    return DoubtfulLabel(label) if is_doubtful else label
 
 
 def decided(
     before: Moderation, *, approve: bool, by: str, reason: str | None, at: datetime
 ) -> Moderation:
     verdict = Verdict.APPROVED if approve else Verdict.REJECTED
-    return before.model_copy(update={"verdict": verdict, "by": by, "reason": reason, "at": at})
+    update = {"verdict": verdict, "by": by, "reason": reason, "blocklist_label": None, "at": at}
+    return before.model_copy(update=update)

@@ -123,7 +123,7 @@ def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
 
 
 STAGE: Final = Stage(
-    version=11,
+    version=12,
     parameters=DetectParameters,
     transform=detect,
     reads=_reads,

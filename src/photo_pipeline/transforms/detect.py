@@ -14,8 +14,8 @@ from photo_pipeline.detectors.flags import add_flags, add_small_codes
 from photo_pipeline.detectors.inference.siglip import picture_vector
 from photo_pipeline.detectors.registry import detectors_for, run_detectors
 from photo_pipeline.detectors.tags import with_tagged_rules
-from photo_pipeline.detectors.views import judge_views
-from photo_pipeline.domain.facts.detect import DetectFacts
+from photo_pipeline.detectors.views import fingerprint_views, judge_views
+from photo_pipeline.domain.facts.detect import FINGERPRINTS, DetectFacts
 from photo_pipeline.domain.presets.detect import DetectParameters, blurred_name
 from photo_pipeline.domain.presets.rendition import MAX_SIDE
 from photo_pipeline.domain.receipt import Receipt
@@ -71,6 +71,7 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     Facts of the pixels: ``colours`` (hex, share, name), ``sharpness``, ``exposure``,
     ``perceptual_hash`` and ``dct_hash`` (algorithm, value). Transparent pixels (alpha below one
     half) are left out of colours and exposure; otherwise the photo is composited on middle grey.
+    ``fingerprints`` serve only the blocklist, and status documents omit them.
 
     A view is another picture that viewers may see, such as the photo on black or the owner's logo.
     Their facts are ``views`` (name, dct_hash, unsafe), and ``unchecked``, the parts of the file
@@ -120,6 +121,7 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
         "exposure": exposure(luma, visible),
         "perceptual_hash": {"algorithm": "dhash64", "value": dhash(luma)},
         "dct_hash": {"algorithm": "phash64", "value": phash(luma)},
+        FINGERPRINTS: fingerprint_views(luma, views),
         "detectors": found.reports,
     }
     if copies:

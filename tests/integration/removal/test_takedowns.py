@@ -40,6 +40,7 @@ from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.tools.verify.run import verify
 from photo_pipeline.urls.public_url import UNKNOWN
 from photo_pipeline.worker.events.erasure import WithoutErasedData
+from support.copies import hashed, sample
 from support.pipeline import World
 from support.stored_photos import finished_photo, small_photo
 
@@ -259,6 +260,18 @@ async def test_a_decision_follows_one_from_a_clock_that_is_ahead(library: Librar
     rejected = Moderation(gate=Gate.OFF, verdict=Verdict.REJECTED, by="ada", at=ahead)
     change = changes.photo_judged(photo, rejected, at=ahead)
     assert decision_time((await library.stores.photos.apply(photo.id, 1, change)).photo) > ahead
+
+
+async def test_a_restored_blocklist_entry_recognizes_crops(library: Library) -> None:
+    photo_id, picture = await library.add(), sample("astronaut.jpg")
+    await library.judge(photo_id, Verdict.REJECTED)
+    async with library.lost_changes():
+        entry = blocklist_entry(await library.get(photo_id), label="spam", by=None, at=utc_now())
+        update = {"fingerprint": hashed(picture).fingerprint.encode()}
+        await library.stores.blocklist.put([entry.model_copy(update=update)])
+        await library.reconcile()
+    likeness, fingerprint = hashed(picture.crop((37, 11, 301, 283)))
+    assert await library.stores.blocklist.label_of(likeness, None, fingerprint) == "restored"
 
 
 async def test_a_removed_blocklist_entry_stays_removed(library: Library) -> None:

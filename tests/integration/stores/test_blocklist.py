@@ -4,12 +4,15 @@ import random
 from datetime import timedelta
 
 import pytest
+from PIL import ImageOps
 
+from photo_pipeline.domain.moderation import DoubtfulLabel
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
 from photo_pipeline.domain.search.terms import HASH_BITS, NEAR
-from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
+from photo_pipeline.storage.mongo.blocklist import MAX_CANDIDATES, MongoBlocklist
 from photo_pipeline.storage.mongo.client import Database
+from support.copies import hashed, sample
 from support.fakes.stores import FakeBlocklist
 
 NOW = utc_now()
@@ -81,3 +84,32 @@ async def test_an_entry_also_blocks_the_unedited_picture(blocklist: MongoBlockli
     similar, other = Likeness(None, "63c5a0e1f82d49b4"), Likeness(None, "63c55f1e07d2b648")
     assert [await blocklist.label_of(each) for each in (similar, other)] == [entry.label, None]
     assert await blocklist.label_of(similar, ignore=entry.id) is None
+
+
+@pytest.mark.parametrize("prefix", ["", "unedited_"])
+async def test_changed_copies_are_doubtful_matches(blocklist: MongoBlocklist, prefix: str) -> None:
+    photo = sample("astronaut.jpg")
+    likeness, fingerprint = hashed(photo)
+    mirrored = hashed(ImageOps.mirror(photo))
+    cropped = hashed(ImageOps.mirror(photo.crop((37, 11, 301, 283))))
+    fields = {f"{prefix}hash": likeness.hash}
+    await blocklist.put([_picture(1, **fields)])
+    assert await blocklist.label_of(mirrored.likeness, None, mirrored.fingerprint) == "list 1"
+    assert await blocklist.label_of(cropped.likeness, None, cropped.fingerprint) is None
+
+    entry = _picture(1, **fields, **{f"{prefix}fingerprint": fingerprint.encode()})
+    await blocklist.put([entry])
+    label = await blocklist.label_of(cropped.likeness, None, cropped.fingerprint)
+    assert (label, type(label)) == ("list 1", DoubtfulLabel)
+    assert type(await blocklist.label_of(likeness, None, fingerprint)) is str
+    assert await blocklist.label_of(cropped.likeness, entry.id, cropped.fingerprint) is None
+
+
+async def test_copy_is_blocked_among_many_entries_with_its_hash(blocklist: MongoBlocklist) -> None:
+    likeness, fingerprint = hashed(sample("astronaut.jpg"))
+    other = hashed(sample("coffee-gps.jpg")).fingerprint.encode()
+    numbers = range(2 * MAX_CANDIDATES)
+    await blocklist.put([_picture(n, hash=likeness.hash, fingerprint=other) for n in numbers])
+    await blocklist.put([_picture(99, hash=likeness.hash, fingerprint=fingerprint.encode())])
+    label = await blocklist.label_of(likeness, None, fingerprint)
+    assert (label, type(label)) == ("list 99", str)

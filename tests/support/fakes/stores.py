@@ -4,7 +4,13 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
-from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
+from photo_pipeline.domain.removal.blocklist import (
+    BlocklistEntry,
+    HashedPicture,
+    Likeness,
+    matching_label,
+)
+from photo_pipeline.domain.removal.fingerprint import Fingerprint
 from photo_pipeline.domain.uploads.batch import Batch
 from photo_pipeline.errors import KeyReusedError
 from photo_pipeline.storage.mongo.access.credentials import (
@@ -194,18 +200,11 @@ class FakeBlocklist:
     async def ensure_indexes(self) -> None:
         return None
 
-    async def label_of(self, likeness: Likeness, ignore: str | None = None) -> str | None:
-        others = (
-            (likeness.distance(other), each)
-            for each in self.pictures.values()
-            for other in (each.likeness, Likeness(None, each.unedited_hash))
-        )
-        same = [
-            (distance, each.id, each.label)
-            for distance, each in others
-            if distance is not None and each.id != ignore
-        ]
-        return min(same)[2] if same else None
+    async def label_of(
+        self, likeness: Likeness, ignore: str | None = None, fingerprint: Fingerprint | None = None
+    ) -> str | None:
+        others = (each for each in self.pictures.values() if each.id != ignore)
+        return matching_label(HashedPicture(likeness, fingerprint), others)
 
     async def put(self, pictures: Sequence[BlocklistEntry]) -> int:
         before = len(self.pictures)

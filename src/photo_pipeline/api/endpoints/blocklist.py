@@ -28,10 +28,12 @@ from photo_pipeline.domain.removal.blocklist import (
     Likeness,
     listed_picture,
 )
+from photo_pipeline.domain.removal.fingerprint import Fingerprint
 from photo_pipeline.domain.removal.takedowns import unblocking_of
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body, read_query
 from photo_pipeline.storage.inventory import is_photo_id
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.takedowns import try_to_record
 
 log = structlog.get_logger()
@@ -66,6 +68,11 @@ class PictureHashes(BaseModel, frozen=True, extra="forbid"):
         description="The `dct_hash` of a status document: blocks pictures that look the same. "
         "Refused for nearly blank pictures, because they all look alike.",
     )
+    fingerprint: str | None = Field(
+        None,
+        description="Further hashes, which `photo-pipeline known add` computes from a picture. "
+        "With them, cropped copies are held too, and only copies are blocked.",
+    )
 
     @model_validator(mode="after")
     def _comparable(self) -> "PictureHashes":
@@ -73,6 +80,8 @@ class PictureHashes(BaseModel, frozen=True, extra="forbid"):
             raise ValueError("needs sha256 or hash")
         if not Likeness(self.sha256, self.hash).is_distinct:
             raise ValueError("too many pictures have a similar hash: that of a nearly blank one")
+        if self.fingerprint is not None and Fingerprint.decode(self.fingerprint) is None:
+            raise ValueError("the fingerprint is damaged, or from a later release")
         return self
 
 
@@ -156,11 +165,26 @@ async def add_known(request: web.Request) -> web.Response:
     if await blocklist.count() + len(body.pictures) > MAX_BLOCKED:
         raise errors.KnownPicturesFullError(f"the blocklist is limited to {MAX_BLOCKED:,} entries")
     entry_of = partial(listed_picture, label=body.label, by=by, at=at)
-    entries = (entry_of(each.sha256, each.hash) for each in body.pictures)
-    unique = {entry.id: entry for entry in entries}
-    added = await blocklist.put([*unique.values()])
+    entries = (
+        entry_of(each.sha256, each.hash, fingerprint=each.fingerprint) for each in body.pictures
+    )
+    unique = await _keep_fingerprints(list(entries), blocklist)
+    added = await blocklist.put(unique)
     log.info("known.added", label=body.label, pictures=added, by=by)
     return json_response(KnownAdded(added=added, changed=len(unique) - added))
+
+
+async def _keep_fingerprints(
+    entries: Sequence[BlocklistEntry], blocklist: MongoBlocklist
+) -> list[BlocklistEntry]:
+    """Return one entry per id. A picture keeps its fingerprint if a hash list names it again."""
+    unique = {entry.id: entry for entry in entries}
+    stored = await blocklist.entries(list(unique))
+    for entry in (*stored.values(), *entries):
+        if entry.fingerprint:
+            update = {"fingerprint": entry.fingerprint}
+            unique[entry.id] = unique[entry.id].model_copy(update=update)
+    return list(unique.values())
 
 
 @Endpoint("DELETE /known/{id}", REVIEW, PHOTOS)
@@ -209,8 +233,9 @@ API_DOCS[list_known] = EndpointDoc(
     responses={200: documented_page(KnownPage, "/known", "listKnown")},
 )
 API_DOCS[add_known] = EndpointDoc(
-    "Add pictures to the blocklist by their hashes. Matching photos are held from now on, with the "
-    "verdict `blocked` and the reason `known picture: LABEL`. Adding a picture again changes its "
+    "Add pictures to the blocklist by their hashes. From now on, copies get the verdict `blocked` "
+    "and the reason `known picture: LABEL`. Doubtful matches get `review` and the reason `similar "
+    "to known picture: LABEL`. Adding a picture again changes its "
     f"label. The blocklist has at most {MAX_BLOCKED:,} entries, and a request at most "
     f"{MAX_PICTURES}.",
     body=json_body(

@@ -141,7 +141,7 @@ async def _change(
     if body.verdict == UNDECIDED:
         if moderation.verdict not in BY_A_PERSON:
             return None
-        label = await find_label(photo, lambda each: blocklist.label_of(each, ignore=photo.id))
+        label = await find_label(photo, partial(blocklist.label_of, ignore=photo.id))
         return decision_withdrawn(photo, by=by, reason=body.reason, blocklist_label=label, at=at)
     approve = body.verdict == "approve"
     if moderation.verdict is (Verdict.APPROVED if approve else Verdict.REJECTED):
@@ -219,8 +219,8 @@ API_DOCS[review_photo] = EndpointDoc(
     "is only refused if another moderator has decided since, or with `known` if the file was "
     "replaced. An approval needs `If-Match` if the held photo got a picture that shows something "
     "new: another file, a wider crop, or another text or logo in its watermark.\n\n"
-    "A picture that is rejected with a label in `known` is added to the blocklist: photos that "
-    "look the same are held with the verdict `blocked` and the reason `known picture: …`, until "
+    "A picture that is rejected with a label in `known` is added to the blocklist: copies get "
+    "the verdict `blocked` and the reason `known picture: …`, and similar photos `review`, until "
     "the rejection is withdrawn or the rejected photo is approved.\n\n"
     "The timeline records who decided and why. A changed verdict is published as an outcome "
     "event: `photo.approved`, `photo.rejected` or `photo.undecided`. Repeating a verdict changes "

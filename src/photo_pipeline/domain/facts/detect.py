@@ -11,6 +11,8 @@ UNSAFE: Final = "unsafe"
 RULES: Final = "rules"
 CODES: Final = "codes"
 
+FINGERPRINTS: Final = "fingerprints"
+MAIN_VIEW: Final = "main"  # the ordinary picture, among the fingerprints
 FLAGS: Final = "flags"
 EXTRA_TAGS_MISSING: Final = "extra_tags_missing"
 
@@ -154,6 +156,11 @@ class DetectFacts:
     def unchecked(self) -> Sequence[str]:
         """The parts of the file that could not be rendered."""
         return self.stored.get("unchecked") or ()
+
+    @property
+    def fingerprints(self) -> Mapping[str, str]:
+        """The encoded fingerprints for the blocklist, by view. Releases up to 0.4.0 stored none."""
+        return self.stored.get(FINGERPRINTS) or {}
 
     @property
     def dct_hash(self) -> str | None:

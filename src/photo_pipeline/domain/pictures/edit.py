@@ -139,7 +139,7 @@ EditParameter = Annotated[PhotoEdit | None, Field(exclude_if=lambda edit: edit i
 class LastEdit(BaseModel, frozen=True, extra="ignore"):
     """The record of a photo's latest edit, even if that edit restored the original.
 
-    The blocklist uses the two perceptual hashes until detection has run again.
+    The blocklist uses the perceptual hashes and fingerprints until detection has run again.
     """
 
     at: datetime
@@ -148,3 +148,5 @@ class LastEdit(BaseModel, frozen=True, extra="ignore"):
     original_released: bool = False  # moderation had released the uncropped picture by then
     earlier_hash: str | None = None  # of the picture before the edit
     unedited_hash: str | None = None  # of the original
+    earlier_fingerprint: str | None = Field(None, exclude_if=lambda text: text is None)
+    unedited_fingerprint: str | None = Field(None, exclude_if=lambda text: text is None)

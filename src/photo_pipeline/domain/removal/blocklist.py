@@ -1,17 +1,23 @@
 """The blocklist: its entries, and how photos are matched against them."""
 
+from collections.abc import Iterable
 from datetime import datetime
 from enum import StrEnum
 from typing import Annotated, Any, Final, NamedTuple, Self
 
 from pydantic import BaseModel, BeforeValidator, Field
 
+from photo_pipeline.domain.facts.detect import MAIN_VIEW
+from photo_pipeline.domain.moderation import DoubtfulLabel
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW
+from photo_pipeline.domain.removal.fingerprint import Fingerprint
 from photo_pipeline.domain.search.terms import HASH_BITS, NEAR, bands, hamming
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
 
 MAX_LABEL: Final = 100  # a word, or the name of a list
+
+SAME_FILE: Final = -1  # a distance below that of any two pictures
 
 MAX_BLOCKED: Final = 1_000_000
 """At this size, each photo is compared with about 1300 entries, which takes 11 ms."""
@@ -79,7 +85,7 @@ class Likeness(NamedTuple):
     def distance(self, other: "Likeness") -> int | None:
         """Return the Hamming distance to *other*: -1 for the same file, None if not similar."""
         if self.sha256 is not None and self.sha256 == other.sha256:
-            return -1
+            return SAME_FILE
         if self.hash is None or other.hash is None:
             return None
         bits = hamming(self.hash, other.hash)
@@ -90,6 +96,49 @@ def likenesses(photo: Photo) -> list[Likeness]:
     """Return the likenesses of *photo* and of its other views, such as the HDR view."""
     views = (Likeness(None, view["dct_hash"]) for view in photo.detection.views)
     return [Likeness.of(photo), *dict.fromkeys(view for view in views if view.is_distinct)]
+
+
+class HashedPicture(NamedTuple):
+    """All hashes of a picture. Hash lists and releases up to 0.4.0 supply no fingerprint."""
+
+    likeness: Likeness
+    fingerprint: Fingerprint | None = None
+
+    @property
+    def variants(self) -> list[Likeness]:
+        """The picture as it is, mirrored, and without its borders."""
+        hashes = self.fingerprint.variants if self.fingerprint else ()
+        others = (Likeness(None, each) for each in hashes if each != self.likeness.hash)
+        return [self.likeness, *(each for each in others if each.is_distinct)]
+
+    def copy_distance(self, listed: "HashedPicture") -> int | None:
+        """Return the distance to a *listed* picture, or None unless this one is a copy of it."""
+        distance = self.likeness.distance(listed.likeness)
+        if distance in (None, SAME_FILE) or listed.fingerprint is None:
+            return distance
+        if self.fingerprint and self.fingerprint.has_same_detail(listed.fingerprint):
+            return distance
+        return None
+
+    def resembles(self, listed: "HashedPicture") -> bool:
+        if any(each.distance(listed.likeness) is not None for each in self.variants):
+            return True
+        if self.fingerprint is None or listed.fingerprint is None:
+            return False
+        return self.fingerprint.overlaps(listed.fingerprint)
+
+
+def hashed_pictures(photo: Photo) -> list[HashedPicture]:
+    """Return the hashes of *photo* and of its other views."""
+    by_view = {MAIN_VIEW: Likeness.of(photo)}
+    for view in photo.detection.views:
+        likeness = Likeness(None, view["dct_hash"])
+        by_view[view["name"]] = likeness if likeness.is_distinct else Likeness(None)
+    pictures = (
+        HashedPicture(likeness, Fingerprint.decode(photo.detection.fingerprints.get(name)))
+        for name, likeness in by_view.items()
+    )
+    return list(dict.fromkeys(pictures))
 
 
 class BlocklistEntry(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
@@ -106,6 +155,8 @@ class BlocklistEntry(BaseModel, frozen=True, extra="ignore", populate_by_name=Tr
     hash: str | None = None
     unedited_hash: str | None = Field(None, exclude_if=lambda hash_: hash_ is None)
     """The perceptual hash of the original, if the rejected photo was edited."""
+    fingerprint: str | None = Field(None, exclude_if=lambda text: text is None)
+    unedited_fingerprint: str | None = Field(None, exclude_if=lambda text: text is None)
     photo_id: str | None = None
     by: str | None = None
     at: datetime
@@ -114,6 +165,28 @@ class BlocklistEntry(BaseModel, frozen=True, extra="ignore", populate_by_name=Tr
     @property
     def likeness(self) -> Likeness:
         return Likeness(self.sha256, self.hash)
+
+    @property
+    def pictures(self) -> list[HashedPicture]:
+        """The blocked picture, and its original if it was edited."""
+        pictures = [HashedPicture(self.likeness, Fingerprint.decode(self.fingerprint))]
+        if self.unedited_hash or self.unedited_fingerprint:
+            unedited = Likeness(None, self.unedited_hash or self.hash)
+            pictures.append(HashedPicture(unedited, Fingerprint.decode(self.unedited_fingerprint)))
+        return pictures
+
+
+def matching_label(picture: HashedPicture, entries: Iterable[BlocklistEntry]) -> str | None:
+    """Return the label of the nearest entry of which *picture* is a copy.
+
+    If it only resembles some *entries*, return the label of the first as a DoubtfulLabel.
+    """
+    listed = [(entry.label, each) for entry in entries for each in entry.pictures]
+    distances = ((picture.copy_distance(each), label) for label, each in listed)
+    if copies := [(distance, label) for distance, label in distances if distance is not None]:
+        _, label = min(copies)
+        return label
+    return next((DoubtfulLabel(label) for label, each in listed if picture.resembles(each)), None)
 
 
 def picture_hashes(photo: Photo) -> tuple[str | None, str | None]:
@@ -126,14 +199,25 @@ def picture_hashes(photo: Photo) -> tuple[str | None, str | None]:
     return seen_hash, (unedited.hash if unedited.is_distinct else None)
 
 
+def picture_fingerprints(photo: Photo) -> tuple[str | None, str | None]:
+    """Return the fingerprints that belong to ``picture_hashes``; the second only after an edit."""
+    if not photo.detection and photo.last_edit:
+        return photo.last_edit.earlier_fingerprint, photo.last_edit.unedited_fingerprint
+    fingerprints = photo.detection.fingerprints
+    return fingerprints.get(MAIN_VIEW), fingerprints.get(UNEDITED_VIEW)
+
+
 def blocklist_entry(photo: Photo, *, label: str, by: str | None, at: datetime) -> BlocklistEntry:
     hash_, unedited_hash = picture_hashes(photo)
+    fingerprint, unedited_fingerprint = picture_fingerprints(photo)
     return BlocklistEntry(
         id=photo.id,
         label=label,
         sha256=photo.sha256,
         hash=hash_,
         unedited_hash=None if unedited_hash == hash_ else unedited_hash,
+        fingerprint=fingerprint,
+        unedited_fingerprint=unedited_fingerprint,
         photo_id=photo.id,
         by=by,
         at=at,
@@ -141,12 +225,20 @@ def blocklist_entry(photo: Photo, *, label: str, by: str | None, at: datetime) -
 
 
 def listed_picture(
-    sha256: str | None, hash_: str | None, *, label: str, by: str | None, at: datetime
+    sha256: str | None,
+    hash_: str | None,
+    *,
+    label: str,
+    by: str | None,
+    at: datetime,
+    fingerprint: str | None = None,
 ) -> BlocklistEntry:
     """Return the entry for a picture of which at least one hash is known."""
     # An entry with both hashes has another id, so that importing only one hash cannot replace it.
     id_ = f"{hash_}-{sha256[:16]}" if hash_ and sha256 else (hash_ or sha256 or "")
-    return BlocklistEntry(id=id_, label=label, sha256=sha256, hash=hash_, by=by, at=at)
+    return BlocklistEntry(
+        id=id_, label=label, sha256=sha256, hash=hash_, fingerprint=fingerprint, by=by, at=at
+    )
 
 
 def approved(photo: Photo) -> bool:

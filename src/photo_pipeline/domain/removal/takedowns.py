@@ -40,7 +40,7 @@ REMOVALS: Final = (TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER, TakedownKi
 """From strongest to weakest: each kind of removal includes the kinds after it."""
 VERDICTS: Final = (TakedownKind.REJECTED, TakedownKind.UNDECIDED, TakedownKind.APPROVED)
 BLOCKINGS: Final = (TakedownKind.BLOCKED, TakedownKind.UNBLOCKED)
-BLOCKLIST_HASHES: Final = {"sha256", "hash", "unedited_hash"}
+BLOCKLIST_HASHES: Final = {"sha256", "hash", "unedited_hash", "fingerprint", "unedited_fingerprint"}
 
 _KIND_BY_EVENT: Final = {
     EventType.PHOTO_REJECTED: TakedownKind.REJECTED,
@@ -61,6 +61,8 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
     sha256: str | None = None
     hash: str | None = None
     unedited_hash: str | None = None
+    fingerprint: str | None = None
+    unedited_fingerprint: str | None = None
     photo_ids: tuple[str, ...] = ()
     storage_id: str | None = None
 

@@ -17,7 +17,7 @@ from photo_pipeline.domain.pictures.edit import UNEDITED, LastEdit, PhotoEdit, P
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import analysed_picture
-from photo_pipeline.domain.removal.blocklist import picture_hashes
+from photo_pipeline.domain.removal.blocklist import picture_fingerprints, picture_hashes
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import EDITED, ORIGINAL, PLACEHOLDER
 from photo_pipeline.domain.views.uncropped import is_uncropped
@@ -57,6 +57,7 @@ def with_new_picture(
     """Return *photo* after an edit that invalidates its renditions and its verdict."""
     width, height = (edit or UNEDITED).size(photo.original_size)
     earlier_hash, unedited_hash = picture_hashes(photo)
+    earlier_fingerprint, unedited_fingerprint = picture_fingerprints(photo)
     last_edit = LastEdit(
         at=at,
         revision=photo.revision,
@@ -64,6 +65,8 @@ def with_new_picture(
         original_released=original_released,
         earlier_hash=earlier_hash,
         unedited_hash=unedited_hash,
+        earlier_fingerprint=earlier_fingerprint,
+        unedited_fingerprint=unedited_fingerprint,
     )
     return photo.model_copy(
         update={

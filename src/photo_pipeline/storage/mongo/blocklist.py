@@ -1,13 +1,23 @@
 """Store the blocklist in MongoDB."""
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import partial
 from typing import Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel, ReplaceOne
 
-from photo_pipeline.domain.moderation import blocklist_label_of
+from photo_pipeline.domain.moderation import DoubtfulLabel, blocklist_label_of
 from photo_pipeline.domain.photo import DETECT, Photo
-from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness, approved, likenesses
+from photo_pipeline.domain.removal.blocklist import (
+    BlocklistEntry,
+    HashedPicture,
+    Likeness,
+    approved,
+    hashed_pictures,
+    likenesses,
+    matching_label,
+)
+from photo_pipeline.domain.removal.fingerprint import Fingerprint
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
 
@@ -19,6 +29,10 @@ _HASHES: Final = {"_id": False, "hash": True, "sha256": True}
 and a small cache, this makes a lookup four times as fast."""
 _BY_KEY: Final = IndexModel([("keys", ASCENDING), ("hash", ASCENDING), ("sha256", ASCENDING)])
 _UNEDITED_KEYS: Final = "unedited_keys"  # like ``keys``, for the original of an edited photo
+_CROP_KEYS: Final = "crop_keys"  # the keys of an entry's fingerprints
+
+MAX_CANDIDATES: Final = 20
+"""Each index nominates only its nearest entries, because comparing crops takes about 1 ms."""
 
 
 class MongoBlocklist:
@@ -30,33 +44,62 @@ class MongoBlocklist:
     async def ensure_indexes(self) -> None:
         by_label = IndexModel([("label", ASCENDING), ("place", DESCENDING)])
         indexes = [_BY_KEY, IndexModel(_UNEDITED_KEYS, sparse=True), IndexModel("place"), by_label]
+        indexes.append(IndexModel(_CROP_KEYS, sparse=True))
         await client.create_indexes(self._collection, indexes)
 
-    async def label_of(self, likeness: Likeness, ignore: str | None = None) -> str | None:
-        """Return the label of the most similar entry except the id *ignore*, or None."""
-        best: tuple[int, Document] | None = None  # the smallest distance, and its hashes
-        similar: Document = {"keys": {"$in": list(likeness.similar_keys)}}
-        if ignore is not None:
-            similar["_id"] = {"$ne": ignore}
+    async def label_of(
+        self, likeness: Likeness, ignore: str | None = None, fingerprint: Fingerprint | None = None
+    ) -> str | None:
+        """Return the ``matching_label`` among all entries except the id *ignore*, or None."""
+        picture = HashedPicture(likeness, fingerprint)
+        others: Document = {} if ignore is None else {"_id": {"$ne": ignore}}
         with client.mongo_errors():
-            candidates = self._collection.find(similar, _HASHES).batch_size(_BATCH)
-            async for other in candidates:
-                distance = likeness.distance(Likeness(other["sha256"], other["hash"]))
-                if distance is not None and (best is None or distance < best[0]):
-                    best = distance, other
-            if best is None:
-                return await self._label_of_unedited(likeness, ignore)
-            _, best_hashes = best
-            found = await self._collection.find_one({**similar, **best_hashes}, {"label": True})
-        # If the entry was removed in the meantime, search again: another entry may match too.
-        return found["label"] if found else await self.label_of(likeness, ignore)
+            found = await self._find_by_hash(picture.variants, others)
+            found += await self._find_by_unedited_hash(picture.variants, others)
+            if fingerprint and fingerprint.crops:
+                found += await self._find_by_crops(fingerprint, others)
+        return matching_label(picture, map(BlocklistEntry.model_validate, found))
 
-    async def _label_of_unedited(self, likeness: Likeness, ignore: str | None) -> str | None:
-        similar = {_UNEDITED_KEYS: {"$in": list(likeness.similar_keys)}, "_id": {"$ne": ignore}}
-        async for entry in self._collection.find(similar, ["label", "unedited_hash"]):
-            if likeness.distance(Likeness(None, entry["unedited_hash"])) is not None:
-                return str(entry["label"])
-        return None
+    async def _find_by_hash(self, variants: Sequence[Likeness], among: Document) -> list[Document]:
+        similar = {**among, "keys": _similar_keys(variants)}
+        hashes = [
+            Likeness(each["sha256"], each["hash"])
+            async for each in self._collection.find(similar, _HASHES).batch_size(_BATCH)
+        ]
+        return await self._read(similar, [each._asdict() for each in _nearest(variants, hashes)])
+
+    async def _find_by_unedited_hash(
+        self, variants: Sequence[Likeness], among: Document
+    ) -> list[Document]:
+        similar = {**among, _UNEDITED_KEYS: _similar_keys(variants)}
+        hashes = [
+            Likeness(None, each["unedited_hash"])
+            async for each in self._collection.find(similar, ["unedited_hash"])
+        ]
+        nearest = [{"unedited_hash": each.hash} for each in _nearest(variants, hashes)]
+        return await self._read(similar, nearest)
+
+    async def _read(self, among: Document, hashes: Sequence[Document]) -> list[Document]:
+        """Return the entries with these *hashes*, in their order, up to MAX_CANDIDATES."""
+        found: list[Document] = []
+        for each in hashes:
+            room = MAX_CANDIDATES - len(found)
+            if room == 0:
+                break
+            found += await client.find_all(self._collection, {**among, **each}, limit=room)
+        return found
+
+    async def _find_by_crops(self, fingerprint: Fingerprint, among: Document) -> list[Document]:
+        """Return the entries that share the most keys with *fingerprint*."""
+        keys = sorted(fingerprint.similar_keys)
+        pipeline: list[Document] = [
+            {"$match": {**among, _CROP_KEYS: {"$in": keys}}},
+            {"$set": {"shared": {"$size": {"$setIntersection": [f"${_CROP_KEYS}", keys]}}}},
+            {"$sort": {"shared": DESCENDING, "_id": ASCENDING}},
+            {"$limit": MAX_CANDIDATES},
+            {"$unset": _CROP_KEYS},
+        ]
+        return await self._collection.aggregate(pipeline).to_list(MAX_CANDIDATES)
 
     async def put(self, pictures: Sequence[BlocklistEntry]) -> int:
         """Store *pictures*, replacing entries with the same ids; return how many are new."""
@@ -116,21 +159,40 @@ class MongoBlocklist:
         return [BlocklistEntry.model_validate(each) for each in found]
 
 
+def _similar_keys(variants: Sequence[Likeness]) -> Document:
+    return {"$in": [key for variant in variants for key in variant.similar_keys]}
+
+
+def _nearest(variants: Sequence[Likeness], listed: Sequence[Likeness]) -> list[Likeness]:
+    """Return the *listed* hashes that are similar to a variant, by variant and then by distance."""
+    nearest: list[Likeness] = []
+    for variant in variants:
+        distances = ((each, variant.distance(each)) for each in listed)
+        similar = {each: distance for each, distance in distances if distance is not None}
+        nearest += sorted(similar, key=similar.__getitem__)
+    return list(dict.fromkeys(nearest))
+
+
 def _document(picture: BlocklistEntry) -> Document:
     document = picture.model_dump(mode="python", by_alias=True)
     if picture.unedited_hash:
         document[_UNEDITED_KEYS] = list(Likeness(None, picture.unedited_hash).keys)
+    if fingerprints := [each.fingerprint for each in picture.pictures if each.fingerprint]:
+        document[_CROP_KEYS] = sorted({key for each in fingerprints for key in each.keys})
     return {**document, "keys": list(picture.likeness.keys)}
 
 
-async def find_label(
-    photo: Photo, label_of: Callable[[Likeness], Awaitable[str | None]]
-) -> str | None:
-    """Return the label of a blocklist entry that matches any hash of *photo*, or None."""
-    for likeness in likenesses(photo):
-        if (label := await label_of(likeness)) is not None:
+async def find_label(photo: Photo, label_of: Callable[..., Awaitable[str | None]]) -> str | None:
+    """Return the label of an entry that matches any view of *photo*, preferably a certain one."""
+    doubtful = None
+    for likeness, fingerprint in hashed_pictures(photo):
+        look_up = partial(label_of, fingerprint=fingerprint) if fingerprint else label_of
+        label = await look_up(likeness)
+        if isinstance(label, DoubtfulLabel):
+            doubtful = doubtful or label
+        elif label is not None:
             return label
-    return None
+    return doubtful
 
 
 async def label_to_hold(photo: Photo, blocklist: MongoBlocklist) -> str | None:
@@ -144,5 +206,7 @@ async def label_to_hold(photo: Photo, blocklist: MongoBlocklist) -> str | None:
     label = blocklist_label_of(photo.moderation)
     was_detected = any(entry.stage == DETECT for entry in photo.timeline)
     lost_hash = was_detected and not any(likeness.hash for likeness in likenesses(photo))
+    if isinstance(label, DoubtfulLabel):  # detection by release 0.4.0 also removes fingerprints
+        lost_hash = not photo.detection.fingerprints
     stays_held = label and lost_hash and await blocklist.page(before=None, limit=1, label=label)
     return label if stays_held else None

@@ -182,7 +182,7 @@ class TakedownRecovery:
             file = await self._replacement(photo, record.details.subfolder)
             label = await blocklist.label_of(Likeness(file.sha256))
             return [repeated_replacement(photo, record, file, label, at=utc_now())]
-        label = await find_label(photo, lambda each: blocklist.label_of(each, photo.id))
+        label = await find_label(photo, partial(blocklist.label_of, ignore=photo.id))
         return [repeated_verdict(photo, record, label)]
 
     async def _replacement(self, photo: Photo, subfolder: str) -> OriginalFile:

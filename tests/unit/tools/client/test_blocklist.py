@@ -72,6 +72,7 @@ async def test_picture_gets_the_same_hash_as_in_detection(
     sizes = {rendition.name: rendition.data for rendition in made.pictures}
     facts = detect.detect(sizes, detect.DetectParameters(detectors=())).facts
     assert entry.hash == facts["dct_hash"]["value"]
+    assert entry.fingerprint == facts["fingerprints"]["main"]
     assert await world.blocklist.label_of(Likeness(entry.sha256)) == "spam"
 
 
@@ -99,3 +100,15 @@ async def test_a_removal_needs_ids_or_a_label(url: str) -> None:
     for ids, label in (([], None), (DCT_HASHES, "a")):
         with pytest.raises(SettingsError, match="by id, or a whole list with --label"):
             await remove_known(ids, url, None, label=label)
+
+
+@pytest.mark.slow
+async def test_picture_is_added_to_a_service_that_refuses_its_fingerprint(
+    url: str, world: World, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("photo_pipeline.domain.removal.fingerprint.VERSION", 0)  # not the sandbox's
+    assert await add_known([PHOTO], url, None, label="spam", as_json=False) == 0
+    (entry,) = world.blocklist.pictures.values()
+    assert entry.hash
+    assert entry.fingerprint is None
+    assert "too old" in capsys.readouterr().err

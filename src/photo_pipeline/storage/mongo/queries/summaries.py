@@ -29,7 +29,7 @@ _UNUSED_STAGE_FIELDS: Final = (
 _UNUSED_DETECT_FACTS: Final = (
     *("faces.score", "faces.landmarks"),
     *("objects", "rules", "codes", "unsafe", "colours", "sharpness"),
-    *("exposure", "perceptual_hash", "dct_hash", "detectors", "timings_ms"),
+    *("exposure", "perceptual_hash", "dct_hash", "fingerprints", "detectors", "timings_ms"),
 )
 
 SUMMARY_FIELDS: Final[Document] = dict.fromkeys(

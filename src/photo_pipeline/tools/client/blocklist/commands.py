@@ -5,7 +5,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.client import RefusedError
+from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.domain.pictures.formats import recognise
 from photo_pipeline.errors import PhotoPipelineError, SettingsError
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
@@ -22,6 +22,7 @@ from photo_pipeline.tools.client.console import (
 
 FAILED: Final = 1
 MAX_PICTURES_PER_REQUEST: Final = 5000  # the API's limit
+MAX_FINGERPRINTS_PER_REQUEST: Final = 200  # each has 1.6 kB, and up to 192 keys to index
 
 
 async def list_known(
@@ -49,11 +50,12 @@ async def add_known(
 ) -> int:
     """Add *files*, which are pictures or hash lists, to the blocklist."""
     pictures = await _read_hashes(files)
+    has_fingerprints = any("fingerprint" in each for each in pictures)
+    chunk_size = MAX_FINGERPRINTS_PER_REQUEST if has_fingerprints else MAX_PICTURES_PER_REQUEST
     waiting, counts = iter(pictures), {"added": 0, "changed": 0}
     async with open_service(url, headers) as service:
-        while chunk := list(islice(waiting, MAX_PICTURES_PER_REQUEST)):
-            body = {"label": label, "pictures": chunk}
-            response = await service.call("POST", "known", body=body)
+        while chunk := list(islice(waiting, chunk_size)):
+            response = await _add(service, label, chunk)
             counts = {name: number + response[name] for name, number in counts.items()}
     if as_json:
         print_json(standard_output(), counts)
@@ -63,6 +65,19 @@ async def add_known(
         text += f", {counts['changed']:,} already listed"
     print_message(standard_output(), text)
     return 0
+
+
+async def _add(service: Client, label: str, pictures: Sequence[Hashes]) -> Json:
+    """Add *pictures*; omit their fingerprints if the API refuses them, as release 0.4.0 does."""
+    try:
+        return await service.call("POST", "known", body={"label": label, "pictures": pictures})
+    except RefusedError as error:
+        if "fingerprint" not in error.message:
+            raise
+    warning = "the service is too old to recognize crops: add these pictures again after upgrading"
+    print_message(standard_error(), warning)
+    plain = [{name: each[name] for name in each.keys() - {"fingerprint"}} for each in pictures]
+    return await service.call("POST", "known", body={"label": label, "pictures": plain})
 
 
 async def _read_hashes(files: Sequence[Path]) -> list[Hashes]:

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from photo_pipeline.client.files import checksum
-from photo_pipeline.domain.facts.detect import DetectFacts
+from photo_pipeline.domain.facts.detect import MAIN_VIEW, DetectFacts
 from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.removal.blocklist import Likeness
@@ -23,7 +23,7 @@ HashPicture = Callable[[Path], Awaitable[Mapping[str, str]]]
 
 @asynccontextmanager
 async def hashing() -> AsyncIterator[HashPicture]:
-    """Yield a function that returns the fields ``sha256`` and ``hash`` of a picture file.
+    """Yield a function that returns ``sha256``, ``hash`` and ``fingerprint`` of a picture file.
 
     The picture may be dangerous, so it is decoded as in a worker: in a child process without access
     to the network or files. It passes through the same stages, with the default preset.
@@ -47,4 +47,5 @@ async def _hashes_of(children: Sandbox, steps: list[Step], path: Path) -> Mappin
                 facts = output.facts  # keep those of the last stage, detect
     likeness = Likeness(checksum(path), DetectFacts(facts).dct_hash)
     dct_hash = {"hash": likeness.hash} if likeness.hash and likeness.is_distinct else {}
-    return {"sha256": likeness.sha256 or "", **dct_hash}
+    fingerprint = DetectFacts(facts).fingerprints[MAIN_VIEW]
+    return {"sha256": likeness.sha256 or "", "fingerprint": fingerprint, **dct_hash}

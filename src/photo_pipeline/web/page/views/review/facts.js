@@ -14,6 +14,7 @@ const UNCHECKED = "detection did not check: ";
 const EDITED = "edited after its approval";
 export const NEW_WATERMARK = "its watermark has changed";
 const FLAG_REASONS = /(^|; )(rule|code) (met|found|not checked): .*/s;
+const SIMILAR = /(?:^|; )similar to known picture: (.*)/s;
 const VIEW = /\(view: (\w+)\)$/;
 
 const MAX_METADATA_LINES = 8; // lines of the client's metadata
@@ -28,13 +29,16 @@ const score = (value) => format("NumberFormat", { minimumFractionDigits: 2, maxi
 export function why(item) {
   const { moderation } = item;
   const { flags = [], band, by } = moderation;
-  const reason = by ? moderation.reason : moderation.reason?.replace(FLAG_REASONS, "");
+  const similar = !by && moderation.reason?.match(SIMILAR); // it may follow other reasons
+  const reason = by ? moderation.reason : moderation.reason?.replace(SIMILAR, "").replace(FLAG_REASONS, "");
+  const onlySimilar = similar && !reason;
   const onlyFlags = flags.length > 0 && band === "ok" && (by || !reason);
   return el(
     "section",
     { class: "why" },
     el("h2", {}, t("review.why.title")),
-    !onlyFlags && rating({ ...moderation, reason }, item.thresholds),
+    similar && el("p", {}, t("review.why.known", { label: similar[1] })),
+    !onlyFlags && !onlySimilar && rating({ ...moderation, reason }, item.thresholds),
     flags.map((flag) => flagged(flag, item)),
     watermark(item),
     moderation.verdict === "blocked" && el("p", {}, t("review.why.blocked")),

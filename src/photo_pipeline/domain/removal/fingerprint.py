@@ -1,0 +1,168 @@
+"""Encode and compare fingerprints: the hashes by which the blocklist recognizes a changed copy.
+
+``imaging/analysis/fingerprint.py`` computes them. Blocklist entries outlive their pictures, so
+neither the computation nor the format may change without a new VERSION.
+"""
+
+import math
+import struct
+from base64 import b64decode, b64encode
+from collections.abc import Sequence
+from dataclasses import dataclass
+from statistics import median
+from typing import Final, NamedTuple, Self
+
+VERSION: Final = 1
+TILES: Final = 8  # along each side of the picture
+SUMS_PER_TILE: Final = 4
+MAX_VARIANTS: Final = 3
+MAX_CROPS: Final = 64
+
+# In a copy, a tile's sums differ by at most the total of three tolerances.
+BASE_TOLERANCE: Final = 4
+SIZE_TOLERANCE: Final = 0.05  # times the size of the sums
+NOISE_TOLERANCE: Final = 4  # times the noise, which is the median difference of all tiles
+MAX_NOISE: Final = 5
+MAX_FLAT_SIZE: Final = 5  # tiles with smaller sums are flat, and do not show the noise
+
+MAX_CROP_BITS: Final = 12  # of 64, in which the hashes of the same crop differ
+MAX_SHIFT: Final = 0.3  # of a crop's radius, between its expected and its real position
+MAX_SCALE_ERROR: Final = 0.2
+MIN_SHARED_CROPS: Final = 5
+MIN_SHARED_AREA: Final = 0.3
+"""Shared crops must span this much of one picture, so that a shared logo is no match."""
+
+KEY_SHIFTS: Final = (0, 19, 38)
+KEY_BITS: Final = 26
+"""A crop is indexed under three parts of its hash. A copy leaves some of the parts unchanged."""
+
+_HEADER: Final = struct.Struct(f">BB{TILES * TILES * SUMS_PER_TILE}b")
+_VARIANT: Final = struct.Struct(">8s")
+_CROP: Final = struct.Struct(">HHHQ")
+_ODD_COLUMNS: Final = 0x5555_5555_5555_5555  # the frequencies whose sign a mirror changes
+
+
+class HashedCrop(NamedTuple):
+    """A square part of a picture: its centre, half of its side, and its hash."""
+
+    x: int
+    y: int
+    radius: int
+    hash: int
+
+    def mirrored(self) -> "HashedCrop":
+        return HashedCrop(-self.x, self.y, self.radius, self.hash ^ _ODD_COLUMNS)
+
+
+_Pair = tuple[HashedCrop, HashedCrop]
+
+
+@dataclass(frozen=True, slots=True)
+class Fingerprint:
+    """The hashes of a picture, in addition to its perceptual hash."""
+
+    detail: tuple[int, ...]
+    """Weighted sums of each tile. They distinguish a copy from a picture with the same layout."""
+    variants: tuple[str, ...] = ()
+    """The perceptual hashes of the picture when mirrored, and without its borders."""
+    crops: tuple[HashedCrop, ...] = ()
+
+    def encode(self) -> str:
+        header = _HEADER.pack(VERSION, len(self.variants), *self.detail)
+        variants = bytes.fromhex("".join(self.variants))
+        crops = b"".join(_CROP.pack(*crop) for crop in self.crops)
+        return b64encode(header + variants + crops).decode()
+
+    @classmethod
+    def decode(cls, text: str | None) -> Self | None:
+        """Decode *text*; return None if it is missing, damaged or of another version."""
+        try:
+            data = b64decode(text or "", validate=True)
+            version, variant_count, *detail = _HEADER.unpack_from(data)
+            crops_start = _HEADER.size + variant_count * _VARIANT.size
+            variants = list(_VARIANT.iter_unpack(data[_HEADER.size : crops_start]))
+            crops = tuple(map(HashedCrop._make, _CROP.iter_unpack(data[crops_start:])))
+        except (ValueError, struct.error):
+            return None
+        if version != VERSION or variant_count > MAX_VARIANTS or len(crops) > MAX_CROPS:
+            return None
+        if not all(crop.radius for crop in crops):
+            return None
+        return cls(tuple(detail), tuple(each.hex() for (each,) in variants), crops)
+
+    @property
+    def keys(self) -> set[int]:
+        """The keys under which the crops are indexed."""
+        return _keys(self.crops)
+
+    @property
+    def similar_keys(self) -> set[int]:
+        """The keys to look up, which include those of the mirrored picture."""
+        return self.keys | _keys([crop.mirrored() for crop in self.crops])
+
+    def has_same_detail(self, other: "Fingerprint") -> bool:
+        """Return whether every tile agrees.
+
+        Compression changes all tiles a little, whereas other words change a few tiles much.
+        """
+        tiles = []
+        for start in range(0, len(self.detail), SUMS_PER_TILE):
+            ours = self.detail[start : start + SUMS_PER_TILE]
+            theirs = other.detail[start : start + SUMS_PER_TILE]
+            size = min(math.hypot(*ours), math.hypot(*theirs))
+            tiles.append((size, math.dist(ours, theirs)))
+        noise = median([difference for size, difference in tiles if size > MAX_FLAT_SIZE] or [0])
+        tolerance = BASE_TOLERANCE + NOISE_TOLERANCE * min(noise, MAX_NOISE)
+        return all(difference <= tolerance + SIZE_TOLERANCE * size for size, difference in tiles)
+
+    def overlaps(self, other: "Fingerprint") -> bool:
+        """Return whether much of one picture is also in the other, possibly mirrored."""
+        mirrored = [crop.mirrored() for crop in self.crops]
+        return _overlap(self.crops, other.crops) or _overlap(mirrored, other.crops)
+
+
+def _keys(crops: Sequence[HashedCrop]) -> set[int]:
+    keys = set()
+    for part, shift in enumerate(KEY_SHIFTS):
+        for crop in crops:
+            bits = (crop.hash >> shift) % 2**KEY_BITS
+            keys.add(part << KEY_BITS | bits)
+    return keys
+
+
+def _overlap(ours: Sequence[HashedCrop], theirs: Sequence[HashedCrop]) -> bool:
+    """Return whether enough crops have similar hashes, and the same arrangement."""
+    pairs = [(a, b) for a in ours for b in theirs if _distance((a, b)) <= MAX_CROP_BITS]
+    pairs = sorted(pairs, key=_distance)[:MAX_CROPS]  # in a regular pattern, all crops are alike
+    for anchor in pairs:
+        shared = dict(pair for pair in pairs if _is_aligned(pair, anchor))
+        if len(shared) < MIN_SHARED_CROPS:
+            continue
+        our_share = _area([*shared]) / _area(ours)
+        their_share = _area([*shared.values()]) / _area(theirs)
+        if max(our_share, their_share) >= MIN_SHARED_AREA:
+            return True
+    return False
+
+
+def _distance(pair: _Pair) -> int:
+    return (pair[0].hash ^ pair[1].hash).bit_count()
+
+
+def _is_aligned(pair: _Pair, anchor: _Pair) -> bool:
+    """Return whether the scaling and shift between the crops of *anchor* also fit *pair*."""
+    ours, theirs = pair
+    our_anchor, their_anchor = anchor
+    scale = their_anchor.radius / our_anchor.radius
+    if abs(ours.radius * scale / theirs.radius - 1) > MAX_SCALE_ERROR:
+        return False
+    x = their_anchor.x + (ours.x - our_anchor.x) * scale
+    y = their_anchor.y + (ours.y - our_anchor.y) * scale
+    return math.dist((x, y), (theirs.x, theirs.y)) <= MAX_SHIFT * theirs.radius
+
+
+def _area(crops: Sequence[HashedCrop]) -> int:
+    """Return the area of the rectangle around the centres of *crops*."""
+    width = max(crop.x for crop in crops) - min(crop.x for crop in crops)
+    height = max(crop.y for crop in crops) - min(crop.y for crop in crops)
+    return max(width * height, 1)
