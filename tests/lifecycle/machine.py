@@ -22,8 +22,10 @@ from lifecycle.model import (
     CREATORS,
     EDITS,
     FIXED_CREATOR,
+    LOOKALIKE,
     MAX_BYTES,
     MAX_PHOTOS,
+    MIRRORED_HASH,
     MODERATOR,
     OPERATOR,
     PRESETS,
@@ -44,7 +46,7 @@ owners = st.sampled_from((0, 1))
 callers = st.sampled_from(("owner", "owner", BACK_END, "stranger"))
 presets = st.sampled_from([name for name in PRESETS if name != STRICTEST])
 creators = st.sampled_from(CREATORS)
-good_files = st.sampled_from(("new", "new", "new", "same", "spam"))
+good_files = st.sampled_from(("new", "new", "new", "same", "spam", "lookalike"))
 bad_files = st.sampled_from(("truncated", "truncated", "text", "padded"))
 
 has_photos = precondition(lambda self: self.library.living)
@@ -201,7 +203,11 @@ class PhotoLife(RuleBasedStateMachine):
     @rule(number=photos, caller=callers | st.just(OPERATOR), kind=good_files)
     def replace(self, number: int, caller: str, kind: str) -> None:
         photo = self.pick(number)
-        file = {"same": photo.file, "spam": SPAM}.get(kind) or self.library.new_file()
+        files = {"same": photo.file, "spam": SPAM}
+        # Only one photo gets this file, because rejecting that photo would block the others.
+        if not any(LOOKALIKE in (each.file, *each.former_files) for each in self.library.photos):
+            files["lookalike"] = LOOKALIKE
+        file = files.get(kind) or self.library.new_file()
         outdated = self.check.stored_pictures(photo) if file != photo.file else set()
         if not self.send_file(caller, photo, file.data, 202):
             self.check.photo(photo)
@@ -368,7 +374,8 @@ class PhotoLife(RuleBasedStateMachine):
     # The moderator
 
     def block_spam(self) -> None:
-        hashes = {"label": "imported", "pictures": [{"sha256": SPAM.sha256}]}
+        pictures = [{"sha256": SPAM.sha256}, {"hash": MIRRORED_HASH}]
+        hashes = {"label": "imported", "pictures": pictures}
         self.service.call(MODERATOR, "POST", "/known", json=hashes)
 
     def judge(self, photo: Photo, verdict: str, *outcomes: int, **more: Any) -> bool:

@@ -19,6 +19,8 @@ ORIGINAL, CLEAN, WATERMARKED, SIZE = "original", "clean", "clean-watermarked", "
 CROP = f"w{SIDE}-16x9.png"  # no picture is wider, so this is the largest crop of that ratio
 MAX_PHOTOS, MAX_BYTES = 3, 100_000  # the quota of each owner; only a padded file exceeds the bytes
 SPAM = File(-1)  # the moderator has imported its hash into the blocklist
+LOOKALIKE = File(-2)  # only its mirror image is on the blocklist
+MIRRORED_HASH = "bcb437b2a2a37c28"
 RELEASED = frozenset({None, "passed", "approved"})
 WAITING = frozenset({"review", "blocked"})
 CREATORS = ("X", "Y")  # short enough for the watermark of a tiny picture
@@ -82,6 +84,7 @@ class Photo:
     released_whole: bool = False  # it was released at some time without a crop
     former_owners: frozenset[str | None] = frozenset()  # its earlier events name them
     reprocessings: int = 0
+    exempt: bool = field(default=False, compare=False)  # an approval may override the blocklist
     restored: bool = field(default=False, compare=False)
     gated: bool = False  # it had a gate at some time
     swapped: bool | None = field(default=False, compare=False)  # see ``may_approve_blindly``
@@ -194,6 +197,8 @@ class Photo:
             self.allow(verdict={"approved", None, "blocked"})
         elif self.verdict == "blocked":  # another file does not release it
             self.allow(verdict=set(WAITING))
+        elif self.file == LOOKALIKE and self.verdict == "passed" and self.rules.detected:
+            self.allow(verdict={"review", "passed"} if self.exempt else {"review"})
 
     def _swap(self) -> None:
         if self.verdict not in RELEASED:
@@ -215,6 +220,7 @@ class Photo:
         self._judge_again()
 
     def _judge_again(self) -> None:
+        self.exempt = False
         if self.verdict == "approved":
             self.verdict = "review"
         elif self.verdict in RELEASED:
@@ -242,6 +248,7 @@ class Photo:
 
     def approve(self) -> None:
         self.verdict, self.swapped = "approved", False
+        self.exempt = True
         self.blocklisted -= {self.file}
 
     def reject(self, *, blocklist: bool) -> None:
@@ -255,6 +262,9 @@ class Photo:
             return
         # The gate of an earlier run may have held it.
         self.allow(verdict={self.rules.detected or "passed", *(["review"] if self.gated else [])})
+        self.exempt = False
+        if self.file == LOOKALIKE and self.rules.detected:
+            self.allow(verdict={"review"})
         if self.file == SPAM:
             self.allow(verdict={"blocked"})
 

@@ -195,6 +195,20 @@ def test_restore_keeps_both_files_of_a_replaced_photo_on_the_blocklist(life):
     assert len(life.pick(0).blocklisted) == 2
 
 
+def test_only_a_moderator_releases_a_doubtful_match(life):
+    life.upload(owner=0, with_token=True, preset="screened")
+    life.replace(number=2, caller="owner", kind="lookalike")
+    assert life.pick(2).verdict == "review"
+    life.edit(number=2, caller="owner", edit="left half")
+    life.approve(number=2, sends="current")
+    life.undo(number=2)
+    life.reprocess(number=2, preset="public")
+    life.reprocess(number=2, preset="public")
+    life.replace(number=2, caller="owner", kind="new")
+    life.reprocess(number=2, preset="screened")
+    assert life.pick(2).verdict == "review"
+
+
 def test_an_owner_cannot_release_a_blocked_photo_with_another_file(life):
     life.replace(number=0, caller="owner", kind="spam")
     life.replace(number=0, caller="owner", kind="new")

@@ -116,6 +116,7 @@ async def test_held_photo_shows_its_uploader_and_can_be_zoomed(
 
 async def test_review_reason_is_shown(held: PageService, page: Page) -> None:
     because = {
+        "similar to known picture: ad": "It looks like a picture on the blocklist: ad.",
         "known picture: spam": "It looks like a picture on the blocklist: spam.",
         "detection did not run: no model": "It has not been checked: no model.",
         None: "It has not been checked.",

@@ -32,7 +32,7 @@ HIDDEN = {
     "TimelineDocument": "worker by reason",
     "StatusEvent": "worker by reason",
     "StatusHint": "worker by reason earlier",
-    "Moderation": "score band reason by flags version",
+    "Moderation": "score band reason by flags blocklist_label version",
     "PhotoError": "message",
     "StageError": "message",
     "Replacement": "run",

@@ -81,9 +81,8 @@ async def _decide(client: Client, photo: Photo, verdict: str, **more: str) -> An
         return await response.json()
 
 
-async def _reprocess(client: Client, world: World, photo: Photo) -> Photo:
-    async with client.post(f"/photos/{photo.id}/reprocess", json={}) as response:
-        assert response.status == 202
+async def _reprocess(world: World, photo: Photo) -> Photo:
+    await world.reprocess(photo.id)
     await world.run()
     return await world.photos.get(photo.id)
 
@@ -129,11 +128,9 @@ async def test_doubtful_match_waits_until_the_entry_is_removed(
     assert "fingerprints" not in approved["detection"]
     await _decide(client, photo, "undecided")
     assert _verdict(await world.photos.get(photo.id)) == DOUBTFUL
-    assert _verdict(await _reprocess(client, world, photo)) == DOUBTFUL
+    assert _verdict(await _reprocess(world, photo)) == DOUBTFUL
     await _decide(client, listed, "undecided")
-    await world.reprocess(photo.id)
-    await world.run()
-    assert not (await world.photos.get(photo.id)).held
+    assert not (await _reprocess(world, photo)).held
 
 
 @pytest.mark.usefixtures("listed")
@@ -218,3 +215,33 @@ def test_shared_logo_is_no_match() -> None:
     for each in (first, second):
         each.paste(SPAM.resize((90, 90)), (20, 20))
     assert not hashed(first).resembles(hashed(second))
+
+
+STORED_FINGERPRINT = (
+    "AQL6/iTmFRX7Dy0M8gFD9SXfGfU98/788PPwId+GDesKCSxRf8j97/oARBfaIwsNTgb0B9nI+vr1BEJ/Nkr4+vfpTv8Z"
+    "3OQxCBKx4Np/BRLHBwwzLOf2/QAARU3vSAISAwQd0Ak4HfEP3R/SBvoFFkLe9uE2MwIABAk6Gx0FAxve9w0XyyYGEwHz"
+    "G+ABDAzqyioA/fjw6Cfw6eb0D6LQBx8H++TeHQnvAP8RF+8I8hwbEtjpDez27M8B+v2BgVPp8gAL6Tgv9hEEHQH/6+2z"
+    "9+HhycMlq8gcBuL6JBkHgTuDBcMILfLV2uLf0vDX2t746DwJLCLk2BnCYwwJ7N4FJ/QSl8cZCGfoip/CkkxVMr3fyAPf"
+    "A04CjbSkyHQ6VonTBE8BWgIVt8yYwDcB/gEFlAblAQtI/XeuiJEzxAYoBNcCGUaAvdhrNNptBo4CaQGJ8zNZzTLPTIYD"
+    "TAJIAqQhil822u8lGAGmAl8Cmhy8BmO8hvFtBTcGJAKMY5wYqaO2kEoCjAKlAZjgl/9As9lN2QYRBY8BLmfzY6iVWmst"
+    "BJICkAKYEuJqvMzG+CcGuAb7AWed0gPL2ekBRQRuApECLZXhdjvMzPuDAZ4CxgGxmo8HcHqIFIQDLQKhAWl41FZ4nWHi"
+    "5wKfAZEBB+ZLaM0jjTzHA/8FiAEs3aZiHSwmewEDaAGXAhctwzeeSzzDYQX6Aw8B8cStZoJSf+8ABm4F3wESssd4LbXS"
+    "ys0DPAaZAiPWoyzoY2bCOQRPAdAA0zdlnJmGxI/jAo4CHwEW5oNusM+YZ04CNQKzAMV6ppWxImxNWwCPAP8AmC20Ngrd"
+    "/zYAAM8BRQDkO0OZGCDO7/8BkwMiANschtatpagq6gR+BEIBMzI1mxhj7M0cAJkAnwDyMNnp/AMH3GUGEwbyAVgnrbiV"
+    "19Vc3AZ/A88AsXLT3fgb/sE9ANABxADgPxfmj/2f4/YDXgYKAY/WqG1x5zos+gQiBHQBFC0jnDEkJcTzApkE4AI4ZWon"
+    "v4KAs7MEKwKyAOY33iY2zGQj5QJkA1AAu3psoLmpp2f3Bq0DJADgMfIz85zNxh8B5ANEAMrFQdipF9qSvwKMBiwAoZSW"
+    "ImjYPmZtBdQFPwCqx2dYsWfap5wFoQSWALlMl7ZBSUlIWgPqAdcA12hKNrQJGhGNBggEGACYcIMil5w5ZGYDfQFkAM7U"
+    "G7+VyscrPQJjBxwArbdKJZJr5NtSBB8G0QC0yZSxxxgDGIcC/wHEAMycbzvDGOwnqQGWA5ABD90dAsKqNFfGAuMDkgDc"
+    "cxC4n0Oxm2sGAwELAKjNtdNtlptkSwMDAVEAqBxi9z/w2mG4BU0GywCalm1pkrWm2mkERQPeAPExtpPD2RvN+QS+AQcA"
+    "uh3C5mH4OfD8BgIF5ACei5qwdHBDS1oCTQPSAMVeXN1spFZg5gKjANsAumLJsLQ2rEmpAJ8DPwDbauI1A3msAhQDRgEK"
+    "ANcXcOvC5gPPSgCiBA4Aq5jEYnBYbL/tBjwAvACgatwsrHWbmjMELATmAN0tMcfqycbzhwE6Br4BBYjrtbRCPnPj"
+)
+
+
+async def test_stored_fingerprint_still_matches(client: Client, world: World) -> None:
+    """Entries cannot be computed again, so never update STORED_FINGERPRINT."""
+    picture = {"hash": hashed(SPAM).likeness.hash, "fingerprint": STORED_FINGERPRINT}
+    async with client.post("/known", json={"label": "spam", "pictures": [picture]}) as response:
+        assert response.status == 200
+    assert _verdict(await _upload(world, SPAM)) == BLOCKED
+    assert _verdict(await _upload(world, CROPPED)) == DOUBTFUL

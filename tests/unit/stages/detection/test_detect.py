@@ -51,7 +51,8 @@ def test_the_facts_are_json() -> None:
     found = facts(scene())
     assert json.loads(json.dumps(found)) == found
     assert found.keys() == {
-        *("colours", "sharpness", "exposure", "perceptual_hash", "dct_hash", "detectors")
+        *("colours", "sharpness", "exposure", "perceptual_hash", "dct_hash", "detectors"),
+        "fingerprints",
     }
 
 
