@@ -20,7 +20,7 @@ MAX_LABEL: Final = 100  # a word, or the name of a list
 SAME_FILE: Final = -1  # a distance below that of any two pictures
 
 MAX_BLOCKED: Final = 1_000_000
-"""At this size, each photo is compared with about 1300 entries, which takes 11 ms."""
+"""At this size, each perceptual hash of a photo is compared with about 1300 entries."""
 
 
 def _one_line(text: Any) -> Any:

@@ -162,7 +162,7 @@ def _resized(luma: Image.Image, width: int, height: int) -> _Pixels:
 def _blurred(pixels: _Pixels, sigma: float) -> _Pixels:
     """Apply a Gaussian blur. Pillow's blur rounds to bytes, which is too coarse to find peaks."""
     height, width = pixels.shape
-    return _gaussian(height, sigma) @ pixels @ _gaussian(width, sigma).T
+    return np.asarray(_gaussian(height, sigma) @ pixels @ _gaussian(width, sigma).T, np.float32)
 
 
 def _gaussian(length: int, sigma: float) -> _Pixels:
