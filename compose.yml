@@ -73,6 +73,8 @@ x-role: &role
     PHOTO_SUBSCRIBERS: ${PHOTO_SUBSCRIBERS:-}
     # docs/reference/search.md#search-by-description: search, tags or off.
     PHOTO_UNDERSTANDING: ${PHOTO_UNDERSTANDING:-search}
+    # docs/reference/detection.md#labels: withheld labels to show again, or all.
+    PHOTO_ALLOWED_LABELS: ${PHOTO_ALLOWED_LABELS:-}
     # docs/guides/moderation.md#choose-the-nsfw-model: after a change, run `docker compose up --build`.
     PHOTO_UNSAFE_MODEL: ${PHOTO_UNSAFE_MODEL:-}
     PHOTO_UNSAFE_LABELS: ${PHOTO_UNSAFE_LABELS:-}

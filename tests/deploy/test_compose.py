@@ -211,6 +211,13 @@ def test_the_api_gets_the_daily_limit_of_owners() -> None:
     assert read_settings(api["environment"]).http.owner_max_per_day == 200
 
 
+def test_roles_share_the_allowed_labels() -> None:
+    assert _settings("api").work.allowed_labels == ()
+    services = read_compose(ROOT / "compose.yml", PHOTO_ALLOWED_LABELS="all")["services"]
+    for role in ("api", "detect", "reconcile", "notify"):
+        assert services[role]["environment"]["PHOTO_ALLOWED_LABELS"] == "all"
+
+
 def test_aspect_ratios_are_the_default_unless_they_are_set_or_emptied() -> None:
     assert _settings("api").http.aspect_ratios == read_settings({}).http.aspect_ratios
     api = read_compose(ROOT / "compose.yml", PHOTO_ASPECT_RATIOS="")["services"]["api"]

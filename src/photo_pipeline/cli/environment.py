@@ -63,6 +63,8 @@ def set_up(*, quiet: bool = False, plain: bool = False) -> "Settings":
 
 def prepare_process(settings: "Settings", *, quiet: bool = False, plain: bool = False) -> None:
     from photo_pipeline.detectors.inference.model_settings import use_model_settings
+    from photo_pipeline.domain.search.label_rules import allow_labels
+    from photo_pipeline.errors import reading_setting
     from photo_pipeline.running.lifecycle import raise_open_files_limit
     from photo_pipeline.running.log import set_up_logging
 
@@ -72,6 +74,8 @@ def prepare_process(settings: "Settings", *, quiet: bool = False, plain: bool = 
     set_up_logging(process, plain=plain and "log_format" not in process.model_fields_set)
     raise_open_files_limit()
     use_model_settings(settings.work, objects=False)
+    with reading_setting("PHOTO_ALLOWED_LABELS"):
+        allow_labels(settings.work.allowed_labels)
 
 
 def check_start(roles: Collection[str], settings: "Settings") -> None:

@@ -1,4 +1,4 @@
-"""Re-index the photos that earlier releases have stored or changed."""
+"""Re-index photos after an upgrade, and after a change of PHOTO_ALLOWED_LABELS."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -6,12 +6,13 @@ from datetime import timedelta
 from typing import Final
 
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.search.label_rules import allowed_labels
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 
 INTERVAL_S: Final = 5.0
 """The interval is short, because jobs start slowly while any photo has outdated search keys. A
-round that finds nothing costs only two lookups."""
+round that finds nothing costs only three lookups."""
 PAUSE_S: Final = 0.05
 """Pausing after each batch leaves MongoDB time for uploads. A million photos take half an hour."""
 
@@ -33,11 +34,16 @@ def reindex_task(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[i
         nonlocal since
         updated, now = 0, utc_now()
         in_upgrade = since < started + UPGRADE
-        if in_upgrade and (now - since).total_seconds() >= COMPARE_INTERVAL_S:
+        # A worker that lacks the setting indexes new photos without the allowed labels.
+        may_differ = in_upgrade or bool(allowed_labels())
+        if may_differ and (now - since).total_seconds() >= COMPARE_INTERVAL_S:
             updated = await keys.correct_since(since)
             since = now
-        while not stop.is_set() and (batch := await keys.add_missing()):
-            updated += batch
+        while not stop.is_set():
+            corrected = await keys.add_missing() or await keys.apply_allowed_labels()
+            if corrected is None:
+                break
+            updated += corrected
             await wait_for_stop(stop, PAUSE_S)
         return updated
 

@@ -240,6 +240,9 @@ class WorkSettings(Section):
     understanding: Understanding = "tags"
     """Which parts of the image-text model run: `off`, `tags` (tags and similar photos) or `search`
     (also search by description and moderation rules). See docs/reference/detection.md."""
+    allowed_labels: Phrases = ()
+    """Withheld labels to show and search again, such as `rifle, bikini`, or `all`. Give every role
+    the same value. See docs/reference/detection.md."""
     models_dir: FilePath | None = None
     """The folder that models are read from and downloaded to. Default: the user's cache folder."""
     object_model: FilePath | None = None

@@ -1,8 +1,10 @@
 """Tags, rules and codes, by real role processes and models."""
 
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Final
 
+from photo_pipeline.storage.mongo.client import Database
 from support.codes import photo_with_code
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess
@@ -77,3 +79,25 @@ async def test_rules_and_codes_hold_photos_and_tags_find_them(fleet: Fleet, tmp_
     assert (await fleet.outcome(api, unchecked["id"]))["detection"]["rules"] == []
     withdrawn = await _ask(fleet, api, path, {"verdict": "undecided", "by": "ada"})
     assert withdrawn["moderation"]["verdict"] == "review"
+
+
+async def test_allowed_label_is_shown_and_found_without_reprocessing(
+    fleet: Fleet, database: Database
+) -> None:
+    api = await fleet.start_api("api,workers")
+    photo_id = (await fleet.outcome(api, await fleet.upload(api, CAT)))["id"]
+    labels = [{"name": "baboon", "score": 0.9}]
+    long_ago = datetime(2020, 1, 1, tzinfo=UTC)  # `reconcile` checks recent photos anyway
+    stored = {"stages.detect.facts.labels": labels, "updated_at": long_ago}
+    await database["photos"].update_one({"_id": photo_id}, {"$set": stored})
+    assert (await _ask(fleet, api, f"/photos/{photo_id}"))["detection"]["labels"] == []
+    assert await api.terminate() == 0
+
+    environment = {"PHOTO_ALLOWED_LABELS": "Baboon, assault rifle"}
+    api = await fleet.start_api("api,reconcile", environment=environment)
+    assert (await _ask(fleet, api, f"/photos/{photo_id}"))["detection"]["labels"] == labels
+
+    async def is_found() -> bool:
+        return bool((await _ask(fleet, api, "/photos?label=baboon&q=baboons"))["items"])
+
+    await until(is_found)

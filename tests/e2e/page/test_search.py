@@ -253,6 +253,11 @@ async def test_pasted_id_or_url_opens_the_photo(page: Page, gallery: Gallery) ->
     await expect(page.get_by_text("No matching photos")).to_be_visible()
 
 
+async def test_empty_result_names_a_withheld_label(page: Page, gallery: Gallery) -> None:
+    await _open(page, gallery, "#/photos?q=monkeys")
+    await expect(page.get_by_text("Photos are not labelled “monkey”")).to_be_visible()
+
+
 async def test_empty_result_suggests_terms_to_drop(page: Page, gallery: Gallery) -> None:
     await _open(page, gallery, "#/photos?q=harbor+dock&color=blue")
     await expect(page.get_by_text("No name, tag or date matches “harbor”.")).to_be_visible()

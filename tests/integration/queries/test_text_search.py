@@ -26,6 +26,7 @@ from photo_pipeline.storage.mongo.queries.photo_selection import MAX_LABELS
 from photo_pipeline.storage.mongo.search_keys import BATCH_SIZE, MongoSearchKeys
 from photo_pipeline.storage.photos import Photos, Selection
 from released.releases import RELEASES
+from support.labels import allowing
 from support.pipeline import make_photo
 
 DETAILS: dict[str, Any] = {"attempt": 1, "worker": "w"}
@@ -259,3 +260,28 @@ async def test_changes_by_processes_of_an_earlier_release_are_corrected(database
     assert await keys.correct_since(photo.updated_at) == 1
     assert await find(photos, "harbour") == ["1.jpg"]
     assert await keys.correct_since(photo.updated_at) == 0
+
+
+async def test_index_follows_the_allowed_labels(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("photo_pipeline.storage.mongo.search_keys.BATCH_SIZE", 2)
+    photos, keys = MongoPhotos(database), MongoSearchKeys(database)
+    await photos.ensure_indexes()
+    facts = {"labels": [{"name": name, "score": 0.4} for name in ("assault rifle", "rifle")]}
+    for number in range(3):
+        await done(photos, await insert(photos, f"{number}.jpg"), DETECT, facts)
+
+    async def scan() -> list[int | None]:
+        return [await MongoSearchKeys(database).apply_allowed_labels() for _ in range(4)]
+
+    assert await keys.apply_allowed_labels() is None
+    with allowing("assault rifle"):
+        assert await scan() == [2, 1, 0, None]
+    assert len(await find(photos, "assault")) == 3
+    assert await find(photos, tag="rifle") == []
+    with allowing("all"):  # this adds a tag, but no word
+        assert await keys.apply_allowed_labels() == 2
+    assert len(await find(photos, tag="rifle")) == 2
+    assert await scan() == [2, 1, 0, None]  # the unfinished scan starts again
+    assert await find(photos, "rifle") == await find(photos, tag="rifle") == []

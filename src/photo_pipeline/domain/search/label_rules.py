@@ -2,6 +2,7 @@
 
 Stored facts keep what the models returned. The rules apply when the facts are read, so they also
 cover the photos of earlier releases. An operator's own objects, tags and rules are not filtered.
+PHOTO_ALLOWED_LABELS exempts labels from the rules.
 """
 
 import tomllib
@@ -10,6 +11,7 @@ from importlib.resources import files
 from typing import Any, Final
 
 from photo_pipeline.domain.facts.detect import DetectFacts, ScoredName
+from photo_pipeline.text.user_input import find_similar, find_word
 
 IMAGENET: Final = tuple((files(__package__) / "imagenet.txt").read_text("utf-8").splitlines())
 _RULES: Final = tomllib.loads((files(__package__) / "label_rules.toml").read_text("utf-8"))
@@ -25,6 +27,36 @@ LIKELY: Final = 0.5
 CERTAIN: Final = 0.8
 """In tests, portraits got the group ``dog`` with scores of up to 0.65."""
 
+ALL: Final = "all"
+_NEVER_BY_TAG: Final = {name.casefold(): name for name in NEVER}
+
+_allowed: frozenset[str] = frozenset()
+
+
+def allow_labels(names: Iterable[str]) -> None:
+    """Exempt the labels *names*, or ALL, in this process. Raise ValueError for an unknown name."""
+    global _allowed  # noqa: PLW0603  # every status document, event and search key depends on it
+    known = (ALL, *sorted(_WITH_PERSON_ALONE), *IMAGENET)
+    labels = set()
+    for name in names:
+        label = find_word(name, known)
+        if label is None:
+            similar = find_similar(name, known)
+            hint = f"; did you mean {similar}?" if similar else ""
+            raise ValueError(f"{name!r} is not a withheld label{hint}")
+        labels.add(label)
+    _allowed = _WITH_PERSON_ALONE if ALL in labels else _WITH_PERSON_ALONE & labels
+
+
+def allowed_labels() -> frozenset[str]:
+    return _allowed
+
+
+def withheld_labels(tags: Iterable[str]) -> list[str]:
+    """Return the labels among the lower-case *tags* that are withheld from every photo."""
+    labels = {_NEVER_BY_TAG[tag] for tag in tags if tag in _NEVER_BY_TAG}
+    return sorted(labels - _allowed)
+
 
 def shown_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
     """Return the *facts* of ``detect`` without demeaning labels, and with the tag ``person``."""
@@ -38,7 +70,9 @@ def shown_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
             score = min((tag["score"] for tag in detection.tags), default=LIKELY)
             shown["tags"] = [*detection.tags, {"name": PERSON, "score": score}]
     for kind in facts.keys() & {"labels", "groups"}:
-        shown[kind] = [each for each in facts[kind] if each["name"] not in withheld]
+        shown[kind] = [
+            each for each in facts[kind] if each["name"] not in withheld or each["name"] in _allowed
+        ]
     return shown
 
 

@@ -1,4 +1,7 @@
-"""Give search keys to photos that earlier releases have stored or changed."""
+"""Give search keys to photos that earlier releases have stored or changed.
+
+The keys of labels are also renewed when PHOTO_ALLOWED_LABELS has changed.
+"""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -12,8 +15,9 @@ from pymongo.errors import OperationFailure
 from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.search.index_keys import PRESET, SOURCES, keys_of
+from photo_pipeline.domain.search.label_rules import allowed_labels
 from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors, update_one
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.photo_changes import search_fields
 from photo_pipeline.storage.mongo.queries.paging import read_pages
@@ -34,6 +38,9 @@ _FIELDS: Final = (
     *(*SOURCES, "listed_as", "found_by", "revision"),
     *(f"stages.{DETECT}.facts.{fact}" for fact in _FACTS),
 )
+_LABEL_SCAN: Final = {"_id": "allowed labels"}
+"""This document has the allowed ``labels`` of the latest scan, and the id ``after`` which the scan
+resumes. That id is null when the scan has ended."""
 _UNREADABLE: Final = (ValueError, LookupError, TypeError, AttributeError, InvalidId)
 
 
@@ -42,6 +49,7 @@ class MongoSearchKeys:
 
     def __init__(self, database: Database) -> None:
         self._collection = database["photos"]
+        self._installation = database["installation"]
         self._long_values = LongValues(database)
 
     async def is_complete(self, *, any_version: bool = False) -> bool:
@@ -68,6 +76,29 @@ class MongoSearchKeys:
         pages = read_pages(self._collection, changed, order, _FIELDS, size=BATCH_SIZE)
         return sum([await self._correct(page) async for page in pages])
 
+    async def apply_allowed_labels(self) -> int | None:
+        """Check the next BATCH_SIZE photos after the allowed labels have changed.
+
+        Return how many were corrected, or None if all photos have been checked.
+        """
+        labels = sorted(allowed_labels())
+        with mongo_errors():
+            scan = await self._installation.find_one(_LABEL_SCAN) or {"labels": [], "after": None}
+            if scan["labels"] != labels:
+                scan = {"labels": labels, "after": ""}
+                await self._installation.update_one(_LABEL_SCAN, {"$set": scan}, upsert=True)
+            if scan["after"] is None:
+                return None
+            following = self._collection.find({"_id": {"$gt": scan["after"]}}, _FIELDS)
+            documents = await following.sort("_id").limit(BATCH_SIZE).to_list(BATCH_SIZE)
+        corrected = await self._correct(documents)
+        after = documents[-1]["_id"] if documents else None
+        # This changes nothing if a process with other labels has restarted the scan meanwhile.
+        await update_one(self._installation, {**_LABEL_SCAN, **scan}, {"$set": {"after": after}})
+        if after is None:
+            log.info("labels.reindexed", allowed=len(labels))
+        return corrected
+
     async def _find(self, query: Document, index: str, limit: int) -> list[Document] | None:
         """Return some documents, or None if *index* is not built: a scan would take too long."""
         with mongo_errors():
@@ -82,7 +113,9 @@ class MongoSearchKeys:
         updates = []
         for document in documents:
             correct = _keys_and_version(document)
-            if document.get("found_by") != correct["found_by"]:
+            if document.get("found_by") != correct["found_by"] or _has_other_tags(
+                document, correct
+            ):
                 # If the photo changes meanwhile, the next call corrects its keys.
                 # Compare the file name too, because an erasure changes it but keeps the revision.
                 unchanged = {name: document.get(name) for name in ("_id", "revision", "filename")}
@@ -91,6 +124,13 @@ class MongoSearchKeys:
             with mongo_errors():
                 await self._collection.bulk_write(updates, ordered=False)
         return len(updates)
+
+
+def _has_other_tags(document: Document, correct: Document) -> bool:
+    """Compare the tags themselves: `rifle` adds no search key to those of `assault rifle`."""
+    if "found.tags" not in correct:
+        return False
+    return list(correct["found.tags"]) != list(document["found"].get("tags", ()))
 
 
 def _computed_keys(document: Document, *, unlimited: bool) -> set[str]:

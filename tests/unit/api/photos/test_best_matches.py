@@ -117,7 +117,8 @@ async def test_name_of_a_tag_also_finds_tagged_photos_once_and_in_order(
     await library.add_tagged(0.06, "dog")
     for limit in (1, 2, 3, 9):
         assert await library.ids(f"/photos?about=people&limit={limit}") == good + poor
-    assert (await library.get("/photos?about=una+persona&count=true"))["total"] == 5
+    page = await library.get("/photos?about=una+persona&count=true")
+    assert (page["total"], page["items"][-1]["score"]) == (5, 0)
     assert await library.ids("/photos?about=people+on+a+beach") == good
 
 

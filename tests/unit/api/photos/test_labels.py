@@ -9,6 +9,7 @@ from aiohttp import web
 from photo_pipeline.domain.photo import first_id
 from photo_pipeline.domain.search.terms import SearchTerms
 from support.api import Client, api_over
+from support.labels import allowing
 from support.pipeline import World, make_photo
 
 PHOTOS = [
@@ -111,3 +112,12 @@ async def test_invalid_language_or_day_is_refused(client: Client) -> None:
     for query in ("/labels?prefix=ga&language=1", "/days?day=soon"):
         async with client.get(query) as response:
             assert response.status == 400, query
+
+
+@pytest.mark.parametrize("query", ["label=cat,Monkey", "label=mono", "q=two+monkeys"])
+async def test_search_names_a_withheld_label_until_it_is_allowed(
+    client: Client, query: str
+) -> None:
+    assert (await _get(client, f"/photos?{query}"))["withheld_labels"] == ["monkey"]
+    with allowing("monkey"):
+        assert "withheld_labels" not in await _get(client, f"/photos?{query}")

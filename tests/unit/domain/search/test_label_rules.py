@@ -15,12 +15,14 @@ from photo_pipeline.domain.search.label_rules import (
     NEVER,
     NOT_WITH_PEOPLE,
     PEOPLE,
+    allow_labels,
     shown_facts,
 )
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.views.review_item import review_item
 from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.urls.public_url import UNKNOWN
+from support.labels import allowing
 from support.pipeline import make_photo
 
 FACE = {"faces": [{"box": [0, 0, 1, 1], "score": 0.95}]}
@@ -92,3 +94,20 @@ def test_other_results_add_the_tag_person(
 
 def test_face_adds_no_tags_if_their_detector_has_not_run() -> None:
     assert shown_facts(FACE) == FACE
+
+
+@pytest.mark.parametrize(
+    ("allowed", "expected"),
+    [(["Rifle", "crib"], ["rifle"]), (["ALL"], ["baboon", "mask", "rifle"])],
+)
+def test_allowed_labels_are_shown_and_searched(allowed: list[str], expected: list[str]) -> None:
+    slot = StageSlot(facts=FACE | named("labels", baboon=0.4, mask=0.3, rifle=0.2))
+    photo = make_photo((DETECT,)).model_copy(update={"stages": {DETECT: slot}})
+    with allowing(*allowed):
+        assert summary(photo).labels == expected
+        assert set(SearchTerms.of(slot.facts).tags) == {*expected, "person"}
+
+
+def test_misspelt_allowed_label_gets_a_suggestion() -> None:
+    with pytest.raises(ValueError, match="'riffle' is not a withheld label; did you mean rifle"):
+        allow_labels(["riffle"])

@@ -51,7 +51,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "Snapshot": "type photo_id revision photo",
     "SnapshotOfAll": "type at photos",
     # Lists
-    "PhotoPage": "items next_cursor incomplete total",
+    "PhotoPage": "items next_cursor incomplete withheld_labels total",
     "SimilarPhotos": "items next_cursor",
     "Duplicates": "id exact near incomplete",
     "Duplicate": "id filename created_at links",

@@ -2,7 +2,7 @@
 
 import time
 from dataclasses import replace
-from operator import attrgetter
+from operator import attrgetter, not_
 from typing import Annotated, Any, Final
 
 from aiohttp import web
@@ -62,6 +62,12 @@ class PhotoPage(BaseModel):
         description="Pass it as `cursor` to get the next page. Null on the last page."
     )
     incomplete: bool = optional_flag(INCOMPLETE)
+    withheld_labels: list[str] = Field(
+        default_factory=list,
+        exclude_if=not_,
+        description="The labels in `label` or `q` that match no photo because they are withheld; "
+        "see `PHOTO_ALLOWED_LABELS`. Missing if there are none.",
+    )
     total: int | None = Field(
         None,
         description="How many photos all pages have together. Only with `count=true`; null if "
@@ -94,6 +100,7 @@ async def list_photos(request: web.Request) -> web.Response:
         after_taken=after_taken,
     )
     page = await _search(photos, selection, query, request.app[PUBLIC_URL])
+    page.withheld_labels = query.withheld()
     if query.count:
         page.total = await photos.counts.selected(selection)
     return page_response(request, "/photos", page, page.next_cursor)
@@ -136,7 +143,7 @@ async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Resp
     matches = BestMatches(services, selection_of(query, services), SearchRequest(about=query.about))
     items, cursor = await matches.page(query.cursor, query.limit, request.app[PUBLIC_URL])
     total = {"total": await matches.count()} if query.count else {}  # an unset total is omitted
-    page = PhotoPage(items=items, next_cursor=cursor, **total)
+    page = PhotoPage(items=items, next_cursor=cursor, withheld_labels=query.withheld(), **total)
     return page_response(request, "/photos", page, cursor)
 
 

@@ -81,7 +81,10 @@ class BestMatches:
         """Return the items after *cursor*, and the cursor of the next page."""
         after = _parse_cursor(cursor) if cursor else None
         shown, next_cursor = await read_page(lambda count: self.best(count, after), limit, _cursor)
-        items = [summary(photo, public_url).model_copy(update={"score": s}) for s, photo in shown]
+        items = []
+        for cosine, photo in shown:
+            score = max(cosine, 0.0)  # a photo that only its tag has found may be below 0
+            items.append(summary(photo, public_url).model_copy(update={"score": score}))
         return items, next_cursor
 
     async def count(self) -> int | None:

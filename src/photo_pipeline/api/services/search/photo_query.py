@@ -12,6 +12,8 @@ from photo_pipeline.api.services.languages import label_names
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import first_id
 from photo_pipeline.domain.search import index_keys
+from photo_pipeline.domain.search.label_rules import withheld_labels
+from photo_pipeline.domain.search.plurals import other_numbers
 from photo_pipeline.domain.search.taken_order import parse_period
 from photo_pipeline.domain.search.terms import COLOUR_NAMES, Tag
 from photo_pipeline.domain.search.words import count_words, split_exclusions, split_words
@@ -225,6 +227,13 @@ class PhotoTerms(BaseModel, extra="forbid"):
         """Return the words that ``q`` asks for, and the words of each of its exclusions."""
         wanted, excluded = split_exclusions("\n".join(self.q))
         return tuple(split_words(wanted)), [tuple(split_words(each)) for each in excluded]
+
+    def withheld(self) -> list[str]:
+        """Return the withheld labels that ``label`` or ``q`` names, in English or Spanish."""
+        words, _ = self.words()
+        singulars = chain.from_iterable(map(other_numbers, words))
+        names = (*self.label, " ".join(words), *words, *singulars)
+        return withheld_labels(tag for name in names for tag in label_names().meant_by(name))
 
 
 def selection_of(query: PhotoTerms, services: Services) -> Selection:

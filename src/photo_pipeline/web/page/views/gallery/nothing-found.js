@@ -5,7 +5,7 @@ import { button, el, listed } from "../../parts/ui.js";
 import { isDescriptionSearchOff } from "../../service/matches.js";
 import { partsOf } from "../../service/words.js";
 import { show } from "./filters.js";
-import { countFound, findIds } from "./searching.js";
+import { countFound, findIds, withheldLabels } from "./searching.js";
 import { chipsOf } from "./terms.js";
 
 const MAX_TERMS = 6; // words and filters; each takes two requests
@@ -52,6 +52,17 @@ export function idOffers(filters) {
   return node;
 }
 
+/** A note that appears if the search names withheld labels. */
+function withheldNote(filters) {
+  const node = el("p", { hidden: true });
+  withheldLabels(filters).then((labels) => {
+    if (!labels.length) return;
+    node.textContent = t("search.withheld", { what: quoted(labels.map((text) => ({ text }))) });
+    node.hidden = false;
+  });
+  return node;
+}
+
 /** The empty state of a search. */
 export function noResult(filters) {
   const terms = termsOf(filters);
@@ -74,5 +85,6 @@ export function noResult(filters) {
     });
   const isOff = filters.some(({ kind }) => kind === "q") && isDescriptionSearchOff();
   const note = isOff && el("p", {}, t("search.descriptionOff"));
-  return el("div", { class: "empty" }, el("h2", {}, t("search.nothing")), note, reason, idOffers(filters), ways);
+  const heading = el("h2", {}, t("search.nothing"));
+  return el("div", { class: "empty" }, heading, note, withheldNote(filters), reason, idOffers(filters), ways);
 }

@@ -41,6 +41,12 @@ export async function countFound(filters) {
   return page?.total ?? null;
 }
 
+/** The labels that *filters* name, but that the service withholds. */
+export async function withheldLabels(filters) {
+  const page = await read("/photos", narrowed(filters, "", [["limit", 1], PARTIAL]));
+  return page?.withheld_labels ?? [];
+}
+
 async function findPhotos(filters, typed) {
   const page = await read("/photos", narrowed(filters, typed, [["limit", PHOTOS], ["count", "true"], PARTIAL]));
   return { photos: page?.items ?? [], total: page?.total ?? null };
