@@ -16,7 +16,7 @@ from photo_pipeline.detectors.inference.siglip import text_vector
 from photo_pipeline.detectors.vocabulary import named_tags
 from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.presets.detect import DEFAULT_MIN_RULE, DetectParameters
-from photo_pipeline.domain.search.label_rules import shows_person
+from photo_pipeline.domain.search.label_rules import may_misname_person, shows_person
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.search.demeaning import PERSON_FILE, classifier, is_demeaning
@@ -136,7 +136,9 @@ def is_found(text: str, photo: Analysed, *, guard: bool = True) -> bool:
         return False
     if photo.vector @ query >= _min_cosine(text):
         return True
-    return not named_tags([text]).isdisjoint(SearchTerms.of(photo.detection.stored).tags)
+    tags = named_tags([text])
+    facts = photo.detection.stored
+    return not tags.isdisjoint(SearchTerms.of(facts).tags) and not may_misname_person(facts, tags)
 
 
 def counts_as_person(photo: Analysed) -> bool:

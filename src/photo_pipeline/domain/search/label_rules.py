@@ -82,6 +82,14 @@ def shows_person(facts: Mapping[str, Any]) -> bool:
     return bool(detection.face_count or names & PEOPLE)
 
 
+def may_misname_person(facts: Mapping[str, Any], names: Iterable[str]) -> bool:
+    """Return whether the photo shows a person, and has none of *names* as a tag.
+
+    A label is not enough: ImageNet puts a rider and a horse into the group ``dog``.
+    """
+    return shows_person(facts) and {PERSON, *_names(DetectFacts(facts).tags)}.isdisjoint(names)
+
+
 def _shows_animal(detection: DetectFacts) -> bool:
     if detection.is_tagged:  # unlike ImageNet, their model can tell people from animals
         return "animal" in _names(detection.tags)

@@ -140,6 +140,14 @@ async def test_demeaning_name_of_a_tag_finds_no_people(library: Library) -> None
     assert await library.ids("/photos?about=pigs") == [animal]
 
 
+async def test_label_alone_finds_no_people(library: Library) -> None:
+    labelled = SearchTerms(tags=("dog",))
+    await library.add_tagged(0.05, "person", "horse", found=labelled)
+    with_dog = await library.add_tagged(0.05, "person", "dog")
+    without_person = await library.add_tagged(0.03, found=labelled)
+    assert await library.ids("/photos?about=dogs") == [with_dog, without_person]
+
+
 async def test_paging_survives_the_deletion_of_the_last_item(library: Library) -> None:
     ids = [await library.add(cosine) for cosine in (0.2, 0.3, 0.3, 0.3, 0.4)][::-1]
     assert await library.ids("/photos?about=dog&limit=2") == ids

@@ -104,7 +104,7 @@ def test_allowed_labels_are_shown_and_searched(allowed: list[str], expected: lis
     slot = StageSlot(facts=FACE | named("labels", baboon=0.4, mask=0.3, rifle=0.2))
     photo = make_photo((DETECT,)).model_copy(update={"stages": {DETECT: slot}})
     with allowing(*allowed):
-        assert summary(photo).labels == expected
+        assert list(review_item(photo, Moderation(gate=Gate.HOLD), UNKNOWN).labels) == expected
         assert set(SearchTerms.of(slot.facts).tags) == {*expected, "person"}
 
 

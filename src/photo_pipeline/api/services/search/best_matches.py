@@ -22,7 +22,7 @@ from photo_pipeline.api.services import Services
 from photo_pipeline.detectors.vocabulary import named_tags
 from photo_pipeline.domain.photo import DETECT, Photo
 from photo_pipeline.domain.presets.stored import extra_tags
-from photo_pipeline.domain.search.label_rules import shows_person
+from photo_pipeline.domain.search.label_rules import may_misname_person, shows_person
 from photo_pipeline.domain.search.messages import (
     MAX_AMONG,
     MAX_HITS,
@@ -74,6 +74,7 @@ class BestMatches:
     services: Services
     selection: Selection
     request: SearchRequest
+    tags: tuple[str, ...] = ()  # set only in the search for the tags that the text names
 
     async def page(
         self, cursor: str | None, limit: int, public_url: PublicUrl
@@ -109,7 +110,7 @@ class BestMatches:
 
     def _tagged(self) -> Self | None:
         """Return the search that follows this one, if the text names a tag."""
-        if self.request.about is None or self.request.any_score:
+        if self.request.about is None or self.tags:
             return None
         presets = self.services.plans.presets
         own_tags = {tag for preset in presets for tag in extra_tags(preset.stages)}
@@ -118,12 +119,12 @@ class BestMatches:
             return None
         selection = replace(self.selection, tags=(*self.selection.tags, tags))
         request = self.request.model_copy(update={"any_score": True})
-        return replace(self, selection=selection, request=request)
+        return replace(self, selection=selection, request=request, tags=tags)
 
     async def _hits(self, after: Hit | None) -> AsyncGenerator[tuple[Sequence[Hit], bool], None]:
         """Yield chunks of hits, best first, each with whether the text is demeaning."""
         among = await self._few_selected()
-        if among == () and self.request.any_score:
+        if among == () and self.tags:
             return  # no photo has the tag, and the first search has already reported any outage
         for limit in HITS_PER_ROUND:
             bounds = {"among": among, "after": after, "limit": limit}
@@ -175,9 +176,17 @@ class BestMatches:
             shown += [
                 (scores[photo.id], photo)
                 for photo in found
-                if is_searchable(photo) and not (demeaning and shows_person(photo.facts(DETECT)))
+                if self._may_show(photo, demeaning=demeaning)
             ]
         return shown
+
+    def _may_show(self, photo: Photo, *, demeaning: bool) -> bool:
+        facts = photo.facts(DETECT)
+        if demeaning and shows_person(facts):
+            return False
+        if self.tags and may_misname_person(facts, self.tags):
+            return False
+        return is_searchable(photo)
 
 
 def _cursor(match: Match) -> str:
