@@ -25,7 +25,7 @@ from photo_pipeline.detectors.inference.siglip import (
 from photo_pipeline.detectors.models import IMAGE_MODEL, image_model_problem, siglip_turned_off
 from photo_pipeline.detectors.vocabulary import Word, named_tags, vocabulary, vocabulary_names
 from photo_pipeline.domain.facts.detect import EXTRA_TAGS_MISSING, RULES, DetectFacts, ScoredName
-from photo_pipeline.domain.presets.detect import DEFAULT_MIN_SCORE, RULES_VERSION, DetectParameters
+from photo_pipeline.domain.presets.detect import DEFAULT_MIN_SCORE, DetectParameters
 from photo_pipeline.domain.search.label_rules import shown_facts
 
 VECTORS_FILE: Final = "vocabulary.npy"
@@ -213,4 +213,4 @@ def _scores_by_tags(facts: Facts, parameters: DetectParameters) -> Iterator[tupl
 
 def rules_detector(parameters: DetectParameters) -> Detector[WordVectors]:
     """Return the detector for the rules of a preset; it shares the model of ``tags``."""
-    return replace(TAGS, name=RULES, version=RULES_VERSION, infer=partial(_check_rules, parameters))
+    return replace(TAGS, name=RULES, version=2, infer=partial(_check_rules, parameters))

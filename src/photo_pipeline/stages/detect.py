@@ -9,7 +9,6 @@ from photo_pipeline.detectors.models import NOT_WANTED, PROBLEMS, chosen, missin
 from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts
 from photo_pipeline.domain.presets.detect import (
     RENDITION,
-    RULES_VERSION,
     DetectParameters,
     blurred_name,
 )
@@ -114,12 +113,7 @@ def _reserves(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[s
 
 def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
     model_hashes = chosen(parameters.detectors)
-    versions = {}
-    if parameters.blur_faces:
-        versions["blur"] = BLUR
-    if parameters.rules:
-        versions["rules"] = str(RULES_VERSION)
-    return {**model_hashes, **versions}
+    return {**model_hashes, "blur": BLUR} if parameters.blur_faces else model_hashes
 
 
 STAGE: Final = Stage(

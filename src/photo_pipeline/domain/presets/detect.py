@@ -29,8 +29,6 @@ version. If a presets file has this list, ``_only_listed`` reorders it to mean j
 DEFAULT_MIN_SCORE: Final = 0.5
 DEFAULT_MIN_RULE: Final = 0.18
 """The default of ``min_rule`` in a presets file: a logit of -8, as for search by description."""
-RULES_VERSION: Final = 2
-"""Bump it instead of the stage's version if only the results of rules change."""
 
 _MinScore = Annotated[
     float, Field(ge=0.1, le=1, exclude_if=lambda score: score == DEFAULT_MIN_SCORE)

@@ -106,8 +106,5 @@ def test_worker_gets_the_limit_of_rules(typed: str, expected: float) -> None:
     assert stored.get("min_rule", 0.5) == expected  # as release 0.4.0 reads it
 
 
-def test_only_results_of_rules_depend_on_their_version() -> None:
-    with_rules = STAGE.typed(_stored('rules.pet = "a cat"\nmin_rule = 0.5'))
-    assert "rules" in STAGE.ingredients(with_rules)
-    assert "rules" not in STAGE.ingredients(STAGE.typed(_stored("")))
+def test_preset_without_rules_stores_no_limit() -> None:
     assert "min_rule" not in _stored("")
