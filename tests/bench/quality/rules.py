@@ -191,7 +191,7 @@ def _row(
     missed = f"{share(small.count(False), len(small))} smaller things"
     weak = [thing for thing, each in large.items() if len(each) >= MIN_CASES and _rate(each) < 0.25]
     if weak:
-        missed += f"; mostly {', '.join(weak)}"
+        missed += f"; at any size, most of: {', '.join(weak)}"
     return Row(name, _total(large), alarms, missed)
 
 
