@@ -14,7 +14,7 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 
 .DEFAULT_GOAL := help
 .PHONY: bench byte-code check clean compose-check coverage demo docs example format help lock run servers
-.PHONY: bench-publish cluster-check image-name test test-long test-newest test-quick test-system
+.PHONY: bench-publish cluster-check image-name models-check test test-long test-newest test-quick test-system
 .PHONY: always large-models quick-and-smoke small-models system-test-programs
 
 help: ## List the targets
@@ -113,6 +113,9 @@ compose-check: $(VENV)/.dev ## Run compose.yml in Docker, and kill parts of it u
 
 cluster-check: $(VENV)/.dev ## Run the manual's Kubernetes commands in the cluster of the current kubectl context
 	$(BIN)/python -m pytest tests/cluster --timeout=1800 --exitfirst -sv
+
+models-check: $(VENV)/.dev ## Download the NSFW and OCR models from their makers, and run them
+	$(BIN)/python -m pytest tests/hub
 
 image-name: ## Print the name of the container image
 	@sed -n 's/.*:-\(.*\)}$$/\1/p' deploy/base/image.yml

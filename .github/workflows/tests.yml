@@ -61,7 +61,8 @@ jobs:
             ~/.cache/huggingface
           key: >-
             downloads-${{ runner.arch }}-${{ hashFiles('src/photo_pipeline/detectors/models.py',
-            'src/photo_pipeline/tools/embedded/mongod.py', 'tests/support/programs.py') }}
+            'src/photo_pipeline/tools/embedded/mongod.py', 'tests/support/programs.py',
+            'tests/support/ocr_model.py') }}
       - if: ${{ !inputs.long }}
         run: .ci/run
       - if: ${{ inputs.long }}

@@ -14,6 +14,22 @@ jobs:
     with:
       long: true
 
+  models:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: make models-check
+      - name: Free disk space for PyTorch
+        run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+      - name: Compare the NSFW scores with those of timm
+        run: |
+          PHOTO_UNDERSTANDING=off .venv/bin/photo-pipeline download-models
+          .venv/bin/uv pip install --no-cache --python .venv/bin/python 'timm>=1,<2'
+          .venv/bin/python tests/bench/timm_parity.py --downloaded
+
   containers:
     strategy:
       fail-fast: false

@@ -17,7 +17,11 @@ from photo_pipeline.detectors.inference.classifier_files import classifier_finge
 from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.model_files import Model, missing_runtime
 from photo_pipeline.detectors.inference.model_settings import model_settings
-from photo_pipeline.detectors.inference.nsfw_files import OPEN_NSFW_MODEL, unsafe_model_problem
+from photo_pipeline.detectors.inference.nsfw_files import (
+    OPEN_NSFW_MODEL,
+    unsafe_model_problem,
+    unsafe_model_reason,
+)
 from photo_pipeline.detectors.inference.object_model import check_class_names
 from photo_pipeline.detectors.inference.ocr_files import ocr_files
 from photo_pipeline.detectors.inference.problems import (
@@ -217,8 +221,12 @@ _CHECKS: Final[Mapping[str, Callable[[], ModelProblem | None]]] = {
     "tags": image_model_problem,
     "codes": code_reader_problem,
 }
-PROBLEMS: Final[Mapping[str, Callable[[], str | None]]] = {**_CHECKS, "faces": FACE_MODEL.problem}
-"""Like _CHECKS, but with the texts for stored facts, where "faces" may also name a remedy."""
+PROBLEMS: Final[Mapping[str, Callable[[], str | None]]] = {
+    **_CHECKS,
+    "faces": FACE_MODEL.problem,
+    "unsafe": unsafe_model_reason,
+}
+"""Like _CHECKS, but with the texts for stored facts, which may name the model or a remedy."""
 
 
 @cache

@@ -31,10 +31,10 @@ from photo_pipeline.detectors.inference.nsfw_files import (
     NSFW_CONFIG,
     NSFW_WEIGHTS,
     open_nsfw_problem,
-    unsafe_model_problem,
+    unsafe_model_reason,
     wants_marqo,
 )
-from photo_pipeline.detectors.inference.problems import ModelFileError, ModelUnavailableError
+from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.inference.session import Session, open_session, run
 from photo_pipeline.detectors.models import UNSAFE_MODEL as MODEL
 from photo_pipeline.imaging.scale import BILINEAR, shrink
@@ -102,8 +102,6 @@ def _load_marqo() -> Loaded[Scorer]:
 
 
 def _load_open_nsfw() -> Loaded[Scorer]:
-    if problem := open_nsfw_problem():
-        raise ModelFileError(problem)
     return Loaded(partial(_open_nsfw_score, open_session(MODEL.read())), MODEL.sha256, OPEN_NSFW)
 
 
@@ -124,6 +122,8 @@ def _load_custom(source: str) -> Loaded[Scorer]:
 def _load() -> Loaded[Scorer]:
     if source := custom_classifier():
         return _load_custom(source)
+    if reason := unsafe_model_reason():
+        raise ModelUnavailableError(reason)
     if wants_marqo():
         try:
             return _load_marqo()
@@ -145,5 +145,5 @@ def default_model_failure() -> str | None:
 
 
 UNSAFE: Final = Detector(
-    name="unsafe", version=2, available=unsafe_model_problem, load=_load, infer=detect
+    name="unsafe", version=2, available=unsafe_model_reason, load=_load, infer=detect
 )

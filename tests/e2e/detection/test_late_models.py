@@ -12,10 +12,12 @@ import pytest
 from photo_pipeline.detectors.inference.classifier_files import MARQO, OPEN_NSFW
 from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.nsfw_files import NSFW_MODELS
+from photo_pipeline.detectors.inference.ocr_files import NAMES_IN_FOLDER, OCR_MODELS
 from photo_pipeline.detectors.models import HUB_FACE_MODEL, LABEL_MODEL
 from support.mock_hub import hub_face_file, hub_path, mock_hub
-from support.models import DEFAULT_NSFW_MODEL
+from support.models import DEFAULT_NSFW_MODEL, USUAL_NSFW_MODEL
 from support.nsfw_model import constant_model
+from support.ocr_model import ocr_model_folder
 from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet, RoleProcess
 from support.waiting import until
@@ -93,7 +95,7 @@ async def test_worker_retries_until_it_has_the_nsfw_model(
         assert before["detection"]["detectors"]["unsafe"]["model"] == OPEN_NSFW
     else:
         assert before["moderation"]["verdict"] == "review"
-        assert before["moderation"]["reason"] == "detection did not run: not downloaded"
+        assert "the NSFW model is not downloaded" in before["moderation"]["reason"]
     assert (after["moderation"]["verdict"], after["moderation"]["score"]) == ("passed", 0.1)
     assert after["detection"]["detectors"]["unsafe"]["model"] == MARQO
     assert role.log.read_text().count("model.download_failed") == 1
@@ -125,3 +127,52 @@ async def test_demo_finishes_and_names_the_missing_model_once(tmp_path: Path) ->
             "continuing without it"
         )
     ]
+
+
+def _ocr_installation(folder: Path) -> tuple[dict[str, bytes], dict[str, str]]:
+    """Return the OCR model's files for the hub, and the variables of processes that need them."""
+    contents = [(ocr_model_folder() / name).read_bytes() for name in NAMES_IN_FOLDER]
+    files = dict(zip(OCR_MODELS, contents, strict=True))
+    settings = _installation(folder, files, has_open_nsfw=True) | USUAL_NSFW_MODEL
+    (folder / "presets.toml").write_text('[ads]\ngate = "hold"\ndetect.review_text = ["phone"]')
+    settings["PHOTO_RETRY_DELAYS_S"] = "1"
+    return {hub_path(model): data for model, data in files.items()}, settings
+
+
+async def test_only_photos_to_read_start_and_await_the_ocr_download(
+    fleet: Fleet, tmp_path: Path
+) -> None:
+    files, settings = _ocr_installation(tmp_path)
+    async with mock_hub("no response") as hub:
+        hub.files |= files
+        settings |= hub.environment(tmp_path) | {"HF_HUB_DOWNLOAD_TIMEOUT": "600"}
+        role = await fleet.start_api("api,workers", environment=settings)
+        await fleet.outcome(role, await fleet.upload(role, PHOTO))
+        assert "model.downloading" not in role.log.read_text()
+        photo_id = await fleet.upload(role, PHOTO, preset="ads")
+        await _logged(role, "OCR model is being downloaded", 3)  # more than its attempts
+        other = await fleet.outcome(role, await fleet.upload(role, PHOTO))
+        hub.released.set()
+        document = await fleet.outcome(role, photo_id)
+    assert other["status"] == "done"
+    assert document["detection"]["detectors"]["text"]["status"] == "run"
+    assert document["moderation"]["verdict"] == "passed"
+
+
+async def test_gate_holds_photos_until_the_ocr_model_is_installed(
+    fleet: Fleet, tmp_path: Path
+) -> None:
+    files, settings = _ocr_installation(tmp_path)
+    async with mock_hub() as hub:
+        settings |= hub.environment(tmp_path)
+        role = await fleet.start_api("api,workers", environment=settings)
+        before = await fleet.outcome(role, await fleet.upload(role, PHOTO, preset="ads"))
+        hub.files |= files
+        status, _, errors = await _run(settings, "download-models")
+        assert status == 0, errors
+        assert list(tmp_path.glob("models/*pp-ocrv6-rec.onnx"))
+        await _logged(role, "model.arrived", len(files))
+        after = await fleet.outcome(role, await fleet.upload(role, PHOTO, preset="ads"))
+    assert before["moderation"]["verdict"] == "review"
+    assert "not downloaded" in before["moderation"]["reason"]
+    assert after["moderation"]["verdict"] == "passed"

@@ -152,14 +152,15 @@ def test_scores_are_reused_only_from_the_selected_model(install):
 @pytest.mark.parametrize(
     ("setting", "reason", "downloads"),
     [
-        (None, "not downloaded", 2),
-        (MARQO, "not downloaded", 2),
+        (None, "the NSFW model is not downloaded", 2),
+        (MARQO, "the NSFW model is not downloaded", 2),
         (OPEN_NSFW, "Open-NSFW is not installed", 0),
     ],
 )
 def test_missing_model_is_reported_but_refuses_no_upload(setting, reason, downloads):
     change_model_settings(unsafe_model=setting)
     assert detect() == {"status": "not_run", "reason": reason}
+    assert PROBLEMS["unsafe"]() == reason
     assert "unsafe" not in STAGE.missing()
     assert len(nsfw_models()) == downloads
 

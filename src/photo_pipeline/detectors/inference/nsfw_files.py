@@ -67,6 +67,12 @@ def unsafe_model_problem() -> ModelProblem | None:
     return problem if problem and open_nsfw_problem() else None
 
 
+def unsafe_model_reason() -> str | None:
+    """Return the problem as moderators read it in the reason for holding a photo."""
+    problem = unsafe_model_problem()
+    return f"the NSFW model is {problem}" if problem is ModelProblem.NOT_DOWNLOADED else problem
+
+
 def is_superseded(sha256: str | None) -> bool:
     """Return whether the other built-in model is selected instead of *sha256*, and can run.
 

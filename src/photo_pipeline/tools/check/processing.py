@@ -91,13 +91,22 @@ async def check_nsfw_model() -> Finding:
 
 async def check_ocr_model() -> Finding:
     try:
-        await asyncio.to_thread(lambda: ocr_files().characters())
-    except Exception as error:  # noqa: BLE001
+        await asyncio.to_thread(_load_ocr_model)
+    except Exception as error:  # noqa: BLE001  # onnxruntime's errors have no common class
         remedy = OCR_REMEDY
         if not model_settings().ocr_model:
             remedy = f"run photo-pipeline download-models --ocr, or {remedy}"
         return warning(f"text in pictures cannot be read: {error}", remedy)
     return ok("it loads")
+
+
+def _load_ocr_model() -> None:
+    from photo_pipeline.detectors.inference.session import open_session  # noqa: PLC0415  # NumPy
+
+    files = ocr_files()
+    files.characters()
+    open_session(files.detector)
+    open_session(files.recognizer)
 
 
 async def check_certificate(settings: SigningSettings) -> Finding:
