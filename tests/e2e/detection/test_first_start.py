@@ -85,7 +85,7 @@ async def test_sigterm_ends_the_download(fleet: Fleet, tmp_path: Path) -> None:
         children = psutil.Process(role.pid).children()
         assert await role.terminate() == 0
     assert not [child for child in children if child.is_running()]
-    assert await partial_files()  # the next start resumes them
+    assert partial_files()  # the next start resumes them
     assert "model.download_failed" not in role.log.read_text()
 
 
