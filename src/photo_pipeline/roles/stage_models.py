@@ -1,7 +1,7 @@
 """Download the models that a worker's stages lack, and use each model when it arrives."""
 
 import asyncio
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
 import structlog
@@ -43,18 +43,18 @@ class StageModels:
 
     def __init__(self, stages: Mapping[str, Stage[Any]], pauses: Pauses) -> None:
         self._pauses = pauses
-        self._incomplete = {name for name, stage in stages.items() if _needs_download(name, stage)}
+        incomplete = {name for name, stage in stages.items() if _needs_download(name, stage)}
+        waiting = incomplete - {RESIZE}  # resize can run without its model
+        wanted = list(detector_models()) if waiting else []
+        if RESIZE in incomplete:
+            wanted.append(HUB_FACE_MODEL)
+        if DETECT in stages:  # also while Open-NSFW replaces the model
+            wanted += nsfw_models()
+        self._models = _lacking(dict.fromkeys(wanted))
         self._ocr = _lacking(ocr_models()) if DETECT in stages else []
-        self._models: Sequence[HubModel] = []
-        if self._incomplete - {RESIZE}:
-            self._models = _lacking(detector_models())
-        elif self._incomplete:
-            self._models = [HUB_FACE_MODEL]
-        if not reported_failures.keys() >= set(self._models):
-            pauses.downloading = frozenset(self._incomplete) - {RESIZE}  # resize needs no model
-        if DETECT in stages and not self._incomplete - {RESIZE}:
-            self._incomplete.add(DETECT)  # Open-NSFW scores photos meanwhile
-            self._models = [*self._models, *_lacking(nsfw_models())]
+        self._to_renew = stages.keys() & {*incomplete, DETECT}
+        if any(model not in reported_failures for model in self._models):
+            pauses.downloading = frozenset(waiting)
         pauses.awaits_ocr_model = bool(self._ocr)
         face_model_sha256()  # caches the model that the sandbox will load, for recipe hashes
 
@@ -69,7 +69,7 @@ class StageModels:
     async def _download_at_start(self, executor: Sandbox) -> None:
         def use_models(failed: Collection[HubModel]) -> None:
             if any(model not in failed and not model.problem() for model in self._models):
-                for name in self._incomplete:
+                for name in self._to_renew:
                     executor.pools[name].renew()  # a child process loads models only at its start
                 face_model_sha256.cache_clear()
             self._pauses.awaits_face_model = not can_find_faces() and HUB_FACE_MODEL in failed
@@ -87,7 +87,7 @@ class StageModels:
         await keep_downloading(self._ocr, use_model)
 
 
-def _lacking(models: Sequence[HubModel]) -> list[HubModel]:
+def _lacking(models: Iterable[HubModel]) -> list[HubModel]:
     return [model for model in models if verification_problem(model) in CURABLE]
 
 
