@@ -48,11 +48,11 @@ ARG UNDERSTANDING=search
 # A repository to download too. Containers use it if they have the setting with the same value.
 ARG PHOTO_UNSAFE_MODEL
 COPY deploy/models /models/photo-pipeline
-# Only presets that read text need the OCR model, so the build continues without it.
+# Only presets that read text need the OCR model: the second call succeeds if nothing else is missing.
 RUN export XDG_CACHE_HOME=/models HF_HOME=/build/huggingface PHOTO_UNDERSTANDING="${UNDERSTANDING}"; \
     /opt/photo-pipeline/bin/photo-pipeline download-models --ocr || { \
       echo "To supply the models from a folder, see deploy/models/README.md." >&2; \
-      HF_HUB_OFFLINE=1 /opt/photo-pipeline/bin/photo-pipeline download-models; \
+      HF_HUB_OFFLINE=1 /opt/photo-pipeline/bin/photo-pipeline download-models >/dev/null 2>&1; \
     } \
  && chmod -R a+rX /models
 
