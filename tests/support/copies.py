@@ -14,7 +14,7 @@ from photo_pipeline.stages.watermark import WatermarkParameters, watermark
 from photo_pipeline.transforms.resize import resize
 from support.paths import SAMPLES
 
-NOTICE_LAYOUTS = ("plain", "banner", "dark")
+NOTICE_LAYOUTS = ("plain", "banner", "dark", "fine print")
 _WORDS = "free gift closed today lost cat room for rent call now sale open late bike found".split()  # noqa: SIM905
 
 
@@ -107,10 +107,15 @@ HARD_CHANGES: dict[str, Callable[[Image.Image, Random], Image.Image]] = {
 
 
 def notice(layout: str, random: Random) -> Image.Image:
-    """Draw two lines of random words in one of the NOTICE_LAYOUTS."""
+    """Draw random words in one of the NOTICE_LAYOUTS."""
     background, ink = ("navy", "yellow") if layout == "dark" else ("white", "black")
     picture = Image.new("RGB", (800, 600), background)
     draw = ImageDraw.Draw(picture)
+    if layout == "fine print":
+        draw.rectangle((30, 20, 600, 130), "navy")
+        lines = (" ".join(random.sample(_WORDS, 16)) for _ in range(24))
+        draw.text((30, 150), "\n".join(lines), "grey", font_size=14)
+        return picture
     if layout == "banner":
         draw.rectangle((30, 30, 700, 170), "red")
         draw.text((70, 50), "NOTICE", "white", font_size=90)

@@ -23,6 +23,7 @@ BASE_TOLERANCE: Final = 4
 SIZE_TOLERANCE: Final = 0.05  # times the size of the sums
 NOISE_TOLERANCE: Final = 4  # times the noise, which is the median difference of all tiles
 MAX_NOISE: Final = 5
+MAX_RELATIVE_NOISE: Final = 0.25  # more is no noise, but other content, such as fine print
 MAX_FLAT_SIZE: Final = 5  # tiles with smaller sums are flat, and do not show the noise
 
 MAX_CROP_BITS: Final = 12  # of 64, in which the hashes of the same crop differ
@@ -111,14 +112,21 @@ class Fingerprint:
             theirs = other.detail[start : start + SUMS_PER_TILE]
             size = min(math.hypot(*ours), math.hypot(*theirs))
             tiles.append((size, math.dist(ours, theirs)))
-        noise = median([difference for size, difference in tiles if size > MAX_FLAT_SIZE] or [0])
-        tolerance = BASE_TOLERANCE + NOISE_TOLERANCE * min(noise, MAX_NOISE)
+        tolerance = BASE_TOLERANCE + NOISE_TOLERANCE * _noise(tiles)
         return all(difference <= tolerance + SIZE_TOLERANCE * size for size, difference in tiles)
 
     def overlaps(self, other: "Fingerprint") -> bool:
         """Return whether much of one picture is also in the other, possibly mirrored."""
         mirrored = [crop.mirrored() for crop in self.crops]
         return _overlap(self.crops, other.crops) or _overlap(mirrored, other.crops)
+
+
+def _noise(tiles: Sequence[tuple[float, float]]) -> float:
+    """Estimate the noise of compression from the size and the difference of each tile."""
+    busy = [(size, difference) for size, difference in tiles if size > MAX_FLAT_SIZE]
+    if not busy or median(difference / size for size, difference in busy) > MAX_RELATIVE_NOISE:
+        return 0
+    return min(median(difference for _, difference in busy), MAX_NOISE)
 
 
 def _keys(crops: Sequence[HashedCrop]) -> set[int]:

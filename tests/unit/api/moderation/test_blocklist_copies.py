@@ -109,8 +109,11 @@ async def test_changed_copy_is_held_but_no_other_photo(world: World, change: str
     assert not (await _upload(world, other)).held
 
 
-async def test_notice_with_other_words_is_not_blocked(client: Client, world: World) -> None:
-    first, other = (notice("banner", Random(seed)) for seed in (1, 2))  # noqa: S311
+@pytest.mark.parametrize("layout", ["banner", "fine print"])
+async def test_notice_with_other_words_is_not_blocked(
+    client: Client, world: World, layout: str
+) -> None:
+    first, other = (notice(layout, Random(seed)) for seed in (1, 2))  # noqa: S311
     assert hashed(first).likeness.distance(hashed(other).likeness) is not None
     await _decide(client, await _upload(world, first), "reject", known="spam")
     assert _verdict(await _upload(world, other)) == DOUBTFUL
