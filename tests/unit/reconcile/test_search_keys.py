@@ -9,6 +9,7 @@ import pytest
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.migrations import search_keys
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
+from support.labels import allowing
 
 
 class Keys:
@@ -16,12 +17,16 @@ class Keys:
 
     def __init__(self, missing: int) -> None:
         self.missing = missing
+        self.label_batches: list[int] = []
         self.looked_at: list[datetime] = []
 
     async def add_missing(self) -> int:
         some = min(self.missing, 2)
         self.missing -= some
         return some
+
+    async def apply_allowed_labels(self) -> int | None:
+        return self.label_batches.pop(0) if self.label_batches else None
 
     async def correct_since(self, since: datetime) -> int:
         self.looked_at.append(since)
@@ -51,6 +56,15 @@ async def test_comparison_ends_after_the_upgrade_window(monkeypatch: pytest.Monk
     monkeypatch.setattr(search_keys, "UPGRADE", -search_keys.UPGRADE)
     assert await renew(asyncio.Event()) == 0
     assert len(keys.looked_at) == 1
+    with allowing("rifle"):  # a worker may lack the setting
+        assert await renew(asyncio.Event()) == 1
+
+
+async def test_label_scan_continues_after_a_batch_without_changes() -> None:
+    keys = Keys(missing=0)
+    keys.label_batches = [0, 2]
+    await search_keys.reindex_task(cast(MongoSearchKeys, keys))(asyncio.Event())
+    assert keys.label_batches == []
 
 
 async def test_the_work_stops_with_the_process() -> None:
