@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from photo_pipeline.errors import SettingsError
 from photo_pipeline.settings import read_settings, setting_sources
 from photo_pipeline.tools.check.finding import Severity
 from photo_pipeline.tools.check.run import checks, default_roles
@@ -83,6 +84,12 @@ async def test_the_hosts_of_purge_urls_are_resolved(monkeypatch: pytest.MonkeyPa
     finding = await check()
     assert (finding.verdict, finding.text) == (Severity.WARNING, "127.0.0.1:6092: unknown")
     assert "purges" not in dict(checks(("api",), settings))
+
+
+async def test_misspelt_allowed_label_is_reported() -> None:
+    settings = read_settings({"PHOTO_ALLOWED_LABELS": "baboon, riffle"})
+    with pytest.raises(SettingsError, match="PHOTO_ALLOWED_LABELS: 'riffle'"):
+        await dict(checks(("api",), settings))["labels"]()
 
 
 async def test_refused_formats_are_shown() -> None:

@@ -36,6 +36,10 @@ _allowed: frozenset[str] = frozenset()
 def allow_labels(names: Iterable[str]) -> None:
     """Exempt the labels *names*, or ALL, in this process. Raise ValueError for an unknown name."""
     global _allowed  # noqa: PLW0603  # every status document, event and search key depends on it
+    _allowed = parse_allowed_labels(names)
+
+
+def parse_allowed_labels(names: Iterable[str]) -> frozenset[str]:
     known = (ALL, *sorted(_WITH_PERSON_ALONE), *IMAGENET)
     labels = set()
     for name in names:
@@ -45,7 +49,7 @@ def allow_labels(names: Iterable[str]) -> None:
             hint = f"; did you mean {similar}?" if similar else ""
             raise ValueError(f"{name!r} is not a withheld label{hint}")
         labels.add(label)
-    _allowed = _WITH_PERSON_ALONE if ALL in labels else _WITH_PERSON_ALONE & labels
+    return _WITH_PERSON_ALONE if ALL in labels else _WITH_PERSON_ALONE & labels
 
 
 def allowed_labels() -> frozenset[str]:

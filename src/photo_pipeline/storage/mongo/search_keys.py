@@ -113,9 +113,8 @@ class MongoSearchKeys:
         updates = []
         for document in documents:
             correct = _keys_and_version(document)
-            if document.get("found_by") != correct["found_by"] or _has_other_tags(
-                document, correct
-            ):
+            has_other_keys = document.get("found_by") != correct["found_by"]
+            if has_other_keys or _has_other_tags(document, correct):
                 # If the photo changes meanwhile, the next call corrects its keys.
                 # Compare the file name too, because an erasure changes it but keeps the revision.
                 unchanged = {name: document.get(name) for name in ("_id", "revision", "filename")}

@@ -21,7 +21,13 @@ from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.stored import renditions_to_blur
-from photo_pipeline.errors import DetectionUnavailableError, RetryableError, SettingsError
+from photo_pipeline.domain.search.label_rules import parse_allowed_labels
+from photo_pipeline.errors import (
+    DetectionUnavailableError,
+    RetryableError,
+    SettingsError,
+    reading_setting,
+)
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.resources import refused_formats
 from photo_pipeline.settings import HttpSettings, Settings, SigningSettings, WorkSettings
@@ -53,6 +59,12 @@ async def check_presets(settings: Settings) -> Finding:
 async def check_formats(settings: HttpSettings) -> Finding:
     titles = (FORMATS[name].title for name in sorted(refused_formats(settings)))
     return ok(f"uploads in these formats are refused: {', '.join(titles)}")
+
+
+async def check_labels(settings: WorkSettings) -> Finding:
+    with reading_setting("PHOTO_ALLOWED_LABELS"):
+        labels = parse_allowed_labels(settings.allowed_labels)
+    return ok(f"withheld labels that are shown again: {len(labels)}")
 
 
 async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding:

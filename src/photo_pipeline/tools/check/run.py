@@ -69,6 +69,8 @@ def checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Chec
             yield from _model_checks(settings)
         if settings.signing.c2pa_key_file:
             yield "certificate", partial(processing.check_certificate, settings.signing)
+    if settings.work.allowed_labels:
+        yield "labels", partial(processing.check_labels, settings.work)
     if search_role_name() in roles:
         yield "search", partial(processing.check_search, settings)
     yield from _subscriber_checks(roles, settings)
