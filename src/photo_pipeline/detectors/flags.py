@@ -1,4 +1,4 @@
-"""Flag a photo for moderators because of a preset's rules, or because it has a code."""
+"""Flag a photo for moderators because of a preset's rules, a code, or its text."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -8,6 +8,7 @@ from PIL import Image
 from photo_pipeline.detectors.codes import MAX_CODES, SMALL_CODES
 from photo_pipeline.detectors.detector import Detector
 from photo_pipeline.detectors.registry import Detections, run_on_view
+from photo_pipeline.detectors.text.checks import add_text
 from photo_pipeline.domain.facts.detect import CODES, FLAGS, RULES
 from photo_pipeline.domain.moderation import Flag
 from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW
@@ -21,10 +22,12 @@ def add_flags(
     found: Detections,
     parameters: DetectParameters,
     detectors: Sequence[Detector[Any]],
+    to_read: Image.Image | None = None,
 ) -> None:
     """Add the fact ``flags`` to *found*, the results for the photo itself, if a flag applies.
 
     *views* are other pictures that the file can show, as on an HDR screen. They are searched too.
+    *to_read* is the picture whose text to read and add, if the preset asks for that.
     """
     flags = []
     by_name = {detector.name: detector for detector in detectors}
@@ -43,8 +46,10 @@ def add_flags(
             flags.append(Flag(kind="code", name="any", checked=False))
         if parameters.blur_faces:  # the text of a code may identify a person
             found.facts.pop(CODES, None)
+    if to_read is not None:
+        flags += add_text(to_read, _searched(views), found, parameters)
     if flags:
-        found.facts[FLAGS] = [flag.model_dump() for flag in flags]
+        found.facts[FLAGS] = [flag.stored().model_dump() for flag in flags]
 
 
 def add_small_codes(large: Image.Image, found: Detections) -> None:
@@ -59,14 +64,23 @@ def _search_views(views: Views, found: Detections, detector: Detector[Any], key:
     """Add what *detector* finds only in other views, with the name of the view.
 
     Results are compared by their field *key*. If the detector fails on a view, it has failed for
-    the photo. Two views are skipped: the bare gain map, which no screen shows, and the unedited
-    original, whose results would reveal what was cropped away.
+    the photo.
     """
     name = detector.name
-    for view, picture in views.pictures.items():
-        if name not in found.facts or view in (MAP_ALONE, UNEDITED_VIEW):
+    for view, picture in _searched(views).items():
+        if name not in found.facts:
             continue
         if (results := run_on_view(picture, detector, found)) is None:
             continue
         known = {each[key] for each in found.facts[name]}
         found.facts[name] += [{**each, "view": view} for each in results if each[key] not in known]
+
+
+def _searched(views: Views) -> dict[str, Image.Image]:
+    """Return the views to search.
+
+    No screen shows the bare gain map, and results from the unedited original would reveal what was
+    cropped away.
+    """
+    skipped = (MAP_ALONE, UNEDITED_VIEW)
+    return {name: picture for name, picture in views.pictures.items() if name not in skipped}

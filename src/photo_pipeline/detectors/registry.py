@@ -16,6 +16,7 @@ from photo_pipeline.detectors.labels import LABELS
 from photo_pipeline.detectors.models import NOT_WANTED, chosen, missing  # noqa: F401  # public API
 from photo_pipeline.detectors.objects import OBJECTS
 from photo_pipeline.detectors.tags import TAGS, rules_detector, tags_detector
+from photo_pipeline.detectors.text.reader import TEXT
 from photo_pipeline.detectors.unsafe import UNSAFE
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.errors import SettingsError
@@ -40,7 +41,7 @@ class Detections:
 
 def warm() -> None:
     """Load the available models. Raises SettingsError if PHOTO_UNSAFE_MODEL cannot be loaded."""
-    for detector in DETECTORS:
+    for detector in (*DETECTORS, TEXT):
         try:
             detector.loaded()
         except ModelUnavailableError as error:

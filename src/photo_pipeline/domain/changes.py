@@ -12,6 +12,7 @@ from enum import Enum, auto
 from functools import partial
 from typing import Any, Final
 
+from photo_pipeline.domain.facts.detect import TEXT
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.moderation import (
     FLAGGED,
@@ -38,6 +39,7 @@ from photo_pipeline.domain.photo import (
 )
 from photo_pipeline.domain.pictures.personal_watermark import shows_more
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.stored import stores_text
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, KEYWORDS
 from photo_pipeline.domain.status import (
@@ -316,6 +318,11 @@ def photo_requeued(
     for name in pipeline[first:]:
         old = photo.stages.get(name, StageSlot())
         repeated[name] = StageSlot(recipe=old.recipe, renditions=old.renditions, facts=old.facts)
+    new_terms = {}
+    if DETECT in repeated and photo.detection.text and not stores_text(preset.stages):
+        repeated[DETECT] = _without_text(repeated[DETECT])  # at once, because blurring may fail
+        if photo.found:  # an edit has already removed the search terms
+            new_terms["found"] = photo.found.model_dump(exclude={"text"})
     repeated[from_stage] = repeated[from_stage].model_copy(update={"queued_at": at})
     moderation = awaiting(preset.gate, photo.moderation, known=blocklist_label, at=at)
     if moderation is not None:
@@ -340,6 +347,7 @@ def photo_requeued(
             "error": None,
             "moderation": moderation.model_dump(mode="python") if moderation else None,
             **({} if DETECT in pipeline else {"found": None}),
+            **new_terms,
             **({ALT_TEXT: alt_text} if alt_text else {}),
             # An edited alt text is also stored in `texts`, so replace it there too.
             **({f"texts.{ALT_TEXT}": alt_text} if alt_text and ALT_TEXT in photo.texts else {}),
@@ -351,6 +359,11 @@ def photo_requeued(
         purge=PurgeCause.TAKEDOWN if restricts else None,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_QUEUED),
     )
+
+
+def _without_text(slot: StageSlot) -> StageSlot:
+    facts = {name: fact for name, fact in slot.facts.items() if name != TEXT}
+    return StageSlot(renditions=slot.renditions, facts=facts)  # no recipe, so it is not reused
 
 
 def _access(preset: Preset) -> tuple[object, ...]:

@@ -10,11 +10,11 @@ moderator releases a held photo: another run does not, whatever its preset.
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, Final, Literal
+from typing import Any, Final, Literal, Self
 
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, Field, model_validator
 
-from photo_pipeline.domain.facts.detect import CODES, RULES, UNSAFE, DetectFacts
+from photo_pipeline.domain.facts.detect import CODES, RULES, TEXT, UNSAFE, DetectFacts
 
 
 class Gate(StrEnum):
@@ -48,6 +48,7 @@ _WAS_KNOWN: Final = "held as a known picture in an earlier run"
 _EDITED: Final = "edited after its approval"
 _NEW_WATERMARK: Final = "its watermark has changed since its approval"
 _LOST_GATE: Final = "moved to a preset without a gate before detection had passed it"
+_TEXT_PREFIXES: Final = {True: "text: ", False: "text not checked: "}  # no rule's name has a colon
 
 
 class DoubtfulLabel(str):
@@ -60,11 +61,34 @@ class DoubtfulLabel(str):
 
 
 class Flag(BaseModel, frozen=True, extra="ignore"):
-    """A moderation rule or a code for which detection holds the photo."""
+    """A moderation rule, a code or a text for which detection holds the photo."""
 
-    kind: Literal["rule", "code"] = Field(description="What was found.")
-    name: str = Field(description="The rule's name or the code's format.")
+    kind: Literal["rule", "code", "text"] = Field(description="What was found.")
+    name: str = Field(
+        description="The rule's name, the code's format, or the kind of text: `phone`, `email`, "
+        "`url`, `handle` or `word`."
+    )
     checked: bool = Field(default=True, description="False if detection could not check for it.")
+
+    def stored(self) -> Self:
+        """Return the form for MongoDB and RabbitMQ, in which a text flag is a rule that is met.
+
+        Release 0.4.0 refuses a document with another kind of flag, and would pass the photo if the
+        flag were in another field. Validation converts the flag back.
+        """
+        if self.kind != "text":
+            return self
+        name = _TEXT_PREFIXES[self.checked] + self.name
+        return self.model_copy(update={"kind": "rule", "name": name, "checked": True})
+
+    @model_validator(mode="before")
+    @classmethod
+    def _from_stored(cls, given: Any) -> Any:
+        name = str(given.get("name")) if isinstance(given, Mapping) else ""
+        for checked, prefix in _TEXT_PREFIXES.items():
+            if name.startswith(prefix):
+                return {"kind": "text", "name": name.removeprefix(prefix), "checked": checked}
+        return given
 
 
 class Moderation(BaseModel, frozen=True, extra="ignore"):
@@ -101,6 +125,10 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
     def released(self) -> bool:
         """Whether the photo may be served."""
         return self.verdict in RELEASED
+
+    def stored(self) -> Self:
+        """Return the form for MongoDB and RabbitMQ; see ``Flag.stored``."""
+        return self.model_copy(update={"flags": tuple(flag.stored() for flag in self.flags)})
 
 
 def awaiting(
@@ -235,13 +263,15 @@ def judged(
 
 
 def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str]:
-    for kind, detector, verb in (("rule", RULES, "met"), ("code", CODES, "found")):
+    kinds = (("rule", RULES, "met"), ("code", CODES, "found"), ("text", TEXT, "found"))
+    for kind, detector, verb in kinds:
         of_kind = [flag for flag in flags if flag.kind == kind]
-        names = ", ".join(flag.name for flag in of_kind)
-        if of_kind and of_kind[0].checked:  # all flags of a detector have the same `checked`
+        if names := ", ".join(flag.name for flag in of_kind if flag.checked):
             yield f"{kind} {verb}: {names}"
-        elif of_kind:
-            yield f"{kind} not checked: {names} ({detection.reports[detector].reason})"
+        if names := ", ".join(flag.name for flag in of_kind if not flag.checked):
+            report = detection.reports[detector]
+            cause = "too much text" if report.has_run else report.reason  # only OCR stops early
+            yield f"{kind} not checked: {names} ({cause})"
 
 
 def _held(before: Moderation, known: str, at: datetime | None) -> Moderation:

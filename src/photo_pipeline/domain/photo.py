@@ -434,4 +434,5 @@ class Photo(OriginalFile):
             texts=texts,
             taken_at=layers.given.get(TAKEN_AT),
             sidecar=layers.sidecar,
+            watermark_texts=tuple(self.watermarking.user_texts),
         )

@@ -88,6 +88,8 @@ class Subject:
     """Empty unless the stage ``needs_attribution``."""
     drawn_logo: DrawnLogo | None = None
     """The owner's logo, if the latest watermark shows it."""
+    watermark_texts: tuple[str, ...] = ()
+    """The texts that users have put into the latest watermark."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -6,7 +6,7 @@ from typing import Any, Final
 from photo_pipeline.detectors.inference.model_files import missing_runtime
 from photo_pipeline.detectors.inference.nsfw_files import is_superseded
 from photo_pipeline.detectors.models import NOT_WANTED, PROBLEMS, chosen, missing
-from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts
+from photo_pipeline.domain.facts.detect import TEXT, UNSAFE, DetectFacts
 from photo_pipeline.domain.presets.detect import (
     RENDITION,
     DetectParameters,
@@ -83,7 +83,7 @@ def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:
 
 def _reads(parameters: DetectParameters) -> tuple[str, ...]:
     names = [parameters.rendition, *parameters.blur_faces]
-    if parameters.edit or parameters.review_codes:
+    if parameters.edit or parameters.review_codes or TEXT in parameters.wanted:
         names.append(ORIGINAL)
     # The owner's logo is checked too. If it was replaced, only a rendition still shows the old one.
     if parameters.drawn_logo and parameters.drawn_logo.data is None:
@@ -92,7 +92,13 @@ def _reads(parameters: DetectParameters) -> tuple[str, ...]:
 
 
 def _for_photo(parameters: DetectParameters, subject: Subject) -> DetectParameters:
-    return parameters.model_copy(update={"edit": subject.edit, "drawn_logo": subject.drawn_logo})
+    watermark_texts = subject.watermark_texts if parameters.checks_text else ()
+    update = {
+        "edit": subject.edit,
+        "drawn_logo": subject.drawn_logo,
+        "watermark_texts": watermark_texts,
+    }
+    return parameters.model_copy(update=update)
 
 
 def _writes(parameters: DetectParameters) -> tuple[str, ...]:
@@ -112,7 +118,7 @@ def _reserves(parameters: DetectParameters, earlier: tuple[str, ...]) -> tuple[s
 
 
 def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
-    model_hashes = chosen(parameters.detectors)
+    model_hashes = chosen(parameters.wanted)
     return {**model_hashes, "blur": BLUR} if parameters.blur_faces else model_hashes
 
 

@@ -46,6 +46,7 @@ class Selection:
     error: str | tuple[str, ...] | None = None  # the error code of a failed photo
     fingerprint: str | tuple[str, ...] | None = None
     words: tuple[str, ...] = ()  # prefixes of words in the photo's texts
+    picture_text: bool = True  # `words` also match the text in the picture; `excluded` always do
     excluded: tuple[tuple[str, ...], ...] = ()  # no photo has all words of one of these tuples
     # Maps each of `words` and `excluded` to the tags that it names in some language.
     labels: Mapping[str, tuple[str, ...]] = field(default_factory=dict)

@@ -15,7 +15,7 @@ from photo_pipeline.detectors.inference.siglip import picture_vector
 from photo_pipeline.detectors.registry import detectors_for, run_detectors
 from photo_pipeline.detectors.tags import with_tagged_rules
 from photo_pipeline.detectors.views import fingerprint_views, judge_views
-from photo_pipeline.domain.facts.detect import FINGERPRINTS, DetectFacts
+from photo_pipeline.domain.facts.detect import FINGERPRINTS, TEXT, DetectFacts
 from photo_pipeline.domain.presets.detect import DetectParameters, blurred_name
 from photo_pipeline.domain.presets.rendition import MAX_SIDE
 from photo_pipeline.domain.receipt import Receipt
@@ -49,6 +49,8 @@ from photo_pipeline.imaging.views import BACKGROUNDS, Views, logo_views, other_v
 
 DETECTOR_SIDE: Final = 1280
 """A larger rendition is reduced to this longest side for the detectors, which use 1024 at most."""
+TEXT_SIDE: Final = 2048
+"""Longest side in pixels of the picture whose text is read."""
 WORK_SIDE: Final = 640
 """Longest side in pixels for all other facts. It is fixed, because sharpness depends on it."""
 ROUNDING: Final = 0.001
@@ -62,8 +64,8 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
 
     Facts of detectors, each missing unless its detector ran: ``labels`` and ``groups`` (name,
     score), ``faces`` (box, score, landmarks), ``unsafe`` (score, band), ``objects`` (label, score,
-    box), ``tags`` and ``rules`` (name, score), ``codes`` (format, text, box). ``flags`` are the
-    rules and codes that hold the photo for review. ``detectors`` reports for each detector the
+    box), ``tags`` and ``rules`` (name, score), ``codes`` (format, text, box). ``text`` has lines
+    (text, score, box). ``flags`` hold the photo for review. ``detectors`` has each detector's
     ``status`` (``run``, ``not_run`` or ``failed``, with ``reason``), ``version``, ``model_sha256``
     and ``thresholds``. Boxes are left, top, width and height, points x and y, in fractions of the
     displayed picture.
@@ -104,7 +106,7 @@ def detect(inputs: Mapping[str, bytes], parameters: DetectParameters) -> Output:
     if parameters.review_codes and ORIGINAL in inputs:  # find codes that any rendition could show
         original = open_noted(inputs[ORIGINAL], MAX_SIDE, edit=parameters.edit).image
         add_small_codes(on_grey(original), found)
-    add_flags(views, found, parameters, detectors)
+    add_flags(views, found, parameters, detectors, _picture_to_read(inputs, parameters))
     known = [_known_faces(large, found.facts), *_cut_faces(inputs, parameters)]
     copies = _blur_all({name: inputs[name] for name in parameters.blur_faces}, known, parameters)
     pictures, copies = _encode_copies(inputs, copies, parameters)
@@ -158,6 +160,17 @@ def _open(
     if parameters.edit and parameters.rendition == ORIGINAL:
         return open_noted(data, box, tolerance, edit=parameters.edit).image
     return open_upright(data, box, tolerance)
+
+
+def _picture_to_read(
+    inputs: Mapping[str, bytes], parameters: DetectParameters
+) -> Image.Image | None:
+    """Decode the edited original for OCR. A rendition may be small, cropped or watermarked."""
+    if TEXT not in parameters.wanted:
+        return None
+    if ORIGINAL not in inputs:
+        return on_grey(open_upright(inputs[parameters.rendition], TEXT_SIDE))
+    return on_grey(open_noted(inputs[ORIGINAL], TEXT_SIDE, edit=parameters.edit).image)
 
 
 def _cut_faces(inputs: Mapping[str, bytes], parameters: DetectParameters) -> list[KnownFaces]:

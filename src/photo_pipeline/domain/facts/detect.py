@@ -10,13 +10,14 @@ from photo_pipeline.domain.stage import Box
 UNSAFE: Final = "unsafe"
 RULES: Final = "rules"
 CODES: Final = "codes"
+TEXT: Final = "text"
 
 FINGERPRINTS: Final = "fingerprints"
 MAIN_VIEW: Final = "main"  # the ordinary picture, among the fingerprints
 FLAGS: Final = "flags"
 EXTRA_TAGS_MISSING: Final = "extra_tags_missing"
 
-ReportName = Literal["labels", "faces", "unsafe", "objects", "tags", "codes", "rules"]
+ReportName = Literal["labels", "faces", "unsafe", "objects", "tags", "codes", "rules", "text"]
 
 
 class ScoredName(TypedDict):
@@ -32,6 +33,16 @@ class CodeFact(TypedDict):
     format: str
     text: str
     box: Sequence[float]
+
+
+class TextFact(TypedDict):
+    """A line of text, with the names of the flags that it raises."""
+
+    text: str
+    score: float
+    box: Sequence[float]
+    flags: NotRequired[Sequence[str]]
+    view: NotRequired[str]
 
 
 class UnsafeFact(TypedDict):
@@ -142,6 +153,10 @@ class DetectFacts:
     @property
     def codes(self) -> Sequence[CodeFact]:
         return self.stored.get(CODES) or ()
+
+    @property
+    def text(self) -> Sequence[TextFact]:
+        return self.stored.get(TEXT) or ()
 
     @property
     def flags(self) -> Sequence[object]:

@@ -13,7 +13,7 @@ from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
 from photo_pipeline.domain.presets.validation import IN_PRESETS_FILE
 from photo_pipeline.domain.search.terms import MAX_TAG_LENGTH, as_tag
 from photo_pipeline.domain.stage import ORIGINAL, Parameters
-from photo_pipeline.text.user_input import clean
+from photo_pipeline.text.user_input import clean, parse_word
 
 RENDITION: Final = "1280"
 MAX_COLOURS: Final = 16
@@ -40,6 +40,9 @@ MAX_PHRASES: Final = 200
 MAX_PHRASE_LENGTH: Final = 200  # characters; the model reads about 50 words
 RULE_NAME: Final = re.compile(r"\w[\w -]{0,63}")
 
+CONTACT_KINDS: Final = ("phone", "email", "url", "handle")
+MAX_REVIEW_WORDS: Final = 500  # every photo stores its preset
+
 PhraseVectors = Mapping[str, str] | str
 """The vector of each phrase (float16, in hexadecimal digits), or why there are none."""
 
@@ -62,6 +65,18 @@ def parse_rules(raw: Any) -> dict[str, tuple[str, ...]]:
         if not rules[name]:
             raise ValueError(f"{name}: must have at least one phrase")
     return rules
+
+
+def _parse_contact_kinds(raw: Any) -> tuple[str, ...]:
+    kinds = (parse_word(text, CONTACT_KINDS) for text in _phrases(raw, MAX_PHRASE_LENGTH))
+    return tuple(dict.fromkeys(kinds))
+
+
+def _parse_review_words(raw: Any) -> tuple[str, ...]:
+    phrases = _phrases(raw, MAX_PHRASE_LENGTH)
+    if len(phrases) > MAX_REVIEW_WORDS:
+        raise ValueError(f"must have at most {MAX_REVIEW_WORDS} words or phrases")
+    return phrases
 
 
 def _phrases(raw: Any, max_length: int) -> tuple[str, ...]:
@@ -142,12 +157,22 @@ class DetectParameters(Parameters):
     a phrase. Rules and extra tags can have 200 phrases in total."""
     review_codes: Annotated[bool, _OMIT_EMPTY] = False
     """Whether a gate holds photos with a QR code or barcode."""
+    read_text: Annotated[bool, _OMIT_EMPTY] = False
+    """Whether to read the text in the picture (OCR), so that `q` finds it. `review_text` and
+    `review_words` imply this. With `blur_faces`, no text is stored."""
+    review_text: Annotated[Sequence[str], BeforeValidator(_parse_contact_kinds), _OMIT_EMPTY] = ()
+    """The contact details for which a gate holds a photo: `phone`, `email`, `url` or `handle`."""
+    review_words: Annotated[Sequence[str], BeforeValidator(_parse_review_words), _OMIT_EMPTY] = ()
+    """Up to 500 words or phrases for which a gate holds a photo. They match whole words, whatever
+    their case and accents."""
     phrase_vectors: PhraseVectors = Field("no text model", exclude=True)
     """Internal: the vectors of the phrases, which the worker adds for the sandbox."""
     edit: EditParameter = None
     """Internal: the photo's edit."""
     drawn_logo: Annotated[DrawnLogo | None, _OMIT_EMPTY] = None
     """Internal: the owner's logo in the photo's watermark."""
+    watermark_texts: Annotated[tuple[str, ...], _OMIT_EMPTY] = ()
+    """Internal: the users' texts in the photo's watermark."""
 
     @model_validator(mode="before")
     @classmethod
@@ -193,6 +218,11 @@ class DetectParameters(Parameters):
         return get_args(DetectorName) if self.detectors == _ALL else self.detectors
 
     @property
+    def checks_text(self) -> bool:
+        """Whether text can hold a photo."""
+        return bool(self.review_text or self.review_words)
+
+    @property
     def phrases(self) -> tuple[str, ...]:
         """The texts whose vectors the stage needs."""
         rule_phrases = (phrase for phrases in self.rules.values() for phrase in phrases)
@@ -208,9 +238,12 @@ class DetectParameters(Parameters):
             "objects": {"score": self.min_object},
             "tags": {"score": self.min_tag},
             "codes": {},
+            "text": {},
             "rules": {"score": self.min_rule},
         }
         names = [*self._chosen, "rules"] if self.rules else list(self._chosen)
         if self.blur_faces and not self.review_codes:  # a QR code could name a blurred person
             names = [name for name in names if name != "codes"]
+        if self.checks_text or (self.read_text and not self.blur_faces):
+            names.append("text")
         return {name: thresholds[name] for name in names}

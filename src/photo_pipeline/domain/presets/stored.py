@@ -16,6 +16,7 @@ StoredStages = Mapping[str, Mapping[str, Any]]
 
 WATERMARK_TEXT: Final = "Photo Pipeline"
 LEGACY_WATERMARK_TEXT: Final = "© Photo Pipeline"  # the default up to 0.3.0
+_TEXT_CHECKS: Final = ("review_text", "review_words")
 
 
 def keeps_hdr(stages: StoredStages) -> bool:
@@ -79,7 +80,16 @@ def extra_tags(stages: StoredStages) -> Sequence[str]:
     return tuple(stages.get("detect", {}).get("extra_tags") or ())
 
 
+def checks_text(stages: StoredStages) -> bool:
+    return any(map(stages.get("detect", {}).get, _TEXT_CHECKS))
+
+
+def stores_text(stages: StoredStages) -> bool:
+    """Return whether detection reads the text in the picture, and keeps it."""
+    return reads_text(stages) and not renditions_to_blur(stages)
+
+
 def moderation_parameters(stages: StoredStages) -> list[Any]:
     """Return the values of the parameters of ``detect`` that affect the verdict."""
-    names = ("detectors", "review", "block", "rules", "min_rule", "review_codes")
+    names = ("detectors", "review", "block", "rules", "min_rule", "review_codes", *_TEXT_CHECKS)
     return [stages.get("detect", {}).get(name) for name in names]

@@ -59,6 +59,7 @@ def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str
     a document whose keys were never computed.
     """
     exact: Iterable[str] = ()
+    in_picture: Iterable[str] = ()
     text, limit = "", MAX_KEYS
     match source, value:
         case _, None:
@@ -75,6 +76,7 @@ def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str
             text = " ".join(each for _, each in values)
         case "found", _:  # the results of detection
             text = " ".join(value.get("tags", ()))
+            in_picture = map(picture_key, index_words(value.get("text", ""), None))
         case "keywords", _:
             text, limit = " ".join(value), MAX_KEYWORD_KEYS
         case "creator", _:  # may be a list of names; each name also gets a key
@@ -83,7 +85,7 @@ def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str
             text = " ".join(value.get(name, "") for name in SEARCHED_DETAILS)
         case _:
             text = value
-    keys = [*dict.fromkeys(exact), *index_words(text, None if unlimited else limit)]
+    keys = [*dict.fromkeys(exact), *index_words(text, None if unlimited else limit), *in_picture]
     return [KEYS_VERSION, *keys] if keys else [""]
 
 
@@ -99,6 +101,15 @@ def folder_key(folder: str) -> str:
 def _folder_keys(folder: str) -> Iterator[str]:
     names = folder.split("/")
     return (folder_key("/".join(names[:n])) for n in range(1, len(names) + 1))
+
+
+def picture_key(word: str) -> str:
+    """Return the key of a word that was read in the picture.
+
+    The prefix lets deletions ignore these words, also the deletions of older processes. The keys
+    belong to the source ``found``, so every release removes them with the picture.
+    """
+    return f"~{word}"
 
 
 def batch_key(batch: str) -> str:

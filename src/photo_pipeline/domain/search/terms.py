@@ -48,6 +48,7 @@ class SearchTerms(BaseModel, frozen=True, extra="ignore"):
     colours: tuple[str, ...] = ()
     hash: str | None = None
     bands: tuple[str, ...] = ()  # the parts of `hash`
+    text: str = Field("", exclude_if=lambda text: not text)  # what was read in the picture
 
     @classmethod
     def of(cls, facts: Mapping[str, Any]) -> Self:
@@ -60,6 +61,7 @@ class SearchTerms(BaseModel, frozen=True, extra="ignore"):
             colours=tuple(dict.fromkeys(detection.colour_names)),
             hash=value,
             bands=bands(value) if value else (),
+            text=" ".join(line["text"] for line in detection.text if "view" not in line),
         )
 
 

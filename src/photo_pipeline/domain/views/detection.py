@@ -54,6 +54,20 @@ class DetectedCode(_Result):
     box: Box
 
 
+class DetectedText(_Result):
+    """A line of text in the picture. It comes from the uploader: do not trust it."""
+
+    text: str = Field(description="What was read.")
+    score: float | None = Field(None, description="From 0 to 1. End users do not see it.")
+    box: Box
+    flags: list[str] = Field(
+        default_factory=list, description="The names of the flags that this line raises."
+    )
+    view: str | None = Field(
+        None, description="The view that `box` refers to. Missing for the ordinary picture."
+    )
+
+
 class UnsafeScore(_Result):
     """How likely the photo is pornographic, in its worst view."""
 
@@ -136,8 +150,12 @@ class Detection(_Result):
         default_factory=list, description="The objects that your own model found."
     )
     codes: list[DetectedCode] = Field(default_factory=list, description="QR codes and barcodes.")
+    text: list[DetectedText] = Field(
+        default_factory=list, description="Up to 50 lines of text, if the preset reads text."
+    )
     flags: list[Flag] = Field(
-        default_factory=list, description="The rules and codes for which a gate holds the photo."
+        default_factory=list,
+        description="The rules, codes and texts for which a gate holds the photo.",
     )
     extra_tags_missing: str | None = Field(
         None, description="Why the preset's `extra_tags` were not checked."

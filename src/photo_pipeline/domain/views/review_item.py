@@ -15,6 +15,7 @@ from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import VERDICT_EVENTS
+from photo_pipeline.domain.views.detection import DetectedText
 from photo_pipeline.domain.views.uncropped import is_uncropped
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -113,6 +114,9 @@ class ReviewItem(BaseModel, extra="ignore"):
         description="The rules that match. `moderation.flags` also lists unchecked rules.",
     )
     codes: list[Code] = Field(default_factory=list, description="Empty if faces are blurred.")
+    text: list[DetectedText] = Field(
+        default_factory=list, description="The text in the picture. Empty if faces are blurred."
+    )
     watermark_texts: list[str] = Field(
         default_factory=list, description="The texts that users have put into the watermark."
     )
@@ -148,6 +152,7 @@ def review_item(
         "tags": [tag["name"] for tag in detection.tags],
         "rules": detection.rules,
         "codes": detection.codes,
+        "text": detection.text,
         "watermark_texts": photo.watermarking.user_texts,
         "logo_picture": photo.watermarking.logo_rendition,
         "decisions": list(map(DecisionDocument.of_entry, decisions[-document.MAX_DECISIONS :])),

@@ -32,7 +32,12 @@ from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Collection, Database, Document
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
-from photo_pipeline.storage.mongo.photo_changes import filter_for, search_fields, update_for
+from photo_pipeline.storage.mongo.photo_changes import (
+    filter_for,
+    search_fields,
+    stored_moderation,
+    update_for,
+)
 from photo_pipeline.storage.mongo.queries.horizon import taken_horizon, up_to, upload_horizon
 from photo_pipeline.storage.mongo.queries.library import Library
 from photo_pipeline.storage.mongo.queries.near_hashes import near_ids
@@ -135,7 +140,7 @@ class MongoPhotos:
     async def insert(self, photo: Photo) -> bool:
         document = photo.model_dump(mode="python", by_alias=True)
         document["preset"] = photo.preset.document()
-        document |= search_fields(document)
+        document |= search_fields(document) | stored_moderation(document)
         document["preset"] = await self._long_values.detach(document["preset"])
         del document["owed_since"]
         if not photo.background:  # a background upload gets its first message later

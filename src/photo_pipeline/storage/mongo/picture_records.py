@@ -38,7 +38,7 @@ only against other secondaries, so it cannot detect that a member is cut off. An
 writes every ten seconds."""
 
 _STAGE_FIELDS: Final = ("renditions.receipt", "queued_at", "started_at", "finished_at", "worker")
-_DETECT_FACTS: Final = ("detectors", "timings_ms", "tags", "colours", "exposure", "groups")
+_DETECT_FACTS: Final = ("detectors", "timings_ms", "tags", "colours", "exposure", "groups", "text")
 LEFT_OUT: Final = (
     *("timeline", "found", "metadata", "caption", "keywords", "details", "camera"),
     *("embedded", "text_layers", "texts", "candidate", "replacement"),

@@ -149,7 +149,7 @@ def _keys_and_version(document: Document) -> dict[str, Any]:
         facts = document.get("stages", {}).get(DETECT, {}).get("facts")
         if facts and document.get("found"):  # earlier releases indexed labels that are now withheld
             sets["found.tags"] = SearchTerms.of(facts).tags
-            current["found"] = {"tags": sets["found.tags"]}
+            current["found"] = {**document["found"], "tags": sets["found.tags"]}
         return search_fields(current) | sets
     except _UNREADABLE as error:
         log.error("photo.unreadable", photo_id=document["_id"], error=str(error))

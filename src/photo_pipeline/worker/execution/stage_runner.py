@@ -11,6 +11,7 @@ from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import Credentials
 from photo_pipeline.domain.pictures.detection_inputs import needs_original
 from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.presets.stored import checks_text
 from photo_pipeline.domain.stage import ORIGINAL, Output, Picture, Stage
 from photo_pipeline.domain.texts.fields import EMBEDDED
 from photo_pipeline.errors import UnexpectedError
@@ -84,17 +85,22 @@ class StageRunner:
 
         A stage that needs the creator or the date starts a new request, because an earlier stage
         reads these from the file. Detection starts a new request if an earlier stage may draw the
-        owner's logo, because it must know which logo was drawn.
+        owner's logo or a user's text that it checks, because it must know what was drawn.
         """
         groups: list[dict[str, Any]] = []
-        may_draw_logo = False
+        checks_watermark = photo.owner is not None or checks_text(photo.preset.stages)
+        may_draw = False
         for name in names:
             stage = self.stages[name]
             preset = stage.typed(photo.preset.stages.get(name, {}))  # as it was at the upload
             needs_attribution = stage.needs_attribution(preset)
-            if not groups or needs_attribution or (name == DETECT and may_draw_logo):
+            if (
+                not groups
+                or needs_attribution
+                or (name == DETECT and may_draw and checks_watermark)
+            ):
                 groups.append({})
-            may_draw_logo |= needs_attribution and photo.owner is not None
+            may_draw |= needs_attribution
             groups[-1][name] = preset
         return groups
 

@@ -90,11 +90,12 @@ FACTS: Final[Mapping[str, str]] = {
     "watermark.marks.*": "text tone opacity contrast box",
     **dict.fromkeys(("resize.notes", "watermark.notes"), "code message"),
     "detect": "tags labels groups faces objects codes views unchecked blurred colours sharpness "
-    "exposure perceptual_hash dct_hash timings_ms",
+    "exposure perceptual_hash dct_hash timings_ms text",
     **dict.fromkeys(("detect.tags", "detect.labels", "detect.groups"), "name score"),
     "detect.faces": "box score landmarks",
     "detect.objects": "label score box",
     "detect.codes": "format text box view",
+    "detect.text": "text box view",
     "detect.views": "name dct_hash",
     "detect.colours": "hex share name",
     "detect.sharpness": "variance_of_laplacian verdict",

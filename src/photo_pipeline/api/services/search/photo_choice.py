@@ -29,7 +29,8 @@ def choose_photos(
 ) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
     """Return the terms to show in a job, and the ids of the existing photos that they select."""
     if _IDS not in photos:
-        selection = _selection(photos, services)
+        # A sign in the background, or a misread word, must not get a photo deleted.
+        selection = replace(_selection(photos, services), picture_text=not deleting)
         return photos, _found(selection, services.stores.photos, deleting=deleting)
     unique = _chosen_ids(photos)
     return {_IDS: unique[:SHOWN_IDS]}, _existing(unique, services.stores.photos)

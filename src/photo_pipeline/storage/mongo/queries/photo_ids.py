@@ -12,6 +12,7 @@ from photo_pipeline.domain.search.index_keys import (
     PRESET,
     UNCHANGED_SOURCES,
     WORD_SOURCES,
+    picture_key,
     preset_key,
     source_of,
 )
@@ -125,15 +126,18 @@ def _sources(selection: Selection) -> set[str]:
 
 
 def _matches(selection: Selection, keys: set[str], tags: Sequence[str]) -> bool:
-    def found(word: str) -> bool:
+    with_picture_text = {key.removeprefix(picture_key("")) for key in keys}
+
+    def found(word: str, *, picture_text: bool = True) -> bool:
+        searched = with_picture_text if picture_text else keys
         labels = selection.labels.get(word, ())
-        return has_word(word, keys) or any(tag in labels for tag in tags)
+        return has_word(word, searched) or any(tag in labels for tag in tags)
 
     passes_outdated_filter = selection.outdated is None or any(
         preset_key(name) in keys and preset_key(name, version) not in keys
         for name, version in selection.outdated.items()
     )
     has_values = all(not keys.isdisjoint(values) for values in selection.keys)
-    has_words = all(map(found, selection.words))
+    has_words = all(found(word, picture_text=selection.picture_text) for word in selection.words)
     is_excluded = any(all(map(found, words)) for words in selection.excluded)
     return passes_outdated_filter and has_values and has_words and not is_excluded

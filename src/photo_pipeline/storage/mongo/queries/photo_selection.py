@@ -1,11 +1,12 @@
 """Turn the filters for photos into a query."""
 
+import asyncio
 from collections.abc import Mapping, Sequence
 from typing import Final
 
 from bson import Regex
 
-from photo_pipeline.domain.search.index_keys import preset_key
+from photo_pipeline.domain.search.index_keys import picture_key, preset_key
 from photo_pipeline.domain.search.plurals import other_numbers
 from photo_pipeline.domain.search.taken_order import AFTER_PERIOD
 from photo_pipeline.domain.search.words import split_words
@@ -55,7 +56,7 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
     if selection.folders:
         conditions.append(_in_folders(selection.folders))
     for word in selection.words:
-        conditions += await _having(word, selection.labels.get(word, ()), photos)
+        conditions += await _having(word, selection, photos)
     if selection.outdated is not None:
         conditions.append({KEYS: await _outdated(selection.outdated, photos)})
     if selection.ids is not None:  # in $and, because paging also filters by _id
@@ -89,13 +90,18 @@ def _any_of(keys: Sequence[object]) -> object:
     return one_or_any(keys[0] if len(keys) == 1 else tuple(keys))
 
 
-async def _having(word: str, labels: Sequence[str], photos: Collection) -> list[Document]:
-    """Return the conditions for photos with a text that has *word*, or with one of *labels*."""
-    words = await distinct_keys(photos, KEYS, word, MAX_COMPLETIONS + 1, at_once=KEYS_PER_READ)
-    is_expanded = len(words) <= MAX_COMPLETIONS  # otherwise search by prefix
-    singular_or_plural = other_numbers(word)
+async def _having(word: str, selection: Selection, photos: Collection) -> list[Document]:
+    """Return the conditions for photos with a text that has *word*, or a label that it names."""
+    labels = selection.labels.get(word, ())
+    prefixes = _as_keys([word], picture_text=selection.picture_text)
+    completions = await asyncio.gather(*(_completions(prefix, photos) for prefix in prefixes))
+    is_expanded = max(map(len, completions)) <= MAX_COMPLETIONS  # otherwise search by prefix
+    singular_or_plural = _as_keys(other_numbers(word), picture_text=selection.picture_text)
+    words = [key for keys in completions for key in keys]
     words += singular_or_plural
-    text = {KEYS: _any_of(words if is_expanded else [Regex(f"^{word}"), *singular_or_plural])}
+    text = {
+        KEYS: _any_of(words if is_expanded else [*map(_starting, prefixes), *singular_or_plural])
+    }
     if not labels:
         return [text]
     label = {TAGS: one_or_any(tuple(labels))}
@@ -110,11 +116,24 @@ async def _having(word: str, labels: Sequence[str], photos: Collection) -> list[
     return [{KEYS: {"$in": [*words, *_keys_for(labels)]}}, either]
 
 
+def _as_keys(words: Sequence[str], *, picture_text: bool = True) -> list[str]:
+    return [*words, *map(picture_key, words)] if picture_text else list(words)
+
+
+async def _completions(prefix: str, photos: Collection) -> list[str]:
+    return await distinct_keys(photos, KEYS, prefix, MAX_COMPLETIONS + 1, at_once=KEYS_PER_READ)
+
+
+def _starting(prefix: str) -> Regex[str]:
+    return Regex(f"^{prefix}")
+
+
 def _excluded(words: Sequence[str], selection: Selection) -> Document:
     """Return the condition for photos with all *words*. Expanding a prefix might miss a key."""
     conditions = []
     for word in words:
-        keys = [Regex(f"^{word}"), *other_numbers(word), None]  # None: the photo has no keys yet
+        prefixes = map(_starting, _as_keys([word]))
+        keys = [*prefixes, *_as_keys(other_numbers(word)), None]  # None: the photo has no keys yet
         labels = selection.labels.get(word, ())
         conditions.append({"$or": [{KEYS: {"$in": keys}}, {TAGS: {"$in": labels}}]})
     return {"$and": conditions}

@@ -28,8 +28,8 @@ _UNUSED_STAGE_FIELDS: Final = (
 )
 _UNUSED_DETECT_FACTS: Final = (
     *("faces.score", "faces.landmarks"),
-    *("objects", "rules", "codes", "unsafe", "colours", "sharpness"),
     *("exposure", "perceptual_hash", "dct_hash", "fingerprints", "detectors", "timings_ms"),
+    *("objects", "rules", "codes", "text", "unsafe", "colours", "sharpness"),
 )
 
 SUMMARY_FIELDS: Final[Document] = dict.fromkeys(

@@ -1,13 +1,21 @@
 // Jobs: bulk actions that continue after the page is closed.
 
 import { fetchJson, post } from "./api.js";
-import { asTerms } from "./chosen.js";
+import { asTerms, readChosen } from "./chosen.js";
+import { readsText } from "./presets.js";
 
 const MIN_POLL_MS = 500;
 const MAX_POLL_MS = 5000;
+const MAX_IDS = 10_000; // in a job
 
 /** Start to `delete`, `reprocess` or `archive` chosen photos; return the job. */
-export const beginJob = (action, chosen, options) => post("/jobs", { action, photos: asTerms(chosen), ...options });
+export async function beginJob(action, chosen, options) {
+  // A deletion by words ignores the text in pictures, so it needs the ids of what the gallery shows.
+  const needsIds = action === "delete" && chosen.q && readsText();
+  const shown = needsIds && (await readChosen(chosen, { limit: MAX_IDS + 1 }));
+  const photos = asTerms(shown && shown.length <= MAX_IDS ? shown : chosen);
+  return post("/jobs", { action, photos, ...options });
+}
 
 export const stopJob = (id) => post(`/jobs/${id}`, { state: "stopped" });
 

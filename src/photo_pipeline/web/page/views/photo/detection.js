@@ -1,4 +1,4 @@
-// What detection found: faces, tags, labels, colours and codes.
+// What detection found: faces, tags, labels, colours, codes and text.
 
 import { labelName, t } from "../../parts/text.js";
 import { el, icon } from "../../parts/ui.js";
@@ -62,9 +62,12 @@ export function shows({ detection: found }, node, state) {
     ),
     found.colours?.length > 0 && el("div", { class: "colours" }, found.colours.map(colour)),
     found.codes?.length > 0 && [el("h2", {}, t("photo.codes")), el("ul", { class: "codes" }, found.codes.map(code))],
+    found.text?.length > 0 && [el("h2", {}, t("photo.readText")), el("ul", { class: "codes" }, found.text.map(line))],
   );
 }
 
 /** The uploader has chosen the text of a code, so it never becomes a link. */
 const code = ({ format, text }) =>
   el("li", {}, el("small", {}, format.replaceAll("_", " ").toUpperCase()), " ", el("bdi", {}, text));
+
+const line = ({ text }) => el("li", {}, el("bdi", {}, text));

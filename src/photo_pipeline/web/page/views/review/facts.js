@@ -13,17 +13,18 @@ const NOT_RUN = "detection did not run: ";
 const UNCHECKED = "detection did not check: ";
 const EDITED = "edited after its approval";
 export const NEW_WATERMARK = "its watermark has changed";
-const FLAG_REASONS = /(^|; )(rule|code) (met|found|not checked): .*/s;
 const SIMILAR = /(?:^|; )similar to known picture: (.*)/s;
+const FLAG_REASONS = /(^|; )(rule|code|text) (met|found|not checked): .*/s;
 const VIEW = /\(view: (\w+)\)$/;
 
 const MAX_METADATA_LINES = 8; // lines of the client's metadata
+const MAX_QUOTED_LINES = 3; // for each flag, so that the buttons stay on the screen
 const MAX_REJECTIONS = 3; // of an owner; a link leads to the others
 
 const score = (value) => format("NumberFormat", { minimumFractionDigits: 2, maximumFractionDigits: 2 }).format(value);
 
 /**
- * The reasons for the review: rules and codes, and what the detector of unsafe content found.
+ * The reasons for the review: rules, codes and text, and what the detector of unsafe content found.
  * @param {Api.ReviewItem} item
  */
 export function why(item) {
@@ -39,19 +40,36 @@ export function why(item) {
     el("h2", {}, t("review.why.title")),
     similar && el("p", {}, t("review.why.known", { label: similar[1] })),
     !onlyFlags && !onlySimilar && rating({ ...moderation, reason }, item.thresholds),
-    flags.map((flag) => flagged(flag, item)),
+    flags.filter((flag) => !isUnreadText(flag)).map((flag) => flagged(flag, item)),
+    flags.some(isUnreadText) && el("p", {}, t("review.why.textNotChecked")),
     watermark(item),
     moderation.verdict === "blocked" && el("p", {}, t("review.why.blocked")),
   );
 }
 
+const isUnreadText = (/** @type {Api.Flag} */ { kind, checked }) => kind === "text" && !checked;
+
+/** A line that was read, and the view that shows it if the picture does not. */
+const readLine = ({ text, view = null }) => [
+  el("p", { class: "code-text", dir: "auto" }, text),
+  view && el("p", {}, view.startsWith("logo") ? t("review.why.textInLogo") : t("review.why.textInView", { view })),
+];
+
 /**
- * A rule or code that holds the photo. The text of a code is the uploader's, so it is never a link.
+ * A rule, code or text that holds the photo. What was read is the uploader's, so it is never a link.
  * @param {Api.Flag} flag
  * @param {Api.ReviewItem} item
  */
-function flagged({ kind, name, checked }, { rules = [], codes = [] }) {
+function flagged({ kind, name, checked }, { rules = [], codes = [], text: lines = [] }) {
   if (!checked) return el("p", {}, t(`review.why.${kind}NotChecked`, { name }));
+  if (kind === "text")
+    return [
+      el("p", {}, t(`review.why.text.${name}`)),
+      lines
+        .filter(({ flags }) => flags.includes(name))
+        .slice(0, MAX_QUOTED_LINES)
+        .map(readLine),
+    ];
   if (kind === "code")
     return [
       el("p", {}, t(name.includes("qr") ? "review.why.qrCode" : "review.why.barcode")),
@@ -141,6 +159,7 @@ export function facts(item) {
       known("at", t("review.when", { day: shortDay(at), time: clock(at) })),
       known("folder", item.folder),
       known("labels", shown.length > 0 && listed(shown)),
+      row(t("photo.readText"), item.text?.map(({ text }) => text).join(" · ")),
       ["headline", "caption", "alt_text"].map((name) => written(name, item[name])),
       written("keywords", keywords.length > 0 && keywords.join(", ")),
       known("origin", origin?.ai && t("photo.ai")),

@@ -30,6 +30,17 @@ export function pictureOf({ pictures, whole = {} }, pixels) {
   return apiUrl(pictures[name]);
 }
 
+/** Outline the lines of text that hold the photo. */
+function textBoxes(/** @type {Api.ReviewItem} */ { text: lines = [] }) {
+  const boxes = lines
+    .filter(({ flags, view }) => flags.length > 0 && !view)
+    .map(({ box }) => {
+      const [left, top, width, height] = box.map((share) => `${share * 100}%`);
+      return el("i", { class: "box", size: { left, top, width, height } });
+    });
+  return boxes.length > 0 && el("div", { class: "text-boxes" }, boxes);
+}
+
 // *look* unveils the picture. *changed* is called when it can be judged, or cannot be shown; with true to load it again.
 
 /** Show the picture of *item*, veiled unless *open*. */
@@ -43,7 +54,7 @@ export function viewer(item, open, look, changed) {
     el("b", {}, t("review.show")),
     el("kbd", { "aria-hidden": "true" }, keyName("Space")),
   );
-  const frame = el("div", { class: `picture${open ? "" : " veiled"}` }, image);
+  const frame = el("div", { class: `picture${open ? "" : " veiled"}` }, image, open && textBoxes(item));
   frame.style.setProperty("--ratio", String(item.width / item.height));
   frame.style.setProperty("--natural", `${Math.max(item.width, 720)}px`);
   const zooming = zoom(frame, image, () => pictureOf(item, 2048), whole);

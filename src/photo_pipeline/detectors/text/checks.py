@@ -1,0 +1,161 @@
+"""Check the text of a photo, of its views and of its watermark, and choose the lines to store."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final, NamedTuple
+
+from PIL import Image
+
+from photo_pipeline.detectors.registry import Detections, run_detectors, run_on_view
+from photo_pipeline.detectors.text.patterns import WORD, find_contacts, find_words, normalized
+from photo_pipeline.detectors.text.reader import TEXT, Line, Reading
+from photo_pipeline.domain.moderation import Flag
+from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN
+from photo_pipeline.imaging.views import LOGO_VIEW
+from photo_pipeline.imaging.watermark.lettering import simplified
+
+MAX_LINES: Final = 50  # to store; all lines that were read are checked
+MIN_STORED_SCORE: Final = 0.8
+"""Lines with a lower score are mostly misread, so they are stored only if they raise a flag."""
+MAX_GAP: Final = 3  # characters between two boxes that count as one line
+
+
+class CheckedLine(NamedTuple):
+    """A line, the names of the flags that it raises, and the view that shows it."""
+
+    line: Line
+    flags: list[str]
+    view: str | None = None
+
+
+def add_text(
+    picture: Image.Image,
+    views: Mapping[str, Image.Image],
+    found: Detections,
+    parameters: DetectParameters,
+) -> list[Flag]:
+    """Add the fact ``text`` and its report to *found*, and return the flags for the text."""
+    names = [*parameters.review_text, *([WORD] if parameters.review_words else [])]
+    readings = _read_all(picture, views if names else {}, found)
+    checked = [
+        each._replace(view=view)
+        for view, reading in readings.items()
+        for each in check_lines(reading.lines, parameters)
+    ]
+    has_run = found.facts.pop(TEXT.name, None) is not None
+    if has_run and not parameters.blur_faces:  # a badge or a bib number identifies a person
+        found.facts[TEXT.name] = _lines_to_store(checked, parameters)
+    raised = {name for each in checked for name in each.flags} | _check_watermark(parameters)
+    is_complete = has_run and all(reading.is_complete for reading in readings.values())
+    return [
+        Flag(kind="text", name=name, checked=name in raised)
+        for name in names
+        if name in raised or not is_complete
+    ]
+
+
+def _read_all(
+    picture: Image.Image, views: Mapping[str, Image.Image], found: Detections
+) -> dict[str | None, Reading]:
+    """Read *picture* and then the *views*, until one of them cannot be read completely."""
+    main = run_detectors(picture, {TEXT.name: {}}, (TEXT,))
+    found.facts |= main.facts
+    found.reports |= main.reports
+    found.timings_ms |= main.timings_ms
+    if (reading := main.facts.get(TEXT.name)) is None:
+        return {}
+    readings: dict[str | None, Reading] = {None: reading}
+    for name, view in views.items():
+        reading = run_on_view(view, TEXT, found) if reading.is_complete else None
+        if reading is None:
+            break
+        readings[name] = reading
+    return readings
+
+
+def check_lines(lines: Sequence[Line], parameters: DetectParameters) -> list[CheckedLine]:
+    """Return *lines* in reading order, with their flags."""
+    rows = _rows(lines)
+    ordered = [line for row in rows for line in row]
+    # Each box is also checked alone, because a number beside a phone number would hide it.
+    alone = _flags_by_text([[line.text] for line in ordered], parameters)
+    joined = _flags_by_text([[line.text for line in row] for row in rows], parameters)
+    return [
+        CheckedLine(line, sorted(first | second))
+        for line, first, second in zip(ordered, alone, joined, strict=True)
+    ]
+
+
+def _rows(lines: Sequence[Line]) -> list[list[Line]]:
+    """Group the boxes that continue each other: the model may split a line at a wide space."""
+    rows: list[list[Line]] = []
+    for line in sorted(lines, key=lambda line: line.box[0]):
+        if row := next((row for row in rows if _continues(row[-1], line)), None):
+            row.append(line)
+        else:
+            rows.append([line])
+    return sorted(rows, key=lambda row: row[0].box[1])
+
+
+def _continues(first: Line, second: Line) -> bool:
+    left, top, width, height = first.box
+    next_left, next_top, _, next_height = second.box
+    is_level = top < next_top + next_height / 2 < top + height
+    gap = abs(next_left - left - width)
+    return is_level and gap < MAX_GAP * width / len(first.text)
+
+
+def _flags_by_text(rows: Sequence[Sequence[str]], parameters: DetectParameters) -> list[set[str]]:
+    """Check *rows* as one page, and return the names of the flags for each of their texts."""
+    plain = [list(map(normalized, row)) for row in rows]
+    page = "\n".join(map(" ".join, plain))
+    findings = [each for each in find_contacts(page) if each.name in parameters.review_text]
+    findings += find_words(page, parameters.review_words)
+    flags = []
+    start = 0
+    for text in (text for row in plain for text in row):
+        end = start + len(text)
+        flags.append({each.name for each in findings if each.start < end and start < each.end})
+        start = end + 1
+    return flags
+
+
+def _check_watermark(parameters: DetectParameters) -> set[str]:
+    """Check the users' texts as typed, and as drawn: a watermark drops emoji and a second ©."""
+    typed = parameters.watermark_texts
+    drawn = [simplified(COPYRIGHT_SIGN.sub("", text), ()) for text in typed]
+    rows = [[text] for text in (*typed, *drawn)]
+    return set().union(*_flags_by_text(rows, parameters))
+
+
+def _lines_to_store(
+    checked: Sequence[CheckedLine], parameters: DetectParameters
+) -> list[dict[str, Any]]:
+    """Return at most MAX_LINES in their order. Flagged lines have priority, then tall lines."""
+    lines = list(_worth_storing(checked, parameters))
+    ranked = sorted(lines, key=lambda each: (not each.flags, -each.line.box[3]))
+    stored = []
+    for line, flags, view in sorted(ranked[:MAX_LINES], key=lines.index):
+        optional = {"flags": flags, "view": view}
+        stored.append(line._asdict() | {name: value for name, value in optional.items() if value})
+    return stored
+
+
+def _worth_storing(
+    checked: Sequence[CheckedLine], parameters: DetectParameters
+) -> Iterator[CheckedLine]:
+    """Yield the photo's legible or flagged lines, and the flagged lines that only a view has."""
+    is_cropped = bool(parameters.edit and parameters.edit.crop)
+    known = set()
+    for each in checked:
+        text = each.line.text
+        if each.view is None:
+            is_word = len(text) > 1 or text.isdecimal()  # many shapes look like one letter
+            is_kept = bool(each.flags) or (is_word and each.line.score >= MIN_STORED_SCORE)
+        elif is_cropped and not each.view.startswith(LOGO_VIEW):
+            is_kept = False  # some views, such as a DNG's previews, show what was cropped away
+        else:
+            is_kept = bool(each.flags) and text not in known
+        if is_kept:
+            known.add(text)
+            yield each

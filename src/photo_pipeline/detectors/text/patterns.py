@@ -1,0 +1,109 @@
+"""Find contact details and listed words in text that OCR has read or a user has typed.
+
+Libraries for phone numbers need the country, and validators of URLs and email addresses refuse
+what OCR makes of them, such as a space after a dot. A doubtful match only costs a review.
+"""
+
+import re
+import unicodedata
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from photo_pipeline.domain.search.folding import fold_spelling
+
+WORD: Final = "word"
+
+_LOOKALIKES: Final = str.maketrans(
+    "\u0430\u0441\u0435\u043e\u0440\u0445\u0443\u0456\u0455\u043c\u0442\u03bf"  # Cyrillic, Greek
+    "\u2010\u2012\u2013\u2014\u2212\u00b7\u2022\u3002\u2019",
+    "aceopxyismto-----...'",
+)
+_SPELLED_AT: Final = re.compile(r" ?[(\[] ?(at|arroba) ?[)\]] ?")
+_SPELLED_DOT: Final = re.compile(r" ?[(\[] ?(dot|punto|\.) ?[)\]] ?| (dot|punto) (?=com\b)")
+
+_DAY: Final = r"[0-3]?\d"
+_YEAR: Final = r"(19|20)\d\d"
+_DATE: Final = f"({_YEAR}[./-]{_DAY}[./-]{_DAY}|{_DAY}[./-]{_DAY}[./-]{_YEAR})"
+_OTHER_NUMBERS: Final = (
+    rf"(?<![\d+./-]){_DATE}( ?\d\d:\d\d|(?![./-]?\d))",  # dates
+    r"(?<!\d)\d\d?(:[0-5]\d){1,2}(?!\d)",  # times
+    r"(?<![\d.])\d{1,3}([.,]\d{3})+(,\d\d)? ?[€$£]|[€$£] ?\d{1,3}([.,]\d{2,3})+\b",  # prices
+)
+_COMMON_DOMAINS: Final = "com|net|org|info|biz"
+_DOMAINS: Final = (
+    f"{_COMMON_DOMAINS}|edu|gov|shop|store|online|site|app|dev|xyz|top|club|link|live|vip|io|co|me"
+    "|tv|cc|gg|ly|ai|eu|us|uk|ca|au|nz|ie|de|ch|fr|es|pt|nl|pl|cz|se|dk|fi|ru|ua|tr|cn|jp|kr|br|mx"
+    "|ar|cl|pe|za|it|in|at|be"
+)
+_NETWORKS: Final = "ig|insta|instagram|telegram|tiktok|snap|snapchat|wechat|twitter|discord"
+_NEXT_DIGIT: Final = r"([ ()./_-]{0,3}\d|[ ()-]{0,2}o(?=o*[ -]?\d))"  # OCR confuses 0 and o
+_PHONE_WORDS: Final = "call|tel|telefono|tfno|phone|ph|fax|sms|whatsapp|llama|movil"
+
+_CONTACTS: Final = {
+    "email": (
+        r"[\w.+-]{1,64}@ ?[\w-]{2,63}(\.[\w-]{1,63}){0,4}\.[a-z]{2,}",
+        rf"[\w.+-]{{1,64}} ?@ ?[\w-]{{2,63}} ?[., ] ?({_COMMON_DOMAINS})\b",
+        r"[\w.+-]{1,64} ?@ ?(gmail|hotmail|outlook|yahoo|icloud)[\w.]*",
+    ),
+    "url": (
+        r"(https?:|www ?[.,] ?)\S{4,}",
+        rf"[\w-]{{3,63}}\.({_DOMAINS})\b",
+        r"[\w-]{3,63} ?[.,] ?(com|org)\b(?! [a-z])",
+        r"[a-z]\.[a-z]{2,6}/[\w@+]{3,}",
+    ),
+    "handle": (r"@[a-z_][\w.]{2,}", r"@ ?[a-z\d]+[_.][a-z]\w+", rf"\b({_NETWORKS}) ?: ?\w{{3,}}"),
+    "phone": (
+        rf"\+ ?\d{_NEXT_DIGIT}{{7,14}}",
+        rf"\b({_PHONE_WORDS})\W{{0,3}}\d{_NEXT_DIGIT}{{6,14}}",
+        rf"(?<!\d)00[1-9]{_NEXT_DIGIT}{{8,13}}",
+        r"(?<![\d-])\d{3}[).-] ?\d{3}[.-]\d{4}(?!\d)",
+        # 9 to 12 digits. Product codes and card numbers have more.
+        rf"(?<!\d)(?<!\d[ .-])\d{_NEXT_DIGIT}{{8,11}}(?![ .-]?\d)",
+    ),
+}
+_PATTERNS: Final = {name: re.compile("|".join(each)) for name, each in _CONTACTS.items()}
+_NOT_PHONES: Final = re.compile("|".join(_OTHER_NUMBERS))
+
+_SPACED: Final = r"[^\W_\u0e00-\u0eff\u3000-\u9fff]"
+"""Matches a digit, or a letter of a script that has spaces between its words."""
+
+
+class Finding(NamedTuple):
+    """The *name* of a flag, and the part of the text that raises it."""
+
+    name: str
+    start: int
+    end: int
+
+
+def normalized(text: str) -> str:
+    """Return one line of *text* without case, accents, invisible characters and easy disguises."""
+    visible = "".join(each for each in text if unicodedata.category(each) != "Cf")
+    plain = " ".join(fold_spelling(visible).translate(_LOOKALIKES).split())
+    return _SPELLED_DOT.sub(".", _SPELLED_AT.sub("@", plain))
+
+
+def find_contacts(text: str) -> Iterator[Finding]:
+    """Yield the contact details in a ``normalized`` *text*. None of them spans a line break."""
+    without_emails = _blanked(_PATTERNS["email"], text)  # their parts look like URLs and handles
+    searched = {"email": text, "phone": _blanked(_NOT_PHONES, text)}
+    for name, pattern in _PATTERNS.items():
+        for match in pattern.finditer(searched.get(name, without_emails)):
+            yield Finding(name, *match.span())
+
+
+def _blanked(pattern: re.Pattern[str], text: str) -> str:
+    return pattern.sub(lambda match: "\n" * len(match[0]), text)
+
+
+def find_words(text: str, phrases: Sequence[str]) -> Iterator[Finding]:
+    """Yield the *phrases* that a ``normalized`` *text* has as whole words, even across lines."""
+    for phrase in filter(None, map(normalized, phrases)):
+        words = map(re.escape, phrase.split())
+        for match in re.finditer(r"[\W_]{0,3}".join(words), text):  # OCR may drop a space
+            if not any(_is_inside_word(text, index) for index in match.span()):
+                yield Finding(WORD, *match.span())
+
+
+def _is_inside_word(text: str, index: int) -> bool:
+    return index > 0 and re.fullmatch(_SPACED * 2, text[index - 1 : index + 1]) is not None

@@ -1,0 +1,78 @@
+"""Turn the OCR model's map of text probabilities into a rotated rectangle for each line.
+
+PaddleOCR does this with OpenCV and two geometry libraries, which would add 170 MB.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
+
+from photo_pipeline.detectors.inference.session import Array
+
+Corners = NDArray[np.float64]
+"""The x and y of a line's top left, bottom left, bottom right and top right corner."""
+_Run = tuple[int, int, int]  # adjacent pixels in a row: y, the first x, and the x after the last
+
+MIN_PIXEL_SCORE: Final = 0.25
+MIN_REGION_SCORE: Final = 0.5
+MIN_SIDE: Final = 2  # pixels
+EXPANSION: Final = 1.6
+"""The model marks only the core of a line. The margin is this multiple of area / perimeter."""
+
+_ANGLES: Final = np.radians(np.arange(-45, 45, 0.5))
+_ROTATIONS: Final = np.array([[[np.cos(a), np.sin(a)], [-np.sin(a), np.cos(a)]] for a in _ANGLES])
+
+
+def line_corners(scores: Array) -> Iterator[Corners]:
+    """Yield the lines in the map *scores*, the largest first."""
+    regions = _connected_regions(scores > MIN_PIXEL_SCORE)
+    regions.sort(key=lambda runs: sum(end - start for _, start, end in runs), reverse=True)
+    for runs in regions:
+        score = np.concatenate([scores[y, start:end] for y, start, end in runs]).mean()
+        if score < MIN_REGION_SCORE:
+            continue
+        if (corners := _rectangle(runs)) is not None:
+            yield corners
+
+
+def _connected_regions(mask: NDArray[np.bool_]) -> list[list[_Run]]:
+    """Group the runs of *mask* that touch each other, by union-find."""
+    ys, xs = np.nonzero(np.diff(mask, axis=1, prepend=False, append=False))
+    runs = list(zip(ys[::2].tolist(), xs[::2].tolist(), xs[1::2].tolist(), strict=True))
+    parents = list(range(len(runs)))
+
+    def root(index: int) -> int:
+        while parents[index] != index:
+            parents[index] = parents[parents[index]]
+            index = parents[index]
+        return index
+
+    labels = np.full((len(mask) + 1, mask.shape[1]), -1, np.int32)  # row y has the runs above y
+    for index, (y, start, end) in enumerate(runs):
+        labels[y + 1, start:end] = index
+        for above in set(labels[y, max(0, start - 1) : end + 1].tolist()) - {-1}:
+            parents[root(above)] = root(index)
+    regions = defaultdict(list)
+    for index, run in enumerate(runs):
+        regions[root(index)].append(run)
+    return list(regions.values())
+
+
+def _rectangle(runs: list[_Run]) -> Corners | None:
+    """Return the smallest rectangle around *runs* with its margin, or None for a speck."""
+    ends = np.array([(x, y) for y, start, end in runs for x in (start, end - 1)]) + 0.5
+    rotated = _ROTATIONS @ ends.T
+    lows, highs = rotated.min(axis=2), rotated.max(axis=2)
+    best = (highs - lows).prod(axis=1).argmin()
+    width, height = highs[best] - lows[best]
+    if min(width, height) < MIN_SIDE:
+        return None
+    margin = EXPANSION * width * height / (2 * (width + height)) + 0.5
+    left, top = lows[best] - margin
+    right, bottom = highs[best] + margin
+    upright = np.array([(left, top), (left, bottom), (right, bottom), (right, top)])
+    corners: Corners = upright @ _ROTATIONS[best]
+    return corners

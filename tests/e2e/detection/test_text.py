@@ -1,0 +1,169 @@
+"""Text in pictures holds photos, is found, and is forgotten with its picture."""
+
+import asyncio
+from pathlib import Path
+from typing import Any
+
+import pymongo
+import pytest
+from playwright.async_api import Page, expect
+
+from photo_pipeline.client import Client
+from released.releases import source_of
+from support.notices import PHONE, notice
+from support.ocr_model import ocr_model_folder
+from support.servers.processes import Fleet, Space
+from support.waiting import until
+
+PRESETS = """\
+[listings]
+gate = "block"
+resize = { sizes = [320] }
+watermark = { text = "example.com {creator}" }
+detect = { detectors = ["unsafe"], review = 1.0, block = 1.0, review_text = ["phone", "url"] }
+
+[blurred]
+resize = { sizes = [320] }
+watermark = false
+detect = { detectors = ["faces"], blur_faces = ["320"], read_text = true }
+"""
+ROLES = "api,resize,watermark,detect,reconcile"
+FLAG = {"kind": "text", "name": "phone", "checked": True}
+
+
+@pytest.fixture
+def environment(tmp_path: Path) -> dict[str, str]:
+    presets = tmp_path / "presets.toml"
+    presets.write_text(PRESETS)
+    return {"PHOTO_PRESETS_FILE": str(presets), "PHOTO_OCR_MODEL": str(ocr_model_folder())}
+
+
+def _file(folder: Path, *lines: str) -> Path:
+    notice(*lines).convert("RGB").save(folder / "notice.png")
+    return folder / "notice.png"
+
+
+async def _upload(client: Client, file: Path, **fields: Any) -> Any:
+    uploaded = await client.upload(file, preset="listings", **fields)
+    return await client.wait(uploaded.id)
+
+
+async def _found(client: Client, words: str) -> set[str]:
+    return {photo.id async for photo in client.photos(q=words)}
+
+
+async def _job_size(client: Client, action: str, words: str) -> int:
+    body = {"action": action, "photos": {"q": words}, "begins_in_s": 300}
+    return (await client.call("POST", "jobs", body=body))["total"]
+
+
+def _is_stored(space: Space, word: str) -> bool:
+    with pymongo.MongoClient(space.environment["PHOTO_MONGO_URL"]) as mongo:
+        return word in str(list(mongo.get_default_database().photos.find())).lower()
+
+
+async def test_text_is_checked_found_and_forgotten(
+    fleet: Fleet, space: Space, environment: dict[str, str], tmp_path: Path
+) -> None:
+    api = await fleet.start_api(ROLES, environment=environment)
+    client = Client(api.url)
+    held = await _upload(client, _file(tmp_path, "Bakery", PHONE))
+    document = await fleet.status(api, held.id)
+    assert (held.moderation.verdict, held.moderation.reason) == ("review", "text found: phone")
+    assert document["moderation"]["flags"] == document["detection"]["flags"] == [FLAG]
+
+    # The operator's own URL in the watermark holds nothing, but a user's phone number does.
+    file = _file(tmp_path, "Runner 4711", "Harbour")
+    signed = await _upload(client, file, creator=PHONE)
+    assert signed.moderation.reason == "text found: phone"
+    await client.delete(signed.id)
+    photo = await _upload(client, file, creator="Ada")
+    assert photo.moderation.verdict == "passed"
+
+    for words in ("4711", "harb", "runners ada", "notice -bakery"):
+        assert await _found(client, words) == {photo.id}, words
+    assert await _job_size(client, "reprocess", "4711") == 1
+    assert await _job_size(client, "delete", "4711") == 0
+    assert await _job_size(client, "delete", "notice -bakery") == 1
+
+    await client.update(photo.id, edit={"crop": [0, 0, 1, 0.5]}, creator=PHONE)
+    assert not _is_stored(space, "harbour")
+    assert (await client.wait(photo.id)).moderation.reason == "text found: phone"
+    assert (_is_stored(space, "runner"), _is_stored(space, "harbour")) == (True, False)
+
+    await client.replace(photo.id, _file(tmp_path, "Museum"))
+    await client.wait(photo.id)
+    assert await _found(client, "museum") == {photo.id}
+    assert not _is_stored(space, "runner")
+
+    await client.reprocess(photo.id, preset="blurred")
+    assert not _is_stored(space, "museum")
+    assert (await client.wait(photo.id)).status == "done"
+    assert not _is_stored(space, "museum")
+
+
+async def test_web_ui_shows_the_text_and_deletes_what_it_has_found(
+    fleet: Fleet, page: Page, environment: dict[str, str], tmp_path: Path
+) -> None:
+    api = await fleet.start_api(ROLES, environment=environment)
+    await _upload(Client(api.url), _file(tmp_path, "<b>Bakery</b>", "www.example.org"))
+    await page.goto(f"{api.url}/#/review")
+    await expect(page.locator(".why")).to_contain_text("It contains a web address.")
+    await expect(page.locator(".why .code-text")).to_have_text("www.example.org")
+    await expect(page.locator(".known")).to_contain_text("<b>Bakery</b>")
+    await expect(page.locator(".why a, .text-boxes")).to_have_count(0)
+    await page.get_by_role("button", name="Show the picture").click()
+    box = await page.locator(".text-boxes .box").bounding_box()
+    picture = await page.locator(".picture img").bounding_box()
+    assert (box["y"] - picture["y"]) / picture["height"] == pytest.approx(0.62, abs=0.1)
+
+    await page.goto(f"{api.url}/#/photos?q=bakery")
+    await expect(page.locator(".tile")).to_have_count(1)
+    for key in ("Control+a", "Control+a", "Delete"):  # the second press selects by the search
+        await page.keyboard.press(key)
+
+    async def job_sizes() -> list[int]:
+        jobs = await Client(api.url).call("GET", "jobs")
+        return [job["total"] for job in jobs["items"]]
+
+    assert await until(job_sizes) == [1]
+
+
+@pytest.mark.usefixtures("photos_in_files")
+async def test_release_0_4_reads_held_photos_and_passes_none(
+    fleet: Fleet, space: Space, environment: dict[str, str], tmp_path: Path
+) -> None:
+    (tmp_path / "released").mkdir()
+    released = source_of("91d38d4", tmp_path / "released")
+    archive = tmp_path / "archive"
+    archiving = {"PHOTO_ARCHIVE_URL": archive.as_uri()}
+    old_api, new_api, worker = await asyncio.gather(
+        fleet.start_api("api,resize,watermark,archive", source=released, environment=archiving),
+        fleet.start_api(environment=environment),
+        fleet.start("detect", environment=environment),
+    )
+    old, new = Client(old_api.url), Client(new_api.url)
+    file = _file(tmp_path, "Bakery", PHONE)
+    found = await _upload(new, file)
+    assert await worker.terminate() == 0
+
+    worker = await fleet.start("detect", environment={"PHOTO_OCR_MODEL": str(tmp_path)})  # no model
+    unchecked = await _upload(new, file)
+    assert unchecked.moderation.reason.startswith("text not checked: phone, url (")
+    assert await worker.terminate() == 0
+
+    await until(lambda: len(list(archive.glob("**/status.json"))) == 2)
+    assert len((await old.call("GET", "review"))["items"]) == 2
+    for photo in (found, unchecked):
+        for verdict in ("approve", "undecided"):  # the old API then judges the stored facts
+            await old.call("POST", "review", photo.id, body={"verdict": verdict})
+        moderation = (await new.status(photo.id)).moderation
+        assert (moderation.verdict, moderation.flags) == ("review", photo.moderation.flags)
+    assert await _found(new, "bakery") == {found.id}
+    assert await _job_size(old, "delete", "bakery") == 0
+    await old.delete(found.id)
+    assert not _is_stored(space, "bakery")
+
+    await fleet.start("detect", source=released)
+    refused = await _upload(new, file)
+    assert (refused.status, refused.moderation.verdict) == ("failed", "pending")
