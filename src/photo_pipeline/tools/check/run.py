@@ -55,12 +55,7 @@ def checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Chec
     yield "MongoDB", partial(check_mongodb, settings.store)
     yield "storage", partial(check_storage, settings)
     if "api" in roles:
-        if settings.http.picture_delivery == "redirect":
-            yield "pictures", partial(check_redirects, settings.store)
-        yield "presets", partial(processing.check_presets, settings)
-        if settings.http.refused_formats:
-            yield "formats", partial(processing.check_formats, settings.http)
-        yield "access", partial(check_access, settings)
+        yield from _api_checks(settings)
     elif insecure_defaults(settings, roles):
         yield "probes", partial(check_probes, settings)
     if stages := [role for role in roles if role in stage_names()]:
@@ -76,6 +71,15 @@ def checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Chec
     yield from _subscriber_checks(roles, settings)
     if "notify" in roles and settings.notify.purge_urls:
         yield "purges", partial(check_purges, settings.notify)
+
+
+def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
+    if settings.http.picture_delivery == "redirect":
+        yield "pictures", partial(check_redirects, settings.store)
+    yield "presets", partial(processing.check_presets, settings)
+    if settings.http.refused_formats:
+        yield "formats", partial(processing.check_formats, settings.http)
+    yield "access", partial(check_access, settings)
 
 
 def _model_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
