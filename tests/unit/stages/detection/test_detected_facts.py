@@ -256,6 +256,7 @@ def shape(value: Any) -> Any:
 @pytest.mark.usefixtures("understanding")
 def test_the_example_in_the_api_contract_has_the_shape_of_real_facts() -> None:
     real = detect({"1280": rendition("photographer-gray.jpg")}, DetectParameters()).recorded
+    del real["fingerprints"]  # status documents omit them
     none: dict[str, Any] = {"groups": [], "faces": []}  # the example shows dogs
     assert shape({**DETECTION, **none}) == shape({**real, **none})
     (group,) = facts("cat-small.jpg")["groups"]
