@@ -68,7 +68,7 @@ _SPACED: Final = r"[^\W_\u0e00-\u0eff\u3000-\u9fff]"
 """Matches a digit, or a letter of a script that has spaces between its words."""
 
 
-class Finding(NamedTuple):
+class TextMatch(NamedTuple):
     """The *name* of a flag, and the part of the text that raises it."""
 
     name: str
@@ -83,26 +83,26 @@ def normalized(text: str) -> str:
     return _SPELLED_DOT.sub(".", _SPELLED_AT.sub("@", plain))
 
 
-def find_contacts(text: str) -> Iterator[Finding]:
+def find_contacts(text: str) -> Iterator[TextMatch]:
     """Yield the contact details in a ``normalized`` *text*. None of them spans a line break."""
     without_emails = _blanked(_PATTERNS["email"], text)  # their parts look like URLs and handles
     searched = {"email": text, "phone": _blanked(_NOT_PHONES, text)}
     for name, pattern in _PATTERNS.items():
         for match in pattern.finditer(searched.get(name, without_emails)):
-            yield Finding(name, *match.span())
+            yield TextMatch(name, *match.span())
 
 
 def _blanked(pattern: re.Pattern[str], text: str) -> str:
     return pattern.sub(lambda match: "\n" * len(match[0]), text)
 
 
-def find_words(text: str, phrases: Sequence[str]) -> Iterator[Finding]:
+def find_words(text: str, phrases: Sequence[str]) -> Iterator[TextMatch]:
     """Yield the *phrases* that a ``normalized`` *text* has as whole words, even across lines."""
     for phrase in filter(None, map(normalized, phrases)):
         words = map(re.escape, phrase.split())
         for match in re.finditer(r"[\W_]{0,3}".join(words), text):  # OCR may drop a space
             if not any(_is_inside_word(text, index) for index in match.span()):
-                yield Finding(WORD, *match.span())
+                yield TextMatch(WORD, *match.span())
 
 
 def _is_inside_word(text: str, index: int) -> bool:

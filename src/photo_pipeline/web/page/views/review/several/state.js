@@ -8,8 +8,12 @@ const MAX_PHOTOS = 20;
 const MAX_PAGES = 10; // of the queue, to find harmless photos
 
 /** Unsafe, blocklisted, animated and unchecked photos, and new watermarks, must be reviewed one by one. */
-const isHarmless = ({ moderation: { verdict, band, score, reason } }) =>
-  verdict === "review" && score !== null && !["block", "ok"].includes(band) && !reason?.startsWith(NEW_WATERMARK);
+const isHarmless = ({ moderation: { verdict, band, score, reason, flags = [] } }) =>
+  verdict === "review" &&
+  score !== null &&
+  !["block", "ok"].includes(band) &&
+  !reason?.startsWith(NEW_WATERMARK) &&
+  !flags.some(({ kind }) => kind === "text"); // a tile shows neither small text nor the watermark
 
 const setAside = new Set(); // ids; it outlives the view
 
