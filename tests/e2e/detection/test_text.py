@@ -80,6 +80,7 @@ async def test_text_is_checked_found_and_forgotten(
     photo = await _upload(client, file, creator="Ada")
     assert photo.moderation.verdict == "passed"
 
+    await until(lambda: _found(client, "notice"))  # reconcile has built the index
     for words in ("4711", "harb", "runners ada", "notice -bakery"):
         assert await _found(client, words) == {photo.id}, words
     assert await _job_size(client, "reprocess", "4711") == 1
@@ -117,6 +118,7 @@ async def test_web_ui_shows_the_text_and_deletes_what_it_has_found(
     picture = await page.locator(".picture img").bounding_box()
     assert (box["y"] - picture["y"]) / picture["height"] == pytest.approx(0.62, abs=0.1)
 
+    await until(lambda: _found(Client(api.url), "bakery"))  # reconcile has built the index
     await page.goto(f"{api.url}/#/photos?q=bakery")
     await expect(page.locator(".tile")).to_have_count(1)
     for key in ("Control+a", "Control+a", "Delete"):  # the second press selects by the search
@@ -139,7 +141,7 @@ async def test_release_0_4_reads_held_photos_and_passes_none(
     archiving = {"PHOTO_ARCHIVE_URL": archive.as_uri()}
     old_api, new_api, worker = await asyncio.gather(
         fleet.start_api("api,resize,watermark,archive", source=released, environment=archiving),
-        fleet.start_api(environment=environment),
+        fleet.start_api("api,reconcile", environment=environment),
         fleet.start("detect", environment=environment),
     )
     old, new = Client(old_api.url), Client(new_api.url)
@@ -152,14 +154,16 @@ async def test_release_0_4_reads_held_photos_and_passes_none(
     assert unchecked.moderation.reason.startswith("text not checked: phone, url (")
     assert await worker.terminate() == 0
 
-    await until(lambda: len(list(archive.glob("**/status.json"))) == 2)
     assert len((await old.call("GET", "review"))["items"]) == 2
     for photo in (found, unchecked):
-        for verdict in ("approve", "undecided"):  # the old API then judges the stored facts
-            await old.call("POST", "review", photo.id, body={"verdict": verdict})
+        await new.call("POST", "review", photo.id, body={"verdict": "approve", "by": "ada"})
+    await until(lambda: len(list(archive.glob("**/status.json"))) == 2)  # from events with flags
+    for photo in (found, unchecked):
+        # The old API now judges the stored facts itself.
+        await old.call("POST", "review", photo.id, body={"verdict": "undecided", "by": "ada"})
         moderation = (await new.status(photo.id)).moderation
         assert (moderation.verdict, moderation.flags) == ("review", photo.moderation.flags)
-    assert await _found(new, "bakery") == {found.id}
+    assert await until(lambda: _found(new, "bakery")) == {found.id}
     assert await _job_size(old, "delete", "bakery") == 0
     await old.delete(found.id)
     assert not _is_stored(space, "bakery")

@@ -285,3 +285,25 @@ async def test_index_follows_the_allowed_labels(
     assert len(await find(photos, tag="rifle")) == 2
     assert await scan() == [2, 1, 0, None]  # the unfinished scan starts again
     assert await find(photos, "rifle") == await find(photos, tag="rifle") == []
+
+
+async def test_text_in_the_picture_is_found_unless_it_is_ignored(photos: Photos) -> None:
+    await done(photos, await insert(photos, "a.jpg"), DETECT, {"text": [{"text": "Bakery 4711"}]})
+    assert await find(photos, "bakeries 47") == ["a.jpg"]
+    assert await find(photos, "4711", picture_text=False) == []
+    assert await find(photos, "jpg", excluded=(("4711",),), picture_text=False) == []
+
+
+async def test_text_in_the_picture_is_selected_before_and_after_reindexing(
+    database: Database,
+) -> None:
+    photos = MongoPhotos(database)
+    await photos.ensure_indexes()
+    photo = await insert(photos, "a.jpg")
+    await done(photos, photo, DETECT, {"text": [{"text": "4711"}], "tags": []})
+    await database["photos"].update_many({}, {"$unset": {"found_by": ""}})
+    for picture_text, expected in ((True, [photo.id]), (False, [])):
+        selection = Selection(statuses=NOT_DELETED, words=("4711",), picture_text=picture_text)
+        assert [each async for some in photos.ids(selection) for each in some] == expected
+    await MongoSearchKeys(database).add_missing()
+    assert await find(photos, "4711") == ["a.jpg"]

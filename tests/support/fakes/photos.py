@@ -11,7 +11,7 @@ from typing import Any
 from photo_pipeline.domain.changes import Change, PurgeCause
 from photo_pipeline.domain.moderation import WAITING, Verdict
 from photo_pipeline.domain.photo import Photo, Position, Replacement, utc_now
-from photo_pipeline.domain.search.index_keys import keys_of
+from photo_pipeline.domain.search.index_keys import keys_of, picture_key
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.search.terms import NEAR, SearchTerms, hamming
 from photo_pipeline.domain.search.words import has_word
@@ -462,11 +462,12 @@ def _has_keys(photo: Photo, selection: Selection) -> bool:
     versions = selection.outdated
     name = photo.preset.name
 
-    def has(words: Sequence[str]) -> bool:
-        return all(has_word(w, keys) or tags & set(selection.labels.get(w, ())) for w in words)
+    def has(words: Sequence[str], *, picture_text: bool = True) -> bool:
+        own = {key.removeprefix(picture_key("")) for key in keys} if picture_text else keys
+        return all(has_word(w, own) or tags & set(selection.labels.get(w, ())) for w in words)
 
     return (
-        has(selection.words)
+        has(selection.words, picture_text=selection.picture_text)
         and not any(map(has, selection.excluded))
         and all(keys & set(values) for values in selection.keys)
         and (versions is None or versions.get(name, photo.preset.version) != photo.preset.version)

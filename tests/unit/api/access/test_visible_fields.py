@@ -44,6 +44,7 @@ HIDDEN = {
 HIDDEN_FACTS = {
     "detect": "unsafe rules flags detectors extra_tags_missing",
     "detect.views": "unsafe",
+    "detect.text": "score flags",
 }
 
 
