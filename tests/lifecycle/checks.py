@@ -10,6 +10,7 @@ from lifecycle.model import (
     CROP,
     EDITS,
     FIXED_CREATOR,
+    LISTED_WORD,
     MODERATOR,
     OPERATOR,
     ORIGINAL,
@@ -22,7 +23,7 @@ from lifecycle.model import (
     Upload,
 )
 from lifecycle.outside import Response
-from lifecycle.pictures import read_crop, read_quadrants
+from lifecycle.pictures import SIGN, read_crop, read_quadrants
 from lifecycle.service import Service
 from support.tus import VERSION
 
@@ -65,7 +66,20 @@ class Checks:
             others = self._turns.sample(others, SAMPLED_REQUESTS)
         self.requests(photo, [(VISITOR, url) for url in listed or public] + others)
         self._version(photo, document)
+        self._text(photo, document)
         return document
+
+    def _text(self, photo: Photo, document: dict[str, Any]) -> None:
+        """Check that text, search keys and flags belong to the current picture and watermark."""
+        detection = document["detection"] or {}
+        lines = [line["text"].upper() for line in detection.get("text", ())]
+        is_stored = any(SIGN in line for line in lines)
+        assert photo.may_have_text or not is_stored, f"the text of {photo} remains"
+        url = f"/photos?q={SIGN}&id={photo.id}&status={document['status']}"
+        is_found = bool(self.service.call(BACK_END, "GET", url)["items"])
+        assert is_found == is_stored, f"the search keys of {photo} differ from {lines}"
+        if photo.drawn == LISTED_WORD and not photo.deleted:
+            assert {"kind": "text", "name": "word", "checked": True} in detection["flags"], photo
 
     def _version(self, photo: Photo, document: dict[str, Any]) -> None:
         """Check that ``picture_version`` changes with the pictures, and only with them."""

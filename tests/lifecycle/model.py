@@ -24,6 +24,7 @@ MIRRORED_HASH = "bbf4d8fb0c550628"
 RELEASED = frozenset({None, "passed", "approved"})
 WAITING = frozenset({"review", "blocked"})
 CREATORS = ("X", "Y")  # short enough for the watermark of a tiny picture
+LISTED_WORD = "Y"  # the preset `credited` flags it
 FIXED_CREATOR, UNKNOWN = "Z", "unknown"
 
 
@@ -32,6 +33,7 @@ class Preset(NamedTuple):
     signed: bool = False
     watermarked: bool = False  # and the pictures without a watermark are withheld
     credited: bool = False  # the watermark shows the creator
+    reads_text: bool = False
 
 
 STRICTEST = "strictest"
@@ -39,9 +41,9 @@ PRESETS = {
     "public": Preset(),
     "signed": Preset(signed=True),
     "proofs": Preset(watermarked=True),
-    "screened": Preset(detected="passed"),
+    "screened": Preset(detected="passed", reads_text=True),
     "moderated": Preset(detected="review"),
-    "credited": Preset(detected="review", watermarked=True, credited=True),
+    "credited": Preset(detected="review", watermarked=True, credited=True, reads_text=True),
     STRICTEST: Preset(detected="review", signed=True, watermarked=True),
 }
 
@@ -145,6 +147,12 @@ class Photo:
         """The sizes and corners that CROP may have, wherever the focal point is."""
         top, bottom = self.quadrants(CROP)[:2], self.quadrants(CROP)[2:]
         return {(EDITS[self.edit].crop_size, each) for each in (top * 2, top + bottom, bottom * 2)}
+
+    @property
+    def may_have_text(self) -> bool:
+        """Whether the text of its sign may be stored and found."""
+        is_visible = self.file.has_sign and not self.cropped and not self.deleted
+        return is_visible and self.rules.reads_text
 
     def shows_status(self, caller: str) -> bool:
         return caller in (BACK_END, OPERATOR, self.owner)

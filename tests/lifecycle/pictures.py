@@ -7,10 +7,11 @@ from hashlib import sha256
 from itertools import permutations
 from typing import NamedTuple
 
-from PIL import Image, ImageChops
+from PIL import Image, ImageChops, ImageDraw
 
 SIDE = 64
 BLOCK = 8
+SIGN = "SALE"
 COLOURS = {"R": (170, 90, 90), "G": (70, 150, 70), "B": (100, 100, 200), "Y": (130, 130, 40)}
 """The colours of the quadrants. They are about equally bright."""
 LAYOUTS = ["".join(layout) for layout in permutations(COLOURS)]
@@ -25,6 +26,11 @@ class File(NamedTuple):
     def layout(self) -> str:
         """The colours of the quadrants, in reading order."""
         return LAYOUTS[7 * self.seed % len(LAYOUTS)]
+
+    @property
+    def has_sign(self) -> bool:
+        """Whether SIGN is written in the bottom right quadrant, which every crop removes."""
+        return self.seed > 0 and self.seed % 2 == 1
 
     @property
     def data(self) -> bytes:
@@ -45,6 +51,8 @@ def _make_picture(seed: int, layout: str) -> bytes:
             shade = shades.randint(-30, 30)
             box = (left, top, left + BLOCK, top + BLOCK)
             picture.paste(tuple(value + shade for value in colour), box)
+    if File(seed).has_sign:
+        ImageDraw.Draw(picture).text((47, 48), SIGN, "white", anchor="mm", font_size=11)
     # Without grain it would count as a graphic, which is padded instead of cropped.
     grain = Image.frombytes("L", picture.size, bytes(shades.choices(range(24), k=SIDE * SIDE)))
     file = io.BytesIO()

@@ -43,6 +43,7 @@ from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.tools.verify.run import verify
 from photo_pipeline.worker.on_demand import Sizes
 from support.models import USUAL_NSFW_MODEL
+from support.ocr_model import ocr_model_folder
 from support.servers.processes import Space
 from support.waiting import DEADLINE_S
 
@@ -110,6 +111,7 @@ class Service:
             "PHOTO_API_KEYS": ";".join(f"{name} {SCOPES[name]} {hashes[name]}" for name in SCOPES),
             "PHOTO_ARCHIVE_URL": self.archive.as_uri(),
             "PHOTO_GATED_MAX_AGE_S": "3600",
+            "PHOTO_OCR_MODEL": str(ocr_model_folder()),
             "PHOTO_PRESETS_FILE": str(Path(__file__).with_name("presets.toml")),
             "PHOTO_PURGE_URLS": f"{outside}/purge",
             "PHOTO_SIGNING_SECRETS": "a-secret-for-signed-urls",

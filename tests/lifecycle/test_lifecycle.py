@@ -23,6 +23,7 @@ from hypothesis.stateful import run_state_machine_as_test
 
 from lifecycle.machine import PhotoLife
 from lifecycle.model import BACK_END, OPERATOR, VISITOR, WAITING
+from lifecycle.pictures import SIGN
 from lifecycle.service import Service
 from photo_pipeline.storage.blobs import _SIZES, rendition_key
 
@@ -139,6 +140,16 @@ def test_a_new_text_in_the_watermark_needs_another_approval(life):
     life.approve(number=2)
     life.sign(number=2, caller="owner", creator="Y", moves_focus=True)
     assert life.pick(2).verdict == "review"
+
+
+def test_text_that_was_cropped_away_stays_forgotten_after_a_restore(life):
+    life.upload(owner=0, with_token=True, preset="screened")
+    own, others = (life.service.call(each, "GET", f"/photos?q={SIGN}") for each in life.owners)
+    assert (len(own["items"]), others["items"]) == (1, [])
+    life.back_up(delete=True)
+    life.edit(number=2, caller="owner", edit="left half")
+    life.restore()
+    life.finish()
 
 
 def test_an_owner_cannot_swap_the_picture_before_its_approval(life):
