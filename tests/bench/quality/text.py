@@ -69,8 +69,8 @@ def measure(photos: Path) -> list[Row]:
             held += 1
             lines = [line["text"] for line in facts.text if "flags" in line]
             print(f"held: {path.name}, {lines or 'too much text'}", file=sys.stderr)
-    name = f"contact details in {len(FONTS)} fonts"
-    missed = "small translucent text, script fonts"
+    name = f"Text: contact details in {len(FONTS)} fonts"
+    missed = "some translucent or small text"
     return [Row(name, share(found, len(looks)), share(held, len(paths)), missed)]
 
 
