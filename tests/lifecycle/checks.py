@@ -1,6 +1,7 @@
 """Compare the service with the model."""
 
 import random
+import re
 from typing import Any, NamedTuple
 
 from lifecycle.model import (
@@ -73,7 +74,7 @@ class Checks:
         """Check that text, search keys and flags belong to the current picture and watermark."""
         detection = document["detection"] or {}
         lines = [line["text"].upper() for line in detection.get("text", ())]
-        is_stored = any(SIGN in line for line in lines)
+        is_stored = any(re.search(f"(?<![A-Z]){SIGN}", line) for line in lines)
         assert photo.may_have_text or not is_stored, f"the text of {photo} remains"
         url = f"/photos?q={SIGN}&id={photo.id}&status={document['status']}"
         is_found = bool(self.service.call(BACK_END, "GET", url)["items"])
