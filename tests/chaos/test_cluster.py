@@ -126,7 +126,6 @@ async def cluster_4(tmp_path: Path) -> AsyncIterator[EmbeddedCluster]:
         await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))
 
 
-@pytest.mark.timeout(400)
 async def test_processing_resumes_while_the_leader_is_frozen(
     cluster_4: EmbeddedCluster, tmp_path: Path
 ) -> None:

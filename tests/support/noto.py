@@ -6,10 +6,14 @@ from contextlib import contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
+import pytest
+
 from photo_pipeline.imaging.watermark import font_files
 
 FONTS = Path(__file__).with_name("fonts")
 URDU, HINDI, THAI = "عائشہ خان", "प्रिया शर्मा", "สมศักดิ์ น้ำใจ"
+NEEDS_FRIBIDI = pytest.mark.slow
+"""Joined and right-to-left scripts need a library that only ``make test-system`` installs."""
 
 
 def font_file(script: str) -> Path:

@@ -16,7 +16,7 @@ from support.servers.processes import Fleet, RoleProcess
 
 SEED = "20250601"
 EXAMPLES = "40"  # for each operation
-LIMIT_S = 240
+LIMIT_S = 900  # against hangs: a run needs about a minute of CPU time, and shares its core
 PAUSE = "/queues/{stage}"
 
 COMMAND = """

@@ -250,7 +250,6 @@ async def test_troubleshooting(reader: Reader, space: Space, tmp_path: Path) -> 
     assert '{"stage":"resize","ready":0,"consumers":1,"paused":false}' in output
 
 
-@pytest.mark.timeout(600)
 async def test_installation(reader: Reader, tmp_path: Path) -> None:
     shutil.copytree(ROOT / "src", tmp_path / "src")
     for name in ("pyproject.toml", "README.md", "LICENSE"):

@@ -200,7 +200,8 @@ async def repeat(request: Callable[[int], Awaitable[int]]) -> Counter[int]:
     return statuses
 
 
-@pytest.mark.timeout(1800)
+@pytest.mark.long  # over 30,000 requests
+@pytest.mark.timeout(3600)
 async def test_repeated_requests_stay_within_the_limits(space: Space, tmp_path: Path) -> None:
     presets, archive = tmp_path / "presets.toml", tmp_path / "archive"
     presets.write_text(PRESETS)

@@ -5,7 +5,6 @@ from pathlib import Path
 from typing import Any
 
 import aio_pika
-import pytest
 from PIL import Image
 
 from support.broken_resize import break_resize
@@ -50,7 +49,6 @@ async def _command(api: RoleProcess, *arguments: str) -> tuple[int, str, str]:
     return await run_command("dead", *arguments, "--url", api.url)
 
 
-@pytest.mark.timeout(400)
 async def test_dead_letters_are_diagnosed_fixed_and_replayed(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:

@@ -87,6 +87,7 @@ def test_ranges_list_exactly_the_drawable_characters(font: str) -> None:
 
 
 @pytest.mark.parametrize("script", LINES)
+@noto.NEEDS_FRIBIDI
 def test_lines_of_many_scripts_are_drawn(script: str) -> None:
     text = LINES[script]
     assert missing_glyphs(text) == ""
@@ -104,6 +105,7 @@ def test_missing_characters_are_listed_once_and_in_order() -> None:
     assert missing_glyphs("aᏣbᎳᏣ😀🎞") == "ᏣᎳ🎞"
 
 
+@noto.NEEDS_FRIBIDI
 def test_arabic_letters_join_and_run_from_right_to_left() -> None:
     assert can_shape(), "the tests need FriBiDi (Debian: libfribidi0)"
     word = letters("بيت", 60)
@@ -119,6 +121,7 @@ def test_arabic_letters_join_and_run_from_right_to_left() -> None:
     assert left[3] < right[3]
 
 
+@noto.NEEDS_FRIBIDI
 def test_hebrew_runs_from_right_to_left() -> None:
     """Yod, which hangs above the line, is read after alef: it is at the left."""
     mask = letters("אי", 60).point(lambda value: 255 * (value > 128))
@@ -173,6 +176,7 @@ def difference(one: Image.Image, other: Image.Image) -> float:
         ("© 2026 مصر", ["مصر", "2026", "©"]),
     ],
 )
+@noto.NEEDS_FRIBIDI
 def test_the_whole_line_has_bidirectional_order(line: str, from_left_to_right: list[str]) -> None:
     mask, x = letters(line, 100), 0.0
     for word in from_left_to_right:
@@ -189,6 +193,7 @@ def test_the_whole_line_has_bidirectional_order(line: str, from_left_to_right: l
 @pytest.mark.parametrize(
     ("script", "text"), [("Arabic", noto.URDU), ("Devanagari", noto.HINDI), ("Thai", noto.THAI)]
 )
+@noto.NEEDS_FRIBIDI
 def test_other_scripts_need_an_installed_font_or_one_of_the_preset(
     script: str, text: str, tmp_path: Path
 ) -> None:
@@ -209,6 +214,7 @@ def test_other_scripts_need_an_installed_font_or_one_of_the_preset(
         assert difference(letters(text, 60), expected) < 3
 
 
+@noto.NEEDS_FRIBIDI
 def test_fonts_of_the_preset_are_tried_first() -> None:
     assert letters("خان", 60, [noto.font_base64("Arabic")]).size != letters("خان", 60).size
 
@@ -250,6 +256,7 @@ personal.wrap({noto.THAI!r}, 3)
     subprocess.run([sys.executable, "-c", program], check=True)
 
 
+@noto.NEEDS_FRIBIDI
 def test_lines_end_between_words_or_syllables() -> None:
     assert wrap("Ada King Lovelace", 5) == "Ada King\nLovelace"
     assert wrap("山田太郎写真", 3) == "山田太\n郎写真"

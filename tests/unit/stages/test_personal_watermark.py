@@ -86,7 +86,9 @@ RED, BLUE = (png(Image.new("RGB", (60, 30), colour)) for colour in ("red", "blue
         ("© {creator}", {"creator": "© Ana Lima"}, "© Ana Lima"),
         ("© {year} {copyright}", {"copyright": "Copyright (C) Ana"}, "© 2019 Ana"),
         ("{copyright}", {"copyright": "© Ana"}, "© Ana"),
-        ("© {creator}", {"creator": noto.HINDI}, f"© {noto.HINDI}"),
+        pytest.param(
+            "© {creator}", {"creator": noto.HINDI}, f"© {noto.HINDI}", marks=noto.NEEDS_FRIBIDI
+        ),
         ("© {creator}", {"creator": "Ann " * 250}, f"© {'Ann ' * 49}Ann…"),
     ],
 )

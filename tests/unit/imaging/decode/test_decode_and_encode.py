@@ -7,7 +7,6 @@ import warnings
 import zlib
 from collections.abc import Iterator
 from contextlib import suppress
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -32,6 +31,7 @@ from photo_pipeline.imaging.encode import WRITTEN, encode, written_format
 from photo_pipeline.imaging.scale import fit, shrink
 from support.dng import dng
 from support.jpeg_xl import jxl
+from support.paths import ROOT
 from support.pictures import gaussian_noise, save
 
 RED, GREEN, BLUE = (255, 0, 0), (0, 160, 0), (0, 0, 255)
@@ -130,7 +130,7 @@ def pixel_limit() -> Iterator[None]:
     Image.MAX_IMAGE_PIXELS = before
 
 
-GOLDEN = Path(__file__).parents[2] / "golden"
+GOLDEN = ROOT / "tests" / "golden"
 NOT_BY_PILLOW = {
     # Nothing here writes HEIC: this one was made of the same grid by libheif's heif-enc.
     "heic": (GOLDEN / "grid.heic").read_bytes(),

@@ -6,7 +6,6 @@ tests/golden/make.py says how.
 
 import io
 import json
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -15,8 +14,9 @@ from PIL import Image
 
 from photo_pipeline.stages.resize import ResizeParameters, resize
 from support.colour_difference import ciede2000, lab, ssim
+from support.paths import ROOT
 
-GOLDEN = Path(__file__).parents[2] / "golden"
+GOLDEN = ROOT / "tests" / "golden"
 REFERENCES: dict[str, dict[str, Any]] = json.loads((GOLDEN / "references.json").read_text())
 BACKGROUND = "#808080"
 MAX_DIFFERENCE = 2.0  # mean CIEDE2000

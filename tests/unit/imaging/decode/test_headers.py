@@ -20,9 +20,9 @@ from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
 from support.call_count import at_most_calls
 from support.heif_files import box, clap, item, rebuilt
+from support.paths import ROOT
 from support.pictures import save
 
-ROOT = Path(__file__).parents[3]
 FILES = sorted(
     path
     for folder in ("samples", "tests/golden")

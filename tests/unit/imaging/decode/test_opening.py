@@ -18,10 +18,10 @@ from photo_pipeline.imaging.decode.jpeg.truncation import hold_back_end
 from photo_pipeline.imaging.decode.opening import Opened, open_noted, open_upright
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.stages.resize import ResizeParameters, resize
-from support.paths import SAMPLES
+from support.paths import ROOT, SAMPLES
 from support.pictures import save
 
-GOLDEN = Path(__file__).parents[2] / "golden"
+GOLDEN = ROOT / "tests" / "golden"
 CAT = Image.open(SAMPLES / "cat-small.jpg").convert("RGB")
 SRGB = ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
 
