@@ -7,6 +7,8 @@ from typing import Any, Final
 import structlog
 
 from photo_pipeline.detectors.inference.hub_models import HubModel
+from photo_pipeline.detectors.inference.model_settings import model_settings
+from photo_pipeline.detectors.inference.ocr_files import ocr_model_problem
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import (
     HUB_FACE_MODEL,
@@ -16,7 +18,7 @@ from photo_pipeline.detectors.models import (
     problems,
     verification_problem,
 )
-from photo_pipeline.domain.facts.detect import UNSAFE
+from photo_pipeline.domain.facts.detect import TEXT, UNSAFE
 from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.stage import Stage
 from photo_pipeline.model_download.download import (
@@ -96,6 +98,8 @@ def _needs_download(name: str, stage: Stage[Any]) -> bool:
     reasons = dict(stage.missing())
     if name == DETECT and (reason := missing().get(UNSAFE)):
         reasons[UNSAFE] = reason
+    if name == DETECT and model_settings().ocr_model and (ocr_problem := ocr_model_problem()):
+        reasons[TEXT] = f"PHOTO_OCR_MODEL: {ocr_problem}"
     curable = {detector for detector, problem in problems(reasons).items() if problem in CURABLE}
     if lasting := {detector: why for detector, why in reasons.items() if detector not in curable}:
         log.warning("stage.incomplete", stage=name, missing=lasting)

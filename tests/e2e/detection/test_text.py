@@ -150,6 +150,7 @@ async def test_release_0_4_reads_held_photos_and_passes_none(
     assert await worker.terminate() == 0
 
     worker = await fleet.start("detect", environment={"PHOTO_OCR_MODEL": str(tmp_path)})  # no model
+    assert "PHOTO_OCR_MODEL: " in worker.log.read_text()
     unchecked = await _upload(new, file)
     assert unchecked.moderation.reason.startswith("text not checked: phone, url (")
     assert await worker.terminate() == 0

@@ -56,8 +56,12 @@ _CONTACTS: Final = {
         rf"\+ ?\d{_NEXT_DIGIT}{{7,14}}",
         rf"\b({_PHONE_WORDS})\W{{0,3}}\d{_NEXT_DIGIT}{{6,14}}",
         rf"(?<!\d)00[1-9]{_NEXT_DIGIT}{{8,13}}",
-        r"(?<![\d-])\d{3}[).-] ?\d{3}[.-]\d{4}(?!\d)",
-        # 9 to 12 digits. Product codes and card numbers have more.
+        # Usual spellings count even beside other digits, such as a price or a second number.
+        r"\d{3}[). -] ?\d{3}[. -]\d{4}",
+        r"(?<!\d)[6-9]\d\d( \d{3} \d{3}| \d\d \d\d \d\d)",
+        rf"(?<![\d.,])0[1-9]{_NEXT_DIGIT}{{8}}",  # with a trunk prefix
+        r"(?<!\d)\d{9,12}(?!\d)",
+        # 9 to 12 digits in any grouping. Product codes and card numbers have more.
         rf"(?<!\d)(?<!\d[ .-])\d{_NEXT_DIGIT}{{8,11}}(?![ .-]?\d)",
     ),
 }

@@ -97,3 +97,23 @@ async def test_missing_and_unsafe_pictures_are_not_approved_in_bulk(
     ).to_be_visible()
     await page.keyboard.press("a")
     assert held.verdicts == []
+
+
+@pytest.mark.parametrize(
+    ("cause", "explanation"),
+    [
+        ({"reason": "similar to known picture: spam"}, "spam"),
+        ({"flags": [{"kind": "text", "name": "phone", "checked": True}]}, "an earlier version"),
+    ],
+)
+async def test_blocklist_matches_and_text_are_reviewed_one_by_one(
+    held: PageService, page: Page, cause: dict, explanation: str
+) -> None:
+    doubtful = {"verdict": "review", "score": 0.6, "band": "review", "reason": None, "by": None}
+    held.extra_fields = {"moderation": doubtful | cause}
+    await page.goto(f"{held.url}/#/review/several")
+    await expect(
+        page.get_by_role("heading", name="No harmless-looking photos to review")
+    ).to_be_visible()
+    await page.goto(f"{held.url}/#/review")
+    await expect(page.locator(".why")).to_contain_text(explanation)

@@ -43,6 +43,7 @@ EXAMPLES = {
 HARMLESS = (
     "2024-06-15 14:32|15.06.202414:32|125.000.000 €|120 x 60 x 75 cm|ISBN 978-3-16-148410-0"
     "|1914-1918|2 @ 3.50|Stop. Come in|carefree gifts|reenvio|9:00-12:00 14:00-18:00|4711"
+    "|4006381333931|5 901234 123457|1 2 3 4 5 6 7 8 9 10 11 12"
 )
 
 
@@ -51,6 +52,19 @@ HARMLESS = (
 )
 def test_text_raises_only_its_own_flag(name: str, text: str) -> None:
     assert _flags(_lines("Straße", text, "below")) == [[], [name], []]
+
+
+@pytest.mark.parametrize(
+    "number", ["0171 555 0199", "06 39 98 12 34", "202-555-0143", "612 345 678", "2025550143"]
+)
+@pytest.mark.parametrize("line", ["{0} 5000 EUR", "{0} 24h", "ID 1234 {0}", "{0} {0}"])
+def test_other_digits_do_not_hide_a_phone_number(number: str, line: str) -> None:
+    assert _flags(_lines(line.format(number))) == [["phone"]]
+
+
+@pytest.mark.parametrize("text", ["202-555-0143202-555-0144", "0171555019950EUR"])
+def test_dropped_spaces_do_not_hide_a_phone_number(text: str) -> None:
+    assert _flags(_lines(text)) == [["phone"]]
 
 
 @pytest.mark.parametrize("text", HARMLESS.split("|"))

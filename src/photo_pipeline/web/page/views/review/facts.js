@@ -13,7 +13,7 @@ const NOT_RUN = "detection did not run: ";
 const UNCHECKED = "detection did not check: ";
 const EDITED = "edited after its approval";
 export const NEW_WATERMARK = "its watermark has changed";
-const SIMILAR = /(?:^|; )similar to known picture: (.*)/s;
+export const SIMILAR = /(?:^|; )similar to known picture: (.*)/s;
 const FLAG_REASONS = /(^|; )(rule|code|text) (met|found|not checked): .*/s;
 const VIEW = /\(view: (\w+)\)$/;
 
@@ -62,14 +62,13 @@ const readLine = ({ text, view = null }) => [
  */
 function flagged({ kind, name, checked }, { rules = [], codes = [], text: lines = [] }) {
   if (!checked) return el("p", {}, t(`review.why.${kind}NotChecked`, { name }));
-  if (kind === "text")
+  if (kind === "text") {
+    const quoted = lines.filter(({ flags }) => flags.includes(name)).slice(0, MAX_QUOTED_LINES);
     return [
       el("p", {}, t(`review.why.text.${name}`)),
-      lines
-        .filter(({ flags }) => flags.includes(name))
-        .slice(0, MAX_QUOTED_LINES)
-        .map(readLine),
+      quoted.length > 0 ? quoted.map(readLine) : el("p", {}, t("review.why.textElsewhere")),
     ];
+  }
   if (kind === "code")
     return [
       el("p", {}, t(name.includes("qr") ? "review.why.qrCode" : "review.why.barcode")),

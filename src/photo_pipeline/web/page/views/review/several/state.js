@@ -1,6 +1,6 @@
 // The state of "Several at once": the harmless-looking photos on offer, and what the moderator has done with each.
 
-import { NEW_WATERMARK } from "../facts.js";
+import { NEW_WATERMARK, SIMILAR } from "../facts.js";
 import { allSent, recall } from "../verdicts.js";
 import { readWaiting } from "../waiting.js";
 
@@ -13,6 +13,7 @@ const isHarmless = ({ moderation: { verdict, band, score, reason, flags = [] } }
   score !== null &&
   !["block", "ok"].includes(band) &&
   !reason?.startsWith(NEW_WATERMARK) &&
+  !reason?.match(SIMILAR) &&
   !flags.some(({ kind }) => kind === "text"); // a tile shows neither small text nor the watermark
 
 const setAside = new Set(); // ids; it outlives the view
