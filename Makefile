@@ -78,8 +78,10 @@ byte-code: $(VENV)/.dev
 	@$(BIN)/python -m compileall -q src
 
 # The models are downloaded once per user, and not within the time limit of the first test.
+# "make test" does not need the face model, which has no packaged fallback on ARM or Python 3.14.
 small-models: $(VENV)/.dev
-	@PHOTO_UNDERSTANDING=off PHOTO_UNSAFE_MODEL=open-nsfw $(BIN)/photo-pipeline download-models
+	@PHOTO_UNDERSTANDING=off PHOTO_UNSAFE_MODEL=open-nsfw $(BIN)/photo-pipeline download-models || \
+		echo "continuing: a test fails if it needs a missing model"
 
 large-models: $(VENV)/.dev
 	@PHOTO_UNDERSTANDING=search PHOTO_UNSAFE_MODEL=open-nsfw $(BIN)/photo-pipeline download-models
