@@ -35,6 +35,7 @@ TEXT_MODEL = "photo_pipeline.search.text_model_child"
 SIGLIP_TEMPLATE = "siglip"
 """Requested in place of a module."""
 PR_SET_PDEATHSIG = 1  # prctl(2)
+SYS_PIDFD_OPEN = 434  # the same on x86-64 and ARM
 MODULES = (
     COMMAND,
     CHILD,
@@ -89,7 +90,8 @@ class Forks:
         self._running: dict[int, ForkedProcess] = {}
         self._loop = asyncio.get_running_loop()
         self._loop.add_reader(channel, self._on_message)
-        self._started: asyncio.Queue[ForkedProcess] = asyncio.Queue()
+        # None means that the template has ended.
+        self._started: asyncio.Queue[ForkedProcess | None] = asyncio.Queue()
         self._one_at_a_time = asyncio.Lock()
 
     async def start(
@@ -105,7 +107,10 @@ class Forks:
         request = json.dumps([module, arguments, dict(environment), working_folder]).encode()
         async with self._one_at_a_time:
             socket.send_fds(self._channel, [request], files)
-            return await self._started.get()
+            process = await self._started.get()
+        if process is None:
+            raise ConnectionError("the template has ended; its error is in the captured output")
+        return process
 
     def close(self) -> None:
         """End the template, which kills its forks, and wait for it."""
@@ -115,10 +120,16 @@ class Forks:
             self._template.wait()
 
     def _on_message(self) -> None:
-        message = self._channel.recv(REQUEST_BYTES)
+        try:
+            message = self._channel.recv(REQUEST_BYTES)
+        except ConnectionError:
+            message = b""
         if not message:
             self._loop.remove_reader(self._channel)
-            raise ConnectionError("the template has ended")
+            self._started.put_nowait(None)
+            while self._running:  # the kernel kills the forks of an ended template
+                self._running.popitem()[1].end(-signal.SIGKILL)
+            return
         pid, status = json.loads(message)
         if status is None:
             self._running[pid] = ForkedProcess(pid)
@@ -228,7 +239,7 @@ class Template:
         theirs.close()
         for file in files:
             os.close(file)
-        self._running[channel][os.pidfd_open(pid)] = pid
+        self._running[channel][open_process(pid)] = pid
         self._running[own] = {}
         send(channel, [pid, None])
         return None
@@ -242,6 +253,14 @@ class Template:
             os.close(fork)
         if channel is self._first:
             raise SystemExit
+
+
+def open_process(pid: int) -> int:
+    """Do what ``os.pidfd_open`` does, which the Python of conda-forge lacks."""
+    descriptor = ctypes.CDLL(None, use_errno=True).syscall(SYS_PIDFD_OPEN, pid, 0)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), "pidfd_open has failed")
+    return descriptor
 
 
 def send(channel: socket.socket, message: Sequence[int | None]) -> None:
