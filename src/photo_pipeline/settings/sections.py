@@ -83,6 +83,9 @@ class StoreSettings(Section):
     storage_url: FolderUrl = Field(default_factory=lambda: Path("data/photos").resolve().as_uri())
     """The folder for originals and renditions, which all roles share: `file:///absolute/folder` or
     `s3://bucket/folder`. See docs/operations/storage.md. Default: `./data/photos`."""
+    trash_s: Seconds = Field(0, ge=0, le=365 * 86_400)
+    """How long a deleted photo can be restored, such as `7d`. With 0, deletions are final. Only the
+    API reads it. See docs/reference/trash.md."""
 
 
 class HttpSettings(Section):
