@@ -301,6 +301,10 @@ class WrongStorageError(BlobUnavailableError, own_code=False):
     retry_after_s = 60  # an operator has to correct a setting or mount a volume
 
 
+class RecoveryNeededError(WrongStorageError, own_code=False):
+    """The database was restored from a backup, and waits for photo-pipeline recover."""
+
+
 class PermanentError(PhotoPipelineError, own_code=False):
     """The request can never succeed."""
 

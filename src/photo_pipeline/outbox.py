@@ -15,7 +15,8 @@ from photo_pipeline.domain.dead_letters.case_file import CaseFile, CaseState
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import UNFINISHED
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.storage.blobs import Blobs, photo_prefixes
+from photo_pipeline.file_removal import remove_deleted
+from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.photos import Photos
@@ -76,22 +77,26 @@ async def erase(
 ) -> str | None:
     """Erase the dead letters, vector and blobs of a deleted photo, and publish the deletion.
 
+    A photo in the trash keeps its vector and blobs.
+
     Return the reason if the storage keeps old versions of the blobs. Raises BlobUnavailableError,
     BrokerUnavailableError or StoreUnavailableError; the outbox then stays pending.
     """
     await dead_letters.erase([photo.id], utc_now())
-    await photos.vectors.remove(photo.id, photo.run)
-    why_kept = await erase_bytes(photo.id, blobs)
+    why_kept = await remove_deleted(photo, photos, blobs)
     await publisher.outcome(messages.deletion_event(photo, publisher.public_url), trace=photo.trace)
-    await photos.clear_outbox(photo.id, photo.run)
+    await photos.clear_outbox(photo.id, photo.run, photo.revision)  # unless a restore has filled it
     log.info("photo.erased", photo_id=photo.id)
     return why_kept
 
 
-async def erase_bytes(photo_id: str, blobs: Blobs) -> str | None:
-    """Delete all blobs of a photo; return the reason if the storage keeps old versions."""
-    reasons = [await blobs.delete_under(prefix) for prefix in photo_prefixes(photo_id)]
-    return next(filter(None, reasons), None)
+async def publish_restore(photo: Photo, photos: Photos, publisher: Publisher) -> None:
+    """Publish that *photo* was restored from the trash, and resume its run if it has one."""
+    if is_running(photo):
+        await begin_run(photo, photos, publisher)
+        return
+    await publisher.status(messages.latest_event(photo), trace=photo.trace)
+    await send_verdicts(photo, photos, publisher)
 
 
 async def erase_dead_letters(

@@ -7,7 +7,13 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.domain.removal.takedowns import Takedown, TakedownDetails, TakedownKind
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.removal.takedowns import (
+    Takedown,
+    TakedownDetails,
+    TakedownKind,
+    takedowns_of,
+)
 from photo_pipeline.domain.runs.job import StoredJob
 from photo_pipeline.errors import RetryableError
 from photo_pipeline.storage.blobs import Blobs
@@ -45,6 +51,11 @@ async def record_takedowns(records: Iterable[Takedown], blobs: Blobs) -> int:
 async def try_to_record(records: Iterable[Takedown], blobs: Blobs) -> None:
     async with unless_unavailable():
         await record_takedowns(records, blobs)
+
+
+async def record_takedowns_of(photo: Photo, blobs: Blobs) -> None:
+    """Record the state of *photo*. The store calls this after each change that is a takedown."""
+    await try_to_record(takedowns_of(photo), blobs)
 
 
 async def record_owner_erasure(job: StoredJob, stores: Stores, blobs: Blobs) -> int:

@@ -146,6 +146,7 @@ def api_over(
             names=Names(),
             topology=Topology(exchanges=(), queues=()),
             has_archive=_no,
+            needs_recovery=_no,
             count_queues=_no_counts,
             plans=plans or Plans(make_presets({}, STAGES), STAGES),
             health=Health(),

@@ -132,6 +132,7 @@ class World:
         self.pauses = Pauses(FakeStagePauses(), self.metrics)
         self.blocklist = FakeBlocklist()
         self.owners = FakeOwners(self.photos)
+        self.has_archive = False
         self.cuts = 0
 
     def use(self, injector: FaultInjector) -> None:
@@ -139,6 +140,9 @@ class World:
         self.injector = self.photos._injector = self.blobs._injector = injector
         self.publisher.injector = injector
         self.executor.injector = injector
+
+    async def _has_archive(self) -> bool:
+        return self.has_archive
 
     def consumer(self, name: str) -> StageConsumer:
         """Return a consumer, as a new process would build it."""
@@ -162,6 +166,7 @@ class World:
             metrics=self.metrics,
             worker="worker-1",
             pauses=self.pauses,
+            has_archive=self._has_archive,
             max_record_delay_s=-1 if self.slow else 60,
         )
 

@@ -39,7 +39,7 @@ from photo_pipeline.domain.photo import (
 )
 from photo_pipeline.domain.pictures.personal_watermark import shows_more
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.presets.stored import stores_text
+from photo_pipeline.domain.presets.stored import rendition_names, stores_text
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, KEYWORDS
 from photo_pipeline.domain.status import (
@@ -69,7 +69,11 @@ _VERDICT_EVENT: Final[Mapping[Verdict, EventType]] = {
 
 
 class PurgeCause(Enum):
-    """Why caches must drop the pictures of a photo. The purges of takedowns are sent first."""
+    """Why caches must drop the pictures of a photo.
+
+    TAKEDOWN marks every change that may let fewer people see a picture. Its purge is sent first,
+    and the photo storage gets a record of it, so that a restore of the database cannot undo it.
+    """
 
     TAKEDOWN = auto()
     NEW_PICTURES = auto()
@@ -97,17 +101,22 @@ class Change:
     purge: PurgeCause | None = None  # the same update records a pending purge
 
     def all_sets(self, photo: Photo | None) -> dict[str, Any]:
-        """Return ``sets``, plus the text fields that result from ``of_file`` and *photo*."""
+        """Return ``sets``, the time of a takedown, and the texts from ``of_file`` and *photo*."""
+        sets = dict(self.sets)
+        if self.purge is PurgeCause.TAKEDOWN:
+            sets.setdefault("taken_down_at", self.entry.at)
         if self.of_file is None:
-            return dict(self.sets)
+            return sets
         embedded = embedded_layer(self.of_file, photo.embedded if photo else None)
         layers = (photo.layers if photo else TextLayers()).model_copy(update={"embedded": embedded})
-        return {**self.sets, **layers.shown}
+        return {**sets, **layers.shown}
 
     @property
     def allowed_photo_statuses(self) -> tuple[PhotoStatus, ...]:
         if self.entry.type in WITHOUT_STATUS:
             return (self.photo_status,)
+        if self.entry.type is EventType.PHOTO_RESTORED:
+            return (PhotoStatus.DELETED,)
         return sources(PHOTO_TRANSITIONS, self.photo_status)
 
     @property
@@ -188,7 +197,10 @@ def stage_done(
             verdict = after_detection(before, facts, at, moves=moves, known=blocklist_label)
             sets["moderation"] = verdict.model_dump(mode="python") if verdict else None
             expects = same_verdict(moderation)
-            purge = PurgeCause.TAKEDOWN if _begins_to_hold(moderation, verdict) else None
+            # A photo that was served before this run must stay held after a restore.
+            is_flagged_now = not first_run and _waits(verdict) and not _waits(moderation)
+            if is_flagged_now or _begins_to_hold(moderation, verdict):
+                purge = PurgeCause.TAKEDOWN
     if next_stage is None:  # keep a position, because the worker may crash before ``photo_done``
         sets |= _position(stage, StageStatus.DONE, at)
     else:
@@ -236,6 +248,10 @@ def swapped(photo: Photo) -> dict[str, int]:
 
 def _begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool:
     return (before is None or before.released) and after is not None and not after.released
+
+
+def _waits(moderation: Moderation | None) -> bool:
+    return moderation is not None and moderation.verdict in WAITING
 
 
 def _attempt_failed(
@@ -333,7 +349,8 @@ def photo_requeued(
             )
         elif photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
             moderation = photo.moderation.model_copy(update={"gate": preset.gate})
-    changes_access = _access(preset) != _access(photo.preset)
+    drops_renditions = not rendition_names(photo.preset.stages) <= rendition_names(preset.stages)
+    changes_access = drops_renditions or _access(preset) != _access(photo.preset)
     restricts = changes_access or _begins_to_hold(photo.moderation, moderation)
     return Change(
         photo_status=PhotoStatus.QUEUED,
@@ -367,7 +384,7 @@ def _without_text(slot: StageSlot) -> StageSlot:
 
 
 def _access(preset: Preset) -> tuple[object, ...]:
-    return preset.serve, preset.withheld, preset.reserved
+    return preset.serve, preset.withheld, preset.reserved, preset.on_demand
 
 
 def _stays_passed(photo: Photo, preset: Preset) -> bool:
@@ -411,6 +428,7 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
             "moderation": None,
             "found": None,
             **(dict.fromkeys(("candidate", "replacement")) if photo.replacement else {}),
+            **({"former_originals": []} if photo.former_originals else {}),
             "finished_at": at,
             "position": None,
             **({"background": False} if photo.background else {}),

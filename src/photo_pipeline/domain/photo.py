@@ -156,6 +156,15 @@ class TimelineEntry(_Facts):
     error: StageError | None = None
     by: str | None = None  # the moderator or editor
     reason: str | None = None  # the moderator's reason
+    job: int | None = Field(None, exclude_if=lambda job: job is None)  # the job that started a run
+
+
+class Trash(_Facts):
+    """What a deletion has removed from a status document, and until when it can be restored."""
+
+    until: datetime
+    by_owner: bool = False  # deleted with the owner's token, which may therefore restore it
+    fields: Mapping[str, Any] = Field(default_factory=dict)  # empty once the trash is being emptied
 
 
 class Erasure(_Facts):
@@ -185,6 +194,12 @@ class OriginalFile(_Facts):
     def subfolder(self) -> str:
         """The folder of a replacement below that of the photo's originals; "" for an upload."""
         return "/".join(self.original.split("/")[3:-1])
+
+
+class FormerOriginal(OriginalFile):
+    """A replaced original that is still in the photo storage."""
+
+    awaits_archive: bool
 
 
 class Candidate(OriginalFile):
@@ -254,6 +269,7 @@ class Photo(OriginalFile):
     candidate: Candidate | None = Field(None, exclude_if=lambda file: file is None)
     replacement: Replacement | None = Field(None, exclude_if=lambda request: request is None)
     replaced_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    former_originals: tuple[FormerOriginal, ...] = Field((), exclude_if=lambda files: not files)
     traceparent: str
     tracestate: str | None = None
     created_at: datetime
@@ -270,6 +286,11 @@ class Photo(OriginalFile):
     timeline: tuple[TimelineEntry, ...]
     error: PhotoError | None = None
     erasure: Erasure | None = Field(None, exclude_if=lambda erasure: erasure is None)
+    trash: Trash | None = Field(None, exclude_if=lambda trash: trash is None)
+    taken_down_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    """The time of the latest change that was marked as a takedown."""
+    recovered_at_revision: int | None = Field(None, exclude_if=lambda revision: revision is None)
+    """Lost changes may have had the revisions after this one, because the database was restored."""
     owed_since: datetime | None = None  # the store sets this while a message or deletion is due
 
     @property
@@ -288,6 +309,11 @@ class Photo(OriginalFile):
         last = self.replacement
         is_pending = last and (last.run, last.status) == (self.run, ReplacementStatus.PENDING)
         return self.candidate if is_pending and self.finished_at is None else None
+
+    @property
+    def restorable_until(self) -> datetime | None:
+        """The end of the time in the trash, or None if the photo is not in the trash."""
+        return self.trash.until if self.trash and self.trash.fields else None
 
     @property
     def trace(self) -> Trace:

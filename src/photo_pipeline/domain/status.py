@@ -45,6 +45,7 @@ class EventType(StrEnum):
     PHOTO_DONE = "photo.done"  #: All stages are done.
     PHOTO_FAILED = "photo.failed"  #: The photo failed; `error` says why.
     PHOTO_DELETED = "photo.deleted"  #: The photo was deleted.
+    PHOTO_RESTORED = "photo.restored"  #: The photo was restored from the trash.
     PHOTO_APPROVED = "photo.approved"  #: A moderator approved the photo.
     PHOTO_REJECTED = "photo.rejected"  #: A moderator rejected the photo.
     PHOTO_UNDECIDED = "photo.undecided"  #: A moderator withdrew the decision.
@@ -72,6 +73,7 @@ PHOTO_TRANSITIONS: Final[Mapping[PhotoStatus, frozenset[PhotoStatus]]] = {
     # Reprocessing queues the photo again.
     PhotoStatus.DONE: frozenset({PhotoStatus.QUEUED, PhotoStatus.DELETED}),
     PhotoStatus.FAILED: frozenset({PhotoStatus.QUEUED, PhotoStatus.DELETED}),
+    # Only ``photo.restored`` leads back, to the status that the photo had.
     PhotoStatus.DELETED: frozenset(),
 }
 
@@ -87,6 +89,9 @@ VERDICT_EVENTS: Final = frozenset(
     {EventType.PHOTO_APPROVED, EventType.PHOTO_REJECTED, EventType.PHOTO_UNDECIDED}
 )
 """Decisions of moderators, about photos in any status."""
+
+OUTBOX_EVENTS: Final = VERDICT_EVENTS | {EventType.PHOTO_RESTORED}
+"""Events for subscribers that may occur during a run, and wait in the photo's outbox."""
 
 WITHOUT_STATUS: Final = VERDICT_EVENTS | {EventType.PHOTO_EDITED}
 """Events that leave the status of the photo as it is."""

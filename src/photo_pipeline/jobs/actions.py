@@ -5,26 +5,34 @@ before it has counted the photo.
 """
 
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
+from functools import partial
 from typing import Final
 
 import structlog
 from cachetools import FIFOCache
 
 from photo_pipeline.broker.publisher import Publisher
-from photo_pipeline.domain.messages import outcome_of_run
+from photo_pipeline.domain.messages import outcome_of_run, run_of_job
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.removal.takedowns import removal_of
+from photo_pipeline.domain.removal.trash import new_trash
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.runs.reprocessing import RerunPlan, rerun
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus
-from photo_pipeline.errors import PermanentError, UnknownPhotoError, UnknownStageError
-from photo_pipeline.outbox import begin_run, erase_deleted
+from photo_pipeline.errors import (
+    PermanentError,
+    PhotoDeletedError,
+    QuotaExceededError,
+    UnknownPhotoError,
+    UnknownStageError,
+)
+from photo_pipeline.outbox import begin_run, erase_deleted, publish_restore
+from photo_pipeline.restoring import restoring_changes
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, label_to_hold
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.jobs import MongoJobs
-from photo_pipeline.storage.photos import Photos, find_photo, mark_deleted
-from photo_pipeline.takedowns import try_to_record
+from photo_pipeline.storage.photos import Photos, find_photo, mark_deleted, update_photo
 
 log = structlog.get_logger()
 
@@ -59,22 +67,24 @@ class Reprocess:
     ) -> PhotoResult | None:
         if state is None:
             return SKIPPED
-        run, status = state
-        our_run = active.run + 1  # the run that this job starts
-        if run == active.run:
-            return await self._start(job, active) if status in TERMINAL else None
-        if run == our_run and status is PhotoStatus.DONE:
-            return DONE
-        if run == our_run and status not in TERMINAL:
+        _, status = state
+        if status not in TERMINAL:
             return None
         photo = await find_photo(self._photos, active.id)
-        return _end_of_run(photo, our_run) if photo else SKIPPED
-
-    async def _start(self, job: StoredJob, active: ActivePhoto) -> PhotoResult | None:
-        photo = await find_photo(self._photos, active.id)
-        if photo is None or photo.status is PhotoStatus.DELETED:
+        if photo is None:
             return SKIPPED
-        if photo.run != active.run:  # another run has just started; the next step awaits its result
+        # Somebody else may have started a run first, so only a run that names this job counts.
+        own_run = run_of_job(photo, job.id, after=active.run)
+        if own_run is None:
+            return await self._start(job, photo)
+        if own_run == photo.run and photo.status not in TERMINAL:
+            return None
+        return _end_of_run(photo, own_run)
+
+    async def _start(self, job: StoredJob, photo: Photo) -> PhotoResult | None:
+        if photo.status is PhotoStatus.DELETED:
+            return SKIPPED
+        if photo.status not in TERMINAL:  # another run has just started
             return None
         planned = (await self._plan_of(job)).for_photo(photo)
         if planned.problem:
@@ -92,6 +102,7 @@ class Reprocess:
             return SKIPPED
         except PermanentError as error:
             return PhotoResult(Result.FAILED, error.message)
+        change = replace(change, entry=change.entry.model_copy(update={"job": job.id}))
         result = await self._photos.apply(photo.id, photo.run, change)
         if result.applied:
             log.info("photo.requeued", photo_id=photo.id, run=result.photo.run, job=job.id)
@@ -119,14 +130,32 @@ def delete_photos(
 ) -> Action:
     async def delete(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
         try:
-            result = await mark_deleted(photos, active.id)
+            result = await mark_deleted(photos, active.id, new_trash(job.trash_s))
         except UnknownPhotoError:
             return SKIPPED
         if result.applied:
             log.info("photo.deleted", photo_id=active.id, job=job.id)
-        await try_to_record([removal_of(result.photo)], blobs)
-        if result.applied:
             await erase_deleted(result.photo, photos, blobs, publisher, dead_letters)
         return DONE
 
     return delete
+
+
+def restore_photos(
+    photos: Photos, blobs: Blobs, blocklist: MongoBlocklist, publisher: Publisher
+) -> Action:
+    decide = partial(restoring_changes, blobs=blobs, blocklist=blocklist)
+
+    async def restore(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
+        try:
+            result = await update_photo(photos, active.id, decide)
+        except UnknownPhotoError:
+            return SKIPPED
+        except (PhotoDeletedError, QuotaExceededError) as error:
+            return PhotoResult(Result.FAILED, error.message)
+        if result.applied:
+            log.info("photo.restored", photo_id=active.id, job=job.id)
+            await publish_restore(result.photo, photos, publisher)
+        return DONE
+
+    return restore

@@ -16,8 +16,9 @@ from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.photo import Erasure, Photo
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, removal_of
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
+from photo_pipeline.file_removal import empty_trash, may_remove_files, remove_deleted
 from photo_pipeline.jobs.actions import DONE, SKIPPED
-from photo_pipeline.outbox import RemoveDeadMessages, erase_bytes, erase_dead_letters, erase_deleted
+from photo_pipeline.outbox import RemoveDeadMessages, erase_dead_letters, erase_deleted
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.blobs import Blobs, archived_folder
 from photo_pipeline.storage.photos import find_photo, mark_deleted
@@ -78,6 +79,11 @@ class Erase:
     async def _erase(self, photo_id: str, job: StoredJob) -> None:
         stores = self.stores
         photo = (await mark_deleted(stores.photos, photo_id)).photo
+        if photo.trash:
+            await empty_trash(photo, stores.photos, self.blobs)
+            photo = await stores.photos.get(photo_id)
+            if not may_remove_files(photo):
+                return  # it was restored meanwhile, so the next step deletes it again
         if photo.owed_since:
             # The deletion is unfinished. Finishing it also publishes ``photo.deleted``, which must
             # happen before the erasure removes the photo's owner.
@@ -85,8 +91,7 @@ class Erase:
                 photo, stores.photos, self.blobs, self.publisher, stores.dead_letters
             )
         else:
-            await stores.photos.vectors.remove(photo.id, photo.run)
-            why_kept = await erase_bytes(photo.id, self.blobs)
+            why_kept = await remove_deleted(photo, stores.photos, self.blobs)
         erasure = Erasure(
             job=job.id,
             of_owner=job.owner_hash is not None,

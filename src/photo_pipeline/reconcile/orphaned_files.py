@@ -15,10 +15,11 @@ import structlog
 
 from photo_pipeline.domain.photo import created_at, utc_now
 from photo_pipeline.domain.status import UNFINISHED, PhotoStatus
+from photo_pipeline.file_removal import needed_keys
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.periodic import SPREAD
 from photo_pipeline.storage.blobs import SHARDS, Blobs, is_size
-from photo_pipeline.storage.inventory import aged_pages, is_photo_id, is_shared, recorded_files
+from photo_pipeline.storage.inventory import aged_pages, is_photo_id, is_shared
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.photos import Photos, Selection
@@ -116,8 +117,8 @@ async def _orphans(photo_id: str, keys: list[str], photos: Photos) -> list[str]:
     found = await photos.get_all([photo_id])
     if not found or found[0].status in UNFINISHED:
         return []  # the document is unreadable, or the run may still write files
-    recorded = {} if found[0].status is PhotoStatus.DELETED else recorded_files(found[0])
-    return [key for key in keys if key not in recorded]
+    needed = needed_keys(found[0])
+    return [key for key in keys if key not in needed]
 
 
 async def _was_never_accepted(photo_id: str, photos: Photos) -> bool:

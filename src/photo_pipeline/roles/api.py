@@ -71,6 +71,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
             topology=topology,
             stage_pauses=MongoStagePauses(resources.database),
             has_archive=partial(subscriber_uses.is_running, "archive"),
+            needs_recovery=resources.blobs.needs_recovery,
             count_queues=partial(_count_with_receivers, link, subscriber_uses),
             plans=plans,
             refused_formats=refused_formats(settings.http),

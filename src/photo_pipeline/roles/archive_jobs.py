@@ -9,10 +9,13 @@ from contextlib import asynccontextmanager
 from functools import partial
 from typing import Final
 
+import structlog
+
 from photo_pipeline.broker.consumer import Usable
 from photo_pipeline.domain.messages import OutcomeEvent, outcome_of_run, verdict_events
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, PhotoResult, Result, StoredJob
+from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import PermanentError
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.actions import DONE, SKIPPED, Action
@@ -23,6 +26,8 @@ from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.storage.photos import Photos, find_photo
 from photo_pipeline.subscribers.archive import Archive
 from photo_pipeline.urls.public_url import PublicUrl
+
+log = structlog.get_logger()
 
 CONCURRENCY: Final = 4
 """Archive this many photos at a time, so that new outcomes get most of the bandwidth."""
@@ -50,11 +55,40 @@ def archive_photos(
 
 def _latest_outcomes(photo: Photo, public_url: PublicUrl) -> list[OutcomeEvent]:
     """Return the events to archive: the outcome of the latest run, and the verdicts after it."""
-    outcome = outcome_of_run(photo, photo.run, public_url)
+    # A deletion counts as a run, and a photo that was restored since has the outcome before that.
+    runs = range(photo.run, 0, -1) if photo.status in (PhotoStatus.DONE, PhotoStatus.FAILED) else ()
+    outcomes = (outcome_of_run(photo, run, public_url) for run in runs)
+    outcome = next(filter(None, outcomes), None)
     if outcome is None:
         return []
     verdicts = verdict_events(photo, public_url)
     return [outcome, *(each for each in verdicts if each.revision > outcome.revision)]
+
+
+async def follow_retention(archive: Archive, usable: Usable, _: asyncio.Event) -> int:
+    """Copy the former originals that wait for the archive, and follow the emptied trash."""
+    photos, copied = archive.photos, 0
+    async for photo_id in photos.retention.with_former_originals(awaits_archive=True):
+        await usable()
+        for photo in await photos.get_all([photo_id]):
+            copied += await _keep_former_originals(archive, photo)
+    async for photo_id in photos.retention.emptied():
+        await usable()
+        for photo in await photos.get_all([photo_id]):
+            await archive.erase_if_due(photo)
+        await photos.retention.forget_emptied(photo_id)
+    return copied
+
+
+async def _keep_former_originals(archive: Archive, photo: Photo) -> int:
+    waiting = [each for each in photo.former_originals if each.awaits_archive]
+    for former in waiting:
+        try:
+            await archive.keep_former_original(photo, former)
+        except PermanentError as error:  # the file is missing or damaged, so waiting cannot help
+            log.warning("archive.original_lost", photo_id=photo.id, error=error.message)
+        await archive.photos.retention.note_archived(photo.id, former.original)
+    return len(waiting)
 
 
 @asynccontextmanager
@@ -73,6 +107,7 @@ async def filling_archive(
     tasks = [
         PeriodicTask("archive", jobs.INTERVAL_S, runner.run),
         PeriodicTask("erasures", jobs.INTERVAL_S, erase),
+        PeriodicTask("retention", jobs.INTERVAL_S, partial(follow_retention, archive, usable)),
     ]
     # Cancelling a job at shutdown is safe: the process that resumes it copies the rest.
     async with run_in_background(run_periodic_tasks(tasks, asyncio.Event(), create_indexes=())):

@@ -23,7 +23,7 @@ from photo_pipeline.running.garbage import keep_freed_memory
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.stages import load
-from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
+from photo_pipeline.storage.mongo.installation.state import MongoStagePauses, MongoSubscriberUses
 from photo_pipeline.worker.consumer import StageConsumer
 from photo_pipeline.worker.dry_run import DryRuns
 from photo_pipeline.worker.execution.phrase_vectors import PhraseVectors
@@ -79,6 +79,7 @@ async def stages_role(names: Sequence[str], resources: Resources) -> AsyncIterat
                 metrics=resources.metrics,
                 worker=worker,
                 pauses=pauses,
+                has_archive=partial(_has_archive, resources),
             )
             queue = resources.names.stage_queue(name)
             usable = partial(_require_usable, name, pauses, resources)
@@ -116,6 +117,12 @@ async def _reading_metadata(executor: Sandbox, resources: Resources) -> AsyncIte
     task = PeriodicTask("metadata jobs", jobs.INTERVAL_S, runner.run)
     async with run_in_background(run_periodic_tasks([task], asyncio.Event(), create_indexes=())):
         yield
+
+
+async def _has_archive(resources: Resources) -> bool:
+    if resources.settings.archive.archive_url is not None:  # its role may not have started yet
+        return True
+    return await MongoSubscriberUses(resources.database).last("archive") is not None
 
 
 async def _require_usable(stage: str, pauses: Pauses, resources: Resources) -> None:

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -14,7 +15,7 @@ from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.jobs import background_uploads
 from photo_pipeline.jobs import runner as jobs
-from photo_pipeline.jobs.actions import Reprocess, delete_photos
+from photo_pipeline.jobs.actions import Reprocess, delete_photos, restore_photos
 from photo_pipeline.jobs.erasure import Erase
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.migrations import search_keys, tombstones
@@ -23,6 +24,7 @@ from photo_pipeline.reconcile import (
     lost_messages,
     orphaned_files,
     outbox,
+    retained_files,
     stranded_events,
     takedowns,
 )
@@ -76,12 +78,24 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
         open_link(url, name=f"{name} counter", topology=resources.topology) as link,
         asyncio.TaskGroup() as group,
     ):
-        tasks = _periodic_tasks(resources, link, dead_queues)
+        tasks = [
+            _paused_until_recovery(task, resources)
+            for task in _periodic_tasks(resources, link, dead_queues)
+        ]
         group.create_task(run_periodic_tasks(tasks, stop, create_indexes=create_indexes))
         try:
             yield
         finally:
             stop.set()
+
+
+def _paused_until_recovery(task: PeriodicTask, resources: Resources) -> PeriodicTask:
+    """Keep *task* from acting on a restored database, whose trash and jobs are outdated."""
+
+    async def do(stop: asyncio.Event) -> int:
+        return 0 if await resources.blobs.needs_recovery() else await task.do(stop)
+
+    return replace(task, do=do)
 
 
 def _periodic_tasks(
@@ -127,6 +141,7 @@ def _periodic_tasks(
         actions={
             JobAction.REPROCESS: Reprocess(stores.jobs, photos, stores.blocklist, publisher),
             JobAction.DELETE: delete_photos(photos, blobs, publisher, dead_letters),
+            JobAction.RESTORE: restore_photos(photos, blobs, stores.blocklist, publisher),
             JobAction.ERASE: erase,
         },
         throttle=Throttle(lost_search.queues.values(), count_queues),
@@ -159,6 +174,8 @@ def _periodic_tasks(
     sweep = orphaned_files.sweep_task(
         photos, blobs, metrics, bookmark("orphaned files"), stores.size_uses
     )
+    empty_expired = partial(retained_files.empty_expired, photos, blobs)
+    remove_archived = partial(retained_files.remove_archived, photos, blobs)
     discard_uploads = partial(stores.resumable_uploads.discard_expired, blobs)
     renew_keys = search_keys.reindex_task(MongoSearchKeys(resources.database))
     clean_tombstones = partial(
@@ -185,6 +202,8 @@ def _periodic_tasks(
         PeriodicTask("lists of jobs", jobs.DROP_LISTS_INTERVAL_S, drop_lists),
         PeriodicTask("lost messages", lost_messages.INTERVAL_S, republish_lost),
         PeriodicTask("orphaned files", orphaned_files.INTERVAL_S, sweep),
+        PeriodicTask("trash", retained_files.INTERVAL_S, empty_expired),
+        PeriodicTask("former originals", retained_files.INTERVAL_S, remove_archived),
         PeriodicTask("expired uploads", EXPIRY_INTERVAL_S, discard_uploads),
         PeriodicTask("search keys", search_keys.INTERVAL_S, renew_keys),
         PeriodicTask("texts of deleted photos", ERASE_INTERVAL_S, erase_texts),

@@ -40,6 +40,7 @@ from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.stores import Stores
+from photo_pipeline.takedowns import record_takedowns_of
 from photo_pipeline.text.user_input import parse_word
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -154,11 +155,13 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
         stack.enter_context(health.watching("rabbitmq", publisher.check, needs_broker=True))
         metrics.broker_connected.set_function(lambda: publisher.is_connected)
         await stack.enter_async_context(_probes(settings.http, defaults, health, metrics))
+        stores = mongo_stores(database)
+        stores.photos.on_takedown(partial(record_takedowns_of, blobs=blobs))
         yield Resources(
             settings=settings,
             database=database,
             defaults=defaults,
-            stores=mongo_stores(database),
+            stores=stores,
             blobs=blobs,
             publisher=publisher,
             search=search,

@@ -12,20 +12,23 @@ from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
 from photo_pipeline.storage.identity.purpose import PHOTOS, Purpose
+from photo_pipeline.storage.identity.takedown_count import TakedownCount
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.state import PHOTO_STORAGE, MongoStorageRecords
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 
 def storage_identity(url: str, purpose: Purpose, database: Database) -> StorageIdentity:
+    blobs = open_blobs(url)
     return StorageIdentity(
-        open_blobs(url),
+        blobs,
         MongoStorageRecords(database, url if purpose.one_per_url else PHOTO_STORAGE),
         MongoPhotos(database),
         purpose=purpose,
         url=url,
         host=socket.gethostname(),
         database=database.name,
+        takedowns=TakedownCount(blobs, database) if purpose is PHOTOS else None,
     )
 
 

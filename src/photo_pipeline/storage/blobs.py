@@ -8,7 +8,7 @@ from datetime import datetime
 from pathlib import PurePosixPath
 from typing import BinaryIO, Final, Protocol, TypeVar
 
-from photo_pipeline.domain.photo import Photo, new_photo_id
+from photo_pipeline.domain.photo import OriginalFile, Photo, new_photo_id
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.uploads.file_names import with_extension
 from photo_pipeline.errors import MissingBlobError
@@ -35,6 +35,7 @@ _INSIDE_S3_ERROR_CODE: Final = re.compile(r"(?<=Slow)(?=Down)|(?<=Internal)(?=Er
 for an error. So ``_stored_name`` inserts an underscore in the middle of these words."""
 
 _SIZES: Final = "size-"  # the prefix of the folders with on-demand sizes
+_RECIPE: Final = 3  # the index of that folder among the parts of a key
 
 T = TypeVar("T")
 Fetched = AsyncGenerator[tuple[bytes, int], None]  # each chunk, with the size of the whole blob
@@ -200,18 +201,27 @@ def size_key(picture: SizedPicture) -> str:
 
 
 def is_size(key: str) -> bool:
-    return f"/{_SIZES}" in key
+    """Return whether *key* is an on-demand size. Only its folder counts, never the file's name."""
+    parts = key.split("/")  # <kind>/<shard>/<photo id>/<recipe>/<name>
+    return parts[0] == RENDITIONS and len(parts) > _RECIPE + 1 and parts[_RECIPE].startswith(_SIZES)
 
 
 def archived_folder(photo: Photo) -> str:
     return f"{photo.created_at:%Y/%m/%d}/{photo.id}"
 
 
-def archived_original_key(photo: Photo) -> str:
-    name = safe_name(photo.filename)
-    if not photo.original.endswith(name):  # original_key has adjusted the name, so do the same
-        name = _stored_name(photo.filename, photo.format)
-    return PurePosixPath(archived_folder(photo), "original", photo.subfolder, name).as_posix()
+def archived_originals(photo: Photo, subfolder: str) -> str:
+    """Return the archive's folder for the original with this *subfolder*."""
+    return PurePosixPath(archived_folder(photo), "original", subfolder).as_posix()
+
+
+def archived_original_key(photo: Photo, file: OriginalFile | None = None) -> str:
+    """Return the archive's key for the original of *photo*, or for its former original *file*."""
+    file = file or photo
+    name = safe_name(file.filename)
+    if not file.original.endswith(name):  # original_key has adjusted the name, so do the same
+        name = _stored_name(file.filename, file.format)
+    return f"{archived_originals(photo, file.subfolder)}/{name}"
 
 
 def _stored_name(filename: str, format_: str) -> str:

@@ -11,6 +11,7 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.removal import takedowns
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, latest
+from photo_pipeline.domain.removal.trash import undeleted
 from photo_pipeline.storage.blobs import SHARDS, Blobs, shard_of
 from photo_pipeline.storage.inventory import PAGE
 from photo_pipeline.storage.stores import Stores
@@ -22,11 +23,13 @@ class MissingTakedowns:
     """Compares *blobs* with *stores*.
 
     If the storage is *shared*, a record without a status document may be another installation's.
+    For a dry run, *assumed* has further records by photo id.
     """
 
     stores: Stores
     blobs: Blobs
     shared: bool
+    assumed: Mapping[str, Takedown] = field(default_factory=dict)
     _listed: dict[str, dict[str, list[Takedown]]] = field(default_factory=dict)
 
     async def of_owners(self) -> list[Takedown]:
@@ -47,12 +50,16 @@ class MissingTakedowns:
         return missing
 
     async def of_photo(self, photo_id: str) -> list[Takedown]:
+        records = await self.history(photo_id)
+        return await self.among({photo_id: records}) if records else []
+
+    async def history(self, photo_id: str) -> list[Takedown]:
+        """Return all records of a photo, without their details."""
         shard = shard_of(photo_id)
         if shard not in self._listed:  # cache one shard, because callers go shard by shard
             self._listed.clear()
             self._listed[shard] = await list_takedowns(shard, self.blobs)
-        records = self._listed[shard].get(photo_id)
-        return await self.among({photo_id: records}) if records else []
+        return self._listed[shard].get(photo_id, [])
 
     async def among(self, records: Mapping[str, Sequence[Takedown]]) -> list[Takedown]:
         """Return the *records* that the database lacks; the argument is keyed by photo id.
@@ -66,7 +73,10 @@ class MissingTakedowns:
             entries = await self.stores.blocklist.entries(page)
             for id_ in page:
                 if id_ in photos or not self.shared:
-                    missing += await self._lacking(records[id_], photos.get(id_), entries.get(id_))
+                    history = list(records[id_])
+                    if id_ in self.assumed:
+                        history.append(self.assumed[id_])
+                    missing += await self._lacking(history, photos.get(id_), entries.get(id_))
         return missing
 
     async def _lacking(
@@ -81,22 +91,52 @@ class MissingTakedowns:
             kind = TakedownKind.UNBLOCKED if blocking.kind in undoing_kinds else blocking.kind
             blocking = await with_details(blocking, self.blobs)
             missing.append(blocking.model_copy(update={"kind": kind}))
-        # REMOVALS begins with the most thorough kind, which includes the other kinds.
-        removals = (latest(records, kind) for kind in takedowns.REMOVALS)
-        if (removal := next(filter(None, removals), None)) is not None:
-            verdict = latest(records, *takedowns.VERDICTS)
-            keeps_verdict = removal.kind is TakedownKind.ERASED_BY_OWNER
-            if keeps_verdict and verdict and photo and takedowns.lacks_change(photo, verdict):
-                missing.append(await with_details(verdict, self.blobs))
-            return [*missing, removal] if takedowns.lacks_removal(photo, removal) else missing
-        changes = latest(records, TakedownKind.EDITED), latest(records, *takedowns.VERDICTS)
-        lacking = [
-            each for each in changes if each and photo and takedowns.lacks_change(photo, each)
-        ]
+        # A full erasure includes an erasure by the owner.
+        erasure = latest(records, TakedownKind.ERASED)
+        erasure = erasure or latest(records, TakedownKind.ERASED_BY_OWNER)
+        if erasure is not None:
+            return missing + await self._lacking_erasure(records, photo, erasure)
+        restore = latest(records, TakedownKind.RESTORED)
+        if restore and photo and takedowns.lacks_restore(photo, restore):
+            missing.append(restore)
+            photo = undeleted(photo)
+        deletion = takedowns.standing_deletion(records)
+        if deletion is None or not takedowns.lacks_removal(photo, deletion):
+            return missing + await self._lacking_changes(records, photo)
+        deletion = await with_details(deletion, self.blobs)
+        if takedowns.keeps_in_trash(deletion):  # a restore must not publish what was taken down
+            missing += await self._lacking_changes(records, photo)
+        return [*missing, deletion]
+
+    async def _lacking_erasure(
+        self, records: Sequence[Takedown], photo: Photo | None, erasure: Takedown
+    ) -> list[Takedown]:
+        missing = []
+        verdict = latest(records, *takedowns.VERDICTS)
+        keeps_verdict = erasure.kind is TakedownKind.ERASED_BY_OWNER
+        if keeps_verdict and verdict and photo and takedowns.lacks_change(photo, verdict):
+            missing.append(await with_details(verdict, self.blobs))
+        if takedowns.lacks_removal(photo, erasure):
+            missing.append(erasure)
+        return missing
+
+    async def _lacking_changes(
+        self, records: Sequence[Takedown], photo: Photo | None
+    ) -> list[Takedown]:
+        """Return the missing edit, replacement and verdict by time, and then the restriction."""
+        if photo is None:
+            return []
+        edit = latest(records, TakedownKind.EDITED)
+        verdict = latest(records, *takedowns.VERDICTS)
+        lacking = [each for each in (edit, verdict) if each and takedowns.lacks_change(photo, each)]
         replaced = latest(records, TakedownKind.REPLACED)
-        if replaced and photo and takedowns.lacks_change(photo, replaced):
-            edit = changes[0]  # a later edit is repeated too, because a replacement resets it
-            is_reset = edit and edit.at > replaced.at and edit not in lacking
-            lacking += [replaced, edit] if edit and is_reset else [replaced]
+        if replaced and takedowns.lacks_change(photo, replaced):
+            lacking.append(replaced)
+            # A later edit is repeated too, because a replacement resets it.
+            if edit and edit.at > replaced.at and edit not in lacking:
+                lacking.append(edit)
         lacking.sort(key=lambda record: record.at)
-        return missing + [await with_details(each, self.blobs) for each in lacking]
+        restriction = latest(records, TakedownKind.RESTRICTED)
+        if restriction and takedowns.lacks_restriction(photo, restriction):
+            lacking.append(restriction)
+        return [await with_details(each, self.blobs) for each in lacking]

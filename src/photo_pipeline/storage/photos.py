@@ -8,11 +8,14 @@ from typing import Final, Protocol
 
 from photo_pipeline.domain.changes import Change, photo_deleted
 from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
-from photo_pipeline.domain.photo import Photo, Replacement, utc_now
+from photo_pipeline.domain.photo import Photo, Replacement, Trash
+from photo_pipeline.domain.removal.takedowns import decision_time
+from photo_pipeline.domain.removal.trash import photo_trashed
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.domain.views.summary import Listed
 from photo_pipeline.errors import UnknownPhotoError
+from photo_pipeline.storage.retention import Retention
 from photo_pipeline.storage.vectors import Vectors
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -64,6 +67,10 @@ class Selection:
     undated: bool = False  # only photos without a date taken
     by_taken: bool = False  # sort by date taken; the page then follows `after_taken`
     after_taken: TakenKey | None = None
+    deleted_from: datetime | None = None
+    deleted_before: datetime | None = None
+    restorable_after: datetime | None = None  # only photos that stay in the trash beyond this time
+    deleted_by_owner: bool = False  # only photos in the trash that their owner has deleted
     until: Horizon | None = None  # where the page ends; must come from `Photos.horizon`
 
 
@@ -242,6 +249,13 @@ class Photos(ScopedPhotos, Protocol):
     def counts(self) -> PhotoCounts:
         """The numbers of photos."""
 
+    @property
+    def retention(self) -> Retention:
+        """The trash and the former originals."""
+
+    def on_takedown(self, callback: Callable[[Photo], Awaitable[None]]) -> None:
+        """Let ``apply`` await *callback* with the photo, after each change that is a takedown."""
+
     def on_change(self, callback: Callable[[str, int], None]) -> None:
         """Call *callback* with the photo's id and revision after each ``apply``."""
 
@@ -341,10 +355,16 @@ async def update_photo(
     return result
 
 
-async def mark_deleted(photos: ScopedPhotos, photo_id: str) -> Applied:
-    """Mark a photo as deleted, unless it already is, or raise UnknownPhotoError. Its files stay."""
+async def mark_deleted(photos: ScopedPhotos, photo_id: str, trash: Trash | None = None) -> Applied:
+    """Mark a photo as deleted, unless it already is, or raise UnknownPhotoError. Its files stay.
+
+    With *trash*, the photo can be restored.
+    """
 
     async def decide(photo: Photo) -> list[Change]:
-        return [] if photo.status is PhotoStatus.DELETED else [photo_deleted(photo, at=utc_now())]
+        if photo.status is PhotoStatus.DELETED:
+            return []
+        at = decision_time(photo)
+        return [photo_trashed(photo, trash, at=at) if trash else photo_deleted(photo, at=at)]
 
     return await update_photo(photos, photo_id, decide)

@@ -12,7 +12,7 @@ from typing import Final
 
 from photo_pipeline import extensions
 from photo_pipeline.domain.messages import OUTCOMES, OutcomeEvent
-from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
+from photo_pipeline.domain.status import OUTBOX_EVENTS, EventType
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.backends import open_blobs
@@ -60,9 +60,9 @@ A subscriber with several receivers yields a handler for each, by an id that sta
 restart. Each receiver then has its own queue, retries and dead letters."""
 
 
-ALL_EVENTS: Final = OUTCOMES | VERDICT_EVENTS | {EventType.PHOTO_DELETED}
+ALL_EVENTS: Final = OUTCOMES | OUTBOX_EVENTS | {EventType.PHOTO_DELETED}
 
-DEFAULT_EVENTS: Final = ALL_EVENTS - {EventType.PHOTO_DELETED, EventType.PHOTO_UNDECIDED}
+DEFAULT_EVENTS: Final = OUTCOMES | {EventType.PHOTO_APPROVED, EventType.PHOTO_REJECTED}
 """The default leaves out the events that subscribers written for release 0.1.0 do not know."""
 
 
@@ -74,7 +74,7 @@ class Subscriber:
 
     events: frozenset[EventType] = DEFAULT_EVENTS
     """The event types to handle. By default: a photo is done or has failed, or a moderator has
-    decided. ALL_EVENTS adds deletions and withdrawn decisions."""
+    decided. ALL_EVENTS adds deletions, restores and withdrawn decisions."""
 
     reads_files: bool = False
     """Whether events wait while the photo storage is unavailable."""

@@ -23,9 +23,10 @@ import structlog
 
 from photo_pipeline.domain.document import unsigned
 from photo_pipeline.domain.messages import OutcomeEvent
-from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.status import VERDICT_EVENTS, PhotoStatus
+from photo_pipeline.domain.photo import OriginalFile, Photo
+from photo_pipeline.domain.status import OUTBOX_EVENTS, PhotoStatus
 from photo_pipeline.errors import ArchiveCorruptError, BlobUnavailableError, MissingBlobError
+from photo_pipeline.file_removal import may_remove_files
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.blobs import Blobs, archived_folder, archived_original_key
@@ -110,10 +111,26 @@ class Archive:
                 break
         if reason is not None:
             log.info("archive.skipped", event_id=event.event_id, reason=reason)
-        # The photo may have been deleted or erased while it was copied.
-        if photo.fully_erased or (self.erases and photo.status is PhotoStatus.DELETED):
+        await self.erase_if_due(photo)  # it may have been deleted or erased while it was copied
+
+    async def erase_if_due(self, photo: Photo) -> None:
+        """Remove the copies of *photo* if it is erased, or with ``erases``, deleted for good."""
+        if photo.fully_erased or (self.erases and may_remove_files(photo)):
             await self.archive.delete_under(archived_folder(photo))
             log.info("archive.erased", photo_id=photo.id)
+
+    async def keep_former_original(self, photo: Photo, former: OriginalFile) -> None:
+        """Copy a replaced original of *photo*. Raises the same errors as ``__call__``."""
+        file = File(
+            kind="original",
+            key=archived_original_key(photo, former),
+            bytes=former.bytes,
+            sha256=former.sha256,
+            read=partial(self.blobs.stream, former.original),
+        )
+        with _naming(file):
+            await self._keep(file)
+        await self.erase_if_due(await self.photos.get(photo.id))
 
     async def fill(self, photo: Photo, events: Sequence[OutcomeEvent]) -> bool:
         """Archive the last of *events*, unless any of them is already archived.
@@ -181,7 +198,7 @@ def _naming(file: File) -> Iterator[None]:
 def _reason_to_skip(event: OutcomeEvent, photo: Photo) -> str | None:
     if photo.status is PhotoStatus.DELETED:
         return "deleted"
-    if event.type in VERDICT_EVENTS and event.photo.status is not PhotoStatus.DONE:
+    if event.type in OUTBOX_EVENTS and event.photo.status is not PhotoStatus.DONE:
         return "not done"  # the outcome of the run has an event of its own
     for state in (event.photo, photo):  # at the time of the event, and now
         is_held = state.moderation is not None and not state.moderation.released

@@ -34,8 +34,8 @@ from photo_pipeline.domain import changes
 from photo_pipeline.domain.messages import WorkMessage, first_message
 from photo_pipeline.domain.photo import DETECT, Photo, utc_now
 from photo_pipeline.domain.status import STAGE_TRANSITIONS, PhotoStatus, StageStatus, sources
+from photo_pipeline.file_removal import remove_deleted
 from photo_pipeline.metrics import Metrics
-from photo_pipeline.outbox import erase_bytes
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.worker.attempt import Attempt
 from photo_pipeline.worker.detection import PendingDetection
@@ -43,7 +43,7 @@ from photo_pipeline.worker.execution.stage_runner import Results, StageRunner
 from photo_pipeline.worker.failures import Failures
 from photo_pipeline.worker.pauses import Pauses
 from photo_pipeline.worker.recorder import Recorder
-from photo_pipeline.worker.replacement import end_replacement
+from photo_pipeline.worker.replacement import HasArchive, end_replacement
 from photo_pipeline.worker.result import AttemptResult
 
 log = structlog.get_logger()
@@ -72,6 +72,7 @@ class StageConsumer:
     metrics: Metrics
     worker: str
     pauses: Pauses
+    has_archive: HasArchive
     max_record_delay_s: float = MAX_RECORD_DELAY_S
 
     async def __call__(self, delivery: Delivery) -> Settlement:
@@ -107,7 +108,7 @@ class StageConsumer:
         """Take the photo through its stages, from wherever an earlier attempt has left it."""
         photo = await self._begin(attempt)
         if attempt.replaces and not photo.pending_candidate:  # only the last steps may be left
-            await end_replacement(attempt, self.recorder, self.runner.blobs, self.blocklist)
+            await self._end_replacement(attempt)
             return attempt.result
         if attempt.replaces and self.name in first_message(photo).remaining:
             # An earlier release sees no candidate, and has skipped stages. Reconcile resumes there.
@@ -222,7 +223,7 @@ class StageConsumer:
                 await self.recorder.publisher.work(message, trace=attempt.trace)
                 return
             if attempt.replaces:
-                await end_replacement(attempt, self.recorder, self.runner.blobs, self.blocklist)
+                await self._end_replacement(attempt)
                 return
             if photo.status is PhotoStatus.PROCESSING:
                 done = changes.photo_done(at=utc_now(), run=photo.run)
@@ -233,13 +234,16 @@ class StageConsumer:
         except Exception as error:
             raise errors.ForwardFailedError(f"{type(error).__name__}: {error}") from error
 
+    async def _end_replacement(self, attempt: Attempt) -> None:
+        blobs = self.runner.blobs
+        await end_replacement(attempt, self.recorder, blobs, self.blocklist, self.has_archive)
+
     async def _end_obsolete(self, attempt: Attempt) -> AttemptResult:
         """Publish the outcome of the message's run; erase the files of a deleted photo."""
         try:
             photo = await self.recorder.photos.get(attempt.message.photo_id)
             await self.recorder.publish_outcome(attempt, photo)
-            if photo.status is PhotoStatus.DELETED:
-                await erase_bytes(photo.id, self.runner.blobs)
+            await remove_deleted(photo, self.recorder.photos, self.runner.blobs)
         except errors.RetryableError as error:
             log.warning("stage.not_ended", error=error.message)
             return AttemptResult.RETURNED

@@ -3,15 +3,16 @@
 Every step can be repeated. The run ends last, so that no other run writes files meanwhile.
 """
 
+from collections.abc import Awaitable, Callable
+
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.removal.takedowns import decision_time, takedowns_of
 from photo_pipeline.domain.runs import replacing
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import QuotaExceededError
-from photo_pipeline.outbox import erase_bytes
+from photo_pipeline.file_removal import needed_keys, remove_deleted, remove_former_originals
 from photo_pipeline.storage.blobs import Blobs, is_size, photo_prefixes
 from photo_pipeline.storage.edit_files import edit_files
-from photo_pipeline.storage.inventory import recorded_files
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, label_to_hold
 from photo_pipeline.storage.sizes import remove_sizes
 from photo_pipeline.takedowns import record_takedowns
@@ -21,9 +22,16 @@ from photo_pipeline.worker.execution.stage_runner import Results
 from photo_pipeline.worker.recorder import Recorder
 from photo_pipeline.worker.retry import stage_error
 
+HasArchive = Callable[[], Awaitable[bool]]
+"""Return whether the installation has an archive, even if its role is not running."""
+
 
 async def end_replacement(
-    attempt: Attempt, recorder: Recorder, blobs: Blobs, blocklist: MongoBlocklist
+    attempt: Attempt,
+    recorder: Recorder,
+    blobs: Blobs,
+    blocklist: MongoBlocklist,
+    has_archive: HasArchive,
 ) -> None:
     """Call this after the last stage, or once the candidate was given up."""
     photo_id, run = attempt.message.photo_id, attempt.message.run
@@ -31,8 +39,12 @@ async def end_replacement(
     keys = [key for folder in photo_prefixes(photo_id) for key in await blobs.keys_under(folder)]
     photo = await recorder.photos.get(photo_id)
     while photo.run == run and photo.pending_candidate:
-        new = replacing.after_swap(photo, at := decision_time(photo))
-        swap = replacing.candidate_swapped(photo, new, await label_to_hold(new, blocklist), at=at)
+        at = decision_time(photo)
+        new = replacing.after_swap(photo, at)
+        label = await label_to_hold(new, blocklist)
+        swap = replacing.candidate_swapped(
+            photo, new, label, has_archive=await has_archive(), at=at
+        )
         try:
             photo = (await recorder.record(attempt, swap)).photo
         except QuotaExceededError as error:  # the owner has used the room since the request
@@ -45,10 +57,10 @@ async def end_replacement(
             await record_takedowns(takedowns_of(photo), blobs)
             await blobs.write_all(edit_files(photo))
             await store_vector(Results(photo, vector=file.vector), recorder.photos.vectors)
-        for key in sorted(set(keys) - recorded_files(photo).keys()):
+        await remove_former_originals(photo, recorder.photos, blobs)
+        for key in sorted(set(keys) - needed_keys(photo)):
             await blobs.delete(key)
         ended = replacing.replacement_ended(None if is_swapped else file.earlier_error, utc_now())
         photo = (await recorder.record(attempt, ended)).photo
-    if photo.status is PhotoStatus.DELETED:
-        await erase_bytes(photo_id, blobs)
+    await remove_deleted(photo, recorder.photos, blobs)
     await recorder.publish_outcome(attempt, photo)

@@ -71,6 +71,7 @@ CHANGES: Mapping[str, Request] = {
     "POST /downloads": ("", BY_ID),
     "PATCH /photos/{id}": ("", {"caption": "mine"}),
     "PATCH /photos/{id}/upload": ("", {"caption": "mine"}),
+    "POST /photos/{id}/restore": "",
     "DELETE /photos/{id}": "",
 }
 TESTED_BELOW = {

@@ -158,6 +158,9 @@ REQUESTS: Mapping[str, list[tuple[Request, set[int]]]] = {
     "HEAD /tus/{id}": [(partial(User.ask_tus, method="HEAD"), {200})],
     "DELETE /tus/{id}": [(partial(User.ask_tus, method="DELETE"), {204, 404})],
     "POST /upload/": [(User.upload, {202, 429})],
+    "POST /photos/{id}/restore": [
+        (lambda user, _: user.send("POST", "/photos/{id}/restore"), {202})
+    ],
     "DELETE /photos/{id}": [(delete(""), {202}), (delete("?erase=true"), {202, 404})],
     "GET /photos/{id}/{rendition}": [(get("/photos/{id}/{n}x90.png", "/photos/{id}/h{n}"), {200})],
     "GET /photos/{id}/original": [(get("/photos/{id}/original"), {200})],

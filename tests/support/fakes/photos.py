@@ -1,7 +1,7 @@
 """The status documents in memory."""
 
 from collections import Counter
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from operator import itemgetter
@@ -17,8 +17,8 @@ from photo_pipeline.domain.search.terms import NEAR, SearchTerms, hamming
 from photo_pipeline.domain.search.words import has_word
 from photo_pipeline.domain.status import (
     NOT_DELETED,
+    OUTBOX_EVENTS,
     UNFINISHED,
-    VERDICT_EVENTS,
     PhotoStatus,
     StageStatus,
 )
@@ -34,6 +34,7 @@ from photo_pipeline.storage.photos import (
 )
 from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.faults import FaultInjector
+from support.fakes.retention import FakeRetention
 from support.fakes.vectors import FakeVectors
 
 _CONTAINERS = frozenset({dict, list, tuple})
@@ -48,6 +49,8 @@ class FakePhotos:
         self._injector = injector or FaultInjector()
         self.counts = FakePhotoCounts(self)
         self.vectors = FakeVectors()
+        self._on_takedown: Callable[[Photo], Awaitable[None]] | None = None
+        self.retention = FakeRetention(self._documents)
         self.purges: list[
             tuple[str, PurgeCause]
         ] = []  # what applied changes asked for, by photo id
@@ -55,6 +58,9 @@ class FakePhotos:
 
     def on_change(self, callback: Callable[[str, int], None]) -> None:
         self._on_change = callback
+
+    def on_takedown(self, callback: Callable[[Photo], Awaitable[None]]) -> None:
+        self._on_takedown = callback
 
     async def ensure_indexes(self) -> None:
         return None
@@ -106,6 +112,9 @@ class FakePhotos:
                 self.purges += [(photo_id, change.purge) for change in changes if change.purge]
         photo = await self.get(photo_id)
         self._on_change(photo_id, photo.revision)
+        is_takedown = any(change.purge is PurgeCause.TAKEDOWN for change in changes)
+        if applied and is_takedown and self._on_takedown:
+            await self._on_takedown(photo)
         return Applied(photo, applied=applied)
 
     def _apply(self, photo_id: str, run: int, change: Change) -> bool:
@@ -306,7 +315,7 @@ class FakePhotos:
         with self._injector.effect("paid"):
             document = self._documents[photo_id]
             later = () if seen is None else document["timeline"][seen:]
-            if any(entry["type"] in VERDICT_EVENTS for entry in later):
+            if any(entry["type"] in OUTBOX_EVENTS for entry in later):
                 return
             if document["run"] == run and revision in (None, document["revision"]):
                 document.pop("owed_since", None)

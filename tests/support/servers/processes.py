@@ -78,7 +78,8 @@ class Space:
 
     def takedowns(self) -> list[Path | StoredObject]:
         """The records of takedowns."""
-        return [path for path in self._all_files() if TAKEDOWNS in path.parts]
+        files = (path for path in self._all_files() if TAKEDOWNS in path.parts)
+        return [path for path in files if path.parts[-2] != "count"]
 
     def _all_files(self) -> list[Path | StoredObject]:
         if self.objects is None:

@@ -20,7 +20,7 @@ from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.runs.editing import with_edit
 from photo_pipeline.domain.stage import Output, Picture
 from photo_pipeline.errors import MemoryLimitError
-from photo_pipeline.outbox import erase_bytes
+from photo_pipeline.file_removal import remove_deleted
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.blobs import is_size
 from photo_pipeline.storage.sizes import MAX_CUSTOM_SIZES
@@ -164,7 +164,7 @@ async def test_two_workers_make_a_size_once(world: World, photo: Photo) -> None:
 async def test_no_picture_of_a_deleted_photo_stays(world: World, photo: Photo) -> None:
     async def delete() -> None:
         await world.photos.apply(photo.id, photo.run, photo_deleted(photo, at=utc_now()))
-        await erase_bytes(photo.id, world.blobs)
+        await remove_deleted(await world.photos.get(photo.id), world.photos, world.blobs)
 
     await worker(world, sandbox := QuickSandbox(delete)).make(message(photo, "w160"))
     assert (sandbox.made, world.blobs.data) == (["w160"], {})

@@ -28,6 +28,7 @@ MODULES: Final = (
     "photos.batches",
     "photos.labels",
     "photos.deletion",
+    "photos.restoring",
     "photos.duplicates",
     "photos.similar",
     "photos.editing",

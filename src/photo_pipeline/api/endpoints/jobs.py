@@ -18,7 +18,12 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http import paging
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.job_document import JobDocument
-from photo_pipeline.api.services.search.photo_choice import MAX_IDS, SELECTION_BYTES, choose_photos
+from photo_pipeline.api.services.search.photo_choice import (
+    MAX_IDS,
+    SELECTION_BYTES,
+    choose_photos,
+    choose_trashed,
+)
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
@@ -42,7 +47,8 @@ class JobBody(BaseModel, frozen=True, extra="forbid"):
         "`{}` selects all photos. Preview the search before you delete: `q` also matches "
         "prefixes of translated label names. `folder` selects only the folder with exactly this "
         "spelling. If it has no photos, a folder that differs only in case or accents is used "
-        "instead, but `delete` is refused if the accents differ."
+        "instead, but `delete` is refused if the accents differ. `restore` selects only photos in "
+        "the trash, which have no texts, folder or labels."
     )
     to: str | None = Field(
         None,
@@ -93,9 +99,11 @@ async def create_job(request: web.Request) -> web.Response:
     services, now = request.app[SERVICES], utc_now()
     if body.action == JobAction.ARCHIVE and not await services.has_archive():
         raise _invalid("no process runs the role archive with PHOTO_ARCHIVE_URL", "action")
-    shown_terms, photo_ids = choose_photos(
-        body.photos, services, deleting=body.action == JobAction.DELETE
-    )
+    deleting = body.action == JobAction.DELETE
+    if body.action == JobAction.RESTORE:
+        shown_terms, photo_ids = choose_trashed(body.photos, services)
+    else:
+        shown_terms, photo_ids = choose_photos(body.photos, services, deleting=deleting)
     plan, from_stage = _plan_and_first_stage(body, services.plans)
     job = StoredJob(
         id=0,  # the store assigns the id
@@ -103,6 +111,7 @@ async def create_job(request: web.Request) -> web.Response:
         photos=shown_terms,
         to=plan.to.preset.name if plan.to else None,
         from_stage=from_stage,
+        trash_s=services.settings.store.trash_s if deleting else 0,
         state=JobState(body.state),
         total=0,
         created_at=now,
@@ -182,10 +191,10 @@ def _job_id(request: web.Request) -> int:
 _ID: Final = parts.in_path("id", "The job's id.", parts.EXAMPLES["createJob 202"]["id"])
 
 API_DOCS[create_job] = EndpointDoc(
-    "Create a background job that reprocesses or deletes many photos, copies their missing "
-    "files to the archive (`archive`), or reads the metadata of their originals again without "
-    "making renditions (`read_metadata`). New uploads take priority. The job handles each photo "
-    "that matches at the time of the request, once.\n\n"
+    "Create a background job that reprocesses, deletes or restores many photos, copies their "
+    "missing files to the archive (`archive`), or reads the metadata of their originals again "
+    "without making renditions (`read_metadata`). New uploads take priority. The job handles "
+    "each photo that matches at the time of the request, once.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Photos stay unchanged until the job reprocesses them. Each gets an "
@@ -202,6 +211,7 @@ API_DOCS[create_job] = EndpointDoc(
             "photos": {"ids": [parts.PHOTO_ID]},
             "begins_in_s": 30,
         },
+        restore_from_the_trash={"action": "restore", "photos": {"deleted_from": "2026-12-24"}},
         complete_the_archive={"action": "archive", "photos": {}},
         fill_in_dates_and_titles={"action": "read_metadata", "photos": {}},
     ),

@@ -19,6 +19,7 @@ from photo_pipeline.api.endpoints.uploads.tus import set_tus_headers
 from photo_pipeline.api.http.origins import CrossOriginRules
 from photo_pipeline.api.server.connections import Connections, RequestTracker
 from photo_pipeline.api.server.picture_middlewares import bypass_lookups, prefer_renditions
+from photo_pipeline.api.server.recovery_guard import require_recovery
 from photo_pipeline.api.server.routes import routes, rules
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER, UploadLimiter
@@ -53,6 +54,7 @@ def make_app(
         middlewares=[
             observe,
             origins.check,  # before authorize, because CORS preflights have no key
+            require_recovery,
             prefer_renditions,
             bypass_lookups,
             authorize,

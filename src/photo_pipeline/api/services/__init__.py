@@ -56,6 +56,7 @@ class Services:
     names: Names
     topology: Topology
     has_archive: Callable[[], Awaitable[bool]]
+    needs_recovery: Callable[[], Awaitable[bool]]
     count_queues: Callable[[Iterable[str]], Awaitable[dict[str, QueueCount]]]
     plans: Plans
     refused_formats: frozenset[str] = frozenset()

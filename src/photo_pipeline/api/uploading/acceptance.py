@@ -40,9 +40,9 @@ from photo_pipeline.domain.removal.blocklist import Likeness
 from photo_pipeline.domain.runs.new_photo import new_photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
+from photo_pipeline.file_removal import remove_deleted
 from photo_pipeline.http.middleware import METRICS
 from photo_pipeline.imaging.decode.probe import Probe, probe
-from photo_pipeline.outbox import erase_bytes
 from photo_pipeline.storage.blobs import Upload, Written, original_key
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from photo_pipeline.storage.photos import find_photo
@@ -316,7 +316,8 @@ async def _created_before(services: Services, photo: Photo, *, repeatable: bool)
     """
     created = await services.stores.photos.get(photo.id)
     if created.status is PhotoStatus.DELETED:
-        await erase_bytes(photo.id, services.blobs)  # this upload has just written the file again
+        # This upload has just written the file again.
+        await remove_deleted(created, services.all_stores.photos, services.blobs)
     elif created.original != photo.original:
         await services.blobs.delete(photo.original)
     if not repeatable or created.sha256 != photo.sha256:

@@ -40,6 +40,13 @@ def on_demand_options(stages: StoredStages) -> dict[str, Any]:
     return {name: resize[name] for name in ("metadata", "hdr") if name in resize}
 
 
+def rendition_names(stages: StoredStages) -> set[str]:
+    """Return the names of the renditions that ``resize`` makes."""
+    resize = stages.get("resize", {})
+    named = {each["name"] for each in resize.get("renditions", ())}
+    return named | set(map(str, resize.get("sizes", ())))
+
+
 def sets_quality(stages: StoredStages, name: str) -> bool:
     """Return whether the preset sets a quality for the rendition *name*, or for its source."""
     resize, name = stages.get("resize", {}), name.removesuffix("-watermarked")

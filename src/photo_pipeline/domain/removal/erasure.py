@@ -36,6 +36,7 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
         revision=tombstone.revision,
         run=tombstone.run,
         erasure=erasure,
+        recovered_at_revision=tombstone.recovered_at_revision,
         owner=tombstone.owner,
         was_rejected=tombstone.was_rejected and erasure.by_owner,
         **NO_FILE,

@@ -12,7 +12,7 @@ from typing import Final
 
 from pydantic import BaseModel
 
-from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
+from photo_pipeline.domain.moderation import BY_A_PERSON, WAITING, Verdict
 from photo_pipeline.domain.photo import Photo, TimelineEntry, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry
@@ -23,6 +23,8 @@ class TakedownKind(StrEnum):
     """What happened to a photo, or to an owner."""
 
     DELETED = "deleted"
+    RESTORED = "restored"  #: from the trash, or ``recover`` was told to skip its deletion
+    RESTRICTED = "restricted"  #: its preset, and whether it was held, after any takedown
     ERASED = "erased"
     ERASED_BY_OWNER = "erased-by-owner"  #: only what the owner supplied
     EDITED = "edited"  #: also an edit that restores the original
@@ -50,7 +52,7 @@ _KIND_BY_EVENT: Final = {
 
 
 class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
-    """What is needed to repeat an edit, a replacement, a blocking or an owner's erasure.
+    """What is needed to repeat a takedown.
 
     ``storage_id`` names the installation, because installations may share a storage and owner ids.
     """
@@ -63,6 +65,10 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
     unedited_hash: str | None = None
     fingerprint: str | None = None
     unedited_fingerprint: str | None = None
+    restorable_until: datetime | None = None
+    preset: str | None = None
+    preset_version: str | None = None
+    held_as: Verdict | None = None  # `review` or `blocked`
     photo_ids: tuple[str, ...] = ()
     storage_id: str | None = None
 
@@ -87,12 +93,26 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
     if photo.status is PhotoStatus.DELETED:
         yield removal_of(photo)
         return
+    if restored_at := _last_time(photo, EventType.PHOTO_RESTORED):
+        yield Takedown(subject=photo.id, kind=TakedownKind.RESTORED, at=restored_at)
+    if photo.taken_down_at:
+        yield _restriction_of(photo, photo.taken_down_at)
     if at := photo.replaced_at:
-        where = TakedownDetails(subfolder=photo.subfolder)
+        where = TakedownDetails(subfolder=photo.subfolder, sha256=photo.sha256)
         yield Takedown(subject=photo.id, kind=TakedownKind.REPLACED, at=at, details=where)
     if (last := photo.last_edit) and last.at != photo.replaced_at:
         edit = TakedownDetails(edit=photo.edit, original_released=last.original_released)
         yield Takedown(subject=photo.id, kind=TakedownKind.EDITED, at=last.at, details=edit)
+
+
+def _restriction_of(photo: Photo, at: datetime) -> Takedown:
+    verdict = photo.moderation and photo.moderation.verdict
+    details = TakedownDetails(
+        preset=photo.preset.name,
+        preset_version=photo.preset.version,
+        held_as=verdict if verdict in WAITING else None,
+    )
+    return Takedown(subject=photo.id, kind=TakedownKind.RESTRICTED, at=at, details=details)
 
 
 def removal_kind(*, erased: bool, by_owner: bool) -> TakedownKind:
@@ -104,7 +124,8 @@ def removal_of(tombstone: Photo, kind: TakedownKind | None = None) -> Takedown:
     """Return a removal record with the time of the deletion; *kind* overrides the tombstone's."""
     erased = tombstone.erasure is not None
     kind = kind or removal_kind(erased=erased, by_owner=not tombstone.fully_erased)
-    return Takedown(subject=tombstone.id, kind=kind, at=tombstone.timeline[-1].at)
+    details = TakedownDetails(restorable_until=tombstone.restorable_until)
+    return Takedown(subject=tombstone.id, kind=kind, at=tombstone.timeline[-1].at, details=details)
 
 
 def blocking_of(entry: BlocklistEntry) -> Takedown:
@@ -117,12 +138,13 @@ def unblocking_of(photo_id: str) -> Takedown:
 
 
 def decision_time(photo: Photo) -> datetime:
-    """Return the time for a new verdict or edit: now, but later than the last verdict and edit.
+    """Return the time for a new takedown: now, but later than the photo's earlier takedowns.
 
-    Records are ordered by time, and the clocks of API processes differ.
+    Records are ordered by time, and the clocks of processes may differ by some milliseconds.
     """
     earlier = [entry.at for entry in _verdicts(photo)[-1:]]
     earlier += [photo.last_edit.at] if photo.last_edit else []
+    earlier += [photo.taken_down_at] if photo.taken_down_at else []
     return max([utc_now(), *(at + timedelta(milliseconds=1) for at in earlier)])
 
 
@@ -133,10 +155,37 @@ def latest(records: Iterable[Takedown], *kinds: TakedownKind) -> Takedown | None
 
 def lacks_removal(photo: Photo | None, record: Takedown) -> bool:
     """Return whether the database lacks this deletion or erasure; *photo* is None if unknown."""
-    if photo is None or photo.status is not PhotoStatus.DELETED:
+    if photo is None:
         return True
+    if photo.status is not PhotoStatus.DELETED:
+        restored_at = _last_time(photo, EventType.PHOTO_RESTORED)
+        is_undone = restored_at is not None and restored_at > record.at
+        return record.kind is not TakedownKind.DELETED or not is_undone
     applied = removal_of(photo).kind
     return REMOVALS.index(record.kind) < REMOVALS.index(applied)  # the record's kind is stronger
+
+
+def lacks_restore(photo: Photo, record: Takedown) -> bool:
+    """Return whether *photo* is still in the trash, although *record* has restored it since."""
+    return photo.restorable_until is not None and photo.timeline[-1].at < record.at
+
+
+def lacks_restriction(photo: Photo, record: Takedown) -> bool:
+    """Return whether *record* is later than every takedown that *photo* has."""
+    is_later = photo.taken_down_at is None or photo.taken_down_at < record.at
+    return is_later and photo.status is not PhotoStatus.DELETED
+
+
+def standing_deletion(records: Iterable[Takedown]) -> Takedown | None:
+    """Return the latest deletion among the *records* of a photo, unless a restore has followed."""
+    last = latest(records, TakedownKind.DELETED, TakedownKind.RESTORED)
+    return last if last and last.kind is TakedownKind.DELETED else None
+
+
+def keeps_in_trash(deletion: Takedown) -> bool:
+    """Return whether the photo of a *deletion* with details can still be restored."""
+    until = deletion.details.restorable_until
+    return deletion.kind is TakedownKind.DELETED and until is not None and until > utc_now()
 
 
 def lacks_change(photo: Photo, record: Takedown) -> bool:
@@ -165,6 +214,10 @@ def lacks_blocking(entry: BlocklistEntry | None, record: Takedown) -> bool:
     if entry is None:
         return record.kind is TakedownKind.BLOCKED
     return entry.at < record.at  # an older entry may block a file that was replaced since
+
+
+def _last_time(photo: Photo, event_type: EventType) -> datetime | None:
+    return next((each.at for each in reversed(photo.timeline) if each.type is event_type), None)
 
 
 def _verdicts(photo: Photo) -> list[TimelineEntry]:

@@ -33,6 +33,7 @@ class JobAction(StrEnum):
     DELETE = "delete"
     ARCHIVE = "archive"  #: copy what the archive lacks
     READ_METADATA = "read_metadata"  #: fill the fields that come from the original's metadata
+    RESTORE = "restore"  #: take out of the trash
     ERASE = "erase"  #: delete, and leave only the id
 
 
@@ -79,6 +80,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     by_owner: bool = False  # the owner has asked for this erasure of one photo
     to: str | None = None  # the preset to reprocess with
     from_stage: str | None = None
+    trash_s: float = 0  # how long the photos that the job deletes can be restored
     state: JobState = JobState.RUNNING
     total: int
     done: int = 0
@@ -158,7 +160,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         """Stop the job if *ended* is one failure too many."""
         if ended.result is Result.SKIPPED or self.state is not JobState.RUNNING:
             return self
-        if self.action is JobAction.ERASE:  # an erasure continues after failures
+        # These continue after failures: one owner's full quota says nothing about other photos.
+        if self.action in (JobAction.ERASE, JobAction.RESTORE):
             return self
         failed = ended.result is Result.FAILED
         streak = self.failed_in_a_row + 1 if failed else 0

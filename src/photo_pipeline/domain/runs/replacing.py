@@ -17,6 +17,7 @@ from photo_pipeline.domain.photo import (
     DETECT,
     RESIZE,
     Candidate,
+    FormerOriginal,
     OriginalFile,
     Photo,
     PhotoError,
@@ -87,8 +88,25 @@ def after_swap(photo: Photo, at: datetime) -> Photo:
     return with_new_picture(in_run(photo), None, None, original_released=False, at=at)
 
 
-def candidate_swapped(photo: Photo, new: Photo, label: str | None, *, at: datetime) -> Change:
-    """Turn *photo* into *new*, the result of ``after_swap``, which has the blocklist *label*."""
+def with_former_originals(
+    photo: Photo, *files: OriginalFile, awaits_archive: bool
+) -> dict[str, Any]:
+    """Return the stored field that lists the former originals of *photo*, and also *files*."""
+    formers = {each.original: each for each in photo.former_originals}
+    for file in files:
+        formers.setdefault(
+            file.original, FormerOriginal(**vars(file), awaits_archive=awaits_archive)
+        )
+    return {"former_originals": [each.model_dump() for each in formers.values()]}
+
+
+def candidate_swapped(
+    photo: Photo, new: Photo, label: str | None, *, has_archive: bool = False, at: datetime
+) -> Change:
+    """Turn *photo* into *new*, the result of ``after_swap``, which has the blocklist *label*.
+
+    The former original waits for the archive, unless moderation keeps it out of the archive.
+    """
     known = label or blocklist_label_of(photo.moderation)  # a blocked photo stays held
     verdict = awaiting(new.preset.gate, new.moderation, known=known, at=at)
     verdict = after_detection(verdict, new.facts(DETECT), at, moves=new.moves, known=label)
@@ -96,6 +114,9 @@ def candidate_swapped(photo: Photo, new: Photo, label: str | None, *, at: dateti
     new = new.model_copy(update={"moderation": verdict, "found": found})
     sets = file_fields(new, at) | new.model_dump(include=_RESULT_FIELDS)
     sets |= {"preset": new.preset.document(), "replacement.status": ReplacementStatus.DONE}
+    has_failed = photo.candidate is not None and photo.candidate.earlier_error is not None
+    is_archived = has_archive and (has_failed or not photo.held)
+    sets |= with_former_originals(photo, photo, awaits_archive=is_archived)
     return Change(
         photo_status=PhotoStatus.PROCESSING,
         sets=sets | changes.swapped(photo),

@@ -1,25 +1,47 @@
 """The changes that repeat a recorded takedown in a restored database."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
-from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged, swapped
-from photo_pipeline.domain.moderation import Gate, Moderation, blocklist_label_of, decided
-from photo_pipeline.domain.photo import Candidate, OriginalFile, Photo, created_at
+from photo_pipeline.domain.changes import (
+    Change,
+    PurgeCause,
+    decision_withdrawn,
+    photo_deleted,
+    photo_judged,
+    swapped,
+)
+from photo_pipeline.domain.moderation import (
+    WAITING,
+    Gate,
+    Moderation,
+    Verdict,
+    blocklist_label_of,
+    decided,
+)
+from photo_pipeline.domain.photo import Candidate, OriginalFile, Photo, Trash, created_at, utc_now
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.removal.erasure import ERASED, NO_FILE
-from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind
+from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, keeps_in_trash
+from photo_pipeline.domain.removal.trash import photo_restored, photo_trashed
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_new_picture
 from photo_pipeline.domain.runs.new_photo import new_photo
-from photo_pipeline.domain.runs.replacing import file_fields, in_run
+from photo_pipeline.domain.runs.replacing import file_fields, in_run, with_former_originals
+from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import trace_of
 
 MODERATOR: Final = "recover"
 REASON: Final = "repeated after a restore"
 """Records store neither the moderator nor the reason, so these constants stand in."""
+HELD: Final = "held before the database was restored"
+UNKNOWN_PRESET: Final = (
+    "the preset {!r} that it had before the database was restored is unknown or has changed; "
+    "reprocess the photo before you approve it"
+)
 
 
 def repeated_verdict(photo: Photo, record: Takedown, blocklist_label: str | None) -> Change:
@@ -53,22 +75,92 @@ def repeated_edit(
         blocklist_label=blocklist_label,
         at=at,
     )
+    return _replacing_run(photo, change)
+
+
+def repeated_restriction(
+    photo: Photo, record: Takedown, planned: PlannedPreset | None, blocklist_label: str | None
+) -> Change | None:
+    """Return the run that gives *photo* the preset and the hold of *record*; None if it has both.
+
+    *planned* is the recorded preset. If that is unknown, the photo keeps its own and is held.
+    """
+    details, at = record.details, utc_now()
+    own = PlannedPreset(preset=photo.preset, pipeline=photo.pipeline)
+    held_as, reason = details.held_as, HELD
+    if planned is None and details.preset_version != photo.preset.version:
+        held_as, reason = held_as or Verdict.REVIEW, UNKNOWN_PRESET.format(details.preset)
+    planned = planned or own
+    moderation = photo.moderation
+    is_held = moderation is not None and moderation.verdict in (*WAITING, Verdict.REJECTED)
+    if held_as and not is_held:
+        gate = moderation.gate if moderation else Gate.OFF
+        moderation = Moderation(gate=gate, verdict=held_as, reason=reason, at=at)
+    has_preset = (photo.preset.name, photo.preset.version) == (
+        planned.preset.name,
+        planned.preset.version,
+    )
+    if has_preset and moderation == photo.moderation:
+        return None
+    change = rerun(
+        photo.model_copy(update={"status": PhotoStatus.DONE, "moderation": moderation}),
+        preset=planned.preset,
+        pipeline=planned.pipeline,
+        from_stage=None,
+        blocklist_label=blocklist_label,
+        at=at,
+    )
+    sets = {**change.sets, "taken_down_at": record.at}
+    return _replacing_run(photo, replace(change, sets=sets, purge=PurgeCause.TAKEDOWN))
+
+
+def repeated_restore(tombstone: Photo, record: Takedown, label: str | None) -> list[Change]:
+    """Return the changes that take a photo out of the trash, whatever its date and the quota."""
+    return [replace(each, usage={}) for each in photo_restored(tombstone, label, at=record.at)]
+
+
+def repeated_deletion(photo: Photo, record: Takedown) -> Change:
+    """Return the deletion of *record*. It keeps its time, so that it needs no second record."""
+    until = record.details.restorable_until
+    if until and keeps_in_trash(record):
+        return photo_trashed(photo, Trash(until=until), at=record.at)
+    return photo_deleted(photo, at=record.at)
+
+
+def keeping_takedown_time(photo: Photo, change: Change) -> Change:
+    """Leave ``taken_down_at`` as it is, so that the restriction of *photo* still looks missing."""
+    return replace(change, sets={**change.sets, "taken_down_at": photo.taken_down_at})
+
+
+def _replacing_run(photo: Photo, change: Change) -> Change:
+    """Let *change* start its run even if the backup has one in progress."""
     sets = {**change.sets, "background": False} if photo.background else change.sets
     # A run normally requires a finished photo. Expecting the photo's real status lifts that rule.
     return replace(change, sets=sets, expects={"revision": photo.revision, "status": photo.status})
 
 
 def repeated_replacement(
-    photo: Photo, record: Takedown, file: OriginalFile, blocklist_label: str | None, *, at: datetime
+    photo: Photo,
+    record: Takedown,
+    file: OriginalFile,
+    blocklist_label: str | None,
+    *,
+    formers: Sequence[OriginalFile] = (),
+    has_archive: bool = False,
+    at: datetime,
 ) -> Change:
-    """Return the change that gives *photo* its new *file*, and removes the old pictures at once."""
+    """Return the change that gives *photo* its new *file*, and removes the old pictures at once.
+
+    *formers* are the originals that it had between the backup and *file*.
+    """
     stages = {name: slot.model_copy(update={"facts": {}}) for name, slot in photo.stages.items()}
     new = in_run(photo, Candidate(**vars(photo) | vars(file) | {"stages": stages, "embedded": {}}))
     label = blocklist_label or blocklist_label_of(photo.moderation)  # a blocked photo stays held
     change = repeated_edit(new, record, label, at=at)
-    if photo.original != file.original:
-        change.sets["stages"][photo.pipeline[0]]["discarded"].append(photo.original)
     sets = file_fields(new, record.at) | dict.fromkeys(("candidate", "replacement"))
+    replaced = [each for each in (photo, *formers) if each.original != file.original]
+    # The backup does not tell whether a held file was approved before it was replaced.
+    sets |= with_former_originals(photo, *replaced, awaits_archive=has_archive)
     return replace(change, sets={**sets, **change.sets, **swapped(photo)})
 
 
@@ -85,4 +177,10 @@ def placeholder(photo_id: str) -> Photo:
         trace=trace_of({}),
         background=True,  # so that no run starts before the deletion
     )
-    return photo.model_copy(update={"created_at": created_at(photo_id)})
+    return recreated(photo)
+
+
+def recreated(photo: Photo) -> Photo:
+    """Return a new status document as that of an older photo, whose document was lost."""
+    fields = {"created_at": created_at(photo.id), "recovered_at_revision": 0}
+    return photo.model_copy(update=fields)

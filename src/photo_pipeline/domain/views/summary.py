@@ -59,6 +59,9 @@ class PhotoSummary(BaseModel, frozen=True, extra="ignore"):
     created_at: datetime
     updated_at: datetime
     finished_at: datetime | None
+    restorable_until: datetime | None = Field(
+        None, exclude_if=lambda until: until is None, description=document.RESTORABLE_MEANS
+    )
     renditions: list[document.RenditionDocument]
     srcset: Mapping[str, str] = Field(default_factory=dict, description=document.SRCSET_MEANS)
     srcset_auto: str | None = Field(None, description=document.SRCSET_AUTO_MEANS)
@@ -94,6 +97,7 @@ def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
         "labels": [each["name"] for each in detection.labels[:SHOWN_LABELS]],
         "tags": [each["name"] for each in detection.tags],
         "keywords": photo.keywords or (),
+        "restorable_until": photo.restorable_until,
         "picture_version": document.picture_version(photo),
         "renditions": renditions,
         **document.srcsets(photo, renditions, public_url),

@@ -17,6 +17,7 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.errors import (
     BlobUnavailableError,
+    RecoveryNeededError,
     RetryableError,
     StorageDownError,
     WrongStorageError,
@@ -24,6 +25,7 @@ from photo_pipeline.errors import (
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.notes import is_nameless, key_of, note_for
 from photo_pipeline.storage.identity.purpose import Purpose
+from photo_pipeline.storage.identity.takedown_count import TakedownCount
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords, StorageRecord
 from photo_pipeline.storage.photos import Photos, Selection
 
@@ -47,9 +49,17 @@ class Mismatch:
 
     reason: str
     remedy: str
+    error: type[WrongStorageError] = WrongStorageError
 
     def __str__(self) -> str:
         return f"{self.reason}. To correct it, {self.remedy}."
+
+
+RESTORED: Final = Mismatch(
+    "the database was restored from a backup, and lacks takedowns that the photo storage records",
+    "run photo-pipeline recover --dry-run, and then photo-pipeline recover",
+    RecoveryNeededError,
+)
 
 
 @dataclass(eq=False, repr=False)
@@ -67,6 +77,7 @@ class StorageIdentity:
     url: str
     host: str
     database: str = ""
+    takedowns: TakedownCount | None = None  # only the photo storage has takedown records
     _new_id: str = field(default_factory=lambda: uuid4().hex)
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
     _compared_at: float = float("-inf")
@@ -83,7 +94,14 @@ class StorageIdentity:
         if not self._has_result:
             await self.compare()
         elif self._problem is not None:
-            raise WrongStorageError(WrongStorageError.meaning())
+            raise self._problem.error(self._problem.error.meaning())
+
+    async def needs_recovery(self) -> bool:
+        """Return whether the database is known to lack takedowns; wait for a first comparison."""
+        if not self._has_result and not isinstance(self._last_error, BlobUnavailableError):
+            with suppress(RetryableError):
+                await self.compare()
+        return self._problem is RESTORED
 
     async def require_usable(self) -> None:
         """Like ``check``, but also raise the StorageDownError of the last comparison.
@@ -107,7 +125,7 @@ class StorageIdentity:
         if not self._has_result:
             raise self._last_error or BlobUnavailableError("not compared with the database yet")
         if self._problem is not None:
-            raise WrongStorageError(str(self._problem))
+            raise self._problem.error(str(self._problem))
 
     async def compare(self) -> None:
         """Compare now; raise WrongStorageError if this is another storage.
@@ -120,7 +138,7 @@ class StorageIdentity:
             if self._compared_at < asked_at:  # skip if another caller has just compared
                 started_at = now()
                 try:
-                    problem = await self.find_problem()
+                    problem = await self.find_problem() or await self.find_restore()
                 except RetryableError as error:
                     self._last_error = error
                 else:
@@ -169,6 +187,10 @@ class StorageIdentity:
                 return self._describe_other(record)
             if not may_claim or await self._claim(record, has_photos=bool(photos)):
                 return None
+
+    async def find_restore(self) -> Mismatch | None:
+        """Return RESTORED if the database lacks takedowns that this storage records."""
+        return RESTORED if self.takedowns and await self.takedowns.is_behind() else None
 
     async def accept(self) -> None:
         """Make this the right storage, even if it has none of the photos."""

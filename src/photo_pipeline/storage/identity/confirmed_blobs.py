@@ -7,7 +7,7 @@ from typing import BinaryIO, Final
 
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, StorageFullError
 from photo_pipeline.settings import MIB
-from photo_pipeline.storage.blobs import Blobs, Fetched, Upload
+from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs, Fetched, Upload
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 
 ROOM_BYTES: Final = 64 * MIB
@@ -82,6 +82,8 @@ class ConfirmedBlobs:
 
     async def write(self, key: str, data: bytes) -> None:
         async with self._writing():
+            if key.startswith(f"{TAKEDOWNS}/") and self._identity.takedowns:
+                await self._identity.takedowns.increment()  # first, so that no record is uncounted
             await self._blobs.write(key, data)
 
     async def write_all(self, blobs: Mapping[str, bytes]) -> None:
@@ -120,6 +122,10 @@ class ConfirmedBlobs:
             await self._blobs.check()
             await require_room(self._blobs)
             self._may_refuse_writes = False
+
+    async def needs_recovery(self) -> bool:
+        """Return whether the database was restored from a backup, and lacks takedowns."""
+        return await self._identity.needs_recovery()
 
     async def names(self, folder: str) -> list[str]:
         await self._identity.require()

@@ -14,13 +14,13 @@ import structlog
 from pydantic import ValidationError
 from pymongo import ASCENDING, DESCENDING, ReturnDocument
 
-from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.changes import Change, PurgeCause
 from photo_pipeline.domain.photo import Photo, Position, Replacement, utc_now
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.status import (
     NOT_DELETED,
+    OUTBOX_EVENTS,
     UNFINISHED,
-    VERDICT_EVENTS,
     PhotoStatus,
     StageStatus,
 )
@@ -49,6 +49,7 @@ from photo_pipeline.storage.mongo.queries.photo_selection import owned_by, page_
 from photo_pipeline.storage.mongo.queries.summaries import SUMMARY_FIELDS, Summaries
 from photo_pipeline.storage.mongo.queries.taken_order import page_by_taken
 from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder, sort_key_of
+from photo_pipeline.storage.mongo.retention import MongoRetention
 from photo_pipeline.storage.mongo.vectors import MongoVectors
 from photo_pipeline.storage.photos import (
     RECENT,
@@ -128,13 +129,19 @@ class MongoPhotos:
         self._ids = MongoPhotoIds(database)
         self.counts = MongoPhotoCounts(database, self._order)
         self.vectors = MongoVectors(database)
+        self.retention = MongoRetention(database)
+        self._on_takedown: Callable[[Photo], Awaitable[None]] | None = None
         self._on_change: Callable[[str, int], None] = lambda *_: None
 
     def on_change(self, callback: Callable[[str, int], None]) -> None:
         self._on_change = callback
 
+    def on_takedown(self, callback: Callable[[Photo], Awaitable[None]]) -> None:
+        self._on_takedown = callback
+
     async def ensure_indexes(self) -> None:
         await self.vectors.ensure_indexes()
+        await self.retention.ensure_indexes()
         await client.create_indexes(self._collection, INDEXES)
 
     async def insert(self, photo: Photo) -> bool:
@@ -168,6 +175,9 @@ class MongoPhotos:
             result = await self._update(photo_id, run, changes)
             reservation.applied = result.applied
         self._on_change(photo_id, result.photo.revision)
+        is_takedown = any(change.purge is PurgeCause.TAKEDOWN for change in changes)
+        if result.applied and is_takedown and self._on_takedown:
+            await self._on_takedown(result.photo)
         return result
 
     async def _update(self, photo_id: str, run: int, changes: Sequence[Change]) -> Applied:
@@ -328,9 +338,9 @@ class MongoPhotos:
         if revision is not None:
             unchanged["revision"] = revision
         if seen is not None:
-            # Require that no timeline entry after the revision *seen* is a moderator's decision.
+            # Require that no timeline entry after the revision *seen* has an event to publish.
             later_events = {"$slice": ["$timeline.type", seen, {"$size": "$timeline"}]}
-            later_verdicts = {"$setIntersection": [later_events, list(VERDICT_EVENTS)]}
+            later_verdicts = {"$setIntersection": [later_events, list(OUTBOX_EVENTS)]}
             unchanged["$expr"] = {"$eq": [later_verdicts, []]}
         with client.mongo_errors():
             await self._collection.update_one(unchanged, {"$unset": {"owed_since": ""}})

@@ -9,12 +9,20 @@ from pymongo import ASCENDING
 from photo_pipeline.domain.changes import NO_TEXTS
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
-from photo_pipeline.storage.mongo.client import Database, find_all, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, find_all, mongo_errors, update_one
 from photo_pipeline.storage.mongo.photo_changes import changed_keys
 from photo_pipeline.storage.mongo.queries.paging import read_pages
 
 _PAGE_SIZE: Final = 1000
 _EVENTS: Final = [*VERDICT_EVENTS, EventType.PHOTO_DELETED]
+_TAKEN_DOWN: Final = {
+    "$or": [
+        {"taken_down_at": {"$ne": None}},
+        # Releases up to 0.4.0 do not set that field.
+        {"timeline.type": {"$in": _EVENTS}},
+        {"last_edit": {"$ne": None}},
+    ]
+}
 
 _CLEARED: Final = {**NO_TEXTS, **changed_keys(NO_TEXTS)}  # empties the texts and their search keys
 
@@ -32,13 +40,26 @@ class MongoTakedownSources:
         """
         photos, order = self._database["photos"], [("updated_at", ASCENDING)]
         changed = {"updated_at": {"$gte": since}}
-        taken_down = {"$or": [{"timeline.type": {"$in": _EVENTS}}, {"last_edit": {"$ne": None}}]}
         # In two steps, because a query for rare takedowns would run into MongoDB's time limit.
         async for page in read_pages(photos, changed, order, [], size=_PAGE_SIZE):
             these = {"_id": {"$in": [each["_id"] for each in page]}}
             with mongo_errors():
-                photo_ids = await photos.distinct("_id", these | taken_down)
+                photo_ids = await photos.distinct("_id", these | _TAKEN_DOWN)
             yield photo_ids, page[-1]["updated_at"]
+
+    async def note_takedown(self, photo_id: str, at: datetime) -> None:
+        """Record that a photo has all effects of its takedown *at* this time."""
+        update = {"$max": {"taken_down_at": at}}
+        await update_one(self._database["photos"], {"_id": photo_id}, update)
+
+    async def note_recovery(self) -> None:
+        """Give the later events of every photo ids that no lost event had."""
+        photos = self._database["photos"]
+        update = [{"$set": {"recovered_at_revision": "$revision"}}]
+        async for page in read_pages(photos, {}, [("_id", ASCENDING)], [], size=_PAGE_SIZE):
+            these = {"_id": {"$in": [each["_id"] for each in page]}}
+            with mongo_errors():
+                await photos.update_many({**these, "recovered_at_revision": None}, update)
 
     async def owner_erasures(self, since: datetime, until: datetime) -> list[int]:
         """Return the ids of the jobs that erase an owner, created between these times."""
@@ -64,8 +85,8 @@ class MongoTombstones:
         self._collection = database["photos"]
 
     async def ids(self, after: str, limit: int) -> list[str]:
-        """Return the ids of the first *limit* deleted photos that follow the id *after*."""
-        following = {"status": PhotoStatus.DELETED, "_id": {"$gt": after}}
+        """Return the ids of the first *limit* deleted photos after *after*, outside the trash."""
+        following = {"status": PhotoStatus.DELETED, "_id": {"$gt": after}, "trash": None}
         found = await find_all(self._collection, following, ["_id"], sort=[("_id", 1)], limit=limit)
         return [each["_id"] for each in found]
 

@@ -79,7 +79,8 @@ async def _examine(
         try:
             async with open_database(store.mongo_url) as database:
                 identity = storage_identity(url, purpose, database)
-                if problem := await identity.find_problem(may_claim=False):
+                problem = await identity.find_problem(may_claim=False)
+                if problem := problem or await identity.find_restore():
                     return failed(problem.reason, problem.remedy), 0
         except StoreUnavailableError:
             compared = False

@@ -7,14 +7,14 @@ their runs.
 import asyncio
 import sys
 
-from photo_pipeline.domain.photo import Photo, created_at, utc_now
+from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.runs.editing import with_edit
 from photo_pipeline.domain.runs.new_photo import new_photo
+from photo_pipeline.domain.runs.restoring import recreated
 from photo_pipeline.domain.trace_context import trace_of
 from photo_pipeline.errors import BadInputError, MissingBlobError
-from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import Blobs
@@ -43,7 +43,7 @@ async def create_documents(
 ) -> tuple[int, int]:
     """Create all missing documents with *preset*; return the numbers created and failed."""
     photos, blobs = takedowns.stores.photos, takedowns.blobs
-    plans = read_plans(settings)
+    plans = takedowns.plans()
     chosen = plans.presets.named(preset)
     created = failed = 0
     async for photo_id, key in unknown_photos(photos, blobs):
@@ -72,4 +72,4 @@ async def _photo_of(
     )
     if stored := await read_edit(photo_id, blobs):
         photo = with_edit(photo, stored.edit, focal_point=None, at=stored.at)
-    return photo.model_copy(update={"created_at": created_at(photo_id)})
+    return recreated(photo)

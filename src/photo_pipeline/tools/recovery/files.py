@@ -12,10 +12,11 @@ from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, wi
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.errors import MissingBlobError
+from photo_pipeline.file_removal import may_remove_files, remove_deleted
 from photo_pipeline.imaging.decode.probe import probe
-from photo_pipeline.storage.blobs import Blobs, Written, archived_original_key
+from photo_pipeline.storage.blobs import SHARDS, Blobs, archived_original_key
 from photo_pipeline.storage.edit_files import read_edit
-from photo_pipeline.storage.inventory import all_photos, incomplete_files
+from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages, all_photos, incomplete_files
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.vectors import lacking_vectors
 
@@ -32,7 +33,7 @@ class ReplacedFiles:
 async def replace_files(photos: Photos, blobs: Blobs, archive: Blobs | None) -> ReplacedFiles:
     """Copy missing originals, and start runs for missing renditions; ``reconcile`` queues them."""
     replaced = ReplacedFiles()
-    async for photo, missing in _incomplete(photos, blobs):
+    async for photo, missing in incomplete_photos(photos, blobs):
         if (await photos.get(photo.id)).revision != photo.revision:
             continue  # deleted or processed again meanwhile, so its old files are gone
         if photo.original in missing:
@@ -69,7 +70,8 @@ async def _run_again(photo: Photo, blobs: Blobs) -> Change:
     return run_edited(photo, edited, preset=preset, pipeline=pipeline, at=at)
 
 
-async def _incomplete(photos: Photos, blobs: Blobs) -> AsyncIterator[tuple[Photo, set[str]]]:
+async def incomplete_photos(photos: Photos, blobs: Blobs) -> AsyncIterator[tuple[Photo, set[str]]]:
+    """Yield each photo whose files are missing or have the wrong size, with their keys."""
     async for page in all_photos(photos, NOT_DELETED):
         found = await asyncio.gather(*(incomplete_files(photo, blobs) for photo in page))
         for photo, files in zip(page, found, strict=True):
@@ -78,17 +80,25 @@ async def _incomplete(photos: Photos, blobs: Blobs) -> AsyncIterator[tuple[Photo
 
 
 async def _copy_original(photo: Photo, archive: Blobs, blobs: Blobs) -> bool:
-    """Copy the original from the archive; return False if it is missing or damaged there."""
+    source = archived_original_key(photo)
+    return await copy_from_archive(archive, source, blobs, photo.original, photo.sha256)
+
+
+async def copy_from_archive(
+    archive: Blobs, source: str, blobs: Blobs, target: str, sha256: str | None
+) -> bool:
+    """Copy a file; return False if it is missing, or has another checksum than *sha256*."""
     async with blobs.upload() as upload:
         try:
-            async with aclosing(archive.stream(archived_original_key(photo))) as chunks:
+            async with aclosing(archive.stream(source)) as chunks:
                 async for chunk in chunks:
                     await upload.write(chunk)
         except MissingBlobError:
             return False
-        if await upload.written() != Written(size=photo.bytes, sha256=photo.sha256):
+        written = await upload.written()
+        if sha256 is not None and written.sha256 != sha256:
             return False
-        await upload.commit(photo.original)
+        await upload.commit(target)
     return True
 
 
@@ -99,3 +109,23 @@ async def read_original(key: str, blobs: Blobs, max_pixels: int) -> OriginalFile
         facts = {"bytes": file.tell(), "sha256": digest.hexdigest()}
         probed = await asyncio.to_thread(probe, file, max_pixels)
     return OriginalFile(original=key, filename=key.rpartition("/")[2], **facts, **asdict(probed))
+
+
+async def deleted_with_files(photos: Photos, blobs: Blobs) -> AsyncIterator[Photo]:
+    """Yield the photos that are deleted for good, and whose files a restore has brought back."""
+    for shard in SHARDS:
+        async for page in aged_pages(blobs, shard, END_OF_TIME):
+            runs = await photos.runs(list(page))
+            deleted = [id_ for id_, (_, status) in runs.items() if status is PhotoStatus.DELETED]
+            for photo in await photos.get_all(deleted):
+                if may_remove_files(photo):
+                    yield photo
+
+
+async def remove_deleted_files(photos: Photos, blobs: Blobs) -> int:
+    """Remove the files of ``deleted_with_files``; return the number of photos."""
+    removed = 0
+    async for photo in deleted_with_files(photos, blobs):
+        await remove_deleted(photo, photos, blobs)
+        removed += 1
+    return removed

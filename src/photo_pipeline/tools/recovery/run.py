@@ -1,28 +1,43 @@
 """Repair what a restore left incomplete, and report the rest."""
 
 import sys
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import cache, partial
 
 from photo_pipeline.errors import WrongStorageError
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.reconcile.takedowns import BOOKMARK
+from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import open_verified
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.identity.notes import other_databases
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS
+from photo_pipeline.storage.identity.takedown_count import TakedownCount
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
-from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords, MongoSubscriberUses
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
+from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.tools.recovery.documents import create_documents, wait_for_new_files
-from photo_pipeline.tools.recovery.files import replace_files, replace_vectors
-from photo_pipeline.tools.recovery.takedowns import TakedownRecovery, remove_deleted_files
+from photo_pipeline.tools.recovery.dry_run import describe_recovery
+from photo_pipeline.tools.recovery.files import remove_deleted_files, replace_files, replace_vectors
+from photo_pipeline.tools.recovery.skipping import Period, undoing_records
+from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 
 
-async def recover(settings: Settings, *, preset: str | None, yes: bool = False) -> int:
+async def recover(
+    settings: Settings,
+    *,
+    preset: str | None,
+    yes: bool = False,
+    dry_run: bool = False,
+    skip_deletions: Period | None = None,
+) -> int:
     """Repeat takedowns, replace missing files and documents, and return the exit status.
 
     Missing documents are created with *preset*, or only counted if it is None. Raises
@@ -30,51 +45,87 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
     """
     limit_pixels(settings.work.max_pixels)
     async with open_database(settings.store.mongo_url) as database:
-        stores, archive_url = mongo_stores(database), settings.archive.archive_url
-        photos = stores.photos
         blobs = await open_verified(settings.store.storage_url, PHOTOS, database)
         others: list[str] = []  # other databases that use this storage
         if not yes:
             others = await other_databases(blobs, await MongoStorageRecords(database).find())
-        archive = await open_verified(archive_url, ARCHIVE, database) if archive_url else None
-        # Even if no archive is configured now, the subscriber "archive" may have run earlier.
-        archive_or_last_use = archive or await MongoSubscriberUses(database).last("archive")
-        takedowns = TakedownRecovery(
-            missing=MissingTakedowns(stores, blobs, shared=bool(others)),
-            sources=MongoTakedownSources(database),
-            stores=stores,
-            blobs=blobs,
-            had_archive=archive_or_last_use is not None,
-            max_pixels=settings.work.max_pixels,
+        missing = MissingTakedowns(mongo_stores(database), blobs, shared=bool(others))
+        undoing = await undoing_records(missing, skip_deletions) if skip_deletions else []
+        if dry_run:
+            assumed = {record.subject: record for record in undoing}
+            print("\n".join(await describe_recovery(replace(missing, assumed=assumed))))  # noqa: T201
+            return 0
+        await record_takedowns(
+            undoing, blobs
+        )  # for good: no later recovery repeats these deletions
+        takedowns = await _takedown_recovery(settings, database, missing)
+        return await _repair(settings, database, takedowns, preset, others, skipped=len(undoing))
+
+
+async def _takedown_recovery(
+    settings: Settings, database: Database, missing: MissingTakedowns
+) -> TakedownRecovery:
+    archive_url = settings.archive.archive_url
+    archive = await open_verified(archive_url, ARCHIVE, database) if archive_url else None
+    # Even if no archive is configured now, the subscriber "archive" may have run earlier.
+    archive_or_last_use = archive or await MongoSubscriberUses(database).last("archive")
+    return TakedownRecovery(
+        missing=missing,
+        sources=MongoTakedownSources(database),
+        stores=missing.stores,
+        blobs=missing.blobs,
+        archive=archive,
+        had_archive=archive_or_last_use is not None,
+        plans=cache(partial(read_plans, settings)),
+        max_pixels=settings.work.max_pixels,
+    )
+
+
+async def _repair(
+    settings: Settings,
+    database: Database,
+    takedowns: TakedownRecovery,
+    preset: str | None,
+    others: Sequence[str],
+    *,
+    skipped: int,
+) -> int:
+    photos, blobs, archive = takedowns.stores.photos, takedowns.blobs, takedowns.archive
+    await takedowns.sources.note_recovery()  # before any change has an event
+    # Repeat takedowns first, so that later steps recreate nothing that was taken down.
+    owners_erased = await takedowns.repeat_owner_erasures()
+    repeated = await takedowns.repeat_all()
+    removed = await remove_deleted_files(photos, blobs)
+    # A storage from an older backup lacks takedown records. Make reconcile write them again.
+    await MongoBookmark(database, BOOKMARK).reset()
+    if preset is not None and others:
+        raise WrongStorageError(
+            f"the photo storage belongs to another database too ({'; '.join(others)}), and "
+            f"PHOTO_MONGO_URL names {database.name}. Correct it; or, if the other database is "
+            "lost and its photos belong here, run again with --yes"
         )
-        # Repeat takedowns first, so that later steps recreate nothing that was taken down.
-        owners_erased = await takedowns.repeat_owner_erasures()
-        repeated = await takedowns.repeat_all()
-        removed = await remove_deleted_files(photos, blobs)
-        # A storage from an older backup lacks takedown records. Make reconcile write them again.
-        await MongoBookmark(database, BOOKMARK).reset()
-        if preset is not None and others:
-            raise WrongStorageError(
-                f"the photo storage belongs to another database too ({'; '.join(others)}), and "
-                f"PHOTO_MONGO_URL names {database.name}. Correct it; or, if the other database is "
-                "lost and its photos belong here, run again with --yes"
-            )
-        replaced = await replace_files(photos, blobs, archive)
-        without_vector = await replace_vectors(photos)
-        # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
-        await OwnerUsage(database).invalidate()
-        created = failed = unknown = 0
-        await wait_for_new_files(photos, blobs)
-        if preset is not None:
-            created, failed = await create_documents(takedowns, settings, preset=preset)
-        else:
-            unknown = len([photo async for photo in unknown_photos(photos, blobs)])
+    replaced = await replace_files(photos, blobs, archive)
+    without_vector = await replace_vectors(photos)
+    # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
+    await OwnerUsage(database).invalidate()
+    created = failed = unknown = 0
+    await wait_for_new_files(photos, blobs)
+    if preset is not None:
+        created, failed = await create_documents(takedowns, settings, preset=preset)
+    else:
+        unknown = len([photo async for photo in unknown_photos(photos, blobs)])
+    await TakedownCount(blobs, database).catch_up()  # last, because it lets the roles work
     for photo in replaced.lost:
         where = "here and in the archive" if archive else "and PHOTO_ARCHIVE_URL is not set"
         print(f"{photo.id}: {photo.original} is missing {where}", file=sys.stderr)  # noqa: T201
+    for photo_id, name in takedowns.unknown_presets.items():
+        message = f"{photo_id}: held, because its preset {name!r} is unknown or has changed"
+        print(message, file=sys.stderr)  # noqa: T201
     results = {
+        "deletions skipped": skipped,
         "owner erasures reapplied": owners_erased,
         "takedowns reapplied": repeated,
+        "photos held for review because their preset is unknown": len(takedowns.unknown_presets),
         "deleted photos whose files were removed again": removed,
         "originals copied from the archive": replaced.originals,
         "photos to reprocess because renditions were missing": replaced.runs,
@@ -86,4 +137,4 @@ async def recover(settings: Settings, *, preset: str | None, yes: bool = False) 
     }
     found = [f"{what}: {count}" for what, count in results.items() if count]
     print("\n".join(found or ["nothing to recover"]))  # noqa: T201  # the result
-    return 1 if replaced.lost or failed or unknown else 0
+    return 1 if replaced.lost or failed or unknown or takedowns.unknown_presets else 0

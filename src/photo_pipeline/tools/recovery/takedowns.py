@@ -1,42 +1,40 @@
 """Repeat the takedowns that a restored database lacks.
 
-A takedown is a deletion, erasure, edit, replacement, verdict or blocklist change.
+A takedown is a deletion, erasure, edit, replacement, verdict, restriction or blocklist change.
 Repeating one needs no RabbitMQ: later, ``reconcile`` publishes the events and starts the runs,
 ``notify`` sends the purges, and ``archive`` erases its copies. Every step is idempotent.
 """
 
 import sys
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
+from pathlib import PurePosixPath
 from typing import Final
 
 from photo_pipeline.domain.changes import Change, photo_edited
 from photo_pipeline.domain.photo import Erasure, OriginalFile, Photo, utc_now
+from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.removal import takedowns
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
-from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind
-from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.runs.restoring import (
-    placeholder,
-    repeated_edit,
-    repeated_replacement,
-    repeated_verdict,
-)
+from photo_pipeline.domain.removal.takedowns import Takedown, TakedownDetails, TakedownKind
+from photo_pipeline.domain.removal.trash import undeleted
+from photo_pipeline.domain.runs import restoring
+from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun
 from photo_pipeline.domain.status import NOT_DELETED, TERMINAL, PhotoStatus
 from photo_pipeline.errors import BadInputError
-from photo_pipeline.outbox import erase_bytes
-from photo_pipeline.storage.blobs import SHARDS, Blobs, photo_prefixes, shard_of
-from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages, is_photo_id
+from photo_pipeline.file_removal import empty_trash
+from photo_pipeline.storage.blobs import SHARDS, Blobs, archived_originals, photo_prefixes, shard_of
+from photo_pipeline.storage.inventory import is_photo_id
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.blocklist import find_label, label_to_hold
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
-from photo_pipeline.storage.photos import Photos, Selection, mark_deleted, update_photo
+from photo_pipeline.storage.photos import Selection, find_photo, update_photo
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.storage.takedown_files import list_takedowns
-from photo_pipeline.tools.recovery.files import read_original
+from photo_pipeline.storage.takedown_files import list_takedowns, with_details
+from photo_pipeline.tools.recovery.files import copy_from_archive, read_original
 
 LABEL: Final = "restored"  # for blocklist entries, because a takedown record stores no label
 NO_JOB: Final = 0  # lower than the id of any job, so that a later erasure looks at the photo again
@@ -45,14 +43,20 @@ ALL_JOBS: Final = sys.maxsize  # higher than the id of any job
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TakedownRecovery:
-    """Repeats takedowns. With *had_archive*, an archive may have copies of erased photos."""
+    """Repeats takedowns. With *had_archive*, an archive may have copies of erased photos.
+
+    ``unknown_presets`` collects the photos that are held because *plans* lack their preset.
+    """
 
     missing: MissingTakedowns
     sources: MongoTakedownSources
     stores: Stores
     blobs: Blobs
+    archive: Blobs | None
     had_archive: bool
+    plans: Callable[[], Plans]  # called only when needed, because it loads the stages
     max_pixels: int
+    unknown_presets: dict[str, str | None] = field(default_factory=dict)
 
     async def repeat_owner_erasures(self) -> int:
         """Erase owners and their photos again; return how many erasures were missing."""
@@ -88,6 +92,12 @@ class TakedownRecovery:
     async def _disown(self, owner: str) -> None:
         """Remove an erased *owner* from the photos that were transferred before the erasure."""
         photos, decide = self.stores.photos, partial(self._without_owner, owner)
+        # A photo that the backup has in the trash may have been restored, and then transferred.
+        deleted = Selection(statuses=(PhotoStatus.DELETED,), owners=(owner,))
+        async for photo_ids in photos.ids(deleted):
+            for photo_id in photo_ids:
+                missing = await self.missing.of_photo(photo_id)
+                await self.repeat([each for each in missing if each.kind is TakedownKind.RESTORED])
         async for photo_ids in photos.ids(Selection(statuses=NOT_DELETED, owners=(owner,))):
             for photo_id in photo_ids:
                 await update_photo(photos, photo_id, decide)
@@ -107,7 +117,7 @@ class TakedownRecovery:
                 blocklist_label=label,
                 at=at,
             )
-            changes.append(run)
+            changes.append(restoring.keeping_takedown_time(photo, run))
         return changes
 
     async def repeat_all(self) -> int:
@@ -129,9 +139,12 @@ class TakedownRecovery:
         """Repeat the takedowns of photos in *records*, in order; return how many."""
         if erased := [each.subject for each in records if each.kind is TakedownKind.ERASED]:
             await self.stores.erasures.erase_job_terms(erased)
+        records = [each for each in records if not await self._awaits_document(each)]
         for record in records:
             if record.kind in takedowns.REMOVALS:
                 await self._remove(record)
+            elif record.kind is TakedownKind.RESTRICTED:
+                await self._restrict(record)
             elif record.kind in takedowns.BLOCKINGS:
                 await self._change_blocklist(record)
             else:
@@ -140,12 +153,28 @@ class TakedownRecovery:
                 )
         return len(records)
 
+    async def _awaits_document(self, record: Takedown) -> bool:
+        """Return whether *record* moves a photo to the trash that has only its files so far."""
+        if not takedowns.keeps_in_trash(record):
+            return False
+        if await find_photo(self.stores.photos, record.subject) is not None:
+            return False
+        originals, _ = photo_prefixes(record.subject)
+        return bool(await self.blobs.keys_under(originals))
+
     async def _remove(self, record: Takedown) -> None:
         """Delete a photo again; for an erasure, also remove its personal data."""
         stores = self.stores
-        await stores.photos.insert(placeholder(record.subject))  # has no effect if the photo exists
-        photo = (await mark_deleted(stores.photos, record.subject)).photo
+        if await stores.photos.insert(restoring.placeholder(record.subject)):
+            record = record.model_copy(update={"details": TakedownDetails()})  # nothing to restore
+
+        async def decide(photo: Photo) -> list[Change]:
+            is_deleted = photo.status is PhotoStatus.DELETED
+            return [] if is_deleted else [restoring.repeated_deletion(photo, record)]
+
+        photo = (await update_photo(stores.photos, record.subject, decide)).photo
         if record.kind is not TakedownKind.DELETED:
+            await empty_trash(photo, stores.photos, self.blobs)
             is_full_erasure = record.kind is TakedownKind.ERASED  # else only the owner's own data
             await stores.photos.vectors.remove(photo.id, photo.run)
             await stores.dead_letters.erase([photo.id], utc_now())
@@ -171,36 +200,82 @@ class TakedownRecovery:
         entry = BlocklistEntry(id=id_, label=LABEL, photo_id=photo_id, at=record.at, **hashes)
         await self.stores.blocklist.put([entry])
 
+    async def _restrict(self, record: Takedown) -> None:
+        stores, details = self.stores, record.details
+        planned = self._planned(details.preset, details.preset_version)
+
+        async def decide(photo: Photo) -> list[Change]:
+            if not takedowns.lacks_restriction(photo, record):
+                return []
+            if planned is None and details.preset_version != photo.preset.version:
+                self.unknown_presets[photo.id] = details.preset
+            label = await label_to_hold(photo, stores.blocklist)
+            change = restoring.repeated_restriction(photo, record, planned, label)
+            return [change] if change else []
+
+        if not (await update_photo(stores.photos, record.subject, decide)).applied:
+            await stores.purges.owe(record.subject, record.at)
+            await self.sources.note_takedown(record.subject, record.at)
+
+    def _planned(self, name: str | None, version: str | None) -> PlannedPreset | None:
+        for preset in self.plans().presets:
+            if (preset.name, preset.version) == (name, version):
+                return PlannedPreset(preset=preset, pipeline=self.plans().stages_of(preset))
+        return None
+
     async def _changes(self, record: Takedown, photo: Photo) -> list[Change]:
+        changes = await self._repetition(record, photo)
+        return [restoring.keeping_takedown_time(photo, each) for each in changes]
+
+    async def _repetition(self, record: Takedown, photo: Photo) -> list[Change]:
         blocklist = self.stores.blocklist
-        if not takedowns.lacks_change(photo, record):
+        if record.kind is TakedownKind.RESTORED and takedowns.lacks_restore(photo, record):
+            label = await label_to_hold(undeleted(photo), blocklist)
+            return restoring.repeated_restore(photo, record, label)
+        if record.kind is TakedownKind.RESTORED or not takedowns.lacks_change(photo, record):
             return []
         if record.kind is TakedownKind.EDITED:
             label = await label_to_hold(photo, blocklist)
-            return [repeated_edit(photo, record, label, at=utc_now())]
+            return [restoring.repeated_edit(photo, record, label, at=utc_now())]
         if record.kind is TakedownKind.REPLACED:
-            file = await self._replacement(photo, record.details.subfolder)
-            label = await blocklist.label_of(Likeness(file.sha256))
-            return [repeated_replacement(photo, record, file, label, at=utc_now())]
+            file = await self._replacement(photo, record)
+            replacement = restoring.repeated_replacement(
+                photo,
+                record,
+                file,
+                await blocklist.label_of(Likeness(file.sha256)),
+                formers=await self._files_in_between(photo, record),
+                has_archive=self.had_archive,
+                at=utc_now(),
+            )
+            return [replacement]
         label = await find_label(photo, partial(blocklist.label_of, ignore=photo.id))
-        return [repeated_verdict(photo, record, label)]
+        return [restoring.repeated_verdict(photo, record, label)]
 
-    async def _replacement(self, photo: Photo, subfolder: str) -> OriginalFile:
+    async def _replacement(self, photo: Photo, record: Takedown) -> OriginalFile:
         """Return the new original. If it is lost, the old picture must still not come back."""
+        subfolder, sha256 = record.details.subfolder, record.details.sha256
         folder = f"{photo_prefixes(photo.id)[0]}/{subfolder}"
+        if self.archive and not await self.blobs.keys_under(folder):
+            for source in await self.archive.keys_under(archived_originals(photo, subfolder)):
+                target = f"{folder}/{PurePosixPath(source).name}"
+                await copy_from_archive(self.archive, source, self.blobs, target, sha256)
+        lost = OriginalFile(**vars(photo) | {"original": f"{folder}/lost"})
+        return await self._read_file(folder) or lost
+
+    async def _files_in_between(self, photo: Photo, last: Takedown) -> list[OriginalFile]:
+        """Return the stored files of the replacements since the backup, except the *last*."""
+        files = []
+        for record in await self.missing.history(photo.id):
+            is_earlier = record.kind is TakedownKind.REPLACED and record.at < last.at
+            if is_earlier and takedowns.lacks_change(photo, record):
+                subfolder = (await with_details(record, self.blobs)).details.subfolder
+                if file := await self._read_file(f"{photo_prefixes(photo.id)[0]}/{subfolder}"):
+                    files.append(file)
+        return files
+
+    async def _read_file(self, folder: str) -> OriginalFile | None:
         for key in await self.blobs.keys_under(folder):
             with suppress(BadInputError):
                 return await read_original(key, self.blobs, self.max_pixels)
-        return OriginalFile(**vars(photo) | {"original": f"{folder}/lost"})
-
-
-async def remove_deleted_files(photos: Photos, blobs: Blobs) -> int:
-    """Remove the files of deleted photos that a restore brought back; return the photo count."""
-    removed = 0
-    for shard in SHARDS:
-        async for page in aged_pages(blobs, shard, END_OF_TIME):
-            for photo_id, (_, status) in (await photos.runs(list(page))).items():
-                if status is PhotoStatus.DELETED:
-                    await erase_bytes(photo_id, blobs)
-                    removed += 1
-    return removed
+        return None

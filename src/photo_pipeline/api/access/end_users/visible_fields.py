@@ -20,7 +20,7 @@ _PHOTO: Final = (
     "id status revision filename folder owner batch content_type bytes width height preset "
     "preset_version metadata alt_text title headline caption taken_at origin data_mining "
     "created_at updated_at finished_at renditions srcset srcset_auto placeholder moderation error "
-    "links picture_version focal_point keywords creator copyright"
+    "links picture_version focal_point keywords creator copyright restorable_until"
 )
 _RENDITION: Final = "name stage width height format content_type bytes sha256 url reserved"
 _CHANGE: Final = "type revision at stage attempt error"
@@ -72,7 +72,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "FollowLinks": "self stream events",
     "IgnoredField": "field reason",
     "UploadTextsResult": "changed kept renditions_outdated ignored",
-    "Deleted": "id status job ignored",
+    "Deleted": "id status restorable_until job ignored",
     "DownloadDocument": "url photos expires_at",
     "CallerDocument": "name scopes owner fixed",
 }

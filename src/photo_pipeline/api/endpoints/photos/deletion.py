@@ -1,5 +1,6 @@
 """Delete a photo: mark it as deleted, erase its files, then publish the deletion."""
 
+from datetime import datetime
 from typing import Final
 
 import structlog
@@ -11,10 +12,13 @@ from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, PHOTOS, in_query
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
-from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.erasure import start_photo_erasure
 from photo_pipeline.api.services.runs import Ignored, IgnoredField
+from photo_pipeline.domain.document import RESTORABLE_MEANS
+from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.removal.takedowns import removal_kind, removal_of
+from photo_pipeline.domain.removal.trash import new_trash
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.problems import json_response
@@ -37,6 +41,9 @@ class Deleted(BaseModel):
 
     id: str = Field(description="The photo's id.")
     status: PhotoStatus
+    restorable_until: datetime | None = Field(
+        None, description=RESTORABLE_MEANS, exclude_if=lambda until: until is None
+    )
     job: str | None = Field(
         None, description="With `erase`: the id of the job.", exclude_if=lambda job: job is None
     )
@@ -48,24 +55,46 @@ async def delete_photo(request: web.Request) -> web.Response:
     """Delete a photo."""
     services = request.app[SERVICES]
     photos, dead_letters = services.stores.photos, services.stores.dead_letters
-    result = await mark_deleted(photos, request.match_info["id"])
-    photo = result.photo
+    erase, ignored = _wants_erasure(request)
+    job_id, caller = None, caller_of(request)
+    by_owner = caller.end_user is not None
+    trash = None if erase else new_trash(services.settings.store.trash_s, by_owner=by_owner)
+    result = await mark_deleted(photos, request.match_info["id"], trash)
+    photo = await _update_trash(result.photo, services, erase=erase, by_owner=by_owner)
     if result.applied:
         log.info("photo.deleted", photo_id=photo.id)
         erasing = erase_deleted(
             photo, services.all_stores.photos, services.blobs, services.publisher, dead_letters
         )
         services.background.spawn(f"erase {photo.id}", erasing)
-    erase, ignored = _wants_erasure(request)
-    job_id, caller = None, caller_of(request)
-    by_owner = caller.end_user is not None
     if erase:
         job = await start_photo_erasure(photo.id, services.stores, caller.name, by_owner=by_owner)
         job_id = str(job.id)
     kind = removal_kind(erased=erase, by_owner=by_owner)
     await try_to_record([removal_of(photo, kind)], services.blobs)
-    deleted = Deleted(id=photo.id, status=photo.status, job=job_id, ignored=ignored)
+    deleted = Deleted(
+        id=photo.id,
+        status=photo.status,
+        restorable_until=photo.restorable_until,
+        job=job_id,
+        ignored=ignored,
+    )
     return json_response(deleted, status=202)
+
+
+async def _update_trash(photo: Photo, services: Services, *, erase: bool, by_owner: bool) -> Photo:
+    """Apply what a deletion means for the trash, even a repeated one; return the tombstone."""
+    if photo.trash is None:
+        return photo
+    retention = services.all_stores.photos.retention
+    if erase:
+        await retention.begin_emptying(photo)
+    elif not by_owner:  # otherwise an owner could undo a removal by deleting the photo first
+        await retention.withdraw_from_owner(photo)
+    elif owner := await services.stores.owners.get(photo.owner or ""):
+        await retention.limit_trash(owner.id, owner.max_photos, owner.max_bytes)
+    current = await services.stores.photos.get(photo.id)
+    return current if current.revision == photo.revision else photo
 
 
 def _wants_erasure(request: web.Request) -> tuple[bool, list[IgnoredField]]:
@@ -79,8 +108,9 @@ def _wants_erasure(request: web.Request) -> tuple[bool, list[IgnoredField]]:
 
 _ERASE: Final = in_query(
     "erase",
-    "`true`: a job also erases the archived copies and all data except the id, including the "
-    "file name and the checksum. With an owner's token, it erases only what the owner "
+    "`true`: skip the trash. A job also erases the archived copies and all data except "
+    "the id, including the file name and the checksum. "
+    "With an owner's token, it erases only what the owner "
     "supplied: moderators' decisions, the blocklist entry and jobs stay, and the archive "
     "follows `PHOTO_ARCHIVE_ERASE`.",
     {"type": "boolean"},
@@ -90,7 +120,8 @@ API_DOCS[delete_photo] = EndpointDoc(
     "Delete a photo in any state. From then on, only its status document is served; its files "
     "and the content of its dead letters are erased shortly afterwards. Then the event "
     "`photo.deleted` is published. Stages that are processing the photo no longer change it. "
-    "Deletion is idempotent.",
+    "Deletion is idempotent.\n\n"
+    "With `PHOTO_TRASH_S`, the files stay, and the photo can be restored until `restorable_until`.",
     parameters=(ID, _ERASE),
     responses={202: Response("Deleted.", Deleted)},
 )

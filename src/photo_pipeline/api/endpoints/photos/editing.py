@@ -28,12 +28,10 @@ from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
-from photo_pipeline.domain.removal.takedowns import takedowns_of
 from photo_pipeline.domain.texts.fields import PLAIN
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.imaging.metadata.items import unique_keywords
 from photo_pipeline.storage.sizes import remove_sizes
-from photo_pipeline.takedowns import try_to_record
 
 log = structlog.get_logger()
 
@@ -155,9 +153,6 @@ async def edit_photo(request: web.Request) -> web.Response:
         else:
             publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
             services.background.spawn(f"edit {photo.id}", publishing)
-    edits_picture = bool(body.model_fields_set & picture_edits.PictureEdits.model_fields.keys())
-    if edits_picture:  # a crop may hide something, so it must survive a restore of the database
-        await try_to_record(takedowns_of(photo), services.blobs)
     return changed_response(request, photo)
 
 

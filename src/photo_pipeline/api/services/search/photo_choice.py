@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.search.photo_query import PhotoTerms, selection_of
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.search.index_keys import folder_key
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.errors import InvalidRequestError
@@ -20,6 +21,10 @@ SELECTION_BYTES: Final = 1_000_000  # the limit of a request body; it fits MAX_I
 _IDS: Final = "ids"
 _IDS_PER_QUERY: Final = 1000
 _CONCURRENT_FOLDERS: Final = 8
+_TRASH_TERMS: Final = (
+    *("deleted_from", "deleted_to", "owner", "batch", "preset", "from", "to", "sha256", "id"),
+    *("status", "restorable"),
+)
 
 Terms = Mapping[str, Any]
 
@@ -34,6 +39,22 @@ def choose_photos(
         return photos, _found(selection, services.stores.photos, deleting=deleting)
     unique = _chosen_ids(photos)
     return {_IDS: unique[:SHOWN_IDS]}, _existing(unique, services.stores.photos)
+
+
+def choose_trashed(photos: Terms, services: Services) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
+    """Return the terms to show in a job, and the ids that they select in the trash."""
+    if _IDS in photos:
+        unique = _chosen_ids(photos)
+        shown: Terms = {_IDS: unique[:SHOWN_IDS]}
+        selection = Selection(statuses=(), ids=tuple(unique))
+    else:
+        for name in photos:
+            if not find_word(name, _TRASH_TERMS):  # the job would restore nothing, without a word
+                raise _invalid(f"{name}: the trash has only the terms {', '.join(_TRASH_TERMS)}")
+        shown = photos
+        selection = _selection(photos, services)
+    trashed = replace(selection, statuses=(PhotoStatus.DELETED,), restorable_after=utc_now())
+    return shown, services.stores.photos.ids(trashed)
 
 
 async def choose_some(photos: Terms, services: Services) -> list[str]:
@@ -73,6 +94,8 @@ def _selection(terms: Terms, services: Services) -> Selection:
     # Refuse terms that filter nothing, because they would select all photos.
     if "outdated" in query.model_fields_set and not query.outdated:
         raise _invalid("outdated: must be true or left out")
+    if "restorable" in query.model_fields_set and not query.restorable:
+        raise _invalid("restorable: must be true or left out")
     if query.model_fields_set == {"match"}:
         raise _invalid("match: needs a label or a color")
     words, excluded = query.words()

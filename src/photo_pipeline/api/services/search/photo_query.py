@@ -10,7 +10,7 @@ from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.languages import label_names
 from photo_pipeline.domain.owners import OwnerId
-from photo_pipeline.domain.photo import first_id
+from photo_pipeline.domain.photo import first_id, utc_now
 from photo_pipeline.domain.search import index_keys
 from photo_pipeline.domain.search.label_rules import withheld_labels
 from photo_pipeline.domain.search.plurals import other_numbers
@@ -100,6 +100,14 @@ def _end_sort_key(text: str) -> str:
     return first_id(parse_times(text)[1])
 
 
+def _check_time(text: str) -> str:
+    parse_times(text)
+    return text
+
+
+_Time = Annotated[str, AfterValidator(_check_time)]
+
+
 class PhotoTerms(BaseModel, extra="forbid"):
     """The terms of a search for photos."""
 
@@ -133,6 +141,21 @@ class PhotoTerms(BaseModel, extra="forbid"):
         None,
         description="Only photos uploaded on this day or earlier, or until this time.",
         examples=["2026-12-24"],
+    )
+    deleted_from: _Time | None = Field(
+        None,
+        description="Only photos deleted on this day or later, or since this time, like `from`.",
+        examples=["2026-12-24T14:00Z"],
+    )
+    deleted_to: _Time | None = Field(
+        None,
+        description="Only photos deleted on this day or earlier, or until this time.",
+        examples=["2026-12-24"],
+    )
+    restorable: bool = Field(
+        default=False,
+        description="`true`: only the deleted photos that can be restored. `status=deleted` also "
+        "lists the others.",
     )
     taken_from: _Period = Field(
         None,
@@ -224,6 +247,13 @@ class PhotoTerms(BaseModel, extra="forbid"):
     def has_terms(self) -> bool:
         return not self.model_fields_set.isdisjoint(PhotoTerms.model_fields)
 
+    def statuses(self) -> tuple[PhotoStatus, ...]:
+        """Return the statuses to select. Terms about deletions select only deleted photos."""
+        given = tuple(map(PhotoStatus, self.status))
+        if not (self.deleted_from or self.deleted_to or self.restorable):
+            return given or NOT_DELETED
+        return (PhotoStatus.DELETED,) if not given or PhotoStatus.DELETED in given else ()
+
     def words(self) -> tuple[tuple[str, ...], list[tuple[str, ...]]]:
         """Return the words that ``q`` asks for, and the words of each of its exclusions."""
         wanted, excluded = split_exclusions("\n".join(self.q))
@@ -255,7 +285,7 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     labels = {word: label_names().labels_of(word) for word in chain(words, *excluded)}
     # A photo needs any one value of ``tag`` and ``colour``, but all of ``tags`` and ``colours``.
     selection = Selection(
-        statuses=tuple(map(PhotoStatus, query.status)) or NOT_DELETED,
+        statuses=query.statuses(),
         owners=query.owner or None,
         stage=stages or None,
         tag=(tuple(chain(*tags)) or None) if match_any else None,
@@ -278,6 +308,10 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         end=query.to,
         taken_from=query.taken_from,
         taken_to=query.taken_to,
+        deleted_from=parse_times(query.deleted_from)[0] if query.deleted_from else None,
+        deleted_before=parse_times(query.deleted_to)[1] if query.deleted_to else None,
+        restorable_after=utc_now() if query.restorable else None,
+        deleted_by_owner=query.restorable and current_owner() is not None,
     )
     # The store restricts to the owner too, but vector search needs the restriction before ranking.
     return narrowed(selection, (owner,)) if (owner := current_owner()) else selection

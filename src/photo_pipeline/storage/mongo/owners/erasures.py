@@ -106,7 +106,11 @@ class MongoErasures:
             replaceable = {"$or": [{"erasure": None}, older | _BY_OWNER]}
         # Earlier releases did not record purges, so purge again if the tombstone has no record.
         fallback_purge = {"$literal": new_purge(photo.updated_at, PurgeCause.TAKEDOWN)}
-        kept = {"owed_since": "$owed_since", "purge": {"$ifNull": ["$purge", fallback_purge]}}
+        kept = {
+            "owed_since": "$owed_since",
+            "purge": {"$ifNull": ["$purge", fallback_purge]},
+            "trash_emptied": "$trash_emptied",  # the archive has yet to see it
+        }
         erased = {"$literal": document | search_fields(document)}
         replacement = {"$replaceWith": {"$mergeObjects": [erased, kept]}}
         with client.mongo_errors():

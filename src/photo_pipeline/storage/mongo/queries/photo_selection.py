@@ -46,6 +46,7 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         matching[TAKEN_AT] = {"$gte": selection.taken_from or "", "$lt": end}
     elif selection.undated:
         matching[TAKEN_AT] = None
+    matching |= _deleted(selection)
     if selection.ai:
         matching |= MADE_WITH_AI
     if selection.without_alt_text:
@@ -63,6 +64,19 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         conditions.append({"_id": one_or_any(selection.ids)})
     unwanted = [_excluded(words, selection) for words in selection.excluded]
     return matching | {op: each for op, each in (("$and", conditions), ("$nor", unwanted)) if each}
+
+
+def _deleted(selection: Selection) -> Document:
+    """Return the conditions on the time of the deletion, and on the trash."""
+    matching: Document = {}
+    bounds = {"$gte": selection.deleted_from, "$lt": selection.deleted_before}
+    if period := {condition: at for condition, at in bounds.items() if at is not None}:
+        matching["finished_at"] = period
+    if selection.restorable_after is not None:
+        matching["trash.until"] = {"$gt": selection.restorable_after}
+    if selection.deleted_by_owner:
+        matching["trash.by_owner"] = True
+    return matching
 
 
 def owned_by(owners: tuple[str, ...] | None) -> Document:

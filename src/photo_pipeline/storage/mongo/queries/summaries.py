@@ -20,7 +20,7 @@ MAX_KEPT: Final = 500  # summaries, of about 15 kB each
 
 _UNUSED_FIELDS: Final = (
     *("timeline", "found", "found_by", "embedded", "text_layers", "texts", "candidate"),
-    *("camera", "details"),
+    *("camera", "details", "trash.fields.stages"),
 )
 _UNUSED_STAGE_FIELDS: Final = (
     *("status", "attempts", "unended", "queued_at", "started_at", "finished_at", "worker", "error"),

@@ -1,0 +1,114 @@
+"""The trash: a deleted photo keeps its files until a date, and can be restored until then.
+
+A photo in the trash is an ordinary tombstone, so nothing can serve or find it by mistake. Its field
+``trash`` has the values that the deletion has removed.
+"""
+
+from dataclasses import replace
+from datetime import datetime, timedelta
+from typing import Final
+
+from photo_pipeline.domain.changes import Change, PurgeCause, photo_deleted, photo_requeued
+from photo_pipeline.domain.moderation import Moderation, after_detection, awaiting
+from photo_pipeline.domain.owners import usage_changes
+from photo_pipeline.domain.photo import DETECT, Photo, TimelineEntry, Trash, utc_now
+from photo_pipeline.domain.runs.replacing import replacement_requested
+from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus, StageStatus
+from photo_pipeline.errors import PhotoDeletedError
+
+_STATUS: Final = "status"
+
+
+def new_trash(trash_s: float, *, by_owner: bool = False) -> Trash | None:
+    """Return the trash for a photo that is deleted now, or None if deletions are final."""
+    if not trash_s:
+        return None
+    until = utc_now() + timedelta(milliseconds=round(trash_s * 1000))  # MongoDB's resolution
+    return Trash(until=until, by_owner=by_owner)
+
+
+def photo_trashed(photo: Photo, trash: Trash, *, at: datetime) -> Change:
+    """Delete *photo*, and keep in *trash* every field that the deletion changes."""
+    deletion = photo_deleted(photo, at=at)
+    names = {_STATUS, *(path.partition(".")[0] for path in deletion.sets)}
+    stored = photo.model_dump(mode="python", include=names)
+    # A dump omits the fields that have their default.
+    fields = {name: stored.get(name, getattr(photo, name)) for name in sorted(names)}
+    filled = trash.model_copy(update={"fields": fields})
+    return replace(
+        deletion,
+        sets={**deletion.sets, "trash": filled.model_dump(mode="python")},
+        expects={"revision": photo.revision},
+    )
+
+
+def undeleted(tombstone: Photo) -> Photo:
+    """Return a photo in the trash as it was before its deletion, and any other photo as it is."""
+    if tombstone.trash is None:
+        return tombstone
+    return Photo(**{**vars(tombstone), **tombstone.trash.fields})
+
+
+def require_restorable(tombstone: Photo, *, by_owner: bool, at: datetime) -> None:
+    """Raise PhotoDeletedError unless the photo can be restored *at* this time."""
+    until = tombstone.restorable_until
+    if tombstone.trash is None or until is None or until <= at:
+        raise PhotoDeletedError(f"photo {tombstone.id} was deleted, and is not in the trash")
+    if by_owner and not tombstone.trash.by_owner:
+        raise PhotoDeletedError(f"photo {tombstone.id} was deleted, and not by its owner")
+
+
+def photo_restored(tombstone: Photo, blocklist_label: str | None, *, at: datetime) -> list[Change]:
+    """Take a photo out of the trash. If the deletion had interrupted a run, start it again.
+
+    *blocklist_label* is the label of a matching blocklist entry.
+    """
+    photo = undeleted(tombstone)
+    sets = dict(tombstone.trash.fields if tombstone.trash else {})
+    del sets[_STATUS]
+    sets |= {"trash": None, "was_rejected": False}
+    if moderation := _blocked(photo, blocklist_label, at):
+        photo = photo.model_copy(update={"moderation": moderation})
+        sets["moderation"] = moderation.model_dump(mode="python")
+    restoration = Change(
+        photo_status=photo.status,
+        sets=sets,
+        fills_outbox=True,
+        # Emptying the trash changes this date before it removes a file.
+        expects={"revision": photo.revision, "trash.until": tombstone.restorable_until},
+        usage=usage_changes(photo.bytes, None, photo.owner),
+        purge=PurgeCause.TAKEDOWN,  # the blocklist may hold it, and caches may have kept a 410
+        entry=TimelineEntry(at=at, type=EventType.PHOTO_RESTORED),
+    )
+    if photo.status in TERMINAL or photo.background:
+        return [restoration]
+    # A run can start only from a finished photo.
+    finished = replace(restoration, photo_status=PhotoStatus.DONE)
+    return [finished, replace(_resumed(photo, blocklist_label, at), expects={})]
+
+
+def _blocked(photo: Photo, label: str | None, at: datetime) -> Moderation | None:
+    if label is None:
+        return None
+    moderation = awaiting(photo.preset.gate, photo.moderation, known=label, at=at)
+    return after_detection(moderation, photo.facts(DETECT), at, moves=photo.moves, known=label)
+
+
+def _resumed(photo: Photo, blocklist_label: str | None, at: datetime) -> Change:
+    """Return the change that starts the interrupted run of *photo* again."""
+    # The deletion has incremented the run, so compare with the run before.
+    interrupted = photo.model_copy(update={"run": photo.run - 1})
+    if candidate := interrupted.pending_candidate:
+        before = {"status": PhotoStatus.DONE, "error": candidate.earlier_error}
+        unprocessed = candidate.model_copy(update={"stages": {}, "embedded": None, "vector": None})
+        return replacement_requested(photo.model_copy(update=before), unprocessed)
+    to_do = [name for name in photo.pipeline if photo.stages[name].status is not StageStatus.DONE]
+    run = photo_requeued(
+        photo,
+        preset=photo.preset,
+        pipeline=photo.pipeline,
+        from_stage=to_do[0] if to_do else photo.pipeline[-1],
+        blocklist_label=blocklist_label,
+        at=at,
+    )
+    return replace(run, sets={**run.sets, "candidate": None})

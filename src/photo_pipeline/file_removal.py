@@ -1,0 +1,62 @@
+"""Remove the originals of accepted photos, current or former. No other module does.
+
+A deletion or a replacement only stops serving a file. The file is removed afterwards, once neither
+the trash nor the archive needs it.
+"""
+
+import structlog
+
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.removal.trash import undeleted
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.storage.blobs import Blobs, photo_prefixes
+from photo_pipeline.storage.inventory import recorded_files
+from photo_pipeline.storage.photos import Photos
+
+log = structlog.get_logger()
+
+
+def needed_keys(photo: Photo) -> set[str]:
+    """Return the keys of the files that must stay. Other files of *photo* are leftovers."""
+    photo = undeleted(photo)
+    if photo.status is PhotoStatus.DELETED:
+        return set()
+    keys = {*recorded_files(photo), *(each.original for each in photo.former_originals)}
+    if photo.trash and photo.candidate:  # a restore resumes the replacement
+        keys.add(photo.candidate.original)
+    return keys
+
+
+def may_remove_files(photo: Photo) -> bool:
+    """Return whether *photo* is deleted for good."""
+    return photo.status is PhotoStatus.DELETED and photo.trash is None
+
+
+async def remove_deleted(photo: Photo, photos: Photos, blobs: Blobs) -> str | None:
+    """Remove the files and the vector of *photo*, if it is deleted and not in the trash.
+
+    Return the reason if the storage keeps old versions. May raise a RetryableError.
+    """
+    return await _remove_all(photo, photos, blobs) if may_remove_files(photo) else None
+
+
+async def empty_trash(tombstone: Photo, photos: Photos, blobs: Blobs) -> None:
+    """Remove the texts and files of a photo in the trash, unless it was restored meanwhile."""
+    if await photos.retention.begin_emptying(tombstone):  # first, so that no restore can follow
+        await _remove_all(tombstone, photos, blobs)
+        await photos.retention.end_emptying(tombstone)
+        log.info("trash.emptied", photo_id=tombstone.id)
+
+
+async def remove_former_originals(photo: Photo, photos: Photos, blobs: Blobs) -> None:
+    """Remove the replaced originals of *photo* that do not wait for the archive."""
+    for former in photo.former_originals:
+        if not former.awaits_archive:
+            await blobs.delete(former.original)
+            await photos.retention.forget_former_original(photo.id, former.original)
+
+
+async def _remove_all(tombstone: Photo, photos: Photos, blobs: Blobs) -> str | None:
+    await photos.vectors.remove(tombstone.id, tombstone.run)
+    reasons = [await blobs.delete_under(prefix) for prefix in photo_prefixes(tombstone.id)]
+    return next(filter(None, reasons), None)

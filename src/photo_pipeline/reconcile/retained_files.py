@@ -1,0 +1,49 @@
+"""Remove the files that the trash or the archive no longer needs."""
+
+import asyncio
+from typing import Final
+
+import structlog
+
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WrongStorageError
+from photo_pipeline.file_removal import empty_trash, remove_former_originals
+from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.photos import Photos
+
+log = structlog.get_logger()
+
+INTERVAL_S: Final = 2.0  # an owner's trash may exceed its limit on the disk for this long
+
+
+async def empty_expired(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> int:
+    """Empty the trash of the photos whose time has ended; return how many."""
+    emptied = 0
+    now = utc_now()
+    async for photo_id in photos.retention.expired(now):
+        if stop.is_set():
+            break
+        for photo in await photos.get_all([photo_id]):
+            if photo.trash is None or photo.trash.until > now:
+                continue  # it was restored meanwhile, and perhaps deleted again
+            try:
+                await empty_trash(photo, photos, blobs)
+            except (StorageDownError, WrongStorageError):
+                raise
+            except BlobUnavailableError as error:  # one undeletable file must not block the others
+                log.warning("reconcile.not_erased", photo_id=photo.id, error=error.message)
+            else:
+                emptied += 1
+    return emptied
+
+
+async def remove_archived(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> int:
+    """Remove the former originals that the archive has copied; return the number of photos."""
+    cleaned = 0
+    async for photo_id in photos.retention.with_former_originals(awaits_archive=False):
+        if stop.is_set():
+            break
+        for photo in await photos.get_all([photo_id]):
+            await remove_former_originals(photo, photos, blobs)
+            cleaned += 1
+    return cleaned

@@ -1,0 +1,26 @@
+"""Take a photo out of the trash, for a request or for a job."""
+
+from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.removal.takedowns import decision_time
+from photo_pipeline.domain.removal.trash import photo_restored, require_restorable, undeleted
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.errors import PhotoDeletedError
+from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, label_to_hold
+
+
+async def restoring_changes(
+    photo: Photo, *, blobs: Blobs, blocklist: MongoBlocklist, by_owner: bool = False
+) -> list[Change]:
+    """Return the changes that restore *photo*; none if it is not deleted.
+
+    Raises PhotoDeletedError if it cannot be restored.
+    """
+    if photo.status is not PhotoStatus.DELETED:
+        return []
+    require_restorable(photo, by_owner=by_owner, at=utc_now())
+    if await blobs.size(photo.original) is None:  # releases up to 0.4.0 remove it
+        raise PhotoDeletedError(f"photo {photo.id} was deleted, and its original is gone")
+    label = await label_to_hold(undeleted(photo), blocklist)
+    return photo_restored(photo, label, at=decision_time(photo))

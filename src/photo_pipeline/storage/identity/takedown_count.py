@@ -1,0 +1,69 @@
+"""Notice that the database was restored from a backup, and lacks takedowns.
+
+Each takedown record increments a number in the database. The storage then gets a file with that
+number in its name, which a restore leaves in place. So the storage has a higher number only if the
+database has gone back in time. Comparing the records themselves would take minutes at each start.
+"""
+
+import re
+from typing import Final
+
+from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs
+from photo_pipeline.storage.mongo import client
+from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
+
+FOLDER: Final = f"{TAKEDOWNS}/count"
+KEPT_FILES: Final = 100  # more than are written at the same time, so that none is left behind
+
+_ID: Final = "takedown count"  # in the collection ``installation``, which every backup has
+_TEXT: Final = b"photo-pipeline compares this file's number with its database.\n"
+
+
+class TakedownCount:
+    """The number in *database* and in *blobs*. Every method may raise a RetryableError."""
+
+    def __init__(self, blobs: Blobs, database: client.Database) -> None:
+        self._blobs = blobs
+        self._installation = database["installation"]
+        self._records = MongoStorageRecords(database)
+        self._confirmed: int | None = None  # a number of the database that was not too low
+
+    async def increment(self) -> None:
+        """Count a takedown that the database has."""
+        if (record := await self._records.find()) is None:
+            return
+        counted = await client.upsert(self._installation, _ID, {"$inc": {"count": 1}})
+        count = counted["count"]
+        await self._blobs.write(f"{FOLDER}/{record.id}.{count}", _TEXT)
+        if count > KEPT_FILES:
+            await self._blobs.delete(f"{FOLDER}/{record.id}.{count - KEPT_FILES}")
+
+    async def is_behind(self) -> bool:
+        """Return whether the database lacks takedowns.
+
+        After the first comparison, the storage is listed only if the database's number has fallen.
+        """
+        if self._confirmed is not None and (count := await self._in_database()) >= self._confirmed:
+            self._confirmed = count
+            return False
+        stored = await self._in_storage()  # first, because a takedown reaches the storage last
+        count = await self._in_database()
+        self._confirmed = count if count >= stored else None
+        return count < stored
+
+    async def catch_up(self) -> None:
+        """Record that the database has all takedowns again."""
+        if stored := await self._in_storage():
+            await client.upsert(self._installation, _ID, {"$max": {"count": stored}})
+
+    async def _in_database(self) -> int:
+        found = await client.find_one(self._installation, {"_id": _ID})
+        return int(found["count"]) if found else 0
+
+    async def _in_storage(self) -> int:
+        names = await self._blobs.names(FOLDER)
+        if not names or (record := await self._records.find()) is None:
+            return 0
+        # Installations may share a storage, so each name begins with the id of its database.
+        own = (re.fullmatch(rf"{re.escape(record.id)}\.(\d+)", name) for name in names)
+        return max((int(found[1]) for found in own if found), default=0)

@@ -1,0 +1,106 @@
+"""Store the trash and the former originals of photos in their status documents."""
+
+from collections.abc import AsyncIterator
+from datetime import datetime
+from typing import Final
+
+from pymongo import ASCENDING, IndexModel
+
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.storage.mongo import client
+from photo_pipeline.storage.mongo.client import Database, Document
+from photo_pipeline.storage.mongo.installation.state import MongoSubscriberUses
+from photo_pipeline.storage.mongo.queries.paging import read_pages
+from photo_pipeline.storage.retention import EMPTYING
+
+UNTIL: Final = "trash.until"
+_BY_OWNER: Final[Document] = {"trash.by_owner": True}
+_EMPTIED: Final = "trash_emptied"
+_AWAITS_ARCHIVE: Final = "former_originals.awaits_archive"
+_BEGIN_EMPTYING: Final[Document] = {"$set": {"trash": {"until": EMPTYING}}}
+
+_INDEXES: Final = (
+    IndexModel([UNTIL, "_id"], partialFilterExpression={UNTIL: {"$exists": True}}),
+    IndexModel(["owner", UNTIL, "bytes"], partialFilterExpression=_BY_OWNER),
+    IndexModel([_EMPTIED, "_id"], partialFilterExpression={_EMPTIED: True}),
+    IndexModel(
+        [_AWAITS_ARCHIVE, "_id"], partialFilterExpression={_AWAITS_ARCHIVE: {"$exists": True}}
+    ),
+)
+
+
+class MongoRetention:
+    """Implements ``Retention`` on the collection ``photos``."""
+
+    def __init__(self, database: Database) -> None:
+        self._photos = database["photos"]
+        self._subscribers = MongoSubscriberUses(database)
+
+    async def ensure_indexes(self) -> None:
+        await client.create_indexes(self._photos, _INDEXES)
+
+    def expired(self, now: datetime) -> AsyncIterator[str]:
+        return self._ids({UNTIL: {"$lte": now}}, UNTIL)
+
+    async def begin_emptying(self, tombstone: Photo) -> bool:
+        return await client.update_one(self._photos, _in_trash(tombstone), _BEGIN_EMPTYING)
+
+    async def end_emptying(self, tombstone: Photo) -> None:
+        update: Document = {"$unset": {"trash": ""}}
+        if await self._subscribers.last("archive"):
+            update["$set"] = {_EMPTIED: True}
+        await client.update_one(self._photos, _in_trash(tombstone), update)
+
+    async def limit_trash(self, owner: str, max_photos: int | None, max_bytes: int | None) -> None:
+        if max_photos is None and max_bytes is None:
+            return
+        own = {"owner": owner, **_BY_OWNER}
+        totals = {"_id": None, "photos": {"$sum": 1}, "bytes": {"$sum": "$bytes"}}
+        while True:
+            with client.mongo_errors():
+                # Choose before counting, so that concurrent calls do not each empty another photo.
+                oldest = await self._photos.find_one(own, ["_id"], sort=[(UNTIL, ASCENDING)])
+                sums = await self._photos.aggregate([{"$match": own}, {"$group": totals}]).to_list(
+                    1
+                )
+            if oldest is None or not sums:
+                return
+            too_many = max_photos is not None and sums[0]["photos"] > max_photos
+            too_large = max_bytes is not None and sums[0]["bytes"] > max_bytes
+            if not (too_many or too_large):
+                return
+            await client.update_one(self._photos, oldest | own, _BEGIN_EMPTYING)
+
+    async def withdraw_from_owner(self, tombstone: Photo) -> None:
+        withdrawn = {"$set": {"trash.by_owner": False}}
+        await client.update_one(self._photos, _in_trash(tombstone), withdrawn)
+
+    def emptied(self) -> AsyncIterator[str]:
+        return self._ids({_EMPTIED: True})
+
+    async def forget_emptied(self, photo_id: str) -> None:
+        await client.update_one(self._photos, {"_id": photo_id}, {"$unset": {_EMPTIED: ""}})
+
+    def with_former_originals(self, *, awaits_archive: bool) -> AsyncIterator[str]:
+        return self._ids({_AWAITS_ARCHIVE: awaits_archive})
+
+    async def note_archived(self, photo_id: str, key: str) -> None:
+        listed = {"_id": photo_id, "former_originals.original": key}
+        update = {"$set": {"former_originals.$.awaits_archive": False}}
+        await client.update_one(self._photos, listed, update)
+
+    async def forget_former_original(self, photo_id: str, key: str) -> None:
+        update = {"$pull": {"former_originals": {"original": key}}}
+        await client.update_one(self._photos, {"_id": photo_id}, update)
+
+    async def _ids(self, matching: Document, order: str = "_id") -> AsyncIterator[str]:
+        async for page in read_pages(self._photos, matching, [(order, ASCENDING)], []):
+            for document in page:
+                yield document["_id"]
+
+
+def _in_trash(tombstone: Photo) -> Document:
+    """Return the filter for *tombstone*. A restore would have changed its revision."""
+    unchanged = {"_id": tombstone.id, "revision": tombstone.revision, "status": PhotoStatus.DELETED}
+    return {**unchanged, UNTIL: {"$exists": True}}

@@ -1,0 +1,62 @@
+"""Leave out the deletions of a period: ``recover --skip-deletions``."""
+
+from datetime import datetime
+from typing import NamedTuple
+
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.removal.takedowns import (
+    Takedown,
+    TakedownKind,
+    latest,
+    standing_deletion,
+)
+from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.errors import SettingsError
+from photo_pipeline.storage.blobs import SHARDS
+from photo_pipeline.storage.missing_takedowns import MissingTakedowns
+from photo_pipeline.storage.photos import find_photo
+from photo_pipeline.storage.takedown_files import list_takedowns
+from photo_pipeline.text.user_input import parse_times
+
+
+class Period(NamedTuple):
+    """The time from ``begin`` up to, but not including ``end``."""
+
+    begin: datetime
+    end: datetime
+
+
+def parse_period(text: str) -> Period:
+    """Return the period ``FROM..TO``, which includes both ends; may raise SettingsError."""
+    first, separator, last = text.partition("..")
+    if not separator:
+        raise SettingsError("--skip-deletions: must be FROM..TO, such as 2026-12-24..2026-12-24")
+    try:
+        begin, _ = parse_times(first)
+        _, end = parse_times(last)
+    except ValueError as error:
+        raise SettingsError(f"--skip-deletions: FROM and TO: {error}") from None
+    if end <= begin:
+        raise SettingsError("--skip-deletions: TO is before FROM")
+    return Period(begin, end)
+
+
+async def undoing_records(missing: MissingTakedowns, period: Period) -> list[Takedown]:
+    """Return the records that undo the deletions in *period*. No erasure is undone."""
+    begin, end = period
+    undoing = []
+    for shard in SHARDS:
+        for photo_id, records in (await list_takedowns(shard, missing.blobs)).items():
+            deletion = standing_deletion(records)
+            is_erased = latest(records, TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER)
+            is_skipped = deletion and begin <= deletion.at < end and not is_erased
+            if is_skipped and await _can_return(photo_id, missing):
+                undoing.append(Takedown(subject=photo_id, kind=TakedownKind.RESTORED, at=utc_now()))
+    return undoing
+
+
+async def _can_return(photo_id: str, missing: MissingTakedowns) -> bool:
+    photo = await find_photo(missing.stores.photos, photo_id)
+    if photo is None:
+        return not missing.shared  # otherwise it may be another installation's
+    return photo.status is not PhotoStatus.DELETED or photo.restorable_until is not None
