@@ -1,142 +1,23 @@
 """Back up, take photos down and restore, with the commands of the manual."""
 
-import asyncio
 import json
-import os
-import shlex
-import sys
-import time
-from contextlib import nullcontext
-from dataclasses import dataclass, replace
-from pathlib import Path
+import re
+from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
+import aiohttp
 import bson
 import pytest
 
-from photo_pipeline.client import Client
 from photo_pipeline.storage.mongo.client import open_database
-from support.manual import blocks, page
-from support.owners import KEYS, OPERATOR, Caller, http_session
-from support.paths import ROOT
-from support.pictures import gaussian_noise, save
-from support.programs import mongodump
-from support.servers.commands import NO_UNDERSTANDING, forking_functions
-from support.servers.processes import Fleet, Space
-from support.servers.s3 import REGION, S3Server
+from support.backups import ROLES, Library, Terminal, terminal_for_each_storage  # noqa: F401
+from support.outcome_watcher import watching_outcomes
+from support.owners import OPERATOR, Caller, http_session
+from support.servers.processes import Fleet
 from support.waiting import until
 
-PRESETS = "[default]\ndetect = false\nwatermark = false\nresize.sizes = [160]\n"
-ROLES = "api,resize,reconcile"
 CROP = {"crop": [0, 0, 0.5, 1]}
-NO_MIN_AGE = """
-import datetime, photo_pipeline.storage.inventory as inventory
-inventory.MIN_AGE = datetime.timedelta(seconds=-5)
-"""
-"""Lets the commands see uploads that are less than a minute old, where files cannot be aged."""
-
-
-@dataclass(frozen=True)
-class Terminal:
-    """Runs the commands of the backup page on the storage of *space*."""
-
-    space: Space
-    folder: Path
-    s3: S3Server | None
-
-    def steps(self) -> tuple[str, str, str]:
-        back_up, s3_back_up, restore, s3_restore, repair, *_ = blocks(
-            "sh", page("operations/backup")
-        )
-        if self.s3:
-            back_up = f"{back_up.splitlines()[0]}\n{s3_back_up}"
-            restore = f"{restore.splitlines()[0]}\n{s3_restore}"
-        return back_up, restore, repair.replace("NAME", "default")
-
-    async def run(self, commands: str, status: int = 0) -> str:
-        storage = self.space.environment["PHOTO_STORAGE_URL"].partition("?")[0]
-        for place, actual in (
-            ("/srv/photos/", f"{self.space.storage}/"),
-            ("backup:/photos/", f"{self.folder}/backup/"),
-            ("s3://photos/", f"{storage}/"),
-            ("s3://backup/photos/", f"{storage}-backup/"),
-        ):
-            commands = commands.replace(place, actual)
-        if self.s3:
-            options = shlex.join(["--endpoint-url", self.s3.endpoint, "--region", REGION])
-            commands = commands.replace("aws s3", f"aws {options} s3")
-            (self.folder / "sitecustomize.py").write_text(NO_MIN_AGE)
-        else:
-            for original in self.space.storage.glob("originals/**/*"):
-                os.utime(original, (time.time() - 3600,) * 2)
-        programs = (Path(sys.executable).parent, mongodump().parent, os.environ["PATH"])
-        paths = {"PATH": ":".join(map(str, programs)), "PYTHONPATH": f"{self.folder}:{ROOT}/src"}
-        async with nullcontext("") if self.s3 else forking_functions() as functions:
-            shell = await asyncio.create_subprocess_exec(
-                *("bash", "-euo", "pipefail", "-c", functions + commands),
-                cwd=self.folder,
-                env={**os.environ, **self.space.environment, **NO_UNDERSTANDING, **paths},
-                stdout=asyncio.subprocess.PIPE,
-                stderr=asyncio.subprocess.PIPE,
-            )
-            output, errors = await asyncio.wait_for(shell.communicate(), 200)
-        assert shell.returncode == status, (output + errors).decode()
-        return output.decode()
-
-
-@dataclass(frozen=True)
-class Library:
-    """The photos of a test by name."""
-
-    api: Caller
-    ids: dict[str, str]
-
-    async def upload(self, *names: str, **fields: str) -> None:
-        for name in names:
-            picture = save(gaussian_noise((240, 180), 40, len(self.ids)).convert("RGB"), "JPEG")
-            status, body = await self.api.upload(picture, filename=f"{name}.jpg", **fields)
-            assert status == 202, body
-            self.ids[name] = body["id"]
-            await self.status(name)
-
-    async def status(self, name: str) -> dict[str, Any]:
-        async def ended() -> Any:
-            document = await self.api.json(f"/status/{self.ids[name]}?wait=5")
-            return document["status"] not in ("queued", "processing") and document
-
-        return await until(ended)
-
-    async def judge(self, name: str, verdict: str, **more: str) -> None:
-        await self.api.json(f"/review/{self.ids[name]}", "POST", json={"verdict": verdict, **more})
-
-    async def change(self, name: str, **fields: Any) -> None:
-        await self.api.json(f"/photos/{self.ids[name]}", "PATCH", json=fields)
-        await self.status(name)
-
-    async def replace(self, name: str, width: int) -> None:
-        client = Client(self.api.url, self.api.secret)
-        await client.replace(
-            self.ids[name], save(gaussian_noise((width, 180), 40, width), "PNG"), name="photo.png"
-        )
-        await self.status(name)
-
-    async def remove(self, path: str) -> None:
-        accepted = await self.api.json(path.format_map(self.ids), "DELETE", 202)
-        if job := accepted.get("job") or ("action" in accepted and accepted["id"]):
-
-            async def is_done() -> bool:
-                return (await self.api.json(f"/jobs/{job}"))["state"] == "done"
-
-            await until(is_done, interval_s=0.25)
-
-    async def seen_by_visitors(self) -> dict[str, tuple[int, int]]:
-        """Return the status of each photo's picture for a visitor, and the photo's width."""
-        visitor, seen = replace(self.api, secret=""), {}
-        for name, photo_id in self.ids.items():
-            document = await self.status(name)
-            width = 0 if document["status"] == "deleted" else document["width"]
-            seen[name] = await visitor.status(f"/photos/{photo_id}/160"), width
-        return seen
 
 
 async def take_down(photos: Library) -> None:
@@ -162,15 +43,6 @@ async def take_down(photos: Library) -> None:
     await photos.remove("/owners/wombat")
 
 
-@pytest.fixture(params=["local", "s3"])
-def terminal(space: Space, tmp_path: Path, request: pytest.FixtureRequest) -> Terminal:
-    (tmp_path / "presets.toml").write_text(PRESETS)
-    s3 = request.getfixturevalue("s3") if request.param == "s3" else None
-    space = s3.space(space) if s3 else request.getfixturevalue("photos_in_files") or space
-    settings = {"PHOTO_API_KEYS": KEYS, "PHOTO_PRESETS_FILE": str(tmp_path / "presets.toml")}
-    return Terminal(replace(space, environment={**space.environment, **settings}), tmp_path, s3)
-
-
 async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -> None:
     space, (back_up, restore, repair) = terminal.space, terminal.steps()
     async with Fleet(space) as fleet, http_session() as http:
@@ -194,7 +66,7 @@ async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -
         report = json.loads(await terminal.run("photo-pipeline verify --quick --json", status=1))
         reported = {each["photo_id"] for each in report["violations"] if each["what"] == "takedown"}
         assert {name for name, photo_id in photos.ids.items() if photo_id not in reported} == {
-            *("kept", "undone", "transferred", "late", "late-cropped")
+            *("kept", "transferred", "late", "late-cropped")
         }
         assert "; 0 violations" in await terminal.run(repair)
         assert await terminal.run("photo-pipeline recover") == "nothing to recover\n"
@@ -218,10 +90,10 @@ async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -
 
 @pytest.mark.parametrize("terminal", ["local"], indirect=True)
 @pytest.mark.parametrize("old_database", [False, True])
-async def test_replaced_picture_stays_away_if_the_new_file_is_lost(
+async def test_lost_replacement_comes_from_the_archive(
     terminal: Terminal, old_database: bool
 ) -> None:
-    space, (back_up, restore, repair) = terminal.space, terminal.steps()
+    space, (back_up, restore, _) = terminal.space, terminal.steps()
     space.environment["PHOTO_ARCHIVE_URL"] = (terminal.folder / "archive").as_uri()
     async with Fleet(space) as fleet, http_session() as http:
         service = await fleet.start_api(f"{ROLES},archive")
@@ -235,8 +107,166 @@ async def test_replaced_picture_stays_away_if_the_new_file_is_lost(
             file.unlink()
 
         await terminal.run(restore if old_database else restore.splitlines()[1])
-        await terminal.run(repair.splitlines()[0], status=int(old_database))
+        await terminal.run("photo-pipeline recover")
         photos = replace(photos, api=replace(photos.api, url=(await fleet.start_api(ROLES)).url))
-        # Only the current database knows the checksum, with which the archive's copy is checked.
-        expected = (404, 240) if old_database else (200, 200)
-        assert await photos.seen_by_visitors() == {"replaced": expected}
+        assert await photos.seen_by_visitors() == {"replaced": (200, 200)}
+
+
+@pytest.mark.parametrize("terminal", ["local"], indirect=True)
+async def test_replaced_picture_stays_away_if_the_new_file_is_lost(terminal: Terminal) -> None:
+    space, (back_up, restore, _) = terminal.space, terminal.steps()
+    async with Fleet(space) as fleet, http_session() as http:
+        service = await fleet.start_api(ROLES)
+        photos = Library(Caller(http, service.url, OPERATOR), {})
+        await photos.upload("replaced")
+        await terminal.run(back_up)
+        await photos.replace("replaced", 200)
+        assert await service.terminate() == 0
+        for file in space.files():
+            file.unlink()
+        await terminal.run(restore)
+        await terminal.run("photo-pipeline recover", status=1)
+        photos = photos.at((await fleet.start_api(ROLES)).url)
+        assert await photos.seen_by_visitors() == {"replaced": (404, 240)}
+
+
+@pytest.mark.parametrize("terminal", ["local"], indirect=True)
+async def test_no_picture_is_more_public_after_a_restore(terminal: Terminal) -> None:
+    space, (back_up, restore, _) = terminal.space, terminal.steps()
+    presets = terminal.folder / "presets.toml"
+    known = presets.read_text()
+    presets.write_text(known + '[retired]\nserve = "signed"\ndetect = false\nwatermark = false\n')
+    async with Fleet(space) as fleet, http_session() as http, watching_outcomes(space) as watcher:
+        service = await fleet.start_api(ROLES)
+        photos = Library(Caller(http, service.url, OPERATOR), {})
+        await photos.upload("kept", "private", "retired", "blocked", "deleted")
+        token = await photos.api.token("wombat")
+        await terminal.run(back_up)
+        await photos.reprocess("private", "private")
+        await photos.reprocess("retired", "retired")
+        picture = {"sha256": (await photos.status("blocked"))["sha256"]}
+        await photos.api.json("/known", "POST", json={"label": "spam", "pictures": [picture]})
+        await photos.reprocess("blocked", "default")
+        await photos.reprocess("kept", "default")
+        await photos.remove("/photos/{deleted}")
+        await photos.remove("/owners/wombat")
+        before = await photos.seen_by_visitors()
+        assert await service.terminate() == 0
+        presets.write_text(known)
+        await terminal.run(restore)
+        restored_files = space.files()
+
+        # A supervisor starts the roles before anybody has run `recover`.
+        service = await fleet.start_api(ROLES, ready=False)
+        photos = photos.at(service.url)
+
+        async def readiness() -> Any:
+            with suppress(aiohttp.ClientError):
+                async with photos.api.request("GET", "/readyz") as response:
+                    text = await response.text()
+                    return "photo-pipeline recover" in text and response.status
+
+        assert await until(readiness) == 503
+        for path in ("/photos", "/status/{private}", "/photos/{deleted}/160", "/photos/{kept}/160"):
+            assert await photos.api.status(path.format_map(photos.ids)) == 503
+        assert await replace(token, url=service.url).status("/photos") == 503
+        assert "recover" in await terminal.run("photo-pipeline check --role api", status=1)
+        assert space.files() == restored_files
+
+        output = await terminal.run("photo-pipeline recover", status=1)
+        assert "photos held for review because their preset is unknown: 1" in output
+        await until(lambda: _is_served(photos.api, "/photos"))
+        assert await photos.seen_by_visitors() == before
+        assert (await photos.status("private"))["preset"] == "private"
+        assert (await photos.status("blocked"))["moderation"]["verdict"] == "blocked"
+        assert "'retired'" in (await photos.status("retired"))["moderation"]["reason"]
+        assert await replace(token, url=service.url).status("/photos") == 401
+        assert await terminal.run("photo-pipeline recover") == "nothing to recover\n"
+
+        await photos.reprocess("kept", "default")  # its revisions are those of the lost run
+        events = []
+
+        async def has_three_outcomes() -> bool:
+            events.extend(e for e in await watcher.events() if e.photo_id == photos.ids["kept"])
+            return len({event.at for event in events}) == 3
+
+        await until(has_three_outcomes)
+        assert len({event.revision for event in events}) == 2
+        assert len({event.event_id for event in events}) == 3
+
+
+async def _is_served(api: Caller, path: str) -> bool:
+    return await api.status(path) == 200
+
+
+@pytest.mark.parametrize("terminal", ["local"], indirect=True)
+async def test_mistaken_deletion_can_be_left_out(terminal: Terminal) -> None:
+    space, (back_up, restore, _) = terminal.space, terminal.steps()
+    async with Fleet(space) as fleet, http_session() as http:
+        service = await fleet.start_api(ROLES)
+        photos = Library(Caller(http, service.url, OPERATOR), {})
+        await photos.upload("mistake", "rejected", "erased")
+        job = {"action": "delete", "photos": {}, "state": "paused"}
+        job = await photos.api.json("/jobs", "POST", 202, json=job)
+        await terminal.run(back_up)
+        await photos.judge("rejected", "reject")
+        await photos.remove("/photos/{mistake}")
+        await photos.remove("/photos/{erased}?erase=true")
+        await photos.remove("/photos/{rejected}")
+        assert await service.terminate() == 0
+
+        await terminal.run(restore)
+        report = await terminal.run("photo-pipeline recover --dry-run")
+        assert "takedowns to reapply, deleted: 2" in report
+        assert await terminal.run("photo-pipeline recover --dry-run") == report
+        await terminal.run("photo-pipeline recover")  # the operator has not read the report
+        assert [file for file in space.files() if "originals" in file.parts] == []
+
+        first, *_, last = re.findall(r"\d{4}-[\d:.T-]+Z", report)
+        await terminal.run(restore)
+        output = await terminal.run(f"photo-pipeline recover --skip-deletions {first}..{last}")
+        assert "deletions skipped: 2" in output
+        service = await fleet.start_api(ROLES)
+        assert (await photos.at(service.url).api.json(f"/jobs/{job['id']}"))["state"] == "stopped"
+        assert await service.terminate() == 0
+        await terminal.run(restore)
+        await terminal.run("photo-pipeline recover")  # they are left out for good
+
+        photos = photos.at((await fleet.start_api(ROLES)).url)
+        seen = await photos.seen_by_visitors()
+        assert seen == {"mistake": (200, 240), "rejected": (403, 240), "erased": (410, 0)}
+
+
+@pytest.mark.parametrize("terminal", ["local"], indirect=True)
+async def test_trash_survives_a_restore(terminal: Terminal) -> None:
+    space, (back_up, restore, repair) = terminal.space, terminal.steps()
+    space.environment["PHOTO_TRASH_S"] = "1d"
+    async with Fleet(space) as fleet, http_session() as http:
+        service = await fleet.start_api(ROLES)
+        photos = Library(Caller(http, service.url, OPERATOR), {})
+        await photos.upload("restored", "rejected", "again")
+        await photos.remove("/photos/{restored}")
+        await photos.remove("/photos/{again}")
+        await terminal.run(back_up)
+        await photos.upload("late")
+        await photos.restore("restored")
+        await photos.restore("again")
+        await photos.change("again", edit=CROP)
+        await photos.judge("rejected", "reject")
+        for name in ("rejected", "again", "late"):
+            await photos.remove(f"/photos/{{{name}}}")
+        before = await photos.seen_by_visitors()
+        assert await service.terminate() == 0
+
+        await terminal.run(restore)
+        await terminal.run(repair)
+        photos = photos.at((await fleet.start_api(ROLES)).url)
+        assert await photos.seen_by_visitors() == before
+        for name in photos.ids:
+            await photos.restore(name)
+        assert await photos.seen_by_visitors() == {
+            "restored": (200, 240),
+            "rejected": (403, 240),
+            "again": (200, 120),
+            "late": (200, 240),
+        }

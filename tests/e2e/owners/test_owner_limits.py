@@ -144,6 +144,10 @@ def delete(query: str) -> Request:
     return lambda user, n: user.send("DELETE", f"/photos/{user.uploaded[n % UPLOADS]}{query}")
 
 
+def restore(user: User, _: int) -> Awaitable[int]:
+    return user.send("POST", "/photos/{id}/restore")
+
+
 REQUESTS: Mapping[str, list[tuple[Request, set[int]]]] = {
     "PATCH /photos/{id}": [
         (patch("/photos/{id}", "the same"), {200}),
@@ -158,9 +162,7 @@ REQUESTS: Mapping[str, list[tuple[Request, set[int]]]] = {
     "HEAD /tus/{id}": [(partial(User.ask_tus, method="HEAD"), {200})],
     "DELETE /tus/{id}": [(partial(User.ask_tus, method="DELETE"), {204, 404})],
     "POST /upload/": [(User.upload, {202, 429})],
-    "POST /photos/{id}/restore": [
-        (lambda user, _: user.send("POST", "/photos/{id}/restore"), {202})
-    ],
+    "POST /photos/{id}/restore": [(restore, {202})],
     "DELETE /photos/{id}": [(delete(""), {202}), (delete("?erase=true"), {202, 404})],
     "GET /photos/{id}/{rendition}": [(get("/photos/{id}/{n}x90.png", "/photos/{id}/h{n}"), {200})],
     "GET /photos/{id}/original": [(get("/photos/{id}/original"), {200})],

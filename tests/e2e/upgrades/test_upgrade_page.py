@@ -166,6 +166,7 @@ async def test_rollback_keeps_photos_that_used_new_features(
     database: Database,
 ) -> None:
     presets.write_text(PRESETS + NEWER_PARAMETERS)
+    operator.variables["PHOTO_TRASH_S"] = "7d"
     workers, _ = await asyncio.gather(
         fleet.start(f"{WORKERS},search", environment=UNDERSTANDING),
         operator.start_api(operator.variables),
@@ -178,6 +179,8 @@ async def test_rollback_keeps_photos_that_used_new_features(
         "undecided": await fleet.upload(operator, CAT, preset="gated"),
         "erased": await fleet.upload(operator, CAT, owner="bob"),
         "replaced": await fleet.upload(operator, CAT),
+        "restored": await fleet.upload(operator, CAT),
+        "trashed": await fleet.upload(operator, CAT, caption="quokka"),
     }
     await fleet.outcomes(operator, list(ids.values()))
     await _call(operator, "PATCH", f"/photos/{ids['edited']}", edit={"crop": [0, 0, 0.8, 0.8]})
@@ -186,12 +189,15 @@ async def test_rollback_keeps_photos_that_used_new_features(
     assert await _until_made(operator, f"/photos/{ids['owned']}/w160-1x1") == ("JPEG", 160)
     for verdict in ("reject", "undecided"):
         await _call(operator, "POST", f"/review/{ids['undecided']}", verdict=verdict, by="ada")
-    job = await _call(operator, "DELETE", "/owners/bob")
+    for name in ("restored", "trashed"):
+        await _call(operator, "DELETE", f"/photos/{ids[name]}")
+    await _call(operator, "POST", "/jobs", action="restore", photos={"ids": [ids["restored"]]})
+    await _call(operator, "DELETE", "/owners/bob")
 
-    async def is_erased() -> bool:
-        return bool((await operator.get(f"/jobs/{job['id']}"))["state"] == "done")
+    async def jobs_are_done() -> bool:
+        return {job["state"] for job in (await operator.get("/jobs"))["items"]} == {"done"}
 
-    await until(is_erased)
+    await until(jobs_are_done)
     await operator.run("photo-pipeline read-metadata")
 
     presets.write_text(PRESETS)
@@ -199,11 +205,24 @@ async def test_rollback_keeps_photos_that_used_new_features(
     await operator.run("photo-pipeline reprocess --preset newer")
     paths = [f"/photos/{i}/{name}" for i in ids.values() for name in ("320", "original")]
     pictures = await _pictures(operator, paths)
-    assert [pictures[path][0] for path in paths[::2]] == [200, 200, 200, 403, 200, 410, 200]
+    assert [pictures[path][0] for path in paths[::2]] == [
+        200,
+        200,
+        200,
+        403,
+        200,
+        410,
+        200,
+        200,
+        410,
+    ]
     listed = await _found(operator, "/photos")
 
     # In the wrong order, today's API gets a size from old workers, or falls back to a rendition.
     await workers.terminate()
+    with_trash, _, commands = manual.section(PAGE, "Roll back").partition("### To 0.3.0")
+    await _mongosh(database, with_trash)
+    assert "quokka" not in str(await database["photos"].find().to_list(None))
     await fleet.start(WORKERS, **old)
     size = f"/photos/{ids['owned']}/w256"
     if release not in VERSION_0_1:
@@ -213,7 +232,6 @@ async def test_rollback_keeps_photos_that_used_new_features(
     await operator.close()
 
     api = await fleet.start_api(**old)
-    commands = manual.section(PAGE, "Roll back")
     if release in VERSION_0_1:
         await _mongosh(database, commands)
     elif release == VERSION_0_2:
@@ -244,8 +262,8 @@ async def _mongosh(database: Database, text: str) -> None:
         if method == "deleteMany":
             assert (await database[name].delete_many(*arguments)).deleted_count
         else:
-            wanted, change, options = arguments
-            filters = options["arrayFilters"]
+            wanted, change, *options = arguments
+            filters = options[0]["arrayFilters"] if options else None
             result = await database[name].update_many(wanted, change, array_filters=filters)
             assert method == "updateMany"
             assert result.modified_count

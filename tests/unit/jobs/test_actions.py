@@ -68,6 +68,20 @@ async def test_run_that_started_after_the_status_was_read_is_not_repeated(
     assert len(world.publisher.queues["first"]) == 1
 
 
+async def test_run_of_somebody_else_does_not_count_for_the_job(
+    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+) -> None:
+    step = await _job(jobs, photo)
+    await world.reprocess(photo.id)
+    await world.run()
+    assert await reprocess(*step, (2, PhotoStatus.DONE)) is None
+    await world.run()
+    assert (await world.photos.get(photo.id)).run == 3
+    await world.reprocess(photo.id)
+    await world.run()
+    assert await reprocess(*step, (4, PhotoStatus.DONE)) == PhotoResult(Result.DONE)
+
+
 async def test_photo_deleted_just_before_the_update_gets_no_run(
     world: World,
     photo: Photo,

@@ -34,6 +34,8 @@ def photo_trashed(photo: Photo, trash: Trash, *, at: datetime) -> Change:
     stored = photo.model_dump(mode="python", include=names)
     # A dump omits the fields that have their default.
     fields = {name: stored.get(name, getattr(photo, name)) for name in sorted(names)}
+    if photo.replacement:  # a dump omits its run
+        fields["replacement"]["run"] = photo.replacement.run
     filled = trash.model_copy(update={"fields": fields})
     return replace(
         deletion,

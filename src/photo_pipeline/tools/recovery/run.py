@@ -26,7 +26,7 @@ from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.tools.recovery.documents import create_documents, wait_for_new_files
 from photo_pipeline.tools.recovery.dry_run import describe_recovery
 from photo_pipeline.tools.recovery.files import remove_deleted_files, replace_files, replace_vectors
-from photo_pipeline.tools.recovery.skipping import Period, undoing_records
+from photo_pipeline.tools.recovery.skipping import Period, stop_deleting_jobs, undoing_records
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 
 
@@ -55,9 +55,9 @@ async def recover(
             assumed = {record.subject: record for record in undoing}
             print("\n".join(await describe_recovery(replace(missing, assumed=assumed))))  # noqa: T201
             return 0
-        await record_takedowns(
-            undoing, blobs
-        )  # for good: no later recovery repeats these deletions
+        await record_takedowns(undoing, blobs)  # so that no later recovery repeats these deletions
+        if skip_deletions:
+            await stop_deleting_jobs(missing.stores.jobs, skip_deletions)
         takedowns = await _takedown_recovery(settings, database, missing)
         return await _repair(settings, database, takedowns, preset, others, skipped=len(undoing))
 

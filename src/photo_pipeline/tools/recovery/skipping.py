@@ -10,10 +10,13 @@ from photo_pipeline.domain.removal.takedowns import (
     latest,
     standing_deletion,
 )
+from photo_pipeline.domain.runs.job import JobAction, JobState
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.storage.blobs import SHARDS
+from photo_pipeline.storage.inventory import PAGE
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
+from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.storage.takedown_files import list_takedowns
 from photo_pipeline.text.user_input import parse_times
@@ -53,6 +56,18 @@ async def undoing_records(missing: MissingTakedowns, period: Period) -> list[Tak
             if is_skipped and await _can_return(photo_id, missing):
                 undoing.append(Takedown(subject=photo_id, kind=TakedownKind.RESTORED, at=utc_now()))
     return undoing
+
+
+async def stop_deleting_jobs(jobs: MongoJobs, period: Period) -> None:
+    """Stop the unfinished deletions of the backup, which would delete those photos again."""
+    before = None
+    while page := await jobs.page(before, PAGE):
+        for job in page:
+            is_deleting = job.action is JobAction.DELETE and job.finished_at is None
+            if is_deleting and job.created_at < period.end:
+                stopped = job.change_state(JobState.STOPPED, utc_now())
+                await jobs.save(stopped.changed(active=()))
+        before = page[-1].id
 
 
 async def _can_return(photo_id: str, missing: MissingTakedowns) -> bool:

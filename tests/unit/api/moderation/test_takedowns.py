@@ -1,24 +1,42 @@
 """A takedown is recorded in the photo storage before the response, but never depends on it."""
 
+from functools import partial
 from typing import Any
 from unittest.mock import AsyncMock
 
 import pytest
+from aiohttp import web
 
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import StorageFullError
-from support.api import Client
-from support.pipeline import World, make_photo
+from photo_pipeline.takedowns import record_takedowns_of
+from support.api import Client, api_over
+from support.pipeline import STAGES, World, make_photo
 
 REJECT = {"verdict": "reject", "by": "quokka", "reason": "quokka"}
 TAKEDOWNS = [
-    ("POST", "/review/{}", REJECT, {"rejected"}),
-    ("POST", "/review/{}", {**REJECT, "known": "quokka"}, {"rejected", "blocked"}),
-    ("PATCH", "/photos/{}", {"edit": {"crop": [0, 0, 0.5, 1]}, "caption": "quokka"}, {"edited"}),
+    ("POST", "/review/{}", REJECT, {"rejected", "restricted"}),
+    ("POST", "/review/{}", {**REJECT, "known": "quokka"}, {"rejected", "blocked", "restricted"}),
+    (
+        "PATCH",
+        "/photos/{}",
+        {"edit": {"crop": [0, 0, 0.5, 1]}, "caption": "quokka"},
+        {"edited", "restricted"},
+    ),
+    ("POST", "/photos/{}/reprocess", {"preset": "signed"}, {"restricted"}),
     ("DELETE", "/photos/{}", None, {"deleted"}),
-    ("DELETE", "/photos/{}?erase=true", None, {"erased"}),
+    ("DELETE", "/photos/{}?erase=true", None, {"deleted", "erased"}),
 ]
+
+
+@pytest.fixture
+def app(world: World) -> web.Application:
+    world.photos.on_takedown(partial(record_takedowns_of, blobs=world.blobs))
+    presets = make_presets({"signed": {"serve": "signed"}}, STAGES)
+    return api_over(world, plans=Plans(presets, STAGES))
 
 
 @pytest.fixture
@@ -59,4 +77,4 @@ async def test_removal_from_the_blocklist_is_recorded(
 ) -> None:
     await client.post(f"/review/{photo.id}", json={**REJECT, "known": "spam"})
     assert (await client.delete(path.format(photo.id))).ok
-    assert kinds(world) == {"rejected", "blocked", "unblocked"}
+    assert kinds(world) == {"rejected", "restricted", "blocked", "unblocked"}

@@ -89,7 +89,8 @@ async def test_unknown_parameter_error_lists_the_known_ones(client: Client) -> N
     async with client.get("/photos?since=2026-01-01") as response:
         problem = await response.json()
     known = (
-        "limit, cursor, partial, q, preset, outdated, from, to, taken_from, taken_to, creator, "
+        "limit, cursor, partial, q, preset, outdated, from, to, deleted_from, deleted_to, "
+        "restorable, taken_from, taken_to, creator, "
         "owner, folder, batch, metadata.KEY, status, stage, error, fingerprint, label, faces, "
         "color, match, source, alt_text, sha256, id, about, order, count"
     )

@@ -1,0 +1,292 @@
+"""Deleted photos wait in the trash, and replaced originals wait for the archive."""
+
+import io
+import os
+from collections.abc import AsyncIterator
+from contextlib import suppress
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+from hashlib import sha256
+from pathlib import Path
+from typing import Any
+from uuid import uuid4
+
+import bson
+import pytest
+
+from photo_pipeline.storage.mongo.client import Database, open_database
+from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from support.backups import PRESETS, ROLES, SIGNING_SECRET, Library
+from support.guides import Reader
+from support.manual import blocks, page
+from support.outcome_watcher import Watcher, watching_outcomes
+from support.owners import KEYS, OPERATOR, Caller, http_session
+from support.pictures import gaussian_noise, save
+from support.servers.processes import Fleet, Space, new_space
+from support.waiting import until
+
+CHANGING = {"revision", "updated_at", "timeline"}
+
+
+@dataclass
+class Site:
+    """A service with a trash, and an archive that erases deleted photos."""
+
+    space: Space
+    api: Caller
+    database: Database
+    watcher: Watcher
+
+    def library(self, caller: Caller | None = None) -> Library:
+        return Library(caller or self.api, {})
+
+    def files(self, photo_id: str) -> list[Path]:
+        """Return the files of a photo in the storage and in the archive."""
+        return [path for path in _files(self.space) if photo_id in path.parts]
+
+    async def has_word(self, word: str) -> bool:
+        for name in await self.database.list_collection_names():
+            async for document in self.database[name].find():
+                if word.encode() in bson.encode(document):
+                    return True
+        return False
+
+    async def expire(self, photo_id: str) -> None:
+        past = datetime.now(UTC) - timedelta(minutes=1)
+        await self.database.photos.update_one({"_id": photo_id}, {"$set": {"trash.until": past}})
+
+    async def listed(self, query: str, caller: Caller | None = None) -> set[str]:
+        found = await (caller or self.api).json(f"/photos?{query}")
+        return {item["id"] for item in found["items"]}
+
+    async def run_job(self, action: str, **photos: Any) -> dict[str, Any]:
+        job = await self.api.json("/jobs", "POST", 202, json={"action": action, "photos": photos})
+
+        async def finished() -> Any:
+            state = await self.api.json(f"/jobs/{job['id']}")
+            return state["finished_at"] and state
+
+        return await until(finished)
+
+
+def _files(space: Space) -> list[Path]:
+    """Return all files of *space*. Unlike ``glob``, this tolerates folders that disappear."""
+    walked = os.walk(space.storage.parent)
+    return [Path(folder, name) for folder, _, names in walked for name in names]
+
+
+def configured(space: Space, **more: str) -> Space:
+    folder = space.storage.parent
+    (folder / "presets.toml").write_text(PRESETS)
+    settings = {
+        "PHOTO_API_KEYS": KEYS,
+        "PHOTO_SIGNING_SECRETS": SIGNING_SECRET,
+        "PHOTO_PRESETS_FILE": str(folder / "presets.toml"),
+        "PHOTO_ARCHIVE_URL": (folder / "archive").as_uri(),
+        **more,
+    }
+    return replace(space, environment={**space.environment, **settings})
+
+
+@pytest.fixture(scope="module")
+async def site(
+    servers: EmbeddedServers, tmp_path_factory: pytest.TempPathFactory
+) -> AsyncIterator[Site]:
+    space = new_space(servers, tmp_path_factory.mktemp("trash"))
+    space = configured(space, PHOTO_TRASH_S="7d", PHOTO_ARCHIVE_ERASE="true")
+    async with (
+        watching_outcomes(space) as watcher,
+        Fleet(space) as fleet,
+        http_session() as http,
+        open_database(space.environment["PHOTO_MONGO_URL"]) as database,
+    ):
+        service = await fleet.start_api(f"{ROLES},archive")
+        yield Site(space, Caller(http, service.url, OPERATOR), database, watcher)
+
+
+@pytest.fixture
+def owner() -> str:
+    return uuid4().hex
+
+
+async def test_restore_brings_back_the_same_photo(site: Site, owner: str) -> None:
+    photos = site.library()
+    await photos.upload("photo", owner=owner, title="Harbour", folder="a/b", metadata='{"n": 1}')
+    await photos.change("photo", caption="numbat", edit={"rotate": 90})
+    before, photo_id = await photos.status("photo"), photos.ids["photo"]
+
+    deleted = await site.api.json(f"/photos/{photo_id}", "DELETE", 202)
+    tombstone = await photos.status("photo")
+    assert tombstone["restorable_until"] == deleted["restorable_until"]
+    assert (tombstone["status"], tombstone["caption"]) == ("deleted", None)
+    assert await photos.seen_by_visitors() == {"photo": (410, 0)}
+    assert (await site.api.json(f"/owners/{owner}"))["photos"] == 0
+    assert await site.listed("q=numbat") == set()
+    assert await site.listed(f"restorable=true&owner={owner}") == {photo_id}
+
+    after = await photos.restore("photo")
+    assert {name for name in before | after if before.get(name) != after.get(name)} == CHANGING
+    assert await photos.restore("photo") == after
+    assert [await site.api.status(each["url"]) for each in before["renditions"]] == [200, 200]
+    assert (await site.api.json(f"/owners/{owner}"))["photos"] == 1
+    assert await site.listed("q=numbat&folder=a&metadata.n=1") == {photo_id}
+
+    async def restored_event() -> Any:
+        events = [each for each in await site.watcher.events() if each.photo_id == photo_id]
+        return next((event for event in events if event.type == "photo.restored"), None)
+
+    assert (await until(restored_event)).photo.caption == "numbat"
+
+
+@pytest.mark.parametrize("end", ["expiry", "erasure", "erasure by token", "owner's erasure"])
+async def test_nothing_remains_after_the_trash(site: Site, owner: str, end: str) -> None:
+    photos, word = site.library(await site.api.token(owner)), uuid4().hex
+    await photos.upload("photo", caption=word, folder=word, metadata=f'{{"a": "{word}"}}')
+    photo_id = photos.ids["photo"]
+    await until(lambda: any(file.name == "status.json" for file in site.files(photo_id)))
+    files = set(site.files(photo_id))
+    await photos.remove("/photos/{photo}")
+    await until(lambda: site.database.photos.find_one({"_id": photo_id, "owed_since": None}))
+    assert set(site.files(photo_id)) == files
+    assert await site.has_word(word)
+
+    if end == "expiry":
+        await site.expire(photo_id)
+    elif end == "owner's erasure":
+        await replace(photos, api=site.api).remove(f"/owners/{owner}")
+    else:
+        caller = site.api if end == "erasure" else photos.api
+        await caller.json(f"/photos/{photo_id}?erase=true", "DELETE", 202)
+    assert (await replace(photos, api=site.api).restore("photo", 410))["code"] == "photo_deleted"
+    await until(lambda: not site.files(photo_id))
+    assert not await site.has_word(word)
+
+
+async def test_token_restores_only_what_its_owner_deleted(site: Site, owner: str) -> None:
+    own = site.library(await site.api.token(owner))
+    await own.upload("by owner", "by site", "by both")
+    operator, stranger = replace(own, api=site.api), replace(own, api=await site.api.token("eve"))
+    for photos, name in ((own, "by owner"), (own, "by both"), (operator, "by both")):
+        await photos.remove(f"/photos/{own.ids[name]}")
+    for photos in (operator, own):
+        await photos.remove(f"/photos/{own.ids['by site']}")
+    assert await site.listed("restorable=true", own.api) == {own.ids["by owner"]}
+    await stranger.restore("by owner", 404)
+    await own.restore("by owner")
+    for name in ("by site", "by both"):
+        await own.restore(name, 410)
+        await operator.restore(name)
+
+
+async def test_restore_needs_room_in_the_quota(site: Site, owner: str) -> None:
+    await site.api.json(f"/owners/{owner}", "PUT", json={"max_photos": 1})
+    photos = site.library()
+    await photos.upload("first", owner=owner)
+    await photos.remove("/photos/{first}")
+    await photos.upload("second", owner=owner)
+    assert (await photos.restore("first", 403))["code"] == "quota_exceeded"
+    job = await site.run_job("restore", owner=owner)
+    assert job["failed"] == 1
+    assert "max_photos is 1" in job["last_error"]
+    await photos.remove("/photos/{second}")
+    await photos.restore("first")
+
+
+@pytest.mark.parametrize("quota", [{"max_photos": 2}, {"max_bytes": 50_000}])
+async def test_owner_who_uploads_and_deletes_keeps_at_most_the_quota_again(
+    site: Site, owner: str, quota: dict[str, int]
+) -> None:
+    await site.api.json(f"/owners/{owner}", "PUT", json=quota)
+    photos = site.library(await site.api.token(owner))
+    for name in "abcdef":
+        await photos.upload(name)
+        await photos.remove(f"/photos/{{{name}}}")
+    trash = (await photos.api.json("/photos?restorable=true&order=oldest"))["items"]
+    assert 1 <= len(trash) <= quota.get("max_photos", 5)
+    assert sum(item["bytes"] for item in trash) <= quota.get("max_bytes", 10**6)
+    ids = list(photos.ids.values())
+    assert [item["id"] for item in trash] == ids[-len(trash) :]
+    await until(lambda: [each for each in ids if site.files(each)] == ids[-len(trash) :])
+
+
+async def test_restore_keeps_a_rejection_and_checks_the_blocklist(site: Site) -> None:
+    photos = site.library()
+    await photos.upload("rejected", "blocked")
+    await photos.judge("rejected", "reject")
+    picture = {"sha256": (await photos.status("blocked"))["sha256"]}
+    for name in photos.ids:
+        await photos.remove(f"/photos/{{{name}}}")
+    await site.api.json("/known", "POST", json={"label": "spam", "pictures": [picture]})
+    try:
+        for name in photos.ids:
+            assert (await photos.restore(name))["moderation"]["verdict"] == name
+            assert (await photos.seen_by_visitors())[name][0] == 403
+    finally:
+        await site.api.json("/known?label=spam", "DELETE")
+
+
+async def test_job_restores_the_deletions_of_a_period(site: Site, owner: str) -> None:
+    photos = site.library()
+    await photos.upload("early", owner=owner)
+    await photos.remove("/photos/{early}")
+    await photos.upload("a", "b", owner=owner)
+    since = (await photos.status("a"))["created_at"]
+    await site.run_job("delete", owner=owner)
+    assert await site.listed(f"owner={owner}&deleted_to={since}") == {photos.ids["early"]}
+    assert (await site.run_job("delete", deleted_from=since))["total"] == 0
+    assert (await site.run_job("restore", deleted_from=since))["done"] == 2
+    assert await site.listed(f"owner={owner}") == {photos.ids["a"], photos.ids["b"]}
+    body = {"action": "restore", "photos": {"folder": "a"}}
+    assert "deleted_from" in (await site.api.json("/jobs", "POST", 400, json=body))["detail"]
+
+
+async def test_interrupted_runs_start_again(space: Space) -> None:
+    data = save(gaussian_noise((200, 180), 40, 1), "PNG")
+    async with Fleet(configured(space, PHOTO_TRASH_S="7d")) as fleet, http_session() as http:
+        photos = Library(Caller(http, (await fleet.start_api()).url, OPERATOR), {})
+        worker = await fleet.start("resize")
+        await photos.upload("replaced")
+        await worker.terminate()
+        photos.ids["new"] = (await photos.api.upload(data))[1]["id"]
+        path = f"/photos/{photos.ids['replaced']}/original"
+        await photos.api.json(path, "PUT", 202, data={"file": io.BytesIO(data)})
+        for name in photos.ids:
+            await photos.remove(f"/photos/{{{name}}}")
+            assert (await photos.restore(name))["status"] == "queued"
+        await fleet.start("resize")
+        assert await photos.seen_by_visitors() == {"replaced": (200, 200), "new": (200, 200)}
+
+
+async def test_replaced_originals_wait_for_the_archive(space: Space, photos_in_files: None) -> None:
+    space = configured(space)
+
+    def checksums(folder: Path) -> set[str]:
+        files = [each for each in _files(space) if each.stem == "size-chart"]
+        found = set()
+        for file in files:
+            with suppress(FileNotFoundError):
+                if file.is_relative_to(folder):
+                    found.add(sha256(file.read_bytes()).hexdigest())
+        return found
+
+    async with Fleet(space) as fleet, http_session() as http:
+        photos = Library(Caller(http, (await fleet.start_api(ROLES)).url, OPERATOR), {})
+        await photos.upload("size-chart")
+        accepted = [(await photos.status("size-chart"))["sha256"]]
+        for width in (200, 210):
+            await photos.replace("size-chart", width, filename="size-chart.png")
+            accepted.append((await photos.status("size-chart"))["sha256"])
+        assert await photos.api.status(f"/photos/{photos.ids['size-chart']}/size-l") == 200
+        assert checksums(space.storage) == set(accepted)
+        await fleet.start("archive")
+        await until(lambda: checksums(space.storage.with_name("archive")) == set(accepted))
+        await until(lambda: checksums(space.storage) == {accepted[-1]})
+
+
+async def test_commands_of_the_manual_work(fleet: Fleet, tmp_path: Path) -> None:
+    api = await fleet.start_api(environment={"PHOTO_TRASH_S": "7d"})
+    script = "".join(blocks("sh", page("reference/trash")))
+    output = await Reader(fleet, tmp_path).run(script.replace("http://localhost:8000", api.url))
+    _, filename, status, job = output.splitlines()
+    assert (filename, status) == ('"cat-small.jpg"', '"queued"')
+    assert '"action":"restore"' in job
