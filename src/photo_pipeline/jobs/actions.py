@@ -136,6 +136,8 @@ def delete_photos(
         if result.applied:
             log.info("photo.deleted", photo_id=active.id, job=job.id)
             await erase_deleted(result.photo, photos, blobs, publisher, dead_letters)
+        elif result.photo.trash:  # its owner was faster, but must not undo this deletion
+            await photos.retention.withdraw_from_owner(result.photo)
         return DONE
 
     return delete

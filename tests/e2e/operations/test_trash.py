@@ -61,7 +61,9 @@ class Site:
 
     async def run_job(self, action: str, **photos: Any) -> dict[str, Any]:
         job = await self.api.json("/jobs", "POST", 202, json={"action": action, "photos": photos})
+        return await self.until_finished(job)
 
+    async def until_finished(self, job: dict[str, Any]) -> dict[str, Any]:
         async def finished() -> Any:
             state = await self.api.json(f"/jobs/{job['id']}")
             return state["finished_at"] and state
@@ -164,7 +166,12 @@ async def test_nothing_remains_after_the_trash(site: Site, owner: str, end: str)
 
 async def test_token_restores_only_what_its_owner_deleted(site: Site, owner: str) -> None:
     own = site.library(await site.api.token(owner))
-    await own.upload("by owner", "by site", "by both")
+    await own.upload("by owner", "by site", "by both", "by job")
+    job = {"action": "delete", "photos": {"ids": [own.ids["by job"]]}, "state": "paused"}
+    job = await site.api.json("/jobs", "POST", 202, json=job)
+    await own.remove("/photos/{by job}")
+    await site.api.json(f"/jobs/{job['id']}", "POST", json={"state": "running"})
+    await site.until_finished(job)
     operator, stranger = replace(own, api=site.api), replace(own, api=await site.api.token("eve"))
     for photos, name in ((own, "by owner"), (own, "by both"), (operator, "by both")):
         await photos.remove(f"/photos/{own.ids[name]}")
@@ -173,7 +180,7 @@ async def test_token_restores_only_what_its_owner_deleted(site: Site, owner: str
     assert await site.listed("restorable=true", own.api) == {own.ids["by owner"]}
     await stranger.restore("by owner", 404)
     await own.restore("by owner")
-    for name in ("by site", "by both"):
+    for name in ("by site", "by both", "by job"):
         await own.restore(name, 410)
         await operator.restore(name)
 

@@ -170,6 +170,7 @@ async def test_reconcile_records_the_takedowns_of_an_earlier_release(
     await library.block(rejected)
     await library.crop(cropped)
     await mark_deleted(library.stores.photos, deleted)
+    await library.database["photos"].update_many({}, {"$unset": {"taken_down_at": ""}})
     monkeypatch.setattr(sources, "_PAGE_SIZE", 1)
     monkeypatch.setattr(takedowns, "PAGES_PER_ROUND", 1)
     assert sum([await library.reconcile() for _ in range(5)]) == 4
@@ -188,10 +189,10 @@ async def test_reconcile_records_the_takedowns_of_an_earlier_release(
 async def test_a_storage_from_an_older_backup_gets_its_records_again(library: Library) -> None:
     await library.add()
     await library.judge(await library.add(), Verdict.REJECTED)
-    assert await library.reconcile() == 1
+    assert await library.reconcile() == 2  # the rejection, and the photo's preset
     await library.blobs.delete_under(TAKEDOWNS)
     await recover(library.settings, preset=None)
-    assert await library.reconcile() == 1
+    assert await library.reconcile() == 2
 
 
 async def test_an_edit_replaces_a_run_that_the_backup_has_in_progress(library: Library) -> None:

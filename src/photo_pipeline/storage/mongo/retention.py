@@ -15,14 +15,15 @@ from photo_pipeline.storage.mongo.queries.paging import read_pages
 from photo_pipeline.storage.retention import EMPTYING
 
 UNTIL: Final = "trash.until"
-_BY_OWNER: Final[Document] = {"trash.by_owner": True}
+BY_OWNER: Final[Document] = {"trash.by_owner": True}
+WITHDRAW_FROM_OWNER: Final[Document] = {"$set": {"trash.by_owner": False}}
 _EMPTIED: Final = "trash_emptied"
 _AWAITS_ARCHIVE: Final = "former_originals.awaits_archive"
 _BEGIN_EMPTYING: Final[Document] = {"$set": {"trash": {"until": EMPTYING}}}
 
 _INDEXES: Final = (
     IndexModel([UNTIL, "_id"], partialFilterExpression={UNTIL: {"$exists": True}}),
-    IndexModel(["owner", UNTIL, "bytes"], partialFilterExpression=_BY_OWNER),
+    IndexModel(["owner", UNTIL, "bytes"], partialFilterExpression=BY_OWNER),
     IndexModel([_EMPTIED, "_id"], partialFilterExpression={_EMPTIED: True}),
     IndexModel(
         [_AWAITS_ARCHIVE, "_id"], partialFilterExpression={_AWAITS_ARCHIVE: {"$exists": True}}
@@ -55,7 +56,7 @@ class MongoRetention:
     async def limit_trash(self, owner: str, max_photos: int | None, max_bytes: int | None) -> None:
         if max_photos is None and max_bytes is None:
             return
-        own = {"owner": owner, **_BY_OWNER}
+        own = {"owner": owner, **BY_OWNER}
         totals = {"_id": None, "photos": {"$sum": 1}, "bytes": {"$sum": "$bytes"}}
         while True:
             with client.mongo_errors():
@@ -73,8 +74,7 @@ class MongoRetention:
             await client.update_one(self._photos, oldest | own, _BEGIN_EMPTYING)
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
-        withdrawn = {"$set": {"trash.by_owner": False}}
-        await client.update_one(self._photos, _in_trash(tombstone), withdrawn)
+        await client.update_one(self._photos, _in_trash(tombstone), WITHDRAW_FROM_OWNER)
 
     def emptied(self) -> AsyncIterator[str]:
         return self._ids({_EMPTIED: True})

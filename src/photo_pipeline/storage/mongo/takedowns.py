@@ -12,6 +12,7 @@ from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
 from photo_pipeline.storage.mongo.client import Database, find_all, mongo_errors, update_one
 from photo_pipeline.storage.mongo.photo_changes import changed_keys
 from photo_pipeline.storage.mongo.queries.paging import read_pages
+from photo_pipeline.storage.mongo.retention import BY_OWNER, WITHDRAW_FROM_OWNER
 
 _PAGE_SIZE: Final = 1000
 _EVENTS: Final = [*VERDICT_EVENTS, EventType.PHOTO_DELETED]
@@ -53,13 +54,17 @@ class MongoTakedownSources:
         await update_one(self._database["photos"], {"_id": photo_id}, update)
 
     async def note_recovery(self) -> None:
-        """Give the later events of every photo ids that no lost event had."""
+        """Give the later events of every photo ids that no lost event had.
+
+        Also let no token restore a photo, because an API key may have deleted it again since.
+        """
         photos = self._database["photos"]
         update = [{"$set": {"recovered_at_revision": "$revision"}}]
         async for page in read_pages(photos, {}, [("_id", ASCENDING)], [], size=_PAGE_SIZE):
             these = {"_id": {"$in": [each["_id"] for each in page]}}
             with mongo_errors():
                 await photos.update_many({**these, "recovered_at_revision": None}, update)
+                await photos.update_many({**these, **BY_OWNER}, WITHDRAW_FROM_OWNER)
 
     async def owner_erasures(self, since: datetime, until: datetime) -> list[int]:
         """Return the ids of the jobs that erase an owner, created between these times."""
