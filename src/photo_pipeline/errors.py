@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, time, timedelta
 from typing import ClassVar, Self
 
+from photo_pipeline import clock
+
 
 @dataclass(frozen=True, slots=True)
 class Origin:
@@ -132,7 +134,7 @@ class DailyLimitError(RetryableError, http_status=429):
     @classmethod
     def until_midnight(cls, limit: str) -> Self:
         """Return an error with a retry at midnight UTC; *limit* is like "the limit of 9 photos"."""
-        now = datetime.now(UTC)
+        now = clock.now()
         tomorrow = datetime.combine(now.date() + timedelta(days=1), time(), UTC)
         message = f"{limit} a day is reached; the next day begins at 00:00 UTC"
         return cls(message, int((tomorrow - now).total_seconds()) + 1)

@@ -11,6 +11,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from pydantic.json_schema import SkipJsonSchema
 from uuid_utils import uuid7
 
+from photo_pipeline import clock
 from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.facts.resize import ResizeFacts
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
@@ -36,7 +37,9 @@ FACES: Final = "faces"  # a fact of the stage `detect`
 
 def new_photo_id() -> str:
     """Return a new id: a UUIDv7 (RFC 9562), so that ids sort by time."""
-    return str(uuid7())
+    # Shift the id instead of passing a time, to keep the order of ids within a millisecond.
+    skew_ms = round(clock.skew_s() * 1000)
+    return str(UUID(int=uuid7().int - (skew_ms << 80)))
 
 
 def created_at(photo_id: str) -> datetime:
@@ -56,8 +59,8 @@ def first_id(at: datetime) -> str:
 
 
 def utc_now() -> datetime:
-    """Return the time in UTC, cut to the milliseconds that MongoDB stores."""
-    now = datetime.now(UTC)
+    """Return MongoDB's time (see ``clock``) in UTC, cut to the milliseconds that it stores."""
+    now = clock.now()
     return now.replace(microsecond=now.microsecond // 1000 * 1000)
 
 

@@ -8,7 +8,7 @@ that are not in use, because they can be made again.
 import asyncio
 from collections.abc import Awaitable, Callable, Container, Mapping, Sequence
 from contextlib import aclosing
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
 import structlog
@@ -53,13 +53,14 @@ def sweep_task(
     """Return a periodic task that resumes at *bookmark*; it may raise a RetryableError."""
 
     async def sweep_next(stop: asyncio.Event) -> int:
-        deleted = await blobs.drop_stale(before=utc_now() - AGE)
+        before = datetime.now(UTC) - AGE  # the times of files do not come from MongoDB's clock
+        deleted = await blobs.drop_stale(before=before)
         metrics.reconciled.labels("stale").inc(deleted)
         if (position := await bookmark.take(MIN_PAUSE)) is None:
             return deleted
         shard, _, after = (position or SHARDS[0]).partition("/")  # <shard>[/<last photo id>]
         budget = PHOTOS_PER_ROUND
-        async with aclosing(aged_pages(blobs, shard, utc_now() - AGE, after)) as pages:
+        async with aclosing(aged_pages(blobs, shard, before, after)) as pages:
             async for page in pages:
                 # Move the bookmark first, so that an undeletable file cannot block the sweep.
                 await bookmark.move(f"{shard}/{max(page)}")

@@ -30,7 +30,7 @@ from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumable
 from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts
 from photo_pipeline.storage.mongo.batches import MongoBatches
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
-from photo_pipeline.storage.mongo.client import READINESS_S, Database, check, open_database
+from photo_pipeline.storage.mongo.client import READINESS_S, Database, open_database
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.events.deliveries import MongoDeliveryLog, MongoRetries
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
@@ -38,6 +38,7 @@ from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.mongo.server_time import follow_clock, synchronize_clock
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.takedowns import record_takedowns_of
@@ -137,10 +138,12 @@ async def open_resources(settings: Settings) -> AsyncIterator[Resources]:
     async with AsyncExitStack() as stack:
         await stack.enter_async_context(run_in_background(metrics.watch_loop()))
         database = await stack.enter_async_context(open_database(settings.store.mongo_url))
+        await stack.enter_async_context(run_in_background(follow_clock(database)))
         defaults = await stack.enter_async_context(
             reading_defaults(database, chosen=settings.access.strict_defaults)
         )
-        ping = partial(check, database, within_s=READINESS_S)
+        # The probe reads MongoDB's clock, so that a process is not ready before it has that time.
+        ping = partial(synchronize_clock, database, within_s=READINESS_S)
         stack.enter_context(health.watching("mongodb", ping))
         storage = open_storage(settings.store.storage_url, PHOTOS, database)
         blobs = await stack.enter_async_context(storage)

@@ -12,7 +12,7 @@ from contextlib import aclosing
 from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
-from photo_pipeline.domain.photo import Photo, created_at, utc_now
+from photo_pipeline.domain.photo import Photo, created_at
 from photo_pipeline.domain.runs.editing import awaits_pictures
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
@@ -67,7 +67,7 @@ async def unknown_photos(
     photos: Photos, blobs: Blobs, *, any_age: bool = False
 ) -> AsyncIterator[tuple[str, str]]:
     """Yield id and key of each original without a status document."""
-    before = END_OF_TIME if any_age else utc_now() - MIN_AGE
+    before = END_OF_TIME if any_age else datetime.now(UTC) - MIN_AGE
     for shard in SHARDS:
         async for page in aged_pages(blobs, shard, before):
             in_database = await photos.runs(list(page))

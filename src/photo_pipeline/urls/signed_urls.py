@@ -6,7 +6,6 @@ sign URLs too.
 """
 
 import re
-import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from hashlib import sha256
@@ -14,6 +13,7 @@ from hmac import compare_digest
 from hmac import digest as hmac_digest
 from typing import Final
 
+from photo_pipeline import clock
 from photo_pipeline.errors import InvalidSignatureError, SignatureExpiredError
 
 EXPIRY: Final = "exp"
@@ -39,7 +39,7 @@ class Signer:
         therefore valid for between half and all of ``lifetime_s``.
         """
         step = self.lifetime_s // 2
-        step_start = int(time.time()) // step * step
+        step_start = int(clock.unix_time()) // step * step
         return step_start + 2 * step
 
     def sign(self, path: str, query: str) -> str:
@@ -60,7 +60,7 @@ class Signer:
             raise InvalidSignatureError
         if not any(compare_digest(signature(each, path, expiry), sent) for each in self.secrets):
             raise InvalidSignatureError
-        left = int(expiry) - time.time()
+        left = int(expiry) - clock.unix_time()
         if left <= 0:
             raise SignatureExpiredError
         return int(left)

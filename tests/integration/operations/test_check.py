@@ -51,6 +51,7 @@ async def test_check_covers_everything_that_roles_need(space: Space) -> None:
     assert list(checks) == [*subjects, "search", "webhooks", "archive"]
     assert "failed" not in {check["verdict"] for check in checks.values()}
     assert "will declare the queues" in checks["RabbitMQ"]["text"]
+    assert "clock skew 0.0 s" in checks["MongoDB"]["text"]
 
 
 async def test_check_declares_no_queue_and_claims_no_storage(space: Space) -> None:

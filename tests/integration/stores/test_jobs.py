@@ -143,6 +143,16 @@ async def test_one_process_leads_until_its_lease_expires(database: Database) -> 
     assert not await jobs.lead("one", 60)
 
 
+async def test_lease_ignores_the_clock_of_the_process(
+    database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    jobs = MongoJobs(database)
+    monkeypatch.setattr("photo_pipeline.clock._skew_s", 3600)
+    assert await jobs.lead("behind", 60)
+    monkeypatch.setattr("photo_pipeline.clock._skew_s", -3600)
+    assert not await jobs.lead("ahead", 60)
+
+
 async def test_photo_lists_are_deleted_once_no_job_needs_them(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:

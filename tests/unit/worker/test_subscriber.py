@@ -229,7 +229,7 @@ async def test_a_receiver_can_ask_for_a_longer_delay(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     now = 1_000_000.0
-    monkeypatch.setattr("photo_pipeline.worker.events.failures.time.time", lambda: now)
+    monkeypatch.setattr("photo_pipeline.clock.unix_time", lambda: now)
     recipient.failures += [WebhookFailedError("later", wait_s=662)]
     event = make_outcome()
     await consumer(_delivery(event.encode()))

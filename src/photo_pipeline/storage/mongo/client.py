@@ -151,6 +151,24 @@ async def upsert_if(collection: Collection, matching: Document, update: Document
     return True
 
 
+async def take_lease(
+    collection: Collection, id_: str, process: str, for_s: float, **fields: object
+) -> bool:
+    """Take or renew a lease, and store *fields* with it; return False if another process holds it.
+
+    MongoDB's own clock decides, so the lease is exclusive even while a host's clock jumps.
+    """
+    is_holder = {"$eq": ["$process", {"$literal": process}]}
+    has_expired = {"$lte": ["$until", "$$NOW"]}  # also true for a new document
+    values = {"$literal": {**fields, "process": process}}
+    until = {"until": {"$add": ["$$NOW", round(for_s * 1000)]}}
+    taken = {"$mergeObjects": ["$$ROOT", values, until]}
+    # The condition is part of the update, because the filter of an upsert cannot use $$NOW.
+    update = [{"$replaceWith": {"$cond": [{"$or": [is_holder, has_expired]}, taken, "$$ROOT"]}}]
+    lease = await upsert(collection, id_, update)
+    return bool(lease["process"] == process)
+
+
 async def keep_newest(collection: Collection, matching: Document, field: str, count: int) -> None:
     """Delete the *matching* documents, except the *count* with the latest time in *field*."""
     with mongo_errors():

@@ -180,10 +180,7 @@ class MongoJobs:
 
         It lets *process* run that role's jobs for *for_s* seconds.
         """
-        now = utc_now()
-        free = {"$or": [{"process": process}, {"until": {"$lt": now}}]}
-        lease = {"process": process, "until": now + timedelta(seconds=for_s)}
-        return await client.upsert_if(self._state, {"_id": role, **free}, {"$set": lease})
+        return await client.take_lease(self._state, role, process, for_s)
 
     async def drop_lists(self) -> int:
         """Delete the lists of photos that no job needs any more; return how many."""

@@ -1,7 +1,6 @@
 """Read the records for serving pictures from the primary of MongoDB, or from a secondary."""
 
 import asyncio
-import time
 from collections.abc import Callable, Collection, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
@@ -18,6 +17,7 @@ from pymongo.read_preferences import Secondary
 from pymongo.server_description import ServerDescription
 from pymongo.server_type import SERVER_TYPE
 
+from photo_pipeline.clock import unix_time
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.errors import StoreUnavailableError
@@ -61,7 +61,7 @@ class MongoPictureRecords:
     wait for the primary.
     """
 
-    def __init__(self, database: Database, clock: Callable[[], float] = time.time) -> None:
+    def __init__(self, database: Database, clock: Callable[[], float] = unix_time) -> None:
         self._clock = clock
         self._database = database.delegate
         self._threads = ThreadPoolExecutor(_THREADS, "pictures")

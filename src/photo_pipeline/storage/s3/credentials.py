@@ -7,14 +7,12 @@ botocore could find them too, but would add 33 MB to the installation.
 import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any, Final, Self
 from xml.etree import ElementTree as ET
 
 from aiohttp import ClientSession, hdrs
-
-from photo_pipeline.domain.photo import utc_now
 
 _WEB_IDENTITY: Final = ("AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN")
 SETS: Final = (
@@ -40,7 +38,7 @@ class S3Credentials:
 
     @property
     def expire_soon(self) -> bool:
-        return self.expires_at is not None and self.expires_at - utc_now() < _RENEWAL_MARGIN
+        return self.expires_at is not None and self.expires_at - datetime.now(UTC) < _RENEWAL_MARGIN
 
     @classmethod
     def read(cls, fields: Mapping[str, Any]) -> Self:

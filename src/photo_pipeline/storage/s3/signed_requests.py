@@ -2,13 +2,13 @@
 
 import os
 from collections.abc import Mapping
+from datetime import UTC, datetime
 from typing import Final
 from xml.etree.ElementTree import ParseError
 
 from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout, TCPConnector
 from yarl import URL
 
-from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.s3.connection import READ_TIMEOUT, S3Folder
 from photo_pipeline.storage.s3.credentials import S3Credentials, find_credentials
 from photo_pipeline.storage.s3.errors import reason_in
@@ -40,7 +40,7 @@ class SignedRequests:
         """Return the response, which the caller releases. An empty *key* means the bucket."""
         if self._credentials is None or self._credentials.expire_soon:
             self._credentials = await find_credentials(http, self._folder.region, os.environ)
-        validity = Validity(signed_at=utc_now(), seconds=VALID_S)
+        validity = Validity(signed_at=datetime.now(UTC), seconds=VALID_S)
         url = sign(self._folder, self._credentials, key, validity, query, method=method)
         return await http.request(method, URL(url, encoded=True))
 

@@ -6,10 +6,12 @@ from typing import Final, NamedTuple
 
 from photo_pipeline.broker.inspection import BrokerState, inspect_broker
 from photo_pipeline.broker.topology import Names, build_topology
+from photo_pipeline.clock import MAX_SKEW_S
 from photo_pipeline.errors import BrokerUnavailableError, StoreUnavailableError
 from photo_pipeline.roles.resources import installed_subscribers
 from photo_pipeline.settings import BrokerSettings, StoreSettings, each_host
 from photo_pipeline.storage.mongo.client import inspect_database, open_database
+from photo_pipeline.storage.mongo.server_time import measure_skew
 from photo_pipeline.tools.check.finding import Finding, failed, ok, warning
 from photo_pipeline.tools.check.settings_list import hosts_of
 
@@ -102,6 +104,7 @@ async def check_mongodb(settings: StoreSettings) -> Finding:
     try:
         async with open_database(settings.mongo_url) as database:
             state = await inspect_database(database)
+            measured = await measure_skew(database)
     except StoreUnavailableError as error:
         reason = error.message.removeprefix("MongoDB: ")
         remedy = _find((*_MONGODB, *_connection("MongoDB", "PHOTO_MONGO_URL")), reason)
@@ -109,7 +112,13 @@ async def check_mongodb(settings: StoreSettings) -> Finding:
         text = reason if mentions_host else f"{where}: {reason}"
         return failed(text, remedy.text, lasting=remedy.lasting)
     kind = f"replica set {state.replica_set}" if state.replica_set else "a single server"
-    return _check_version(state.version, SUPPORTED_MONGODB, f"{state.version} at {where}, {kind}")
+    skew_s = measured.nearest(0)  # a slow response is no skew
+    text = f"{state.version} at {where}, {kind}; clock skew {abs(skew_s):.1f} s"
+    if abs(skew_s) > MAX_SKEW_S:
+        direction = "ahead" if skew_s > 0 else "behind"
+        remedy = "synchronize the clocks of this machine and of MongoDB's machines with NTP"
+        return warning(f"{text}: this machine is {direction}", remedy)
+    return _check_version(state.version, SUPPORTED_MONGODB, text)
 
 
 def _find(remedies: Sequence[_Remedy], error: str) -> _Remedy:

@@ -21,6 +21,7 @@ from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords, MongoSubscriberUses
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
+from photo_pipeline.storage.mongo.server_time import synchronize_clock
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.tools.recovery.documents import create_documents, wait_for_new_files
@@ -45,6 +46,7 @@ async def recover(
     """
     limit_pixels(settings.work.max_pixels)
     async with open_database(settings.store.mongo_url) as database:
+        await synchronize_clock(database)
         blobs = await open_verified(settings.store.storage_url, PHOTOS, database)
         others: list[str] = []  # other databases that use this storage
         if not yes:

@@ -1,7 +1,6 @@
 """Retry, postpone or dead-letter the events that a subscriber failed to handle."""
 
 import math
-import time
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -10,6 +9,7 @@ from typing import Final
 
 import structlog
 
+from photo_pipeline import clock
 from photo_pipeline.broker.deliveries import Delivery
 from photo_pipeline.broker.publisher import Properties, Publisher
 from photo_pipeline.domain.amqp_headers import ATTEMPT, NOT_BEFORE, RECEIVER, RepeatHeaders
@@ -55,7 +55,7 @@ class EventFailures:
                 asked_s = min(error.wait_s, MAX_WAIT_S) if isinstance(error, RetryableError) else 0
                 wait_s = round(max(delay_s, asked_s), 3)
                 log.warning(event, code=reason.code, error=reason.message, delay_s=wait_s)
-                not_before = math.ceil(time.time() + asked_s) if asked_s > delay_s else None
+                not_before = math.ceil(clock.unix_time() + asked_s) if asked_s > delay_s else None
                 if not isinstance(error, StoreUnavailableError):  # counting needs the database
                     # The event counts as retrying for *counted_s*, or until ``ended`` stops that.
                     # ``ended`` ignores first attempts, so a margin would count those for too long.
@@ -82,7 +82,7 @@ class EventFailures:
     async def is_early(self, delivery: Delivery) -> bool:
         """If the Retry-After of *delivery* has not passed, delay it again and return True."""
         not_before = delivery.headers.get(NOT_BEFORE)
-        if not isinstance(not_before, int) or not_before <= time.time():
+        if not isinstance(not_before, int) or not_before <= clock.unix_time():
             return False
         receiver = str(delivery.headers.get(RECEIVER, EVERY_RECEIVER))
         await self._repeat(delivery, receiver, attempt_of(delivery), not_before=not_before)
@@ -102,7 +102,7 @@ class EventFailures:
         """
         if not_before is not None:
             delays_s = self.queue_delays_s or self.retry_delays_s
-            left_s = not_before - time.time()
+            left_s = not_before - clock.unix_time()
             delays_that_fit = (each for each in delays_s if each <= left_s)
             delay_s = max(delays_that_fit, default=min(delays_s))
         properties = repeat_properties(delivery, receiver, attempt=attempt, not_before=not_before)

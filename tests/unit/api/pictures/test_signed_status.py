@@ -14,7 +14,7 @@ NOON = 1_790_000_000 // 86_400 * 86_400 + 43_200
 
 async def test_etag_changes_when_urls_are_signed_again(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [NOON]
-    monkeypatch.setattr("photo_pipeline.urls.signed_urls.time.time", lambda: now[0])
+    monkeypatch.setattr("photo_pipeline.clock.unix_time", lambda: now[0])
     world = World()
     photo = make_photo(preset=Preset(name="members", stages={}, serve=Serve.SIGNED))
     await world.photos.insert(photo)

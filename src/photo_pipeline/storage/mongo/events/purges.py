@@ -10,13 +10,12 @@ writes ALL_CACHES there, and ``assign`` replaces it.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Final, NamedTuple
 
 from pymongo import ASCENDING, DESCENDING, IndexModel, UpdateOne
 
 from photo_pipeline.domain.changes import PurgeCause
-from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.runs.job import StoredJob
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.mongo import client
@@ -92,10 +91,8 @@ class MongoPurges:
 
         *errors* has the latest error of each cache that is failing.
         """
-        now = utc_now()
-        free = {**_LEASE, "$or": [{"process": process}, {"until": {"$lt": now}}]}
-        lease = {"process": process, "until": now + timedelta(seconds=for_s), "errors": errors}
-        return await client.upsert_if(self._installation, free, {"$set": lease})
+        lease_id = _LEASE["_id"]
+        return await client.take_lease(self._installation, lease_id, process, for_s, errors=errors)
 
     async def retire(self, before: datetime) -> None:
         """Delete a lease that expired before *before*: no process has a purge URL any more."""

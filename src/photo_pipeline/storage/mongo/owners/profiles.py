@@ -5,7 +5,6 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from photo_pipeline.domain.owners import StoredOwner, Usage, owner_hash
-from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.owners.usage import WITHOUT_LOGO, OwnerUsage, is_busy
@@ -70,7 +69,7 @@ class MongoOwners:
             for collection in self._credentials:
                 await collection.delete_many({"owner": owner})
             # Take the time after the deletion, so every request that was let in began before it.
-            revoked = {"$max": {"at": utc_now()}}
+            revoked = [{"$set": {"at": {"$max": ["$at", "$$NOW"]}}}]
             await self._revocations.update_one({"_id": owner_hash(owner)}, revoked, upsert=True)
 
     async def revoked_since(self, owner: str, since: datetime) -> bool:
