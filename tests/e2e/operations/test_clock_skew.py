@@ -18,7 +18,7 @@ import pytest
 from photo_pipeline import purging
 from photo_pipeline.api.streaming.all_photos import RESUME_OVERLAP
 from photo_pipeline.jobs import runner
-from photo_pipeline.storage.blobs import TAKEDOWNS
+from photo_pipeline.storage.blobs import TAKEDOWNS, shard_of
 from photo_pipeline.storage.mongo.client import Collection, Database, open_database
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.owners import KEYS, OPERATOR, Caller, http_session
@@ -77,9 +77,6 @@ async def service(
                 environment = settings | shifted_clock(skew_s)
                 role = await fleet.start_api("api,reconcile,notify", environment=environment)
                 cleanup.callback(remove_faketime_files, role.pid)
-                lines = role.log.read_text().splitlines()
-                adjusted = [json.loads(line) for line in lines if '"clock.adjusted"' in line]
-                assert round(adjusted[-1]["skew_s"] / SKEW_S) == skew_s / SKEW_S
                 return Caller(http, role.url, OPERATOR)
 
             behind = await start(-SKEW_S)
@@ -100,15 +97,25 @@ async def until_done(api: Caller, job_id: str) -> None:
     await until(is_done)
 
 
+async def test_each_process_logs_its_skew(service: Service) -> None:
+    def logged_skews() -> set[int]:
+        logs = service.space.storage.parent.glob("*.log")
+        lines = [line for log in logs for line in log.read_text().splitlines()]
+        adjusted = [json.loads(line) for line in lines if '"clock.adjusted"' in line]
+        return {round(each["skew_s"] / SKEW_S) * SKEW_S for each in adjusted}
+
+    await until(lambda: logged_skews() == {SKEW_S, -SKEW_S})
+
+
 async def test_erasure_stops_an_upload_in_progress(service: Service) -> None:
     token = await service.ahead.token("leaver")
     files_before = set(service.space.files())
     erased = asyncio.Event()
 
     async def body() -> AsyncIterator[bytes]:
-        yield PHOTO[:-1]
+        yield PHOTO + bytes(2 * 2**20)  # more than the API keeps in memory
         await erased.wait()
-        yield PHOTO[-1:]
+        yield b"\0"
 
     uploading = asyncio.create_task(token.upload(body()))
     await until(lambda: set(service.space.files()) - files_before)
@@ -187,7 +194,8 @@ async def test_late_takedown_record_is_written(service: Service) -> None:
     photo_id = await upload(service.behind)
     has_position = {"_id": "bookmark takedowns", "position": {"$exists": True}}
     await until(lambda: service.database["installation"].find_one(has_position))
-    folder = service.space.storage / TAKEDOWNS
+    folder = service.space.storage / TAKEDOWNS / shard_of(photo_id)
+    folder.parent.mkdir(exist_ok=True)
     shutil.rmtree(folder, ignore_errors=True)
     folder.touch()  # a file in its place, so that the API cannot write the record
     await service.behind.json(f"/photos/{photo_id}", "DELETE", 202)
