@@ -29,7 +29,7 @@ PATH = "/photos/01a2/640"
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> list[float]:
     now: list[float] = [NOON]
-    monkeypatch.setattr("photo_pipeline.clock.unix_time", lambda: now[0])
+    monkeypatch.setattr("time.time", lambda: now[0])
     return now
 
 
