@@ -20,11 +20,12 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
 
-demo: $(VENV)/.embedded servers ## Install everything, start the pipeline and process the samples
+demo: $(VENV)/.embedded servers $(DATA)/trash-seconds ## Install everything, start the pipeline and process the samples
 	@$(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA)
 
 run: export PHOTO_UNDERSTANDING ?= search
-run: $(VENV)/.embedded servers ## Serve on http://localhost:8000, at first with the samples
+run: export PHOTO_TRASH_S ?= $(shell cat $(DATA)/trash-seconds 2>/dev/null)
+run: $(VENV)/.embedded servers $(DATA)/trash-seconds ## Serve on http://localhost:8000, at first with the samples
 	@if [ -d $(DATA)/photos/originals ]; then \
 		echo "starting RabbitMQ, MongoDB and the pipeline with the photos in $(DATA)"; \
 		PHOTO_LOG_LEVEL=$${PHOTO_LOG_LEVEL:-warning} \
@@ -178,6 +179,11 @@ $(VENV)/thumbor/.installed: $(VENV)/.python $(LOCKS)/thumbor.lock
 	$(BIN)/python -m venv $(@D)
 	$(@D)/bin/python -m pip install --quiet --require-hashes -r $(LOCKS)/thumbor.lock
 	@touch $@
+
+# A new data folder gets a trash of seven days. In an existing one, deletion keeps its meaning.
+$(DATA)/trash-seconds:
+	@mkdir -p -m 700 $(DATA)
+	@if [ -d $(DATA)/mongod ] || [ -d $(DATA)/photos ]; then echo 0; else echo 604800; fi >$@
 
 servers: $(VENV)/.python ## Install RabbitMQ if it is missing (Debian, Ubuntu)
 	@sh .ci/install-packages rabbitmq-server

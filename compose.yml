@@ -129,6 +129,8 @@ services:
       PHOTO_ASPECT_RATIOS: ${PHOTO_ASPECT_RATIOS-1:1,4:3,16:9}
       # docs/reference/owners.md#limits: set it if end users have tokens.
       PHOTO_OWNER_MAX_PER_DAY: ${PHOTO_OWNER_MAX_PER_DAY:-}
+      # Seconds for which a deleted photo can be restored. Empty: no trash. make-env sets seven days.
+      PHOTO_TRASH_S: ${PHOTO_TRASH_S:-}
       # docs/guides/cdn.md: what shared caches may keep.
       PHOTO_GATED_MAX_AGE_S: ${PHOTO_GATED_MAX_AGE_S:-}
       PHOTO_CACHE_SIGNED_URLS: ${PHOTO_CACHE_SIGNED_URLS:-}
@@ -168,6 +170,7 @@ services:
       # docs/guides/cdn.md: where to purge withdrawn pictures.
       PHOTO_PURGE_URLS: ${PHOTO_PURGE_URLS:-}
       PHOTO_PURGE_TOKEN: ${PHOTO_PURGE_TOKEN:-}
+      PHOTO_PURGE_BATCH: ${PHOTO_PURGE_BATCH:-}
     networks: [inside, outside]
 
   archive:

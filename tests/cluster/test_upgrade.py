@@ -8,7 +8,7 @@ from pathlib import Path
 
 from support.deployment.installation import TRIAL, new_installation
 from support.deployment.photos import assert_found, assert_whole, upload
-from support.manual import page
+from support.manual import blocks, page, section
 from support.paths import ROOT
 
 RELEASE = "4f10142"
@@ -49,6 +49,8 @@ async def test_upgrade_and_removal_lose_nothing(tmp_path: Path) -> None:
             return {each["metadata"]["uid"] for each in cluster.get("pvc,secrets")}
 
         before = data()
+        (protect,) = blocks("sh", section(page("operations/upgrade"), "Kubernetes"))
+        cluster.run(cluster.localize(protect))
         cluster.check_out()
         cluster.run(cluster.commands("Upgrade and rollback").replace("my-photos", TRIAL))
         cluster.attempt(cluster.commands("Single node"), stop_at_error=False)

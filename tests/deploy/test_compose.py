@@ -377,7 +377,7 @@ def test_make_env_creates_all_passwords_once(tmp_path: Path) -> None:
     assert _make_env(tmp_path).returncode == 0
     # The servers have started with other passwords, and clients may have no key.
     assert _make_env(tmp_path, engine="26.1.5", volume=True).stdout == ""
-    passwords = dict(line.split("=") for line in run.stdout.splitlines())
+    passwords = dict(re.findall(r"^(\w*PASSWORD)=(.+)$", run.stdout, flags=re.MULTILINE))
     assert len(set(passwords.values())) == len(passwords)
     text = (ROOT / "compose.yml").read_text()
     assert f"{MAKE_ENV} >> .env" in text
@@ -386,6 +386,21 @@ def test_make_env_creates_all_passwords_once(tmp_path: Path) -> None:
     assert set(defaults) == set(passwords)
     compose = str(read_compose(ROOT / "compose.yml", COMPOSE_PROFILES="s3", **passwords))
     assert not [default for default in defaults.values() if default in compose]
+
+
+@pytest.mark.parametrize(
+    ("chosen", "existing", "expected"),
+    [("", False, "604800"), ("PHOTO_TRASH_S=0\n", False, "0"), ("", True, "")],
+)
+def test_only_a_new_installation_gets_the_trash(
+    tmp_path: Path, chosen: str, existing: bool, expected: str
+) -> None:
+    (tmp_path / ".env").write_text(chosen)
+    printed = _make_env(tmp_path, volume=existing).stdout
+    (tmp_path / ".env").write_text(chosen + printed)
+    copy_deployment(tmp_path)
+    api = read_compose(tmp_path / "compose.yml")["services"]["api"]
+    assert api["environment"]["PHOTO_TRASH_S"] == expected
 
 
 def test_compose_check_override_is_valid() -> None:

@@ -73,6 +73,34 @@ def test_environment_of_an_old_python_is_replaced_once(clone: Path) -> None:
     assert (venv / ".python").stat().st_mtime_ns == created_at
 
 
+def _trash_of(clone: Path, target: str, *arguments: str) -> str:
+    """Run *target* without installing anything, and return the PHOTO_TRASH_S of the service."""
+    script = 'mkdir -p data/mongod data/photos/originals; printf %s "$PHOTO_TRASH_S" >seen'
+    _write_program(clone / ".venv/bin/photo-pipeline", script)
+    installed = ("--old-file=.venv/.embedded", "--old-file=servers")
+    result = _make(clone, *installed, target, *arguments)
+    assert result.returncode == 0, result.stderr
+    return (clone / "seen").read_text()
+
+
+def test_new_data_folder_gets_and_keeps_the_trash(clone: Path) -> None:
+    assert _trash_of(clone, "run") == "604800"
+    assert _trash_of(clone, "run", "PHOTO_TRASH_S=0") == "0"
+    assert _trash_of(clone, "run") == "604800"
+    assert (clone / "data").stat().st_mode & 0o777 == 0o700
+
+
+def test_data_folder_of_the_demo_gets_the_trash(clone: Path) -> None:
+    _trash_of(clone, "demo")
+    assert _trash_of(clone, "run") == "604800"
+
+
+def test_existing_data_folder_gets_no_trash(clone: Path) -> None:
+    (clone / "data/mongod").mkdir(parents=True)
+    assert _trash_of(clone, "run") == "0"
+    assert _trash_of(clone, "run", "PHOTO_TRASH_S=60") == "60"
+
+
 def test_clean_keeps_the_photos(clone: Path) -> None:
     (clone / ".venv").mkdir()
     (clone / "data/photos").mkdir(parents=True)

@@ -2,7 +2,8 @@
 
 ``.venv/bin/python tests/released/pin.py COMMIT`` runs the code of the commit, and writes the folder
 of the release: what it offers, the names of ``sdk``, ``client`` and ``testing``, the stages and
-subscribers of its manual, its presets, what its processes store, and which requests it accepts.
+subscribers of its manual, its presets, what its processes store, which requests it accepts, and
+which objects of its manifests hold data.
 
 For a release that is pinned already, it only adds requests and documents. After you add a request
 to request_cases.py, run the script again for each release, oldest first.
@@ -61,6 +62,8 @@ def pin_once(code: Path, release: Path) -> None:
     text = json.dumps(effective_presets(stored / "presets.toml"), indent=1, ensure_ascii=False)
     (stored / "effective_presets.json").write_text(f"{text}\n")
     add_new(release / "surface.txt", promises())
+    run_script("data_objects.py", code / "deploy", objects := code / "objects.txt")
+    add_new(release / "data_objects.txt", objects.read_text().splitlines())
     add_new(release / "functions.txt", function_lines(extending_page(code)))
 
 
@@ -80,8 +83,8 @@ def run_script(name: str, *arguments: Path) -> None:
 
 
 def unpack(commit: str, folder: Path) -> None:
-    """Write package and manual of *commit* to *folder*."""
-    call = ["git", "-C", str(HERE.parents[1]), "archive", commit, "src", "*.md"]
+    """Write package, manifests and manual of *commit* to *folder*."""
+    call = ["git", "-C", str(HERE.parents[1]), "archive", commit, "src", "deploy", "*.md"]
     archive = subprocess.run(call, check=True, capture_output=True).stdout
     with tarfile.open(fileobj=io.BytesIO(archive)) as files:
         files.extractall(folder, filter="data")

@@ -27,6 +27,20 @@ def kubectl() -> Path:
 
 
 @cache
+def kube_apiserver() -> Path:
+    """Return the API server of Kubernetes. Skip the test on ARM."""
+    if platform.machine() == "aarch64":
+        pytest.skip("conda-forge has no Kubernetes for ARM Linux")
+    return _install("kube-apiserver", "kubernetes-server=1.34")
+
+
+@cache
+def etcd() -> Path:
+    """Return the database of Kubernetes."""
+    return _install("etcd", "etcd=3.4")
+
+
+@cache
 def docker_compose() -> Path:
     """Return Docker Compose, which reads files without an engine."""
     return _install("docker-compose", "docker-compose=5.5")

@@ -9,6 +9,11 @@ spec:
       terminationGracePeriodSeconds: 50
       containers:
         - name: photo-pipeline
+          # The later entry takes precedence, so your own PHOTO_TRASH_S overrides photo-trash.
+          envFrom:
+            # Only a new installation creates it: docs/operations/kubernetes.md#trash.
+            - configMapRef: {name: photo-trash, optional: true}
+            - configMapRef: {name: photo-pipeline}
           ports:
             - {name: http, containerPort: 8000}
           lifecycle:

@@ -1,11 +1,13 @@
 # No kustomization lists this file, so that `kubectl delete -k` keeps the photos.
+# Argo CD and Flux keep an object with these annotations. Do not add the application's label: `--prune` selects by it.
 # On one node, all pods can mount the same ReadWriteOnce volume, which every cluster supports.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: photos
-  labels:
-    app.kubernetes.io/part-of: photo-pipeline
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes: [ReadWriteOnce]
   resources:
@@ -15,8 +17,9 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: archive
-  labels:
-    app.kubernetes.io/part-of: photo-pipeline
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes: [ReadWriteOnce]
   resources:

@@ -246,7 +246,9 @@ def test_volumes_can_be_provisioned(overlay: str) -> None:
 def test_commands_have_what_archive_has_and_the_api_keys(folder: str) -> None:
     job, archive, api = commands(folder), roles(folder)["archive"], roles(folder)["api"]
     assert job.manifest["spec"]["replicas"] == 0
-    assert (job.main["image"], job.main["envFrom"]) == (api.main["image"], api.main["envFrom"])
+    assert job.main["image"] == api.main["image"]
+    trash = {"configMapRef": {"name": "photo-trash", "optional": True}}
+    assert [trash, *job.main["envFrom"]] == api.main["envFrom"]
     assert all(variable in job.main["env"] for variable in archive.main["env"])
     assert _volumes(job) == _volumes(archive) | {"api-keys": _volumes(api)["api-keys"]}
     assert not {"ports", "startupProbe", "livenessProbe", "readinessProbe"} & set(job.main)

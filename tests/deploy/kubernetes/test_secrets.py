@@ -1,5 +1,6 @@
 """Secrets of the manifests: none is committed, and each referenced one is created somewhere."""
 
+import os
 import re
 import subprocess
 from collections.abc import Iterator, Mapping
@@ -31,6 +32,7 @@ from support.deployment.manifests import (
 )
 from support.deployment.schemas import check_core
 from support.manual import ALL
+from support.programs import kubectl
 
 # Made by an operator, or by hand before: docs/operations/kubernetes.md says which.
 SECRETS: Final[Mapping[str, Mapping[str, set[str]]]] = {
@@ -53,7 +55,9 @@ OPTIONAL_SECRETS: Final[Mapping[str, set[str]]] = {
 
 def _made_secrets() -> dict[str, dict[str, str]]:
     """Return the content of the Secrets by name."""
-    run = subprocess.run([DEPLOY / SINGLE_NODE / "make-secret"], capture_output=True, check=True)
+    script = DEPLOY / SINGLE_NODE / "make-secret"
+    without_cluster = {"PATH": f"{kubectl().parent}:{os.defpath}", "KUBECONFIG": os.devnull}
+    run = subprocess.run([script], env=without_cluster, capture_output=True, check=True)
     assert not run.stderr  # a key would be wrong if the Secrets exist already
     secrets = list(yaml.safe_load_all(run.stdout))
     for secret in secrets:

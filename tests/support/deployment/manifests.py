@@ -154,10 +154,12 @@ def claims(overlay: str) -> list[Object]:
 def environment(folder: str, workload: Workload, secrets: Path) -> dict[str, str]:
     """Return the variables of a role's container, with its secrets as files below *secrets*.
 
-    Leave out values from optional Secrets, as if these did not exist.
+    Leave out values from optional Secrets and ConfigMaps, as if these did not exist.
     """
     variables: dict[str, str] = {}
     for source in workload.main.get("envFrom", []):
+        if source["configMapRef"].get("optional"):
+            continue
         variables |= named(folder, "ConfigMap", source["configMapRef"]["name"])["data"]
     mount = mount_of(workload, "secrets")
     for variable in workload.main.get("env", []):
