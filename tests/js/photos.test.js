@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { applyChange, merge, photos } from "#page/service/photos.js";
+import { applyChange, forgetHidden, hide, merge, photos } from "#page/service/photos.js";
 
 test("a late response does not bring a deleted photo back", () => {
   globalThis.requestAnimationFrame ??= () => 1;
@@ -10,4 +10,16 @@ test("a late response does not bring a deleted photo back", () => {
   applyChange(merge(data), { type: "photo.deleted", revision: 9 });
   assert.equal(merge(data).status, "deleted");
   assert.equal(photos.has(id), false);
+});
+
+test("a restore brings the same photo back, and a late deletion event does not remove it", () => {
+  const id = "01a2b0bc-77c1-7671-907b-f8829532bcce";
+  const data = { id, status: "done", revision: 8, created_at: "2026-12-26T05:00:00Z", renditions: [], stages: [] };
+  const photo = merge(data);
+  hide([id]);
+  forgetHidden(id, 9);
+  assert.equal(merge(data).status, "deleted");
+  assert.equal(merge({ ...data, revision: 10 }), photo);
+  applyChange(photo, { type: "photo.deleted", revision: 9 });
+  assert.equal(photos.get(id).status, "done");
 });

@@ -17,6 +17,16 @@ _Terms = Annotated[
         "or as `preset=web label=dog`. Default: all.",
     ),
 ]
+_TrashTerms = Annotated[
+    str,
+    Parameter(
+        name="TERMS",
+        allow_leading_hyphen=True,
+        help="Photos to select, such as `--id ID` or `--deleted-from 2026-12-24T14:00Z`. The other "
+        "terms are `--deleted-to`, `--owner`, `--batch`, `--preset`, `--from`, `--to` and "
+        "`--sha256`. Default: the whole trash.",
+    ),
+]
 _Id = Annotated[str, Parameter(help="Id of the job; `photo-pipeline jobs` prints it.")]
 
 
@@ -46,6 +56,8 @@ def reprocess(
 def delete(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = False) -> int:
     """Delete photos with all their files, after a confirmation.
 
+    The command says whether the deletion is final, or until when `restore` can undo it.
+
     Use `--q` with care: it also matches labels in Spanish, so `--q pie` finds stone walls (piedra).
 
     Parameters
@@ -56,6 +68,21 @@ def delete(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = Fals
     from photo_pipeline.tools.client.jobs import run_job
 
     return run_job("delete", terms, **service(url), as_json=json, ask=not yes)
+
+
+def restore(*terms: _TrashTerms, yes: Flag = False, url: Url = None, json: Json = False) -> int:
+    """Restore deleted photos from the trash, after a confirmation.
+
+    The photos get back their ids, URLs, texts, owners and verdicts.
+
+    Parameters
+    ----------
+    yes
+        Do not ask for confirmation.
+    """
+    from photo_pipeline.tools.client.jobs import run_job
+
+    return run_job("restore", terms, **service(url), as_json=json, ask=not yes)
 
 
 def archive(*terms: _Terms, missing: Flag = False, url: Url = None, json: Json = False) -> int:

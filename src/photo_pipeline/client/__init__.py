@@ -8,7 +8,7 @@ from photo_pipeline.client.errors import (
     UnexpectedAnswerError,
     UnreachableError,
 )
-from photo_pipeline.client.responses import Job, Owner, Page, Token, Uploaded, UploadUrl
+from photo_pipeline.client.responses import Deletion, Job, Owner, Page, Token, Uploaded, UploadUrl
 from photo_pipeline.client.signatures import sign_url, verify_webhook
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.messages import OutcomeEvent
@@ -17,7 +17,7 @@ from photo_pipeline.domain.views.summary import PhotoSummary
 
 __all__ = [  # noqa: RUF022  # grouped: calls, results, errors
     "Client", "sign_url", "verify_webhook",
-    "Detection", "Job", "OutcomeEvent", "Owner", "Page", "PhotoSummary", "StatusDocument", "Token",
-    "Uploaded", "UploadUrl",
+    "Deletion", "Detection", "Job", "OutcomeEvent", "Owner", "Page", "PhotoSummary",
+    "StatusDocument", "Token", "Uploaded", "UploadUrl",
     "BusyError", "InvalidWebhookError", "RefusedError", "UnexpectedAnswerError", "UnreachableError",
 ]  # fmt: skip

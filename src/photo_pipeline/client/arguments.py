@@ -11,10 +11,23 @@ Values = str | Sequence[str]
 """One value, or several values of which a photo must match at least one."""
 
 
-class Terms(TypedDict, total=False):
-    """The search terms of ``GET /photos``: see docs/reference/search.md. ``from_`` is ``from``."""
+class TrashTerms(TypedDict, total=False):
+    """The search terms that also match deleted photos. ``from_`` is ``from``."""
 
     owner: Id | Sequence[Id]
+    batch: Values
+    preset: Values
+    sha256: Values
+    id: Id | Sequence[Id]
+    from_: date | str
+    to: date | str
+    deleted_from: date | str
+    deleted_to: date | str
+
+
+class Terms(TrashTerms, total=False):
+    """The search terms of ``GET /photos``: see docs/reference/search.md."""
+
     q: str
     about: str
     metadata: Mapping[str, Any]
@@ -24,8 +37,6 @@ class Terms(TypedDict, total=False):
     faces: int | Sequence[int]
     creator: Values
     folder: Values
-    batch: Values
-    preset: Values
     outdated: bool
     status: Values
     stage: Values
@@ -33,10 +44,7 @@ class Terms(TypedDict, total=False):
     fingerprint: Values
     source: Literal["ai"]
     alt_text: Literal["missing"]
-    sha256: Values
-    id: Id | Sequence[Id]
-    from_: date | str
-    to: date | str
+    restorable: bool
     taken_from: date | str
     taken_to: date | str
     order: Literal["newest", "oldest", "taken"]

@@ -17,6 +17,7 @@ from photo_pipeline.client.arguments import (
     Id,
     OwnerSettings,
     Terms,
+    TrashTerms,
     UploadFields,
     UploadUrlFields,
     form_of,
@@ -25,7 +26,16 @@ from photo_pipeline.client.arguments import (
 )
 from photo_pipeline.client.errors import UnexpectedAnswerError
 from photo_pipeline.client.files import File, file_part
-from photo_pipeline.client.responses import Job, Owner, Page, Token, Uploaded, UploadUrl, parse
+from photo_pipeline.client.responses import (
+    Deletion,
+    Job,
+    Owner,
+    Page,
+    Token,
+    Uploaded,
+    UploadUrl,
+    parse,
+)
 from photo_pipeline.client.transport import CONNECT_S, RESPONSE_S, Transport, read_object, require
 from photo_pipeline.domain.document import RenditionDocument, StatusDocument
 from photo_pipeline.domain.status import TERMINAL
@@ -198,9 +208,25 @@ class Client:
         body = _without_none(preset=preset, from_stage=from_stage)
         await self.call("POST", "photos", photo_id, "reprocess", body=body)
 
-    async def delete(self, photo_id: Id, *, erase: bool = False) -> None:
-        """Delete a photo's files; with *erase*, also its texts and its copy in the archive."""
-        await self.call("DELETE", "photos", photo_id, query={"erase": "true"} if erase else ())
+    async def delete(self, photo_id: Id, *, erase: bool = False) -> Deletion:
+        """Delete a photo. If the service has a trash, the result says until when it is kept there.
+
+        *erase* skips the trash, and also removes the file name and the copy in the archive.
+        """
+        query = {"erase": "true"} if erase else {}
+        return parse(Deletion, await self.call("DELETE", "photos", photo_id, query=query))
+
+    async def restore(self, photo_id: Id) -> StatusDocument:
+        """Take a photo out of the trash. A photo that is not deleted stays as it is."""
+        return parse(StatusDocument, await self.call("POST", "photos", photo_id, "restore"))
+
+    async def restore_all(self, **terms: Unpack[TrashTerms]) -> Job:
+        """Start a job that restores the photos in the trash that match all *terms*."""
+        photos: dict[str, list[str]] = {}
+        for name, value in query_of(terms):
+            photos.setdefault(name, []).append(value)
+        body = {"action": "restore", "photos": photos}
+        return parse(Job, await self.call("POST", "jobs", body=body))
 
     async def create_token(
         self,

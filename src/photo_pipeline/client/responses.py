@@ -69,6 +69,13 @@ class Owner(BaseModel, frozen=True):
     bytes: int
 
 
+class Deletion(BaseModel, frozen=True):
+    """A deleted photo; ``restorable_until`` is None if the deletion is final."""
+
+    id: str
+    restorable_until: datetime | None = None
+
+
 class Job(BaseModel, frozen=True):
     """A background job; ``done``, ``failed``, ``skipped`` and ``left`` add up to ``total``."""
 

@@ -1,6 +1,6 @@
-"""The Python client against a real service."""
+"""The Python client, and the commands for the trash, against a real service."""
 
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
 from pathlib import Path
 
 import pytest
@@ -9,6 +9,7 @@ from photo_pipeline.api.access.api_keys.keys import key_line, make_key
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.client import Client, RefusedError
 from support.paths import SAMPLES
+from support.servers.commands import run_command
 from support.servers.processes import Fleet
 from support.waiting import until
 
@@ -49,3 +50,42 @@ async def test_life_of_an_owner(fleet: Fleet, tmp_path: Path) -> None:
     assert (job.action, job.state, job.failed) == ("erase", "done", 0)
     with pytest.raises(RefusedError):
         await client.owner("ada")
+
+
+async def test_client_and_commands_restore_from_the_trash(fleet: Fleet) -> None:
+    api = await fleet.start_api("api,reconcile", environment={"PHOTO_TRASH_S": "7d"})
+    client = Client(api.url)
+    ada = (await client.upload(CAT, owner="ada", caption="Asleep")).id
+    grace = (await client.upload(CAT, owner="grace")).id
+
+    async def trash() -> set[str]:
+        return {photo.id async for photo in client.photos(restorable=True)}
+
+    start = datetime.now(UTC)
+    until_time = (await client.delete(ada)).restorable_until
+    assert until_time is not None
+    assert until_time > start + timedelta(days=6)
+    assert (await client.restore(ada)).caption == "Asleep"
+
+    await client.delete(ada)
+    await client.delete(grace)
+    job = await client.restore_all(owner="ada", deleted_from=start)
+    assert (await client.wait_for_job(job.id)).done == 1
+    assert await trash() == {grace}
+
+    status, _, messages = await run_command("delete", "--yes", "--url", api.url)
+    assert status == 0
+    assert "1 photo; deleted photos go to the trash\nrestorable until " in messages
+    assert await trash() == {ada, grace}
+    suggested = messages.rpartition("photo-pipeline ")[2].split()
+    status, result, _ = await run_command(*suggested, "--yes", "--url", api.url)
+    assert (status, result) == (0, "1 done, 0 failed, 0 skipped, 0 left\n")
+    assert await trash() == {grace}
+
+    status, _, messages = await run_command("restore", "--label", "cat", "--yes", "--url", api.url)
+    assert status == 2
+    assert "--label: the trash has only the terms" in messages
+    assert (await client.delete(grace, erase=True)).restorable_until is None
+    with pytest.raises(RefusedError) as refused:
+        await client.restore(grace)
+    assert refused.value.problem_code == "photo_deleted"

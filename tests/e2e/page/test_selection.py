@@ -107,12 +107,20 @@ async def test_links_to_60_photos_take_three_actions(open_page: Open) -> None:
         assert await _copied(phone) == links
 
 
-async def test_deleting_20_photos_takes_two_actions_and_undo_one(open_page: Open) -> None:
+async def test_deleting_20_photos_asks_first_and_can_be_undone(open_page: Open) -> None:
     async with gallery(20) as service:
         page = await open_page(service.url)
         phone = await open_page(service.url, **PHONE)
         await page.keyboard.press("Control+a")
         await page.keyboard.press("Delete")
+        question = page.get_by_role("dialog", name="Delete 20 photos?")
+        await expect(question).to_contain_text("After that, the deletion is final.")
+        await page.keyboard.press("Enter")  # Cancel has the focus
+        await expect(question).to_be_hidden()
+        await expect(page.get_by_text("20 selected")).to_be_visible()
+        assert await service.jobs() == []
+        await page.keyboard.press("Delete")
+        await question.get_by_role("button", name="Delete").click()
         await expect(page.get_by_text("20 photos deleted.")).to_be_visible()
         await expect(page.locator(".tile")).to_have_count(0)
         job = await service.only_job()
@@ -128,6 +136,7 @@ async def test_deleting_20_photos_takes_two_actions_and_undo_one(open_page: Open
 
         await phone.get_by_role("checkbox", name="Select Today").tap()
         await phone.get_by_role("button", name="Delete").tap()
+        await phone.get_by_role("dialog").get_by_role("button", name="Delete").tap()
         await expect(phone.locator(".tile")).to_have_count(0)
         await phone.get_by_role("button", name="Undo").tap()
         await expect(phone.locator(".tile").first).to_be_visible()
@@ -193,6 +202,8 @@ async def test_select_all_covers_the_search_but_no_later_upload(
         await page.keyboard.press("Escape")
         await third.click()
         await page.keyboard.press("Delete")
+        question = page.get_by_role("dialog", name="Delete 230 photos?")
+        await question.get_by_role("button", name="Delete").click()
         await expect(page.get_by_text("230 photos deleted.")).to_be_visible()
         job = await service.only_job()
         assert job.total == 230

@@ -17,6 +17,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, SESSION, header, json_body
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
+from photo_pipeline.api.services import SERVICES
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.storage.mongo.access.credentials import SESSION_LIFETIME
@@ -43,6 +44,12 @@ class CallerDocument(BaseModel):
         None,
         exclude_if=lambda notice: notice is None,
         description="For callers with the scope `operate`: what to change in the settings.",
+    )
+    trash_s: float = Field(
+        0,
+        exclude_if=lambda seconds: not seconds,
+        description="For how many seconds a photo can be restored after its deletion. Missing if "
+        "deletions are final, and for callers without scopes.",
     )
 
 
@@ -80,6 +87,8 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
     scopes = [scope for scope in Scope if scope in caller.scopes]
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
     document = CallerDocument(name=caller.name, scopes=scopes, owner=caller.owner, notice=notice)
+    if scopes:
+        document.trash_s = request.app[SERVICES].settings.store.trash_s
     if user := caller.end_user:
         document.fixed = sorted(user.fixed.keys() - {"owner", "preset"})
     return json_response(visible(document, user) if user else document)

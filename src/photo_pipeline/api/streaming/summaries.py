@@ -14,7 +14,11 @@ from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.storage.photos import ScopedPhotos
 from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
-SHOWN: Final = OUTCOMES | WITHOUT_STATUS | {EventType.PHOTO_QUEUED, EventType.STAGE_DONE}
+SHOWN: Final = (
+    OUTCOMES
+    | WITHOUT_STATUS
+    | {EventType.PHOTO_QUEUED, EventType.STAGE_DONE, EventType.PHOTO_RESTORED}
+)
 """These events change the picture, status or text that a list shows."""
 
 _MAX_CACHED: Final = 1000  # summaries of about 4 kB each

@@ -4,7 +4,7 @@ import asyncio
 import sys
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Final
 
@@ -27,6 +27,7 @@ from photo_pipeline.tools.client.console import (
 POLL_INTERVAL_S: Final = 1.0
 FAILED: Final = 1
 INTERRUPTED: Final = 130
+_DELETE: Final = "delete"
 _TERMS_ERROR_PREFIX: Final = "invalid request body: photos: "
 _USAGE_ERRORS: Final = ("unknown_preset", "unknown_stage")
 _HOUR_S: Final = 3600
@@ -56,15 +57,16 @@ def run_job(
     out, err = standard_output(), standard_error()
     if ask:  # a paused job counts its photos, but changes none
         body["state"] = "paused"
+    trash_s = asyncio.run(_read_trash_s(url, headers)) if action == _DELETE else 0
     job = asyncio.run(_start(url, headers, body))
     if ask and job["total"]:
-        state = "running" if _confirms(err, action, job["total"]) else "stopped"
+        state = "running" if _confirms(err, _question(job, trash_s)) else "stopped"
         job = asyncio.run(_change(url, headers, job["id"], state))
         if state == "stopped":
             print_message(err, "nothing was changed")
             return FAILED
     if not as_json:
-        print_message(err, _start_message(job))
+        print_message(err, _start_message(job, trash_s))
     try:
         job = asyncio.run(_follow(url, headers, job, err))
     except KeyboardInterrupt:
@@ -76,15 +78,33 @@ def run_job(
         print_json(out, job)
     else:
         print_message(out, _result(job))
+        if trash_s and job["done"]:
+            print_message(err, _restore_hint(job, trash_s))
     return FAILED if job["failed"] or job["state"] == "stopped" else 0
 
 
-def _confirms(console: Console, action: str, total: int) -> bool:
-    print_message(console, f"{action} {_photo_count(total)}? This cannot be undone. [y/N]")
+def _question(job: Json, trash_s: float) -> str:
+    question = f"{job['action']} {_photo_count(job['total'])}?"
+    if job["action"] != _DELETE:
+        return question
+    if trash_s:
+        return f"{question} The trash keeps deleted photos for {_duration(trash_s)}."
+    return f"{question} This cannot be undone."
+
+
+def _confirms(console: Console, question: str) -> bool:
+    print_message(console, f"{question} [y/N]")
     try:
         return input().strip().casefold() in ("y", "yes")
     except (EOFError, KeyboardInterrupt):
         return False
+
+
+async def _read_trash_s(url: str, headers: Headers) -> float:
+    """Return for how long the service can restore a deleted photo; 0 if deletions are final."""
+    async with open_service(url, headers) as service:
+        caller = await service.call("GET", "session")
+    return float(caller.get("trash_s", 0))
 
 
 async def _start(url: str, headers: Headers, body: Json) -> Json:
@@ -166,11 +186,23 @@ def _photo_count(number: int) -> str:
     return f"{number:,} photo{'' if number == 1 else 's'}"
 
 
-def _start_message(job: Json) -> str:
+def _start_message(job: Json, trash_s: float) -> str:
     text = f"job {job['id']}: {_photo_count(job['total'])}"
     if job["total"] and job["action"] == "reprocess":
         text += "; new uploads go first; each photo gets a new outcome event"
+    if job["total"] and job["action"] == _DELETE:
+        text += "; deleted photos go to the trash" if trash_s else "; the deletion is final"
     return text
+
+
+def _restore_hint(job: Json, trash_s: float) -> str:
+    """Return until when all photos of a finished deletion can be restored, and the command."""
+    until = datetime.fromisoformat(job["created_at"]) + timedelta(seconds=trash_s)
+    period = f"--deleted-from {job['created_at']} --deleted-to {job['finished_at']}"
+    return (
+        f"restorable until {minute(until.isoformat())} UTC; "
+        f"to restore everything that was deleted during this job: photo-pipeline restore {period}"
+    )
 
 
 def _progress_note(job: Json) -> str:

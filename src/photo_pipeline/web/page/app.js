@@ -1,6 +1,6 @@
 // The entry point: routing, and the frame around every view.
 
-import { showFrame } from "./parts/frame.js";
+import { showFrame, showTrashLink } from "./parts/frame.js";
 import { handleKeys } from "./parts/keys.js";
 import { sendingEach } from "./parts/send-each.js";
 import { t } from "./parts/text.js";
@@ -25,6 +25,7 @@ import { photoView } from "./views/photo/photo.js";
 import { reviewView } from "./views/review/review.js";
 import { sendingVerdicts } from "./views/review/verdicts.js";
 import { signInView } from "./views/sign-in.js";
+import { trashView } from "./views/trash.js";
 import { uploadsView } from "./views/upload/uploads.js";
 
 const content = document.getElementById("content");
@@ -32,13 +33,15 @@ const content = document.getElementById("content");
 let view = {};
 let scrolled = 0; // in the gallery
 
-/* Routes: #/photos, #/uploads and #/review, each also with /ID; #/operations, #/sign-in. Filters follow a "?". */
+/* Routes: #/photos, #/uploads and #/review, each also with /ID; #/operations, #/trash, #/sign-in.
+   Filters follow a "?". */
 
 const VIEWS = {
   photos: galleryView,
   uploads: uploadsView,
   operations: operationsView,
   review: reviewView,
+  trash: trashView,
   "sign-in": signInView,
 };
 
@@ -157,6 +160,7 @@ async function start() {
   if (may("read")) connect();
   if (view.name !== "sign-in") route(); // the user may be typing the key already
   followCounts();
+  showTrashLink();
   if (may("upload")) resumeUploads();
 }
 

@@ -89,7 +89,7 @@ async def test_the_result_has_the_numbers_and_the_last_error(
     assert await _run(url) == 1
     out, err = capsys.readouterr()
     assert out == "2 done, 1 failed, 0 skipped, 0 left; last failure: too large\n"
-    assert err == "job 1: 3 photos\n"
+    assert err == "job 1: 3 photos; the deletion is final\n"
     assert await _run(url, "--status", "failed") == 0
     assert capsys.readouterr().out == "0 done, 0 failed, 0 skipped, 0 left\n"
 
@@ -107,6 +107,17 @@ async def test_a_deletion_asks_with_the_number(
     out, err = capsys.readouterr()
     assert err.startswith("delete 3 photos? This cannot be undone. [y/N]\n")
     assert ("2 done" in out) is answer.casefold().startswith("y")
+
+
+@pytest.mark.parametrize(
+    ("action", "question"),
+    [
+        ("delete", "delete 3 photos? The trash keeps deleted photos for 7 days."),
+        ("restore", "restore 3 photos?"),
+    ],
+)
+def test_question_with_a_trash_is_no_warning(action: str, question: str) -> None:
+    assert commands._question({"action": action, "total": 3}, trash_s=7 * 86_400) == question
 
 
 async def test_confirmation_requires_a_terminal(url: str, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -74,7 +74,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "UploadTextsResult": "changed kept renditions_outdated ignored",
     "Deleted": "id status restorable_until job ignored",
     "DownloadDocument": "url photos expires_at",
-    "CallerDocument": "name scopes owner fixed",
+    "CallerDocument": "name scopes owner fixed trash_s",
 }
 """The visible fields of each model. Models are named by strings to avoid import cycles."""
 

@@ -1,12 +1,16 @@
-// The confirmation of a deletion that cannot be undone.
+// The confirmation of a deletion that cannot be undone, or that has more than a few photos.
 
-import { isDeletionUndoable } from "../service/deletion.js";
+import { now } from "../service/clock.js";
+import { isDeletionUndoable, UNDO_WINDOW_S } from "../service/deletion.js";
+import { trashMs } from "../service/session.js";
 import { t } from "./text.js";
-import { button, el, openDialog } from "./ui.js";
+import { button, dayAndTime, el, openDialog } from "./ui.js";
 
-/** Call *remove*, which deletes *n* photos (null if unknown): at once if it can be undone, else after a question. */
+const MAX_UNCONFIRMED = 5; // photos: few enough to see at a glance what has vanished
+
+/** Call *remove*, which deletes *n* photos (null if unknown), after a question if one is needed. */
 export function confirmDeletion(n, remove) {
-  if (isDeletionUndoable()) return remove();
+  if (isDeletionUndoable() && n !== null && n <= MAX_UNCONFIRMED) return remove();
   const confirm = () => {
     dialog.close();
     remove();
@@ -14,7 +18,7 @@ export function confirmDeletion(n, remove) {
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "delete-title", "aria-describedby": "delete-help" },
     el("h2", { id: "delete-title" }, n === null ? t("gallery.deleteAll") : t("gallery.deleteTitle", { n })),
-    el("p", { id: "delete-help" }, t("gallery.deleteHelp")),
+    el("p", { id: "delete-help" }, consequence()),
     el(
       "p",
       { class: "row" },
@@ -22,4 +26,9 @@ export function confirmDeletion(n, remove) {
       button(t("photo.delete"), { kind: "risky", onclick: confirm }, "trash"),
     ),
   );
+}
+
+function consequence() {
+  if (trashMs()) return t("gallery.deleteToTrash", { time: dayAndTime(now() + trashMs()) });
+  return isDeletionUndoable() ? t("gallery.deleteSoonFinal", { n: UNDO_WINDOW_S }) : t("gallery.deleteHelp");
 }

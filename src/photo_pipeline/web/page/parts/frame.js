@@ -1,5 +1,6 @@
 // The top bar: its texts, the language and the theme.
 
+import { hasTrash } from "../service/trash.js";
 import { chooseLanguage, language, languages, t } from "./text.js";
 import { showTheme } from "./theme.js";
 import { el } from "./ui.js";
@@ -17,6 +18,11 @@ function showTexts() {
     for (const node of document.querySelectorAll(`[data-${name}]`)) node.setAttribute(attribute, textOf(node, name));
   document.querySelector(".language span").textContent = language();
   showTheme(document.getElementById("theme"));
+}
+
+/** Show the link to the trash if the current user has one. */
+export async function showTrashLink() {
+  document.querySelector("[data-place=trash]").toggleAttribute("hidden", !(await hasTrash()));
 }
 
 /** Render the bar. *changed* is called after the user has chosen another language. */

@@ -1,5 +1,6 @@
 // Keyboard shortcuts and their help. A view may have its own; none works in a text field.
 
+import { isDeletionUndoable } from "../service/deletion.js";
 import { may, signOut, tokenOwner, userName } from "../service/session.js";
 import { choose } from "../uploads/choose.js";
 import { remember, rememberedString } from "./storage.js";
@@ -84,7 +85,7 @@ function help() {
     ),
     el("dd", {}, text),
   ];
-  const isAllowed = (keys) => SCOPES[keys]?.some(may) ?? true;
+  const isAllowed = (keys) => (keys === "Ctrl z" && isDeletionUndoable()) || (SCOPES[keys]?.some(may) ?? true);
   const areas = AREAS.filter((name) => name !== "review" || may("review"))
     .map(textAt)
     .filter((area) => area?.keys);

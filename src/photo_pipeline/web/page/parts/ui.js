@@ -104,6 +104,7 @@ const date = (options) => (at) => format("DateTimeFormat", options).format(new D
 export const clock = date({ hour: "2-digit", minute: "2-digit" });
 export const exactClock = date({ hour: "2-digit", minute: "2-digit", second: "2-digit" });
 export const shortDay = date({ day: "numeric", month: "short" });
+export const dayAndTime = date({ dateStyle: "medium", timeStyle: "short" });
 const longDay = date({ weekday: "long", day: "numeric", month: "long" });
 const dayWithYear = date({ day: "numeric", month: "long", year: "numeric" });
 

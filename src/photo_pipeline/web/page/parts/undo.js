@@ -2,6 +2,7 @@
 
 import { now } from "../service/clock.js";
 import { latestDeletion, onDeletion, undoDeletion } from "../service/deletion.js";
+import { restoreEach } from "./restore.js";
 import { t } from "./text.js";
 import { button, el, isTyping, toast } from "./ui.js";
 
@@ -24,6 +25,7 @@ export function showDeletions() {
   document.getElementById("toast").before(container);
   onDeletion((name, ...details) => {
     if (name === "done") toast(t("gallery.deleted", { n: details[0] }));
+    if (name === "restore") restoreEach(details[0]);
     if (name === "refused") toast(t("gallery.notDeleted", { reason: details[0].message }));
     if (name === "failed") toast(t("gallery.stillThere", { n: details[0].length, reason: details[1] ?? "" }).trim());
     draw(container);

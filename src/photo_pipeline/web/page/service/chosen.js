@@ -19,6 +19,15 @@ export async function readChosen(chosen, { limit = Infinity, progress = (_count)
   return ids.map((id) => photos.get(id)).filter(Boolean);
 }
 
+/** Return the number of chosen photos; null if the service cannot count them. */
+export async function countChosen(chosen) {
+  const { ids } = asTerms(chosen);
+  if (ids) return ids.length;
+  const query = new URLSearchParams([...parameters(chosen), ["limit", "1"], ["count", "true"]]);
+  const page = await fetchJson(`/photos?${query}`).catch(() => null);
+  return page?.total ?? null;
+}
+
 /** Convert search terms to query parameters: `{metadata: {order: 7}}` becomes `metadata.order=7`. */
 export const parameters = (terms, before = "") =>
   Object.entries(terms).flatMap(([name, value]) => {

@@ -1,37 +1,48 @@
-// Deletions with undo: the photos vanish at once, but the job that deletes them starts later.
-// Without the scope `operate` there are no jobs: then each photo is deleted by a request, for good.
+// Deletions with undo. The photos vanish at once, and are deleted in one of two ways:
+// - by a job that starts later, so that Undo can stop it. Jobs need the scope `operate`.
+// - by a request for each photo. With a trash, Undo restores them; without one, the deletion is final.
 
 import { remember, remembered } from "../parts/storage.js";
 import { fetchJson } from "./api.js";
-import { readChosen } from "./chosen.js";
+import { asTerms, readChosen } from "./chosen.js";
 import { now } from "./clock.js";
 import { beginJob, followJob, stopJob } from "./jobs.js";
-import { forget, hide, photos, refresh, restore, stillHidden } from "./photos.js";
-import { may } from "./session.js";
+import { forget, forgetHidden, hide, refresh, reveal, stillHidden } from "./photos.js";
+import { may, trashMs } from "./session.js";
 import { onStream } from "./stream.js";
 
-const UNDO_WINDOW_S = 30;
+export const UNDO_WINDOW_S = 30;
 const MARGIN_MS = 500; // for the latency of a request
 const STORED = "deletions"; // for other tabs, and after a reload
 const MAX_REFRESHED = 200; // photos, to learn which were not deleted
 const DELETIONS_AT_ONCE = 4;
+const MAX_TRASHED_EACH = 200; // photos; more need a job, which continues after the tab is closed
 const MAX_HIDDEN = 10_000; // photos of a search that are hidden before the job deletes them
 
 /** Oldest first: `job` (its id), the hidden `ids`, their number `n`, and `until` when undo is possible. */
 let deletions = [];
+/** The latest deletion by requests into the trash: `ids`, `n` and `until`, as above. */
+let trashed = null;
 
 const listeners = new Set();
-/** Call *listener* with a name and details: `changed`, `done` (n), `refused` (error), or `failed` (photos, reason). */
+/**
+ * Call *listener* with a name and details: `changed`, `done` (n), `refused` (error), `failed` (photos, reason), or
+ * `restore` (ids), which asks for photos to be taken out of the trash.
+ */
 export function onDeletion(listener) {
   listeners.add(listener);
   return () => listeners.delete(listener);
 }
 const emit = (...detail) => [...listeners].forEach((listener) => listener(...detail));
 
-export const isDeletionUndoable = () => may("operate");
+export const isDeletionUndoable = () => may("operate") || trashMs() > 0;
 const canUndo = ({ undone, until }) => !undone && until - MARGIN_MS > now();
 /** The latest deletion that can be undone. */
-export const latestDeletion = () => deletions.findLast(canUndo);
+export function latestDeletion() {
+  const delayed = deletions.findLast(canUndo);
+  if (!trashed || !canUndo(trashed)) return delayed;
+  return delayed?.until > trashed.until ? delayed : trashed;
+}
 /** The number of photos that are hidden here, but not deleted yet. */
 export const hiddenPhotos = () => deletions.filter(canUndo).reduce((sum, { n }) => sum + n, 0);
 
@@ -46,7 +57,7 @@ const store = () =>
  * *known* are loaded photos that these terms find.
  */
 export async function deletePhotos(chosen, known = []) {
-  if (!isDeletionUndoable()) return deleteEach(chosen).catch((error) => emit("refused", error));
+  if (!usesJob(chosen)) return deleteEach(chosen).catch((error) => emit("refused", error));
   const some = Array.isArray(chosen) ? chosen : known;
   const ids = chosen.ids ?? some.map(({ id }) => id);
   const deletion = { ids, n: ids.length, until: now() + UNDO_WINDOW_S * 1000 };
@@ -59,7 +70,7 @@ export async function deletePhotos(chosen, known = []) {
     Object.assign(deletion, { job: job.id, n: job.total, until: Date.parse(job.begins_at) });
   } catch (error) {
     deletions = deletions.filter((other) => other !== deletion);
-    restore(ids);
+    reveal(ids);
     emit("changed");
     return emit("refused", error);
   }
@@ -69,25 +80,41 @@ export async function deletePhotos(chosen, known = []) {
   if (!chosen.ids && !Array.isArray(chosen)) hideFound(deletion, chosen);
 }
 
+function usesJob(chosen) {
+  if (!may("operate")) return false;
+  // Undo could not restore the results of a search, because the trash cannot be searched by texts.
+  const { ids } = asTerms(chosen);
+  return !trashMs() || !ids || ids.length > MAX_TRASHED_EACH;
+}
+
 async function deleteEach(chosen) {
   const ids = (await readChosen(chosen)).map(({ id }) => id);
   const warn = (event) => event.preventDefault(); // closing the tab would stop the deletion
   const queue = ids.values();
   const failed = [];
+  const restorable = [];
   let reason;
   const work = async () => {
-    for (const id of queue)
-      await fetchJson(`/photos/${id}`, { method: "DELETE" }).catch((error) => {
+    for (const id of queue) {
+      try {
+        const deleted = await fetchJson(`/photos/${id}`, { method: "DELETE" });
+        if (deleted.restorable_until) restorable.push(id);
+      } catch (error) {
         failed.push(id);
         reason = error.message;
-      });
+      }
+    }
   };
+  trashed = null; // Undo must not restore the deletion before this one
+  emit("changed");
   hide(ids); // until the stream reports the deletion: an earlier event may still be on its way
   addEventListener("beforeunload", warn);
   await Promise.all(Array.from({ length: DELETIONS_AT_ONCE }, work));
   removeEventListener("beforeunload", warn);
-  const back = restore(failed);
+  const back = reveal(failed);
+  if (restorable.length) trashed = { ids: restorable, n: restorable.length, until: now() + UNDO_WINDOW_S * 1000 };
   if (back.length) emit("failed", back, reason);
+  else if (restorable.length) emit("changed");
   else emit("done", ids.length);
 }
 
@@ -101,7 +128,12 @@ async function hideFound(deletion, terms) {
 }
 
 /** Undo the latest deletion, if that is still possible. */
-export const undoDeletion = () => undo(latestDeletion());
+export function undoDeletion() {
+  const deletion = latestDeletion();
+  if (!deletion || deletion !== trashed) return undo(deletion);
+  trashed = null;
+  emit("restore", deletion.ids);
+}
 
 /** Cancel a job that has not started; if it is a deletion from this browser, show the photos again. */
 export const undoJob = async (id) =>
@@ -110,7 +142,7 @@ export const undoJob = async (id) =>
 async function undo(deletion) {
   if (!deletion) return false;
   deletion.undone = true;
-  restore(deletion.ids);
+  reveal(deletion.ids);
   emit("changed");
   try {
     await stopJob(deletion.job ?? (await deletion.made).id);
@@ -132,9 +164,14 @@ async function follow(deletion) {
   deletions = deletions.filter((other) => other !== deletion);
   store();
   if (!job) return;
-  if (job.state === "done" && !job.failed) return restore(deletion.ids).forEach(forget); // the stream was slower
+  if (job.state === "done" && !job.failed) {
+    const loaded = reveal(deletion.ids);
+    const openedAt = now() - performance.now();
+    if (Date.parse(job.finished_at) < openedAt) return; // they were read after the job, so they have been restored
+    return loaded.forEach(forget); // the stream was slower
+  }
   await Promise.allSettled(stillHidden(deletion.ids).slice(0, MAX_REFRESHED).map(refresh));
-  const back = restore(stillHidden(deletion.ids));
+  const back = reveal(stillHidden(deletion.ids));
   if (back.length) emit("failed", back, job.reason ?? job.last_error);
 }
 
@@ -148,7 +185,7 @@ function loadStored() {
       follow(stored);
     } else if (known && stored.undone && !known.undone) {
       known.undone = true;
-      restore(known.ids);
+      reveal(known.ids);
     } else if (known && !known.undone && stored.ids.length > known.ids.length) {
       known.ids = stored.ids;
       hide(known.ids);
@@ -161,6 +198,6 @@ addEventListener("storage", ({ key }) => key === STORED && loadStored());
 loadStored();
 
 /** A photo that is hidden is unknown to the stream. */
-onStream("unknown", ({ type, photo_id: id }) => {
-  if (type === "photo.deleted" && stillHidden([id]).length) forget(photos.get(id) ?? { id, order: id });
+onStream("unknown", ({ type, photo_id: id, revision }) => {
+  if (type === "photo.deleted") forgetHidden(id, revision);
 });

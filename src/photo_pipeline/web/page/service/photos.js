@@ -102,7 +102,7 @@ function sortKey({ id, created_at }) {
  */
 export function merge(data) {
   /** @type {Photo} */
-  const photo = photos.get(data.id) ?? leaving.get(data.id) ?? { order: sortKey(data) };
+  const photo = photos.get(data.id) ?? leaving.get(data.id) ?? forgotten.get(data.id) ?? { order: sortKey(data) };
   if (photo.read >= data.revision) return photo;
   if (photo.revision > data.revision) {
     // the stream was faster: read once more
@@ -125,7 +125,8 @@ export function merge(data) {
   photo.stages =
     "stages" in data ? Object.fromEntries(data.stages.map(({ name, status }) => [name, status])) : stagesOf(photo);
   photo.stale = false;
-  if (data.status === "deleted" || forgotten.has(data.id)) return forget(photo);
+  if (data.status === "deleted") return forget(photo);
+  forgotten.delete(photo.id);
   if (!inProgress(photo) && photo.status !== "failed") dropPreview(photo);
   if (leaving.has(photo.id)) return conceal(photo);
   photos.set(photo.id, photo);
@@ -133,15 +134,18 @@ export function merge(data) {
   return photo;
 }
 
-/** The ids of deleted photos: a response from before the deletion may arrive after its event. */
-const forgotten = new Set();
+/**
+ * @type {Map<string, Photo>} The deleted photos by id. A response from before the deletion may arrive after its event,
+ * so only a later revision, which means a restore, brings a photo back.
+ */
+const forgotten = new Map();
 
 /**
  * Remove a photo that was deleted or refused.
  * @param {Photo} photo
  */
 export function forget(photo) {
-  forgotten.add(photo.id);
+  forgotten.set(photo.id, photo);
   photos.delete(photo.id);
   leaving.delete(photo.id);
   photo.status = "deleted";
@@ -175,8 +179,13 @@ export function hide(ids) {
 /** The hidden photos that are not known to be deleted. */
 export const stillHidden = (ids) => ids.filter((id) => leaving.has(id));
 
+/** Remove a hidden photo that was deleted in this *revision*. Other photos stay as they are. */
+export function forgetHidden(id, revision) {
+  if (leaving.has(id)) forget(Object.assign(leaving.get(id) ?? { id, order: id }, { revision }));
+}
+
 /** Show hidden photos again; return those that are loaded. */
-export function restore(ids) {
+export function reveal(ids) {
   const back = ids.map((id) => leaving.get(id)).filter(Boolean);
   ids.forEach((id) => leaving.delete(id));
   for (const photo of back) {
@@ -275,6 +284,7 @@ export function applyChange(photo, change) {
     case "photo.deleted":
       return forget(photo);
     case "photo.edited":
+    case "photo.restored":
       photo.stale = true;
       break;
     default: // done, approved, rejected: only the document says whether it is withheld

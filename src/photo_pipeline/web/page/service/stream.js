@@ -9,8 +9,12 @@ const MAX_RETRY_DELAY_MS = 30_000;
 const QUIET_MS = 2000; // a shorter disconnect is not shown
 
 const events = new EventTarget();
-export const onStream = (name, listener) =>
-  events.addEventListener(name, (/** @type {CustomEvent} */ event) => listener(event.detail));
+/** Call *listener* with the detail of each event of this *name*; return a function that unsubscribes. */
+export function onStream(name, listener) {
+  const handle = (/** @type {CustomEvent} */ event) => listener(event.detail);
+  events.addEventListener(name, handle);
+  return () => events.removeEventListener(name, handle);
+}
 const emit = (name, detail) => events.dispatchEvent(new CustomEvent(name, { detail }));
 
 let socket = null;

@@ -1,5 +1,6 @@
 // Signing in: the service exchanges an API key or a token for an HttpOnly cookie.
 
+import { showTrashLink } from "../parts/frame.js";
 import { t } from "../parts/text.js";
 import { el, go, icon } from "../parts/ui.js";
 import { recount } from "../service/counts.js";
@@ -41,6 +42,7 @@ export function signInView(query) {
       resume();
       if (may("upload")) resumeUploads();
       recount(0);
+      showTrashLink();
       go(next);
     } catch (error) {
       help.className = "wrong";

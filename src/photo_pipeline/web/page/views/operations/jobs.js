@@ -1,7 +1,7 @@
 // The list of jobs, each with its progress and a link to its photos.
 
 import { t } from "../../parts/text.js";
-import { button, duration, el, icon, renew, toast } from "../../parts/ui.js";
+import { button, dayAndTime, duration, el, icon, renew, toast } from "../../parts/ui.js";
 import { fetchJson, post } from "../../service/api.js";
 import { parameters } from "../../service/chosen.js";
 import { now } from "../../service/clock.js";
@@ -83,6 +83,8 @@ function row(job, change) {
 function describe({ action, total, photos, to }) {
   const { ids, ...terms } = photos;
   const words = readFilters(new URLSearchParams(parameters(terms))).map(({ text }) => text);
+  for (const name of ["deleted_from", "deleted_to"])
+    if (terms[name]) words.push(t(`trash.terms.${name}`, { time: timeText(String(terms[name])) }));
   if (to) words.push(t("operations.nowAs", { preset: to }));
   return t(words.length ? "operations.jobWith" : "operations.job", {
     action: t(`operations.actions.${action}`),
@@ -91,10 +93,15 @@ function describe({ action, total, photos, to }) {
   });
 }
 
+/** A time in the user's zone. Days, and times without a zone, are in UTC, and stay as they are. */
+const timeText = (value) => (/T.*(Z|[+-]\d\d:\d\d)$/.test(value) && Date.parse(value) ? dayAndTime(value) : value);
+
 /** Links to a job's photos in the gallery, and to the failed ones; none after a deletion. */
-function links({ action, photos, total, failed, state }) {
+function links({ action, photos, total, failed, left, state }) {
   const { ids, ...terms } = photos;
   if (!total || (action === "delete" && state === "done")) return null;
+  // The gallery cannot search by the time of a deletion, and what a restore has left is in the trash.
+  if (action === "restore") return (failed > 0 || left > 0) && [" · ", el("a", { href: "#/trash" }, t("trash.open"))];
   const chosen = ids ? [["id", ids.join(",")]] : parameters(terms);
   const to = (more) => `#/photos?${new URLSearchParams([...chosen, ...more])}`;
   return [

@@ -26,5 +26,5 @@ export const photoKeys = (state, renderer, { turnTo, remove }) => ({
   p: handled(() => renderer.control("again")?.click()),
   r: handled(() => renderer.control("reject")?.click()),
   "ctrl z": undoLatestRejection,
-  Delete: () => Boolean(state.document) && mayEdit() && remove(),
+  Delete: () => Boolean(state.document) && state.document.status !== "deleted" && mayEdit() && remove(),
 });

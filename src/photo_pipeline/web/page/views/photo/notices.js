@@ -1,11 +1,12 @@
-// Notices about a photo: why it failed, what it is waiting for, which metadata was removed.
+// Notices about a photo: why it failed, what it is waiting for, which metadata was removed, that it is in the trash.
 
 import { failure, receipt, stageName } from "../../parts/messages.js";
+import { restoreEach } from "../../parts/restore.js";
 import { t, textAt } from "../../parts/text.js";
-import { button, el, icon, linkButton, toast } from "../../parts/ui.js";
+import { button, dayAndTime, el, emptyView, icon, linkButton, toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { letterOf, retryPhoto } from "../../service/failures.js";
-import { may } from "../../service/session.js";
+import { may, mayEdit } from "../../service/session.js";
 import { moderatorName } from "../review/facts.js";
 import { undoRejections } from "../review/rejections.js";
 
@@ -85,6 +86,16 @@ export function waiting(photo) {
 function undoButton(photo) {
   const onclick = ({ detail }) => detail < 2 && undoRejections([photo]); // a double click undoes once
   return button(t("review.rejection.undo"), { "data-name": "undo", onclick }, "undo");
+}
+
+/** @param {Api.StatusDocument} photo */
+export function inTrash(photo) {
+  const times = { deleted: dayAndTime(photo.finished_at), until: dayAndTime(photo.restorable_until) };
+  const onclick = ({ detail }) => detail < 2 && restoreEach([photo.id]);
+  return emptyView("trash", photo.filename, t("trash.photoHelp", times), [
+    mayEdit() && button(t("trash.restore"), { kind: "main", "data-name": "restore", onclick }, "undo"),
+    linkButton(t("trash.open"), "#/trash"),
+  ]);
 }
 
 export function privacy(photo) {

@@ -12,7 +12,7 @@ import { actions } from "./actions.js";
 import { credits } from "./credits.js";
 import { shows } from "./detection.js";
 import { alikeNode } from "./duplicates.js";
-import { broken, privacy, waiting } from "./notices.js";
+import { broken, inTrash, privacy, waiting } from "./notices.js";
 import { picture } from "./picture.js";
 import { renditions } from "./renditions.js";
 import { replacement } from "./replace.js";
@@ -42,13 +42,8 @@ export class PhotoRenderer {
   #below = el("div", {});
   #folded = el("div", {});
   #facts = el("div", { class: "facts", id: "about", tabindex: "0", role: "region", "aria-label": t("photo.about") });
-  node = el(
-    "article",
-    { class: "photo" },
-    el("div", { class: "toolbar" }, this.#back, this.#actions),
-    this.viewer,
-    this.#facts,
-  );
+  #toolbar = el("div", { class: "toolbar" }, this.#back, this.#actions);
+  node = el("article", { class: "photo" }, this.#toolbar, this.viewer, this.#facts);
   #state;
   #remove;
   #texts;
@@ -112,7 +107,10 @@ export class PhotoRenderer {
       return void setTimeout(() => this.node.isConnected && this.draw(), PRESSED_INTERVAL_MS);
     const state = this.#state;
     const photo = state.document;
-    if (photo.status === "deleted") return this.node.replaceChildren(notFound());
+    if (photo.status === "deleted") return this.#drawDeleted(photo);
+    const isBack = !this.#toolbar.parentNode; // after a restore or an error
+    const hadFocus = Boolean(focusedIn(this.node));
+    if (isBack) this.node.replaceChildren(this.#toolbar, this.viewer, this.#facts);
     setTitle(photo.filename);
     const saved = (document) => state.accept(document);
     this.#rememberFolds();
@@ -149,6 +147,13 @@ export class PhotoRenderer {
       for (const fold of this.#folds()) fold.open = unfolded.has(fold.dataset.fold);
     });
     this.#texts?.show(photo);
+    if (isBack && hadFocus) this.focus("name");
+  }
+
+  #drawDeleted(photo) {
+    if (!this.#state.inTrash) return this.node.replaceChildren(notFound());
+    setTitle(photo.filename);
+    this.#keepingFocus(() => this.node.replaceChildren(inTrash(photo)));
   }
 
   #folds() {

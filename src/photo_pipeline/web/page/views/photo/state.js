@@ -1,6 +1,7 @@
 // The state of the photo view: the status document, the neighbours, and what the user has chosen.
 
 import { photos, refresh, rendition } from "../../service/photos.js";
+import { isInTrash } from "../../service/trash.js";
 import { alike } from "./duplicates.js";
 import { isBetween, listedNeighbours, readNeighbours } from "./neighbours.js";
 import { details } from "./notices.js";
@@ -17,6 +18,7 @@ export class PhotoState {
   alike = []; // duplicates
   similar = [];
   letter = null; // the dead letter of a failed photo
+  inTrash = false; // whether the user can restore the photo, if it is deleted
   near; // the id of the photo that the gallery focuses if this one is deleted
   #readingNeighbours = false;
   #on;
@@ -52,7 +54,9 @@ export class PhotoState {
   /** Read the status document, and then the duplicates, similar photos and the dead letter. */
   async read() {
     try {
-      this.accept(await refresh(this.id));
+      const document = await refresh(this.id);
+      if (document.status === "deleted") this.inTrash = await isInTrash(document);
+      this.accept(document);
     } catch (error) {
       if (!this.document) this.#on.failed(error);
       return;

@@ -3,6 +3,7 @@
 import { confirmDeletion } from "../../../parts/confirm-deletion.js";
 import { t } from "../../../parts/text.js";
 import { toast } from "../../../parts/ui.js";
+import { countChosen } from "../../../service/chosen.js";
 import { deletePhotos } from "../../../service/deletion.js";
 import { may, mayEdit } from "../../../service/session.js";
 import { openDownload } from "../../../sharing/download.js";
@@ -67,11 +68,12 @@ export function actionRunner(controller, grid, hasFocus) {
         if (focused && last && selection.isEmpty) grid.focus(last);
       });
     },
-    remove(photos, n) {
+    async remove(photos) {
       const known = loaded(photos);
       const at = list.photos.indexOf(known.at(-1));
       const next = list.photos[at + 1] ?? list.photos.findLast((photo) => !known.includes(photo));
       const focused = hasFocus();
+      const n = await countChosen(photos); // the size of the selection may be an estimate, or unknown
       confirmDeletion(n, () => {
         deletePhotos(photos, known);
         controller.clear();

@@ -1,0 +1,41 @@
+// Restore photos from the trash, and report the result.
+
+import { beginJob, followJob } from "../service/jobs.js";
+import { may } from "../service/session.js";
+import { readTrash, restorePhoto } from "../service/trash.js";
+import { sendEach } from "./send-each.js";
+import { t } from "./text.js";
+import { toast } from "./ui.js";
+
+/** Restore the photos with these *ids*, each by a request. */
+export async function restoreEach(ids) {
+  const { done, errors } = await sendEach(ids, t("trash.progress"), restorePhoto);
+  const [error] = errors.values();
+  const reason = error?.code === "photo_deleted" ? t("trash.notInTrash") : error?.message;
+  showResult(done.length, errors.size, reason);
+}
+
+/** Restore the photos in the trash that match *terms*: by a job if the user may start one. */
+export async function restoreAll(terms) {
+  try {
+    if (!may("operate")) {
+      const { items } = await readTrash(terms);
+      return await restoreEach(items.map(({ id }) => id));
+    }
+    const begun = await beginJob("restore", terms);
+    toast(t("trash.begun", { n: begun.total }));
+    const job = await followJob(begun.id);
+    showResult(job.done, job.failed, job.last_error, job.left);
+  } catch (error) {
+    toast(t("trash.refused", { reason: error.message }));
+  }
+}
+
+function showResult(done, failed, reason, left = 0) {
+  const sentences = [
+    (done > 0 || !failed) && t("trash.restored", { n: done }),
+    failed > 0 && t("trash.failed", { n: failed, reason }),
+    left > 0 && t("trash.left", { n: left }),
+  ];
+  toast(sentences.filter(Boolean).join(" "));
+}

@@ -1,0 +1,51 @@
+// The trash: deleted photos that can still be restored.
+
+import { fetchJson, post } from "./api.js";
+import { now } from "./clock.js";
+import { PARTIAL } from "./lists.js";
+import { merge, reveal } from "./photos.js";
+import { may, tokenOwner, trashMs } from "./session.js";
+
+export const TRASH_PAGE = 200;
+
+/**
+ * Read up to *limit* photos of the trash that match *terms*; `total` is null if there are too many to count.
+ * @returns {Promise<{items: Api.PhotoSummary[], total: number, hasMore: boolean}>}
+ */
+export async function readTrash(terms, limit = Infinity) {
+  const query = { ...terms, restorable: "true", limit: TRASH_PAGE };
+  const read = (more) => fetchJson(`/photos?${new URLSearchParams({ ...query, ...more })}`);
+  let page = await read({ count: "true" });
+  const { items, total = null } = page;
+  while (page.next_cursor && items.length < limit) {
+    page = await read({ cursor: page.next_cursor });
+    items.push(...page.items);
+  }
+  const hasMore = Boolean(page.next_cursor);
+  return { items, total: hasMore ? total : items.length, hasMore };
+}
+
+/** Whether the trash is on, or still has photos from the time when it was. */
+export async function hasTrash() {
+  if (!may("read")) return false;
+  if (trashMs()) return true;
+  const query = new URLSearchParams([["restorable", "true"], ["limit", "1"], PARTIAL]);
+  const page = await fetchJson(`/photos?${query}`, { quiet: true }).catch(() => ({ items: [] }));
+  return page.items.some((photo) => photo.restorable_until);
+}
+
+/** Whether a deleted photo is in the user's trash. An owner's trash has only what that owner has deleted. */
+export async function isInTrash({ id, restorable_until: until }) {
+  if (!until || Date.parse(until) <= now()) return false;
+  if (!tokenOwner()) return true;
+  const { items } = await readTrash({ id }).catch(() => ({ items: [] }));
+  return items.length > 0;
+}
+
+/** Restore a photo, and return its status document. */
+export async function restorePhoto(id) {
+  const document = await post(`/photos/${id}/restore`);
+  reveal([id]); // the stream may not have reported the deletion yet
+  merge(document);
+  return document;
+}

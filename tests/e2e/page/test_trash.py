@@ -1,0 +1,158 @@
+"""The trash in the web UI: undo, the Trash view, and the view of a deleted photo."""
+
+from datetime import timedelta
+
+from playwright.async_api import Page, expect
+
+from photo_pipeline.client import Client
+from support.browser import Seen, violations
+from support.owners import KEYS, OPERATOR
+from support.paths import SAMPLES
+from support.servers.processes import Fleet
+
+CAT = SAMPLES / "cat-small.jpg"
+ROLES = "api,resize,watermark,detect,reconcile"
+TRASH = {"PHOTO_TRASH_S": "7d"}
+TILES = ".tile.ready .caption"
+ROWS = ".trash li a"
+MARKUP = "<img src=x onerror=alert(1)>.jpg"
+
+
+async def _upload(client: Client, *names: str) -> list[str]:
+    ids = [(await client.upload(CAT, name=name)).id for name in names]
+    for photo_id in ids:
+        await client.wait(photo_id)
+    return ids
+
+
+async def _delete_six(page: Page, client: Client) -> None:
+    await page.get_by_role("checkbox", name="Select Today").check()
+    await page.keyboard.press("Delete")
+    question = page.get_by_role("dialog", name="Delete 6 photos?")
+    await expect(question).to_contain_text("go to the trash, and can be restored until")
+    await question.get_by_role("button", name="Delete").click()
+    await expect(page.get_by_text("6 photos deleted.")).to_be_visible()
+    assert (await client.search(restorable=True, count=True)).total == 6
+
+
+def _unexpected(seen: Seen) -> list[str]:
+    """Leave out the 401 before signing in, and the 410 when a deletion overtakes a request."""
+    expected = ("status of 401", "status of 410")
+    return [text for text in seen.complaints if not any(each in text for each in expected)]
+
+
+async def test_operator_restores_by_undo_row_selection_and_period(
+    fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
+) -> None:
+    api = await fleet.start_api(ROLES, environment=light_preset | TRASH)
+    client = Client(api.url)
+    names = [MARKUP, *(f"{number}.jpg" for number in range(1, 6))]
+    ids = await _upload(client, *names)
+    tiles, rows, toast = page.locator(TILES), page.locator(ROWS), page.locator("#toast")
+    await page.goto(api.url)
+    await expect(tiles).to_have_text(names[::-1])
+
+    await _delete_six(page, client)
+    await page.get_by_role("button", name="Undo").click()
+    await expect(toast).to_have_text("6 photos restored.")
+    await expect(tiles).to_have_text(names[::-1])
+
+    await _delete_six(page, client)
+    await page.get_by_role("link", name="Trash").click()
+    await expect(rows).to_have_text(names[::-1])
+    await page.get_by_role("button", name="Restore 5.jpg").click()
+    await expect(rows).to_have_count(5)
+    await page.get_by_label("Select 4.jpg").check()
+    await page.get_by_label("Select 3.jpg").check()
+    assert await violations(page) == []
+    await page.get_by_role("button", name="Restore 2 selected").click()
+    await expect(rows).to_have_text(["2.jpg", "1.jpg", MARKUP])
+    await client.restore(ids[0])
+    await expect(rows).to_have_text(["2.jpg", "1.jpg"])
+
+    await page.get_by_label("Deleted until").fill("2001-02-03T04:05")
+    await page.get_by_role("button", name="Show", exact=True).click()
+    await expect(page.get_by_text("no photos that were deleted in this period")).to_be_visible()
+    await expect(page.get_by_label("Deleted until")).to_have_value("2001-02-03T04:05")
+
+    await client.delete(ids[4])
+    await client.delete(ids[5])
+    first = (await client.status(ids[4])).finished_at
+    assert first is not None
+    since = (first - timedelta(milliseconds=1)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    await page.goto(f"{api.url}/#/trash?deleted_from={since}")
+    await expect(rows).to_have_text(["5.jpg", "4.jpg"])
+    await page.get_by_role("button", name="Restore all 2").click()
+    await client.delete(ids[3])  # too late for the question
+    question = page.get_by_role("dialog", name="Restore 2 photos?")
+    await question.get_by_role("button", name="Restore").click()
+    await expect(rows).to_have_text(["3.jpg"])
+    await page.get_by_role("link", name="Photos", exact=True).click()
+    await expect(tiles).to_have_text(["5.jpg", "4.jpg", MARKUP])
+    await page.get_by_role("link", name="Operations").click()
+    await expect(page.locator(".jobs li")).to_contain_text("Restore: 2 photos, deleted since")
+    assert _unexpected(seen) == []
+
+
+async def test_owner_restores_only_own_deletions(
+    fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
+) -> None:
+    api = await fleet.start_api(ROLES, environment=light_preset | TRASH | {"PHOTO_API_KEYS": KEYS})
+    operator = Client(api.url, OPERATOR)
+    token = (await operator.create_token("ada")).token
+    ada = Client(api.url, token)
+    own, removed = await _upload(ada, "own.jpg", "removed.jpg")
+    await operator.delete(removed)
+    await page.goto(f"{api.url}/#/sign-in")
+    await page.get_by_label("API key or token").fill(token)
+    await page.keyboard.press("Enter")
+
+    await page.get_by_role("link", name="own.jpg").focus()
+    await page.keyboard.press("Delete")  # one photo needs no question
+    await expect(page.get_by_text("1 photo deleted.")).to_be_visible()
+    await page.get_by_role("link", name="Trash").click()
+    await expect(page.locator(ROWS)).to_have_text(["own.jpg"])
+    await page.get_by_role("link", name="own.jpg").click()
+    await expect(page.get_by_text("It stays in the trash until")).to_be_visible()
+    assert await violations(page) == []
+    await page.get_by_role("button", name="Restore").click()
+    await expect(page.locator(".picture img")).to_be_visible()
+    await expect(page.get_by_role("heading", name="own.jpg")).to_be_focused()
+
+    await ada.delete(own)
+    await expect(page.get_by_role("button", name="Restore")).to_be_visible()
+    await operator.restore(own)
+    await expect(page.locator(".picture img")).to_be_visible()
+
+    await page.goto(f"{api.url}/#/photos/{removed}")
+    await expect(page.get_by_role("heading", name="Photo not found")).to_be_visible()
+
+    await page.get_by_role("link", name="Trash").click()
+    await expect(page.get_by_text("The trash is empty.")).to_be_visible()
+    await ada.delete(own)
+    await operator.set_owner("ada", max_photos=0)
+    await page.get_by_role("button", name="Restore 1 photo").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Restore").click()
+    await expect(page.locator("#toast")).to_have_text(
+        "1 photo could not be restored: the photo or storage quota is used up."
+    )
+    assert [text for text in _unexpected(seen) if "status of 403" not in text] == []
+
+
+async def test_trash_that_is_off_is_shown_until_it_is_empty(
+    fleet: Fleet, light_preset: dict[str, str], page: Page
+) -> None:
+    before = await fleet.start_api(ROLES, environment=light_preset | TRASH)
+    client = Client(before.url)
+    (photo_id,) = await _upload(client, "cat.jpg")
+    await client.delete(photo_id)
+    api = await fleet.start_api(environment=light_preset)
+    await page.goto(api.url)
+    await page.get_by_role("link", name="Trash").click()
+    await expect(page.get_by_text("new deletions are final")).to_be_visible()
+    await page.get_by_role("button", name="Restore cat.jpg").click()
+    await expect(page.get_by_text("The trash is empty.")).to_be_visible()
+    async with page.expect_response("**/photos?restorable=true&limit=1&*"):
+        await page.goto(api.url)
+    await expect(page.locator(TILES)).to_have_text(["cat.jpg"])
+    await expect(page.get_by_role("link", name="Trash")).to_be_hidden()
