@@ -44,6 +44,13 @@ sub purge_photos {
   return (synth(200, "Purged"));
 }
 
+sub vcl_synth {
+  # Without this header, the role notify sends one id in each request.
+  if (local.socket == "purge") {
+    set resp.http.Purge-Batch = "100";
+  }
+}
+
 # Reduces the many Accept headers of browsers to four, so that they share their copies.
 sub normalize_accept {
   # The API decides for clients that weigh formats, or insist on JPEG or PNG. Browsers do neither.

@@ -187,12 +187,9 @@ class WebhookFailedError(RetryableError):
     Remedy: Repair the receiver, then replay.
     """
 
-    def __init__(
-        self, *args: object, wait_s: float = 0.0, response_status: int | None = None
-    ) -> None:
+    def __init__(self, *args: object, wait_s: float = 0.0) -> None:
         super().__init__(*args)
         self.wait_s = wait_s
-        self.response_status = response_status
 
 
 class WebhookGoneError(WebhookFailedError):

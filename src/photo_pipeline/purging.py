@@ -10,7 +10,6 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import partial
-from http import HTTPStatus
 from typing import Final
 from uuid import uuid4
 
@@ -19,23 +18,21 @@ import structlog
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError, WebhookFailedError, WebhookRefusedError
 from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
-from photo_pipeline.storage.mongo.events.purges import MongoPurges, OwedPurge
+from photo_pipeline.storage.mongo.events.purges import MongoPurges
 from photo_pipeline.webhooks import purge
 from photo_pipeline.webhooks.purge import Purge
 
 log = structlog.get_logger()
 
-MAX_TAGS: Final = 100  # in one request: Cloudflare's limit, and below Fastly's
 POLL_INTERVAL_S: Final = 0.25
 
 MIN_BULK_TAGS: Final = 5
 BULK_INTERVAL_S: Final = 12.0
 """A request with at least MIN_BULK_TAGS tags means that many photos are changing. The next request
-then waits this long (the rate limit of Cloudflare's free plan), or until it has MAX_TAGS tags."""
+then waits this long (the rate limit of Cloudflare's free plan), or until its batch is full."""
 
 MAX_RETRY_DELAY_S: Final = 30.0  # short, because a retry is only one request for many photos
 MAX_RETRY_AFTER_S: Final = 3600.0
-SINGLE_TAGS_S: Final = 600.0  # how long a cache that refuses several tags gets one at a time
 
 LEASE_S: Final = 10.0  # how long purges stall after the leader has died
 RELEASE_TIMEOUT_S: Final = 1.0
@@ -50,18 +47,19 @@ class CachePurger:
     purge: Purge
     store: MongoPurges
     retry_delays_s: Sequence[float]
+    batch: int | None = None  # PHOTO_PURGE_BATCH, which overrides what the cache states
     error: str | None = None
     _failures: int = 0
     _paused_until: float = 0.0
     _batching_until: float = 0.0
-    _single_tags_until: float = 0.0
+    _stated_batch: int | None = None  # from the response to the previous request
 
     async def send_next(self) -> bool:
         """Send one request if it is due; return whether the cache has accepted one."""
         now = asyncio.get_running_loop().time
         if now() < self._paused_until:
             return False
-        limit = 1 if now() < self._single_tags_until else MAX_TAGS
+        limit = self.batch or self._stated_batch or self.purge.default_batch
         # Each purge is repeated later, because a stale response may reach the cache after it.
         repeat_before = utc_now() - timedelta(seconds=purge.REPEAT_AFTER_S)
         owed = await self.store.due(self.cache, repeat_before, limit)
@@ -69,28 +67,18 @@ class CachePurger:
         if not owed or (not is_full and now() < self._batching_until):
             return False
         try:
-            accepted = await self._send(owed)
+            self._stated_batch = await self.purge.photos([each.photo_id for each in owed])
         except (WebhookFailedError, WebhookRefusedError) as error:
+            self._stated_batch = None  # the cache may now refuse several ids
             self._pause(error)
             return False
+        # A cache that no longer states its batch may have purged only the first id.
+        accepted = owed[: self.batch or self._stated_batch]
         self.error, self._failures = None, 0
         if len(accepted) >= MIN_BULK_TAGS:
             self._batching_until = now() + BULK_INTERVAL_S
         await self.store.settle(self.cache, accepted, repeat_before)
         return True
-
-    async def _send(self, owed: Sequence[OwedPurge]) -> Sequence[OwedPurge]:
-        """Return the purges that the cache has accepted."""
-        try:
-            await self.purge.photos([each.photo_id for each in owed])
-            return owed
-        except WebhookFailedError as error:
-            if len(owed) == 1 or error.response_status != HTTPStatus.BAD_REQUEST:
-                raise
-        # Retry with one tag, because the Varnish configuration of release 0.3.0 refuses several.
-        await self.purge.photos([owed[0].photo_id])
-        self._single_tags_until = asyncio.get_running_loop().time() + SINGLE_TAGS_S
-        return owed[:1]
 
     def _pause(self, error: WebhookFailedError | WebhookRefusedError) -> None:
         delays_s = self.retry_delays_s

@@ -114,6 +114,7 @@ class Service:
             "PHOTO_OCR_MODEL": str(ocr_model_folder()),
             "PHOTO_PRESETS_FILE": str(Path(__file__).with_name("presets.toml")),
             "PHOTO_PURGE_URLS": f"{outside}/purge",
+            "PHOTO_PURGE_BATCH": "100",
             "PHOTO_SIGNING_SECRETS": "a-secret-for-signed-urls",
             "PHOTO_STORAGE_RESERVE_BYTES": "0",
             "PHOTO_SUBSCRIBERS": "notify,archive",

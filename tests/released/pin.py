@@ -2,11 +2,11 @@
 
 ``.venv/bin/python tests/released/pin.py COMMIT`` runs the code of the commit, and writes the folder
 of the release: what it offers, the names of ``sdk``, ``client`` and ``testing``, the stages and
-subscribers of its manual, its presets, what its processes store, which requests it accepts, and
-which objects of its manifests hold data.
+subscribers of its manual, its presets, what its processes store, which requests it accepts, what
+they select, what receivers get, and which objects of its manifests hold data.
 
-For a release that is pinned already, it only adds requests and documents. After you add a request
-to request_cases.py, run the script again for each release, oldest first.
+For a release that is pinned already, it only records this behaviour again. After you add a case to
+request_cases.py or meanings.py, run the script again for each release, oldest first.
 """
 
 import io
@@ -23,6 +23,9 @@ from tempfile import TemporaryDirectory
 
 HERE = Path(__file__).parent
 PROGRAM = r"^```python\n(.*?)^```"
+
+BEFORE_PURGES = ("68c151b", "4a95f8c", "69338d9")
+"""These releases lack features that meanings.py uses."""
 
 PI_HEIF = """
 import sys, pillow_heif
@@ -68,12 +71,14 @@ def pin_once(code: Path, release: Path) -> None:
 
 
 def pin_behaviour(code: Path, release: Path) -> None:
-    """Write which requests the release accepts, and what its status documents show."""
+    """Write which requests the release accepts, what they mean, and what its documents show."""
     from released.documents import document_lines  # noqa: PLC0415
 
     run_script("record_requests.py", code / "src", accepted := code / "accepted.txt")
     add_new(release / "requests.txt", accepted.read_text().splitlines())
     add_new(release / "documents.txt", document_lines())
+    if release.name not in BEFORE_PURGES:
+        run_script("meanings.py", code / "src", release / "meanings.json")
 
 
 def run_script(name: str, *arguments: Path) -> None:

@@ -1,4 +1,4 @@
-"""Record every dead letter as a "case file" in MongoDB, and remove those of deleted photos.
+"""Record every dead letter as a "case file" in MongoDB, and remove those that are obsolete.
 
 A case file can be read without RabbitMQ, which routes a copy of each dead letter to our queue.
 Several replicas may run, and a copy may arrive twice. The duplicate has the same case id, and is
@@ -24,12 +24,13 @@ from photo_pipeline.domain.dead_letters.case_file import (
     open_case,
     photo_id_of,
 )
-from photo_pipeline.domain.dead_letters.replay import is_of_deletion, is_of_stage
+from photo_pipeline.domain.dead_letters.replay import is_of_deletion, is_of_run_before, is_of_stage
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.errors import RetryableError
+from photo_pipeline.errors import BrokerUnavailableError, RetryableError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.outbox import RemoveDeadMessages, try_to_remove
+from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
 from photo_pipeline.storage.photos import Photos, find_photo
 
@@ -41,6 +42,10 @@ ERASE_INTERVAL_S: Final = 5.0
 OVERLAP: Final = timedelta(seconds=5)  # for clocks that differ, and updates that are under way
 FULL_SCAN_INTERVAL: Final = timedelta(hours=1)
 """Full scans catch deletions by an earlier release, and messages that could not be removed."""
+
+CLOSE_INTERVAL_S: Final = 5.0
+CLOSE_BATCH: Final = 200
+CLOSE_PAUSE_S: Final = 1.0  # between batches, because an outage may leave very many open cases
 
 _NEVER: Final = datetime.fromtimestamp(0, UTC)
 
@@ -167,3 +172,52 @@ class DeletedTexts:
             if stop.is_set():
                 return
             await try_to_remove(stage, case_ids, self.remove_dead_messages)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SupersededCases:
+    """The periodic task that closes a stage's dead letters once a later run has succeeded.
+
+    It looks at the status documents, so it does not matter what has started the later run.
+    """
+
+    dead_letters: MongoDeadLetters
+    photos: Photos
+    remove_dead_messages: RemoveDeadMessages
+
+    async def __call__(self, stop: asyncio.Event) -> int:
+        """Return how many cases were closed."""
+        closed = 0
+        batch: list[CaseFile] = []
+        async for case in self.dead_letters.oldest(CaseSelection(state=CaseState.OPEN)):
+            batch.append(case)
+            if len(batch) == CLOSE_BATCH:
+                closed += await self._close_superseded(batch)
+                batch = []
+                if await wait_for_stop(stop, CLOSE_PAUSE_S):
+                    return closed
+        return closed + await self._close_superseded(batch)
+
+    async def _close_superseded(self, cases: Sequence[CaseFile]) -> int:
+        photo_ids = [case.photo_id for case in cases if case.photo_id and is_of_stage(case)]
+        if not photo_ids:
+            return 0
+        runs = await self.photos.runs(photo_ids)
+        done_runs = {id_: run for id_, (run, status) in runs.items() if status is PhotoStatus.DONE}
+        by_stage: defaultdict[str, dict[str, int]] = defaultdict(dict)
+        for case in cases:
+            run = done_runs.get(case.photo_id or "")
+            if run is not None and is_of_run_before(case, run):
+                by_stage[case.stage][case.id] = run
+        closed = 0
+        for stage, later_runs in by_stage.items():
+            try:  # first, because nothing looks for the message of a closed case
+                await self.remove_dead_messages(stage, list(later_runs))
+            except BrokerUnavailableError as error:
+                log.warning("dead_letter.not_taken_out", stage=stage, error=error.message)
+                continue
+            for case_id, run in later_runs.items():
+                entry = CaseEntry(at=utc_now(), action=CaseState.REPLAYED, run=run)
+                await self.dead_letters.close(case_id, entry)
+            closed += len(later_runs)
+        return closed

@@ -29,10 +29,12 @@ from photo_pipeline.reconcile import (
     takedowns,
 )
 from photo_pipeline.reconcile.dead_letters import (
+    CLOSE_INTERVAL_S,
     ERASE_INTERVAL_S,
     PREFETCH,
     DeadLetterRecorder,
     DeletedTexts,
+    SupersededCases,
 )
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
@@ -184,6 +186,11 @@ def _periodic_tasks(
         photos,
         bookmark("tombstones"),
     )
+    close_cases = SupersededCases(
+        dead_letters=dead_letters,
+        photos=photos,
+        remove_dead_messages=dead_queues.remove_dead_messages,
+    )
     erase_texts = DeletedTexts(
         dead_letters=dead_letters,
         photos=photos,
@@ -207,6 +214,7 @@ def _periodic_tasks(
         PeriodicTask("expired uploads", EXPIRY_INTERVAL_S, discard_uploads),
         PeriodicTask("search keys", search_keys.INTERVAL_S, renew_keys),
         PeriodicTask("texts of deleted photos", ERASE_INTERVAL_S, erase_texts),
+        PeriodicTask("superseded dead letters", CLOSE_INTERVAL_S, close_cases),
         PeriodicTask("tombstones", tombstones.INTERVAL_S, clean_tombstones),
         PeriodicTask("left events", stranded_events.INTERVAL_S, warn_of_stranded_events),
         PeriodicTask("takedowns", takedowns.INTERVAL_S, record_takedowns),

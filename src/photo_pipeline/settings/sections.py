@@ -350,6 +350,9 @@ class NotifySettings(Section):
     """
     purge_token: SecretStr | None = None
     """The CDN's API token. It is sent to each of `PHOTO_PURGE_URLS`."""
+    purge_batch: int | None = Field(None, ge=1, le=100)
+    """The most photo ids in one purge request, for all of `PHOTO_PURGE_URLS`. Default: 100 for
+    Cloudflare, Fastly and the supplied Varnish configuration, otherwise 1."""
 
     @model_validator(mode="after")
     def _consistent(self) -> Self:

@@ -126,7 +126,13 @@ async def _open_purges(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
             return
         delays_s = tools.settings.retry_delays_s(NAME)
         purgers = [
-            CachePurger(cache=cache, purge=purge, store=store, retry_delays_s=delays_s)
+            CachePurger(
+                cache=cache,
+                purge=purge,
+                store=store,
+                retry_delays_s=delays_s,
+                batch=settings.purge_batch,
+            )
             for cache, purge in caches.items()
         ]
         async with run_in_background(send_purges(store, purgers)):

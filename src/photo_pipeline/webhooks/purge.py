@@ -15,7 +15,7 @@ from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import EventType
 from photo_pipeline.webhooks.receiver import Receiver
-from photo_pipeline.webhooks.sender import Send, place
+from photo_pipeline.webhooks.sender import HttpSender, place
 
 log = structlog.get_logger()
 
@@ -23,6 +23,9 @@ REPEAT_AFTER_S: Final = 10.0
 """A response that the API began before the change may reach the cache after the purge. So a purge
 is repeated this long after the change. ``deploy/varnish`` stores no response that takes longer."""
 
+MAX_TAGS: Final = 100  # in one request: Cloudflare's limit, and below Fastly's
+
+_CLOUDFLARE: Final = "api.cloudflare.com"
 _FASTLY: Final = "api.fastly.com"
 
 
@@ -32,13 +35,25 @@ class Purge:
 
     url: str
     token: SecretStr | None
-    send: Send
+    send: HttpSender
     receiver: Receiver
 
-    async def photos(self, photo_ids: Sequence[str]) -> None:
-        """Purge these photos with one request; raise the errors of ``Send``."""
-        await self.send(self.url, *self._request(photo_ids))
+    @property
+    def default_batch(self) -> int:
+        """How many ids the cache accepts in one request, unless its response states a number.
+
+        A function written for release 0.3.0 reads only the first id, and still reports success.
+        """
+        return MAX_TAGS if urlsplit(self.url).hostname in (_CLOUDFLARE, _FASTLY) else 1
+
+    async def photos(self, photo_ids: Sequence[str]) -> int:
+        """Purge these photos with one request; return how many ids the cache accepts in one.
+
+        Raises the errors of ``Send``.
+        """
+        response = await self.send.request(self.url, *self._request(photo_ids))
         log.info("cache.purged", photos=len(photo_ids), cache=place(self.url))
+        return min(response.purge_batch or self.default_batch, MAX_TAGS)
 
     def _request(self, tags: Sequence[str]) -> tuple[bytes, dict[str, str]]:
         """Return body and headers. Fastly and Varnish read the header, Cloudflare the body."""

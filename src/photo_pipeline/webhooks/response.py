@@ -26,6 +26,7 @@ class ReceiverResponse:
     status: int
     retry_after: str | None = None
     text: str = ""
+    purge_batch: int | None = None  # how many ids a cache accepts in one purge request
 
 
 def read_response(received: bytes, *, ended: bool) -> ReceiverResponse | None:
@@ -50,7 +51,7 @@ def read_response(received: bytes, *, ended: bool) -> ReceiverResponse | None:
         if not has_all_headers and not ended:
             return None
     if status in SUCCESS:
-        return ReceiverResponse(status)
+        return ReceiverResponse(status, purge_batch=_purge_batch(head))
     if not ended and not (has_all_headers and _has_enough(status, head, body)):
         return None
     if b"chunked" in (_header(head, b"Transfer-Encoding") or b"").lower():
@@ -61,6 +62,11 @@ def read_response(received: bytes, *, ended: bool) -> ReceiverResponse | None:
         retry_after=None if retry_after is None else retry_after.decode("latin-1"),
         text=_one_line(body[:QUOTED_BYTES]),
     )
+
+
+def _purge_batch(head: bytes) -> int | None:
+    value = _header(head, b"Purge-Batch") or b""
+    return int(value) if re.fullmatch(rb"[1-9]\d{0,8}", value) else None
 
 
 def _has_enough(status: int, head: bytes, body: bytes) -> bool:

@@ -83,27 +83,33 @@ async def open_sender(
     *,
     timeout_s: float = TIMEOUT_S,
     resolver: AbstractResolver | None = None,
-) -> AsyncIterator[Send]:
+) -> AsyncIterator["HttpSender"]:
     """Yield a client that reaches public addresses and the *allowed* networks only."""
     checked = _CheckedResolver(resolver or aiohttp.DefaultResolver(), allowed)
-    sender = _Sender(checked, allowed, timeout_s, ssl.create_default_context())
     try:
-        yield sender.send
+        yield HttpSender(checked, allowed, timeout_s, ssl.create_default_context())
     finally:
         await checked.close()
 
 
 @dataclass(frozen=True, slots=True)
-class _Sender:
+class HttpSender:
+    """Implements ``Send``."""
+
     resolver: AbstractResolver
     allowed: Sequence[Network]
     timeout_s: float
     tls: ssl.SSLContext
 
-    async def send(self, url: str, body: bytes, headers: Mapping[str, str]) -> int:
-        """Implement ``Send``, with a new connection for each call.
+    async def __call__(self, url: str, body: bytes, headers: Mapping[str, str]) -> int:
+        response = await self.request(url, body, headers)
+        return response.status
 
-        If a receiver closed a reused connection, it would be unknown whether the call arrived.
+    async def request(self, url: str, body: bytes, headers: Mapping[str, str]) -> ReceiverResponse:
+        """Return the response to a successful POST; raise the errors of ``Send``.
+
+        Each call has a new connection. If a receiver closed a reused connection, it would be
+        unknown whether the call arrived.
         """
         try:
             response = await self._post(url, body, headers)
@@ -116,7 +122,7 @@ class _Sender:
                 f"{place(url)}: {str(error) or type(error).__name__}"
             ) from None
         if response.status in SUCCESS:
-            return response.status
+            return response
         message = f"{place(url)} returned {response.status}"
         if response.status in REDIRECTION:
             message += ": redirects are not followed"
@@ -125,7 +131,7 @@ class _Sender:
         if response.status == HTTPStatus.GONE:
             raise errors.WebhookGoneError(message)
         wait_s = retry_after_s(response.retry_after) or 0.0
-        raise errors.WebhookFailedError(message, wait_s=wait_s, response_status=response.status)
+        raise errors.WebhookFailedError(message, wait_s=wait_s)
 
     async def _post(self, url: str, body: bytes, headers: Mapping[str, str]) -> ReceiverResponse:
         target = _target(url)

@@ -203,6 +203,8 @@ async def _only_the_purge_port_purges(cache: Cache, photo_id: str, path: str) ->
     assert await purge(cache.url, photo_id) == 405
     assert await purge(cache.purge_url, photo_id, source="127.0.0.2") == 403
     assert await purge(cache.purge_url, f"{photo_id}|.*") == 400
+    async with cache.http.post(cache.purge_url, headers={"Surrogate-Key": "a"}) as response:
+        assert (response.status, response.headers["Purge-Batch"]) == (200, "100")
     others = [str(uuid4()) for _ in range(99)]
     assert await purge(cache.purge_url, " ".join([*others, photo_id[:-1]])) == 200
     assert await cache.view(path) == (200, "HIT")

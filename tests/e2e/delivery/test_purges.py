@@ -66,7 +66,7 @@ def notify(queues: dict[str, Any]) -> dict[str, Any]:
 async def test_erasure_of_many_photos_keeps_to_the_free_plan(
     fleet: Fleet, database: Database, cdn: PurgeApi
 ) -> None:
-    api = await start(fleet, PHOTO_PURGE_URLS=cdn.url)
+    api = await start(fleet, PHOTO_PURGE_URLS=cdn.url, PHOTO_PURGE_BATCH="100")
     photos = [make_photo().model_copy(update={"owner": "ada"}) for _ in range(PHOTOS)]
     for photo in photos:
         await MongoPhotos(database).insert(photo)

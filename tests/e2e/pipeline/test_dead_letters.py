@@ -7,7 +7,9 @@ from typing import Any
 import aio_pika
 from PIL import Image
 
+from photo_pipeline.client import Client
 from support.broken_resize import break_resize
+from support.paths import SAMPLES
 from support.servers.commands import run_command
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.servers.quick_presets import space_with_quick_presets  # noqa: F401
@@ -201,3 +203,20 @@ async def _over_the_command_line(fleet: Fleet, api: RoleProcess, refusing: str, 
     assert "dead_letter_closed" in err
     status, _, err = await _command(api, "replay")
     assert (status, bool(err)) == (2, True)
+
+
+async def test_a_replacement_closes_the_dead_letter(fleet: Fleet, tmp_path: Path) -> None:
+    api = await fleet.start_api("api,workers,reconcile")
+    intact, truncated = SAMPLES / "cat-small.jpg", tmp_path / "truncated.jpg"
+    truncated.write_bytes(intact.read_bytes()[:5000])
+    photo_id = await fleet.upload(api, truncated)
+    assert (await fleet.outcome(api, photo_id))["status"] == "failed"
+
+    async def has_dead_letters(count: int) -> bool:
+        cases = (await _dead(fleet, api))["items"]
+        return len(cases) == count and await _waiting(fleet, api) == count
+
+    await until(lambda: has_dead_letters(1))
+    await Client(api.url).replace(photo_id, intact)
+    await until(lambda: has_dead_letters(0))
+    assert len((await _dead(fleet, api, "?state=replayed"))["items"]) == 1

@@ -141,6 +141,8 @@ EXCLUDED = {
     **dict.fromkeys(("-上海", "ー外滩"), "shanghai"),
     **dict.fromkeys(("-dog -fav", "-dog,fav"), "dog favourite"),
     "-red": "2042 boat",
+    '-"2041"': "2041",
+    '"regatta" -dog "regatta"': "dog",
     "-zebra": "long",
     **dict.fromkeys(("- regatta -", "--> regatta", "->regatta"), ""),
 }
@@ -171,6 +173,32 @@ async def test_useless_exclusion_is_refused(library: Library, terms: Any) -> Non
         await library.to_delete(terms)
     with pytest.raises(InvalidRequestError, match="photos: q: "):
         await choose_some(terms, library.services)
+
+
+@pytest.mark.parametrize(
+    ("words", "is_ambiguous"),
+    [
+        ("pond -5°C", False),
+        ("pond \u22125°C", False),
+        ('"Party -1.jpg"', False),
+        ("“Party -1.jpg” -dog", False),
+        ("Party -1.jpg", True),
+        ("pond -5", True),
+        ('pond "-5"', True),
+        ('"pond -frozen"', True),
+    ],
+)
+async def test_dash_in_a_name_finds_the_photo_but_deletes_only_if_unambiguous(
+    library: Library, words: str, *, is_ambiguous: bool
+) -> None:
+    named = await library.add("Party -1.jpg", caption="Pond -frozen at -5°C")
+    await library.add("Party -2.jpg", caption="Pond in summer")
+    assert await choose_some({"q": words}, library.services) == [named.id]
+    if is_ambiguous:
+        with pytest.raises(InvalidRequestError, match=r"photos: q: .* is ambiguous"):
+            await library.to_delete({"q": words})
+    else:
+        assert await library.to_delete({"q": words}) == [named.id]
 
 
 async def test_job_selects_its_photos_before_indexes_exist(database: Database) -> None:

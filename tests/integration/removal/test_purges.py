@@ -27,11 +27,14 @@ from photo_pipeline.storage.stores import Stores
 from photo_pipeline.webhooks import purge
 from photo_pipeline.webhooks.purge import Purge
 from photo_pipeline.webhooks.receiver import Receiver
+from photo_pipeline.webhooks.response import ReceiverResponse
 from support.pipeline import make_photo
 from support.waiting import until
 
 ERROR = StageError(code="broken", message="broken", retryable=False)
 HOUR_S = 3600
+CLOUDFLARE = "https://api.cloudflare.com/client/v4/zones/a/purge_cache"
+FUNCTION = "https://function.example/purge"
 
 
 @dataclass
@@ -42,25 +45,32 @@ class Cache:
     name: str = "a"
     error: WebhookFailedError | None = None
     max_tags: int = 100
+    url: str = CLOUDFLARE
+    stated_batch: int | None = None
+    setting: int | None = None
     requests: int = 0
     accepted: list[list[str]] = field(default_factory=list)
 
     def __post_init__(self) -> None:
-        request = Purge(url="http://cache", token=None, send=self.send, receiver=Receiver(""))
+        request = Purge(url=self.url, token=None, send=self, receiver=Receiver(""))
         self.purger = CachePurger(
-            cache=self.name, purge=request, store=self.stores.purges, retry_delays_s=[0]
+            cache=self.name,
+            purge=request,
+            store=self.stores.purges,
+            retry_delays_s=[0],
+            batch=self.setting,
         )
 
-    async def send(self, url: str, body: bytes, headers: Mapping[str, str]) -> int:
+    async def request(self, url: str, body: bytes, headers: Mapping[str, str]) -> ReceiverResponse:
         tags = json.loads(body)["tags"]
         assert headers["Surrogate-Key"].split() == tags
         self.requests += 1
         if len(tags) > self.max_tags:
-            raise WebhookFailedError("too many", response_status=400)
+            raise WebhookFailedError("too many")
         if self.error:
             raise self.error
         self.accepted.append(tags)
-        return 200
+        return ReceiverResponse(200, purge_batch=self.stated_batch)
 
     async def drain(self) -> list[int]:
         """Send what is due; return the sizes of all accepted requests so far."""
@@ -164,7 +174,7 @@ async def test_takedowns_are_purged_before_reprocessed_photos(stores: Stores) ->
 
 
 async def test_retry_after_pauses_the_cache(stores: Stores) -> None:
-    cache = Cache(stores, error=WebhookFailedError("429", wait_s=HOUR_S, response_status=429))
+    cache = Cache(stores, error=WebhookFailedError("429", wait_s=HOUR_S))
     await deleted(stores)
     for _ in range(3):
         await cache.drain()
@@ -180,10 +190,37 @@ async def test_failures_never_end_the_attempts(stores: Stores) -> None:
     assert (await cache.drain(), cache.requests, await owed(stores)) == ([1], 16, 0)
 
 
-async def test_a_cache_that_refuses_several_tags_gets_single_ones(stores: Stores) -> None:
-    cache = Cache(stores, max_tags=1)
-    await deleted(stores, 3)
-    assert (await cache.drain(), cache.requests) == ([1, 1, 1], 4)
+@pytest.mark.parametrize(
+    ("url", "stated_batch", "setting", "sizes"),
+    [
+        (FUNCTION, None, None, [1, 1, 1, 1]),
+        (FUNCTION, 2, None, [1, 2, 1]),
+        (FUNCTION, None, 3, [3, 1]),
+        (FUNCTION, 100, 1, [1, 1, 1, 1]),
+        (CLOUDFLARE, None, None, [4]),
+        (CLOUDFLARE, None, 2, [2, 2]),
+    ],
+)
+async def test_only_a_cache_that_accepts_batches_gets_them(
+    stores: Stores, url: str, stated_batch: int | None, setting: int | None, sizes: list[int]
+) -> None:
+    cache = Cache(stores, url=url, stated_batch=stated_batch, setting=setting)
+    await deleted(stores, 4)
+    assert (await cache.drain(), await owed(stores)) == (sizes, 0)
+
+
+@pytest.mark.parametrize("max_tags", [1, 100], ids=["refuses the batch", "reads one id"])
+async def test_a_cache_that_stops_accepting_batches_misses_no_purge(
+    stores: Stores, max_tags: int
+) -> None:
+    cache = Cache(stores, url=FUNCTION, stated_batch=100)
+    photos = await deleted(stores)
+    await cache.drain()
+    cache.stated_batch, cache.max_tags = None, max_tags
+    photos += await deleted(stores, 3)
+    for _ in range(2):
+        await cache.drain()
+    assert {tags[0] for tags in cache.accepted} == {photo.id for photo in photos}
 
 
 async def test_a_change_during_the_request_owes_another_purge(stores: Stores) -> None:

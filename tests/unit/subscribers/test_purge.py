@@ -3,6 +3,7 @@
 import json
 from collections.abc import Mapping
 from datetime import timedelta
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -17,6 +18,7 @@ from photo_pipeline.settings import read_settings
 from photo_pipeline.webhooks import purge
 from photo_pipeline.webhooks.purge import Purge
 from photo_pipeline.webhooks.receiver import Receiver
+from photo_pipeline.webhooks.response import ReceiverResponse, read_response
 from support.pipeline import make_outcome
 
 DONE = make_outcome()
@@ -34,10 +36,11 @@ def _event(kind: EventType, age_s: float = 60, **photo: Any) -> OutcomeEvent:
 async def _requests(event: OutcomeEvent, url: str = "http://cache.example") -> list[Any]:
     sent = []
 
-    async def send(url: str, body: bytes, headers: Mapping[str, str]) -> int:
+    async def request(url: str, body: bytes, headers: Mapping[str, str]) -> ReceiverResponse:
         sent.append((body, headers))
-        return 200
+        return ReceiverResponse(200)
 
+    send = SimpleNamespace(request=request)
     await Purge(url=url, token=SecretStr("token"), send=send, receiver=Receiver(url))(event)
     return sent
 
@@ -75,6 +78,27 @@ async def test_each_cdn_gets_the_request_of_its_api() -> None:
     ((body, headers),) = await _requests(event, cloudflare)
     assert json.loads(body) == {"tags": [event.photo_id]}
     assert headers["Authorization"] == "Bearer token"
+
+
+@pytest.mark.parametrize(
+    ("url", "header", "batch"),
+    [
+        ("https://api.fastly.com/service/a/purge", b"", 100),
+        ("https://cache.example/api.fastly.com", b"", 1),
+        ("https://cache.example", b"purge-batch: 30", 30),
+        ("https://cache.example", b"Purge-Batch: 5000", 100),
+        ("https://cache.example", b"Purge-Batch: 0", 1),
+        ("https://cache.example", b"Purge-Batch: many", 1),
+    ],
+)
+async def test_the_host_or_the_response_sets_the_batch(url: str, header: bytes, batch: int) -> None:
+    async def request(*_: object) -> ReceiverResponse | None:
+        return read_response(b"HTTP/1.1 200 OK\r\n" + header + b"\r\n\r\n", ended=False)
+
+    cache = Purge(
+        url=url, token=None, send=SimpleNamespace(request=request), receiver=Receiver(url)
+    )
+    assert await cache.photos(["a"]) == batch
 
 
 def test_a_token_of_several_lines_is_refused() -> None:

@@ -88,6 +88,18 @@ def is_of_stage(case: CaseFile) -> bool:
     return "." not in case.stage  # a subscriber's dead letter has `processed_images.NAME` here
 
 
+def is_of_run_before(case: CaseFile, run: int) -> bool:
+    """Return whether the dead letter is a stage's message from a run before *run*."""
+    if not is_of_stage(case):
+        return False
+    if case.erased_at is not None:  # the photo was in the trash, and the message is lost
+        return run > 1
+    try:
+        return WorkMessage.decode(case.message.body).run < run
+    except MalformedMessageError:
+        return False
+
+
 def is_of_deletion(case: CaseFile, photo: Photo) -> bool:
     """Return whether the dead letter is the event ``photo.deleted`` of *photo*."""
     is_candidate = photo.status is PhotoStatus.DELETED and not is_of_stage(case)

@@ -44,13 +44,29 @@ _SINGLE_QUOTES: Final = r"'\u2018-\u201b"
 _CLOSING: Final = rf"[{_SINGLE_QUOTES}](?!\w)"  # not an apostrophe
 _COMMAS: Final = r",;+|\u3001\u060c"
 _BLANKS: Final = r"\s\u061c\u200b\u202a-\u202e\u2066-\u2069\ufeff"  # some are invisible
-_EXCLUSION: Final = re.compile(
+_LEADING_DASH: Final = (
     rf"(?<![^{_BLANKS}{_COMMAS}])[(\[{_DOUBLE_QUOTES}{_SINGLE_QUOTES}]*[{_DASHES}]+"
-    rf"(?:([{_DOUBLE_QUOTES}][^{_DOUBLE_QUOTES}\n]*|[{_SINGLE_QUOTES}].*?(?:{_CLOSING}|$))"
-    rf"|([^\s{_DASHES}{_COMMAS}>]\S*))",  # -> is an arrow
+)
+_WORD: Final = rf"[^\s{_DASHES}{_COMMAS}>]\S*"  # -> is an arrow
+_PHRASE: Final = (
+    rf"[{_DOUBLE_QUOTES}][^{_DOUBLE_QUOTES}\n]*[{_DOUBLE_QUOTES}]?"
+    rf"|[{_SINGLE_QUOTES}].*?(?:{_CLOSING}|$)"
+)
+_QUOTED: Final = re.compile(
+    rf"(?<![^{_BLANKS}{_COMMAS}(\[])[{_DOUBLE_QUOTES}][^{_DOUBLE_QUOTES}\n]*[{_DOUBLE_QUOTES}](?!\w)"
+)
+_SIGNED: Final = rf"(?!\d{{4,}}(?![^\s{_COMMAS}]))\d"  # any number but a bare one such as a year
+_EXCLUSION_OR_QUOTED: Final = re.compile(
+    rf"{_LEADING_DASH}(?!{_SIGNED})(?:({_PHRASE})|({_WORD}))|(?P<quoted>{_QUOTED.pattern})",
     re.MULTILINE,
 )
-"""Matches a dash at the start of a word, and then either a quoted phrase or the word."""
+"""An exclusion is a dash at the start of a word, and then a quoted phrase or the word. A dash
+before a digit is a sign, unless the word is a number with four or more digits. Quoted text is
+matched too, so that no dash in it starts an exclusion."""
+
+_SIGN: Final = re.compile(rf"(?<=\s)[{_DASHES}]+(?=\d)")
+_DASHED_WORD: Final = re.compile(rf"{_LEADING_DASH}(?!\d+(?:[.,]\d+)?[°%]){_WORD}")
+"""Matches a word that starts with a dash, except a measurement such as -5°C."""
 
 
 def index_words(text: str, limit: int | None) -> list[str]:
@@ -77,12 +93,26 @@ def split_exclusions(query: str) -> tuple[str, list[str]]:
     """Return *query* without its exclusions, and their texts.
 
     ``regatta -IMG-2041 -"red boat" -dog,cat`` excludes IMG-2041, "red boat", dog and cat.
+    ``-5°C "Party -final.jpg"`` excludes nothing.
     """
     query = unicodedata.normalize("NFKC", _INVISIBLE.sub("", query))
     excluded = list[str]()
-    for phrase, word in _EXCLUSION.findall(query):
+    for phrase, word, _ in _EXCLUSION_OR_QUOTED.findall(query):
         excluded += [phrase] if phrase else re.findall(rf"[^{_COMMAS}]+", word)
-    return _EXCLUSION.sub(" ", query), _unique(excluded)
+    wanted = _EXCLUSION_OR_QUOTED.sub(lambda match: match["quoted"] or " ", query)
+    return wanted, _unique(excluded)
+
+
+def find_ambiguous_word(query: str) -> str | None:
+    """Return a word that *query* asks for, although its dash may be meant to exclude it.
+
+    Release 0.4.0 excluded the last word of ``regatta -7`` and of ``"regatta -favourite"``.
+    A measurement is not ambiguous, and neither is a number inside quotes: ``"Party -1.jpg"``.
+    """
+    wanted, _ = split_exclusions(query)
+    without_quoted_signs = _QUOTED.sub(lambda quoted: _SIGN.sub("", quoted[0]), wanted)
+    found = _DASHED_WORD.search(without_quoted_signs)
+    return found[0] if found else None
 
 
 def count_words(text: str) -> int:

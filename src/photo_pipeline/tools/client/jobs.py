@@ -1,6 +1,7 @@
 """Start, follow, list and change jobs: ``photo-pipeline reprocess``, ``delete``, ``jobs``."""
 
 import asyncio
+import re
 import sys
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -14,6 +15,7 @@ from rich.progress import BarColumn, Progress, TextColumn
 from photo_pipeline.client import RefusedError
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.text.user_input import find_similar, find_word
 from photo_pipeline.tools.client.connection import Headers, Json, open_service, with_retries
 from photo_pipeline.tools.client.console import (
     minute,
@@ -55,6 +57,8 @@ def run_job(
     if ask and not sys.stdin.isatty():
         raise SettingsError("--yes is required: cannot ask for confirmation without a terminal")
     out, err = standard_output(), standard_error()
+    if presets := parse_terms(terms).get("preset"):
+        asyncio.run(_warn_of_unknown_presets(url, headers, presets, err))
     if ask:  # a paused job counts its photos, but changes none
         body["state"] = "paused"
     trash_s = asyncio.run(_read_trash_s(url, headers)) if action == _DELETE else 0
@@ -105,6 +109,20 @@ async def _read_trash_s(url: str, headers: Headers) -> float:
     async with open_service(url, headers) as service:
         caller = await service.call("GET", "session")
     return float(caller.get("trash_s", 0))
+
+
+async def _warn_of_unknown_presets(
+    url: str, headers: Headers, values: Sequence[str], console: Console
+) -> None:
+    """Only warn, because photos may still have a preset that has been removed."""
+    async with open_service(url, headers) as service:
+        document = await service.call("GET", "presets")
+    known = [preset["name"] for preset in document["presets"]]
+    for name in re.split("[,;]", ",".join(values)):
+        if not find_word(name, known):
+            similar = find_similar(name, known)
+            hint = f"did you mean {similar}?" if similar else f"known presets: {', '.join(known)}"
+            print_message(console, f"warning: there is no preset {name!r}; {hint}")
 
 
 async def _start(url: str, headers: Headers, body: Json) -> Json:

@@ -49,6 +49,7 @@ async def submit(
     url: str,
     fields: Mapping[str, str] | None = None,
     exclude: Sequence[str] = (),
+    include_private: bool = False,
     save: Path | None = None,
     journal: Path | None = None,
     again: bool = False,
@@ -60,7 +61,8 @@ async def submit(
     """Upload photos to *url*, and print progress and results.
 
     *paths* are files, folders, URLs and lists of these. With *listed*, also read a list from
-    standard input. Skip the files and folders that match a pattern in *exclude*.
+    standard input. Skip the files and folders that match a pattern in *exclude*, and private Flickr
+    photos, except with *include_private*.
 
     Send the form *fields* with every photo, and *headers* with every request. Save the renditions
     in the folder *save*, and record each photo in the *journal*. A file that was uploaded before
@@ -73,9 +75,8 @@ async def submit(
     out, err = standard_output(), standard_error()
     service_url = shown_url(url)
     with ExitStack() as stack:
-        photos = PhotoFiles(
-            paths, stack.enter_context(standard_input()) if listed else None, exclude
-        )
+        input_list = stack.enter_context(standard_input()) if listed else None
+        photos = PhotoFiles(paths, input_list, exclude, include_private=include_private)
         json_list = stack.enter_context(closing(JsonList())) if as_json else None
         results = _Results(json_list, photos.base, service_url)
         if not await asyncio.to_thread(_any_exists, photos):

@@ -46,6 +46,7 @@ async def dry_run(
     url: str,
     fields: Mapping[str, str] | None = None,
     exclude: Sequence[str] = (),
+    include_private: bool = False,
     journal: Path | None = None,
     again: bool = False,
     as_json: bool = False,
@@ -56,9 +57,8 @@ async def dry_run(
     Return the exit status: 1 if a photo would fail, 2 if there is no photo, else 0.
     """
     async with AsyncExitStack() as stack:
-        photos = PhotoFiles(
-            paths, stack.enter_context(standard_input()) if listed else None, exclude
-        )
+        input_list = stack.enter_context(standard_input()) if listed else None
+        photos = PhotoFiles(paths, input_list, exclude, include_private=include_private)
         lines = _Lines(console.standard_output().file, photos.base, as_json)
         earlier = None
         if not again:

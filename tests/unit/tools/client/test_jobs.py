@@ -120,6 +120,16 @@ def test_question_with_a_trash_is_no_warning(action: str, question: str) -> None
     assert commands._question({"action": action, "total": 3}, trash_s=7 * 86_400) == question
 
 
+async def test_a_misspelt_preset_gets_a_warning(
+    url: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert await _run(url, "--preset", "defualt") == 0
+    warning = "warning: there is no preset 'defualt'; did you mean default?\n"
+    assert capsys.readouterr().err == f"{warning}job 1: 0 photos\n"
+    await _run(url, "--preset", "Default,default")
+    assert "warning" not in capsys.readouterr().err
+
+
 async def test_confirmation_requires_a_terminal(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys.stdin, "isatty", lambda: False)
     with pytest.raises(SettingsError, match="--yes is required"):

@@ -185,6 +185,17 @@ def test_flickr_title_may_be_a_number(library: Library) -> None:
     assert photo.sidecar == {"title": "001"}
 
 
+def test_private_flickr_photos_are_skipped_unless_included(library: Library) -> None:
+    privacies = {10001: "public", 10002: "private", 10003: "friend & family"}
+    files = {f"photo_{id_}.json": json.dumps({"privacy": each}) for id_, each in privacies.items()}
+    public, *private = photos = [f"mill_{id_}_o.jpg" for id_ in privacies]
+    assert list(library.search(*photos, files=files)) == [public]
+    reason = "private on Flickr: --include-private imports it"
+    assert library.skipped == dict.fromkeys(private, reason)
+    included = PhotoFiles([f"{library.root}/"], include_private=True)
+    assert [library.name(photo.location) for photo in included] == photos
+
+
 def test_flickr_json_is_found_in_another_folder(library: Library) -> None:
     details = {
         "name": "Mill",

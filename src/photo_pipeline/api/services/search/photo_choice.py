@@ -9,6 +9,7 @@ from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.search.photo_query import PhotoTerms, selection_of
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.search.index_keys import folder_key
+from photo_pipeline.domain.search.words import find_ambiguous_word
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.validation import parse_query
@@ -34,8 +35,9 @@ def choose_photos(
 ) -> tuple[Terms, AsyncIterator[Sequence[str]]]:
     """Return the terms to show in a job, and the ids of the existing photos that they select."""
     if _IDS not in photos:
+        selection = _selection(photos, services, deleting=deleting)
         # A sign in the background, or a misread word, must not get a photo deleted.
-        selection = replace(_selection(photos, services), picture_text=not deleting)
+        selection = replace(selection, picture_text=not deleting)
         return photos, _found(selection, services.stores.photos, deleting=deleting)
     unique = _chosen_ids(photos)
     return {_IDS: unique[:SHOWN_IDS]}, _existing(unique, services.stores.photos)
@@ -83,7 +85,7 @@ def _chosen_ids(photos: Terms) -> list[str]:
     return list(dict.fromkeys(clean(each).lower() for each in ids))
 
 
-def _selection(terms: Terms, services: Services) -> Selection:
+def _selection(terms: Terms, services: Services, *, deleting: bool = False) -> Selection:
     if any(find_word(name, ["about"]) for name in terms):
         raise _invalid(f"about: best matches are not exact; list them, and send their {_IDS}")
     try:
@@ -101,6 +103,9 @@ def _selection(terms: Terms, services: Services) -> Selection:
     words, excluded = query.words()
     if not all(excluded):  # ignoring -★ would select the photos that the user wants to keep
         raise _invalid("q: a word that starts with - must have a letter or a digit")
+    if deleting and (word := find_ambiguous_word("\n".join(query.q))):
+        remedy = 'remove the dash to find the word, or write -"word" to exclude it'
+        raise _invalid(f"q: {word!r} is ambiguous in a deletion; {remedy}")
     if query.model_fields_set - {"match"} == {"q"} and not words:
         raise _invalid("q: only excludes; add a word or another term, such as folder")
     existing = tuple(each for each in selection.statuses if each is not PhotoStatus.DELETED)

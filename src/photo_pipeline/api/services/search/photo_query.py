@@ -120,7 +120,8 @@ class PhotoTerms(BaseModel, extra="forbid"):
         "`details`, a label, a value of its `metadata`, or the text that was read in the picture "
         "(except in a job that deletes). Labels are also found in other "
         "languages: `gato` finds cats. Letter case, accents, separators and English plurals make "
-        "no difference. A word that starts with `-` excludes the photos that it would find.",
+        "no difference. A word that starts with `-` excludes the photos that it would find, unless "
+        "it is inside double quotes, or the `-` is a sign, as in `-5°C`. `-2019` excludes.",
         examples=["harbour 2041"],
     )
     preset: validation.Several[str] = Field(

@@ -17,7 +17,7 @@ from photo_pipeline.settings import MIB
 from photo_pipeline.text.user_input import decode_text, find_word
 from photo_pipeline.tools.client.list_formats import repair_encoding
 from photo_pipeline.tools.submit.sources.folders import MAX_READ_BYTES, Folder, fold_name
-from photo_pipeline.tools.submit.sources.skipping import HIDDEN, TRASH, split_name
+from photo_pipeline.tools.submit.sources.skipping import HIDDEN, PRIVATE, TRASH, split_name
 
 FLICKR_FILE: Final = re.compile(r"photo_\d+\.json")
 ICLOUD_FILE: Final = re.compile(r"Photo Details(?:-\d+)?\.csv", re.IGNORECASE)
@@ -122,17 +122,16 @@ def flickr_names(name: str) -> list[str]:
 def read_flickr(data: bytes) -> ExportEntry:
     """Return the entry in *data*. Raises ValueError if it is damaged."""
     photo = _object(data)
-    return ExportEntry(
-        {
-            TITLE: html.unescape(_text(photo.get("name"))),
-            CAPTION: html.unescape(
-                _HTML_TAG.sub(_tag_replacement, _text(photo.get("description")))
-            ),
-            TAKEN_AT: parse_capture_time(_text(photo.get("date_taken"))),
-            KEYWORDS: _joined(photo.get("tags"), "tag"),
-            "usage_terms": _text(photo.get("license")),
-        }
-    )
+    fields = {
+        TITLE: html.unescape(_text(photo.get("name"))),
+        CAPTION: html.unescape(_HTML_TAG.sub(_tag_replacement, _text(photo.get("description")))),
+        TAKEN_AT: parse_capture_time(_text(photo.get("date_taken"))),
+        KEYWORDS: _joined(photo.get("tags"), "tag"),
+        "usage_terms": _text(photo.get("license")),
+    }
+    # Every other value restricts the audience, such as "private" and "friend & family".
+    is_public = _text(photo.get("privacy")).lower() in ("public", "")
+    return ExportEntry(fields, None if is_public else PRIVATE)
 
 
 def _tag_replacement(tag: re.Match[str]) -> str:

@@ -55,10 +55,13 @@ class PhotoFiles(Iterable[Source]):
         locations: Iterable[Path | str],
         listed: Path | None = None,
         exclude: Iterable[str] = (),
+        *,
+        include_private: bool = False,
     ) -> None:
         """Look for photos at *locations*, and in the list *listed*, a copy of standard input.
 
-        Skip the files and folders that match a pattern in *exclude*.
+        Skip the files and folders that match a pattern in *exclude*. Skip photos that are not
+        public on Flickr, except with *include_private*.
         """
         with reading_setting("s3://…"):
             self._given = [
@@ -66,6 +69,7 @@ class PhotoFiles(Iterable[Source]):
             ]
         self._listed = listed
         self._exclude = Patterns(exclude)
+        self._include_private = include_private
         paths = [path for path in self._given if isinstance(path, Path)]
         folders = [_absolute(path if _is_folder(path) else path.parent) for path in paths]
         self.base = Path(os.path.commonpath(folders or [Path.cwd()]))
@@ -89,7 +93,9 @@ class PhotoFiles(Iterable[Source]):
         With ``texts=False`` the search is faster, but may omit the texts from sidecar files.
         """
         self.skipped = Skipped(self.base, on_skip)
-        search = _Search(self._given, self.base, self._exclude, self.skipped, texts)
+        search = _Search(
+            self._given, self.base, self._exclude, self.skipped, texts, self._include_private
+        )
         photos = chain.from_iterable(map(search.photos_at, self._given))
         if self._listed is not None:
             photos = chain(photos, search.named(read_list(self._listed, Path(), "standard input")))
@@ -113,6 +119,7 @@ class _Search:
     exclude: Patterns
     skipped: Skipped
     texts: bool
+    include_private: bool
     sidecars: NamedSidecars = field(default_factory=NamedSidecars)
 
     def photos_at(self, location: Path | str) -> Iterator[Source]:
@@ -228,6 +235,8 @@ class _Search:
             source = replace(source, sidecar=sidecar)
         except UnreadableSidecarError as error:
             source = replace(source, problem=str(error))
+        if self.include_private and skip_reason == skipping.PRIVATE:
+            skip_reason = None
         if self.exclude.match(folder.path, name):
             skip_reason = skipping.EXCLUDED
         elif skip_reason is None and skipping.is_copy(folder, name):

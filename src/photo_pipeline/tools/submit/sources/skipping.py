@@ -25,6 +25,7 @@ STORES: Final = "folders in which the service stores photos"
 """These folders hold copies of photos, and importing them would add more copies."""
 TRASH: Final = "in the trash"
 HIDDEN: Final = "hidden by the owner"
+PRIVATE: Final = "private on Flickr (--include-private imports them)"
 SNAPSHOTS: Final = "snapshot folders"
 PREVIEWS: Final = "folders of previews and caches"
 COPIES: Final = "resized or converted copies"
@@ -36,6 +37,7 @@ _REASONS: Final = {
     STORES: "where the service stores photos",
     TRASH: TRASH,
     HIDDEN: HIDDEN,
+    PRIVATE: "private on Flickr: --include-private imports it",
     SNAPSHOTS: "snapshots",
     PREVIEWS: "previews or caches",
     COPIES: "a resized or converted copy",

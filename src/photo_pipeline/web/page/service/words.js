@@ -5,15 +5,21 @@ const [DOUBLE, SINGLE] = ['"“-‟«»「-』', "'‘-‛"];
 const COMMAS = ",;+|、،";
 const PHRASE = String.raw`[${DOUBLE}][^${DOUBLE}]*.?|[${SINGLE}].*?(?:[${SINGLE}](?![\p{L}\p{N}])|$)`;
 const START = String.raw`(?<![^\s\p{Cf}${COMMAS}])[(\[${DOUBLE}${SINGLE}]*${DASH}+`;
-const EXCLUSION = new RegExp(String.raw`${START}(?:${PHRASE}|(?!${DASH})[^\s${COMMAS}>]\S*)`, "gu");
+const SIGNED = String.raw`(?!\p{Nd}{4,}(?![^\s${COMMAS}]))\p{Nd}`; // -5 is a number, but -2019 excludes a year
+const EXCLUSION = String.raw`${START}(?!${SIGNED})(?:${PHRASE}|(?!${DASH})[^\s${COMMAS}>]\S*)`;
+const QUOTED = String.raw`(?<![^\s\p{Cf}${COMMAS}(\[])[${DOUBLE}][^${DOUBLE}]*[${DOUBLE}](?![\p{L}\p{N}])`;
+// Quoted text is matched too, so that no dash in it starts an exclusion.
+const EXCLUSION_OR_QUOTED = new RegExp(`(${EXCLUSION})|${QUOTED}`, "gu");
 
 /** Split a query into the `words` to find, and the exclusions, such as `-dog` and `-"red boat"`. */
 export function splitQuery(query) {
   const text = query.normalize("NFKC");
-  return { words: text.replace(EXCLUSION, " ").match(/\S+/g) ?? [], excluded: text.match(EXCLUSION) ?? [] };
+  const wanted = text.replace(EXCLUSION_OR_QUOTED, (match, exclusion) => (exclusion ? " " : match));
+  const excluded = Array.from(text.matchAll(EXCLUSION_OR_QUOTED), ([, exclusion]) => exclusion).filter(Boolean);
+  return { words: wanted.match(/\S+/g) ?? [], excluded };
 }
 
 export const excludes = (query) => splitQuery(query).excluded.length > 0;
 
-/** The words and exclusions of a query, as typed and in order. */
-export const partsOf = (query) => query.match(new RegExp(String.raw`${EXCLUSION.source}|\S+`, "gu")) ?? [];
+/** The words, quoted texts and exclusions of a query, as typed and in order. */
+export const partsOf = (query) => query.match(new RegExp(String.raw`${EXCLUSION}|${QUOTED}|\S+`, "gu")) ?? [];

@@ -1,0 +1,51 @@
+"""Requests select the same photos as in the releases, and receivers get the same requests."""
+
+import json
+from pathlib import Path
+
+from released.meanings import REFUSED, observe
+from released.releases import FOLDER, since
+from support.paths import ROOT
+from support.servers.processes import Fleet
+
+V0_3, V0_4 = "4f10142", "91d38d4"
+
+FOLLOWS = {
+    "purge: each request has one id": V0_3,
+    **dict.fromkeys(("list q=Party -1.jpg", "list q=Lake at -20 degrees"), V0_3),
+    'list q="Party -final.jpg"': V0_3,
+    **dict.fromkeys(('list q="Party -1.jpg"', 'delete q="Party -1.jpg"'), V0_3),
+    **dict.fromkeys(("list q=pond -5°C", "delete q=pond -5°C"), V0_3),
+    **{
+        f"{action} q=regatta {exclusion}": V0_4
+        for action in ("list", "delete")
+        for exclusion in ("-favourite", '"-favourite"', '-"red boat"', '-"2041"', "-2041")
+    },
+}
+"""The cases in which 0.3.0 and 0.4.0 contradict each other, and whose meaning holds."""
+
+AMBIGUOUS = (
+    *("delete q=Party -1.jpg", "delete q=Lake at -20 degrees"),
+    'delete q="Party -final.jpg"',
+)
+"""0.3.0 and 0.4.0 delete opposite photos, so either meaning would destroy somebody's photos."""
+
+
+def _pinned(release: str) -> dict[str, object]:
+    return json.loads((FOLDER / release / "meanings.json").read_text())
+
+
+async def test_requests_and_messages_keep_their_meaning(fleet: Fleet, tmp_path: Path) -> None:
+    today = await observe(fleet, ROOT / "src", tmp_path)
+    settled = {case: _pinned(release)[case] for case, release in FOLLOWS.items()}
+    settled |= dict.fromkeys(AMBIGUOUS, REFUSED)
+    for release in since(V0_3):
+        expected = _pinned(release.name)
+        if release.name in (V0_3, V0_4):
+            expected |= settled
+        assert {case: today.get(case) for case in expected} == expected, release.name
+
+
+def test_only_contradictions_between_releases_are_exempt() -> None:
+    older, newer = _pinned(V0_3), _pinned(V0_4)
+    assert {case for case in older if older[case] != newer[case]} == {*FOLLOWS, *AMBIGUOUS}

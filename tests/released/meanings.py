@@ -1,0 +1,149 @@
+"""Observe which photos requests select, and what receivers of webhooks and purges get.
+
+``pin.py`` calls ``meanings.py SOURCE FILE``. The package of the release is in SOURCE.
+``e2e/upgrades/test_released_meanings.py`` compares today's processes with these files. After adding
+a case, pin every release again.
+"""
+
+import asyncio
+import json
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+from urllib.parse import parse_qsl
+
+from aiohttp import ClientSession, FormData
+
+from photo_pipeline.tools.embedded.servers import embedded_servers
+from support.owners import Caller
+from support.paths import SAMPLES
+from support.servers.processes import Fleet, new_space
+from support.waiting import until
+from support.webhook_receiver import Call, Receiver, receiving
+
+PRESETS = "[default]\nresize.sizes = [160]\nwatermark = false\ndetect = false\n"
+PHOTOS = {
+    "Party -1.jpg": {"caption": "Lake at -20 degrees", "folder": "2019/Été"},
+    "Party -2.jpg": {"caption": "Lake in May", "folder": "2019"},
+    "Party -final.jpg": {"caption": "Lake in June", "folder": "2019 b", "batch": "7"},
+    "winter.jpg": {"caption": "Pond at -5°C", "metadata": '{"order": 7}'},
+    "summer.jpg": {"caption": "Pond in summer", "metadata": '{"order": 70}'},
+    "IMG-2041.jpg": {"caption": "Regatta, red boat", "keywords": "Favourites"},
+    "IMG-2042.jpg": {"caption": "Regatta, red sails", "creator": "Ann Lee"},
+    "IMG-2043.jpg": {"caption": "Regatta", "batch": "70"},
+}
+SEARCHES = (
+    *("q=regatta", "q=REGAT red", "q=IMG-2041", "q=041", "q=ete", "q=regatta - red"),
+    *("q=Party -1.jpg", 'q="Party -1.jpg"', "q=Lake at -20 degrees", "q=pond -5°C"),
+    *('q="Party -final.jpg"', "q=regatta -favourite", 'q=regatta -"red boat"'),
+    *('q=regatta -"2041"', 'q=regatta "-favourite"', "q=regatta -2041"),
+    *("folder=2019", "folder=2019/Été", "batch=7", "metadata.order=7", "creator=ann lee"),
+    *("owner=ada&status=done", "owner=Ada", "preset=default&q=pond", "preset=defualt"),
+)
+REFUSED = "refused"
+CONSTANT_FIELDS = ("type", "owner", "status", "preset", "filename", "caption", "folder")
+"""These fields of an event are compared by value, and all others by their type."""
+PURGE_PATH = "/slow-purge"  # the receiver responds only after all photos are deleted
+
+
+async def observe(fleet: Fleet, source: Path, folder: Path) -> dict[str, Any]:
+    """Start the processes in *source*, and return the result of each case by its name."""
+    (folder / "presets.toml").write_text(PRESETS)
+    async with receiving() as receiver, ClientSession() as http:
+        environment = {
+            "PHOTO_PRESETS_FILE": str(folder / "presets.toml"),
+            "PHOTO_WEBHOOK_URLS": f"{receiver.url}/hook",
+            "PHOTO_WEBHOOK_SECRET": "a-secret-of-this-test",
+            "PHOTO_WEBHOOK_ALLOWED_NETWORKS": "127.0.0.1/32",
+            "PHOTO_PURGE_URLS": receiver.url + PURGE_PATH,
+            "PHOTO_PURGE_TOKEN": "token",
+        }
+        roles = "api,resize,notify,reconcile"
+        process = await fleet.start_api(roles, source=source, environment=environment)
+        api = Caller(http, process.url)
+        ids = {name: await _upload(api, name) for name in PHOTOS}
+        await until(lambda: receiver.received("/hook", len(ids)))
+        await until(lambda: _listed(api, {"q": "regatta"}))  # reconcile has created the index
+        results = {}
+        for search in SEARCHES:
+            terms = dict(parse_qsl(search))
+            results[f"list {search}"] = await _listed(api, terms)
+            results[f"delete {search}"] = await _to_delete(api, terms, ids)
+        return results | await _received(api, receiver, list(ids.values()))
+
+
+async def _upload(api: Caller, name: str) -> str:
+    form = FormData({"owner": "ada", **PHOTOS[name]}, quote_fields=False)
+    form.add_field("file", (SAMPLES / "cat-small.jpg").read_bytes(), filename=name)
+    photo = await api.json("/upload/", "POST", 202, data=form)
+    return photo["id"]
+
+
+async def _listed(api: Caller, terms: dict[str, str]) -> list[str]:
+    page = await api.json("/photos", params=terms)
+    return sorted(photo["filename"] for photo in page["items"])
+
+
+async def _to_delete(api: Caller, terms: dict[str, str], ids: Mapping[str, str]) -> list[str] | str:
+    """Return the photos that a job would delete. A job only counts, so ask for each photo."""
+    selected = []
+    for name, photo_id in ids.items():
+        body = {"action": "delete", "photos": {**terms, "id": photo_id}, "state": "paused"}
+        async with api.request("POST", "/jobs", json=body) as response:
+            if response.status == 400:
+                return REFUSED
+            job = await response.json()
+        if job["total"]:
+            selected.append(name)
+    return sorted(selected)
+
+
+async def _received(api: Caller, receiver: Receiver, ids: Sequence[str]) -> dict[str, Any]:
+    """Delete all photos; describe the purges, and the webhooks of the first photo."""
+    for photo_id in ids:
+        await api.json(f"/photos/{photo_id}", "DELETE", 202)
+    webhooks = await until(lambda: receiver.received("/hook", 2 * len(ids)))
+    receiver.held.set()
+
+    def batches() -> list[list[str]]:
+        return [json.loads(call.body)["tags"] for call in receiver.to(PURGE_PATH)]
+
+    await until(lambda: set().union(*batches()) == set(ids))
+    first = receiver.to(PURGE_PATH)[0]
+    results = {
+        "purge: each request has one id": all(len(tags) == 1 for tags in batches()),
+        "purge: Surrogate-Key has the ids": first.headers["Surrogate-Key"].split() == batches()[0],
+        "purge: fields": sorted(json.loads(first.body)),
+        **{f"purge: {name}": first.headers[name] for name in ("Authorization", "Content-Type")},
+    }
+    for call in webhooks:
+        if json.loads(call.body)["photo_id"] == ids[0]:
+            results.update(_webhook_parts(call))
+    return results
+
+
+def _webhook_parts(call: Call) -> Iterator[tuple[str, Any]]:
+    event = json.loads(call.body)
+    for name in call.headers:
+        yield f"webhook {event['type']}: header {name.lower()}", True
+    for prefix, fields in (("", event), ("photo.", event["photo"])):
+        for name, value in fields.items():
+            result = value if name in CONSTANT_FIELDS else type(value).__name__
+            yield f"webhook {event['type']}: {prefix}{name}", result
+
+
+async def _record(source: Path, home: Path) -> dict[str, Any]:
+    async with (
+        embedded_servers(home / "servers") as servers,
+        Fleet(new_space(servers, home)) as fleet,
+    ):
+        return await observe(fleet, source, home)
+
+
+if __name__ == "__main__":
+    source, file = map(Path, sys.argv[1:])
+    with TemporaryDirectory() as temporary:
+        observed = asyncio.run(_record(source, Path(temporary)))
+    file.write_text(json.dumps(observed, indent=1, ensure_ascii=False, sort_keys=True) + "\n")
