@@ -15,6 +15,7 @@ from lifecycle.model import (
     MODERATOR,
     OPERATOR,
     ORIGINAL,
+    RELEASED,
     SPAM,
     UNKNOWN,
     VISITOR,
@@ -23,7 +24,7 @@ from lifecycle.model import (
     Photo,
     Upload,
 )
-from lifecycle.outside import Response
+from lifecycle.outside import Attempt, Response
 from lifecycle.pictures import SIGN, read_crop, read_quadrants
 from lifecycle.service import Service
 from support.tus import VERSION
@@ -39,6 +40,11 @@ class Pictures(NamedTuple):
     details: object  # a change of these may
 
 
+class OwedEvent(NamedTuple):
+    type: str
+    after_revision: int
+
+
 class Checks:
     """The promises of the model, as assertions about the running service."""
 
@@ -46,7 +52,7 @@ class Checks:
         self.service, self.library, self.owners = service, library, owners
         self.revoked: list[str] = []  # the callers whose tokens an erasure has revoked
         self.erased_at: dict[str, int] = {}  # the words of finished erasures
-        self.unreported: set[str] = set()  # the deleted photos that the receiver must hear of
+        self.unreported: dict[str, OwedEvent] = {}  # the latest deletion or restore, by photo id
         self.excused: dict[str, object] = {}  # see ``after_restore``
         self._pictures: dict[str, Pictures] = {}  # what each photo had at its latest check
         self._contents: dict[str, bytes] = {}  # by versioned URL
@@ -58,6 +64,8 @@ class Checks:
         Other callers take turns, because their requests would take most of the time. Return the
         status document.
         """
+        if photo.running and "detect" in self.service.paused and not photo.deleted:
+            return self._unfinished(photo)
         document = self._observe(photo)
         self.cache()
         public = [f"/photos/{photo.id}/{photo.renditions[-1]}"]
@@ -69,6 +77,18 @@ class Checks:
         self._version(photo, document)
         self._text(photo, document)
         return document
+
+    def _unfinished(self, photo: Photo) -> dict[str, Any]:
+        document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
+        assert document["status"] in ("queued", "processing"), f"{photo} has skipped detection"
+        return document
+
+    def awaits_detection(self, photo: Photo) -> None:
+        """Check that a new picture is not served while its run waits for detection."""
+        if photo.running and not photo.deleted:
+            requests = [(BACK_END, f"/photos/{photo.id}/{name}") for name in photo.renditions]
+            statuses = {response.status for response in self.service.get_all(requests)}
+            assert 200 not in statuses, f"{photo} is served before detection"
 
     def _text(self, photo: Photo, document: dict[str, Any]) -> None:
         """Check that text, search keys and flags belong to the current picture and watermark."""
@@ -126,13 +146,17 @@ class Checks:
         document = self.service.eventually(lambda: self._read_outcome(photo))
         status = "deleted" if photo.deleted else "done"
         assert document["status"] == status, f"{photo.word} is not {status}: {document}"
-        photo.observe(caption=document["caption"])
+        photo.running &= photo.deleted
         photo.revision = document["revision"]
         if not photo.erased:
             photo.observe(owner=document["owner"])
-        if not photo.deleted:
+        if photo.deleted:
+            assert document["caption"] is None, document
+            self._trash(photo, document)
+        else:
             assert document["sha256"] == photo.file.sha256, f"{photo.word} has another original"
             photo.observe(
+                caption=document["caption"],
                 preset=document["preset"],
                 creator=document["creator"],
                 drawn=_drawn_creator(document),
@@ -140,6 +164,15 @@ class Checks:
                 verdict=(document["moderation"] or {}).get("verdict"),
             )
         return document
+
+    def _trash(self, photo: Photo, document: dict[str, Any]) -> None:
+        assert not photo.trashed or document.get("restorable_until"), f"{photo}: {document}"
+        caller = photo.owner if photo.trashed and photo.owner in self.owners else BACK_END
+        listed = self.service.call(caller, "GET", f"/photos?restorable=true&id={photo.id}")["items"]
+        if caller == BACK_END:
+            assert bool(listed) == photo.trashed, f"the trash lists {listed} for {photo}"
+        else:
+            photo.observe(owner_may_restore=bool(listed))
 
     def _read_outcome(self, photo: Photo) -> dict[str, Any]:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}?wait=1")
@@ -153,6 +186,7 @@ class Checks:
             url: photo
             for url, response in self.service.cache.entries.items()
             if (photo := photos[url.split("/")[2]])
+            and (photo.deleted or not photo.running)  # the model has the outcome already
             and self.excused.get(url) != photo.takedowns
             and _find_fault(photo, VISITOR, url, response)
         }
@@ -166,14 +200,22 @@ class Checks:
         stale = {url: photo.word for url, photo in self.stale().items()}
         assert not stale, f"the cache still serves {stale}"
 
-    def deletions_are_reported(self) -> None:
-        deletions = self.service.receiver.deletions
+    def expect_event(self, photo: Photo, event_type: str) -> None:
+        """Expect an event about the change since the last check, until another supersedes it."""
+        self.unreported[photo.id] = OwedEvent(event_type, photo.revision)
+
+    def attempts_to_report(self, photo_id: str) -> list[Attempt]:
+        owed = self.unreported[photo_id]
+        attempts = self.service.receiver.attempts_for(photo_id, owed.type)
+        return [each for each in attempts if each.event["revision"] > owed.after_revision]
+
+    def events_are_reported(self) -> None:
         self.unreported = {
-            photo_id
-            for photo_id in self.unreported
-            if not any(attempt.accepted for attempt in deletions(photo_id))
+            photo_id: owed
+            for photo_id, owed in self.unreported.items()
+            if not any(attempt.accepted for attempt in self.attempts_to_report(photo_id))
         }
-        assert not self.unreported, f"the receiver got no photo.deleted for {self.unreported}"
+        assert not self.unreported, f"the receiver did not get {self.unreported}"
 
     def accounts(self) -> None:
         """Check what each owner is charged and can list."""
@@ -182,7 +224,10 @@ class Checks:
         lists = get_all((owner, "/photos") for owner in self.owners)
         for owner, usage, listed in zip(self.owners, usages, lists, strict=True):
             charged = {name: usage.json().get(name) for name in ("photos", "bytes")}
-            assert charged == self.library.charge(owner), f"{owner} is charged {usage.body!r}"
+            expected = self.library.charge(owner)
+            if any(photo.running for photo in self.library.owned_by(owner)):
+                expected["bytes"] = charged["bytes"]  # a new file counts from the end of its run
+            assert charged == expected, f"{owner} is charged {usage.body!r}"
             ids = {item["id"] for item in listed.json()["items"]}
             assert ids == {photo.id for photo in self.library.owned_by(owner)}, owner
 
@@ -201,7 +246,7 @@ class Checks:
         def has_no_parts() -> None:
             assert not self.service.parts_of(upload.url), f"the bytes of {upload} remain"
 
-        # Gap: the bytes that a restored database does not know stay for a day, even if erased.
+        # See test_an_erasure_removes_the_upload_that_a_restored_database_lacks.
         if not upload.unfinished and not upload.restored:
             self.service.eventually(has_no_parts)
 
@@ -219,21 +264,52 @@ class Checks:
                 assert photo.erased or is_listed == (file in photo.blocklisted), (photo, entries)
 
     def webhooks(self) -> None:
-        """Check that no attempt that began after an erasure has its data."""
+        """Check that an id stands for one event, and that no attempt has erased data."""
+        events: dict[str, tuple[str, str]] = {}
         for attempt in self.service.receiver.attempts:
+            event = attempt.event["type"], attempt.event["at"]
+            first = events.setdefault(attempt.event["event_id"], event)
+            assert event == first, f"{first} and {event} share {attempt.event['event_id']}"
             for word, erased_at in self.erased_at.items():
                 if attempt.sent_after > erased_at and self._reveals(word, "webhook", attempt.text):
                     raise AssertionError(f"{attempt.event['type']} was sent with erased {word}")
 
+    def originals_exist(self) -> None:
+        """Check that the storage or the archive has every original that may not be removed."""
+        service = self.service
+        # In this order, because files move from the storage to the archive.
+        stored = service.originals(service.storage) + service.originals(service.archive)
+        for photo in self.library.photos:
+            contents = {content for name, content in stored if photo.id in name}
+            lost = [file for file in photo.kept_files if file.data not in contents]
+            assert not lost, f"neither the storage nor the archive has {lost} of {photo}"
+
+    def archive_is_complete(self) -> None:
+        """Check that the archive has caught up, and that replaced files have left the storage."""
+        service = self.service
+        stored, archived = service.originals(service.storage), service.originals(service.archive)
+        for photo in self.library.living:
+            if photo.running:
+                continue
+            owed = photo.kept_files if photo.verdict in RELEASED else photo.owed_to_archive
+            copies = {content for name, content in archived if photo.id in name}
+            missing = [file for file in owed if file.data not in copies]
+            assert not missing, f"the archive lacks {missing} of {photo}"
+            names = [name for name, _ in stored if photo.id in name and not name.endswith(".json")]
+            # A restore copies back older files, which ``reconcile`` removes within days.
+            assert len(names) == 1 or photo.restored, f"{names} remain of {photo}"
+
     def stored_data(self) -> None:
-        """Check that deleted photos have no files, and that erased words are stored nowhere."""
-        deleted = [photo for photo in self.library.photos if photo.deleted]
+        """Check that only the trash keeps deleted files and texts, and nothing erased words."""
+        gone = [photo for photo in self.library.photos if photo.gone]
         for place, content in self.service.stored():
             text = f"{place} {content.decode(errors='replace')}"
             is_picture = content.startswith(b"\x89PNG") or place.endswith((".webp", ".jpg"))
-            for photo in deleted:
+            for photo in gone:
                 in_reach = photo.word in self.erased_at or not place.startswith("archive/")
                 assert not (is_picture and in_reach and photo.id in place), f"{place} remains"
+                has_caption = place.startswith("photos/") and f"{photo.word} " in text
+                assert not has_caption, f"the caption of {photo.word} remains in {place}"
             for word in self.erased_at:
                 assert not self._reveals(word, place, text), f"erased {word} remains in {place}"
 
@@ -247,9 +323,17 @@ class Checks:
             return False
         return word not in library.erased_owners or not library.may_name(word, place, text)
 
-    def jobs_have_succeeded(self) -> None:
+    def erasures_have_succeeded(self) -> None:
         jobs = self.service.call(OPERATOR, "GET", "/jobs")["items"]
+        jobs = [job for job in jobs if job["action"] == "erase"]
         assert all(job["finished_at"] and not job["failed"] for job in jobs), jobs
+
+    def serves_nothing(self) -> None:
+        """Check that a service on a restored database refuses all callers."""
+        for photo in self.library.photos:
+            for caller, url in self._turns.sample(self._all_requests(photo), SAMPLED_REQUESTS):
+                response = self.service.request(caller, "GET", url, may_refuse=True)
+                assert response.status == 503, f"{caller} gets {url} before the recovery"
 
     def verify_passes(self) -> None:
         status, output = self.service.verify()
@@ -258,15 +342,12 @@ class Checks:
     def log(self) -> None:
         assert not self.service.errors, self.service.errors
 
-    def after_restore(self) -> None:
+    def after_restore(self, undeleted: Photo | None) -> None:
         """Check everything; until a takedown, the cache may keep what only the restore hides."""
-        # Gap: a restore also loses the purge of a reprocessing.
-        owed = {
-            url
-            for url, photo in self.stale().items()
-            if not self.library.is_only_reprocessed(photo)
-        }
+        owed = set(self.stale())
         self.library.restore()
+        if undeleted:
+            undeleted.undelete()
         for photo in self.library.photos:
             self._observe(photo)
             photo.see()
@@ -314,7 +395,7 @@ def _find_fault_in_texts(photo: Photo, caller: str, response: Response) -> str |
         return None if refused else f"it is served: {response.body!r}"
     if caller != BACK_END and REASON.encode() in response.body:
         return "it has the moderator's reason"
-    has_caption = response.status == 200 and response.json().get("caption") == photo.caption
+    has_caption = response.status == 200 and response.json().get("caption") == photo.visible_caption
     if not has_caption and not photo.deleted:
         return f"it lacks the caption: {response.body!r}"
     return None

@@ -6,6 +6,7 @@ values, so that the steps that Hypothesis prints can be pasted into a test.
 
 import sys
 from collections.abc import Callable
+from datetime import datetime, timedelta
 from functools import wraps
 from itertools import count
 from typing import Any
@@ -33,11 +34,13 @@ from lifecycle.model import (
     SPAM,
     STRICTEST,
     VISITOR,
+    Job,
     Library,
     Photo,
     Upload,
 )
 from lifecycle.outside import Response
+from lifecycle.pictures import File
 from lifecycle.service import ATTEMPTS, Service
 from support.tus import BYTES, VERSION, metadata
 
@@ -48,9 +51,12 @@ presets = st.sampled_from([name for name in PRESETS if name != STRICTEST])
 creators = st.sampled_from(CREATORS)
 good_files = st.sampled_from(("new", "new", "new", "same", "spam", "lookalike"))
 bad_files = st.sampled_from(("truncated", "truncated", "text", "padded"))
+rarely = st.sampled_from((False, False, True))
+ROLES = ("detect", "archive", "reconcile")  # those that can be paused
 
 has_photos = precondition(lambda self: self.library.living)
 has_uploads = precondition(lambda self: self.library.unfinished)
+has_trash = precondition(lambda self: self.library.trash)
 
 _serial = count()
 
@@ -74,6 +80,10 @@ def new_word(kind: str) -> str:
     return f"{kind}{next(_serial)}x"
 
 
+def file_name(word: str) -> str:
+    return f"size-chart-{word}.png"  # resembles the folders of on-demand sizes
+
+
 class PhotoLife(RuleBasedStateMachine):
     """A library with two owners, from its first upload on."""
 
@@ -86,17 +96,27 @@ class PhotoLife(RuleBasedStateMachine):
         self.check = Checks(service, self.library, self.owners)
         self.erasing: set[str] = set()  # the words of unfinished erasures
         self.fixed: set[str] = set()  # the owners whose tokens fix the creator
+        self.job: Job | None = None  # it waits for ``reconcile``
         self.steps, self.finished = 0, False
         self.next_steps: dict[object, int] = {}  # see ``at_most_every``
         for owner in self.owners:
             self.sign_in(owner)
         self.block_spam()
 
-    def pick(self, number: int) -> Photo:
-        """Return a photo that is not deleted; for the highest number, any recent one."""
+    def pick(self, number: int, *, may_run: bool = False) -> Photo:
+        """Return a photo that is not deleted; for the highest number, any recent one.
+
+        Unless the action is for a photo that *may_run*, let the photo's run end first.
+        """
         candidates = self.library.living if number < 5 else self.library.photos[-3:]
         candidates = candidates or self.library.photos
-        return candidates[number % len(candidates)]
+        photo = candidates[number % len(candidates)]
+        if photo.running and not photo.deleted and not may_run:
+            self.resume("detect")
+        return photo
+
+    def pick_trashed(self, number: int) -> Photo:
+        return self.library.trash[number % len(self.library.trash)]
 
     def name_caller(self, caller: str, photo: Photo) -> str:
         if caller == "stranger":
@@ -128,7 +148,7 @@ class PhotoLife(RuleBasedStateMachine):
             expected = {404}
         elif photo.erased and caller in self.owners:
             expected = {202, 404, 410}  # it has no owner once the erasure has finished
-        elif photo.deleted:
+        elif photo.deleted and not (photo.trashed and url.endswith("/restore")):
             expected = {202} if method == "DELETE" else {410}
         else:
             expected = set(outcomes) or {200, 202}
@@ -144,6 +164,7 @@ class PhotoLife(RuleBasedStateMachine):
     @invariant()
     def after_each_step(self) -> None:
         self.steps += 1
+        self.check.originals_exist()
         self.check.webhooks()
         self.check.log()
 
@@ -166,7 +187,7 @@ class PhotoLife(RuleBasedStateMachine):
     def upload(self, owner: int, with_token: bool, preset: str) -> None:
         caller, texts, fields = self.describe_upload(owner, with_token, preset)
         form = aiohttp.FormData(texts)
-        form.add_field("file", fields["file"].data, filename=f"{fields['word']}.png")
+        form.add_field("file", fields["file"].data, filename=file_name(fields["word"]))
         response = self.service.request(caller, "POST", "/upload/", data=form)
         assert response.status == (202 if self.library.has_room(fields["owner"]) else 403), response
         if response.status == 202:
@@ -187,6 +208,7 @@ class PhotoLife(RuleBasedStateMachine):
     def add_photo(self, photo_id: str, fields: dict[str, Any]) -> Photo:
         photo = self.library.add(id=photo_id, **fields)
         self.check.photo(photo)
+        self.check.awaits_detection(photo)
         photo.see()
         return photo
 
@@ -198,6 +220,7 @@ class PhotoLife(RuleBasedStateMachine):
         if self.send(caller, "PATCH", "/photos/{}", photo, edit=EDITS[edit].request):
             photo.change_edit(edit)
         self.check.photo(photo)
+        self.check.awaits_detection(photo)
 
     @has_photos
     @rule(number=photos, caller=callers | st.just(OPERATOR), kind=good_files)
@@ -209,20 +232,24 @@ class PhotoLife(RuleBasedStateMachine):
             files["lookalike"] = LOOKALIKE
         file = files.get(kind) or self.library.new_file()
         outdated = self.check.stored_pictures(photo) if file != photo.file else set()
+        outdated -= {each.data for each in (*photo.former_files, photo.file)}  # see ``settle``
         if not self.send_file(caller, photo, file.data, 202):
             self.check.photo(photo)
             return
         photo.replace(file)
         document = self.check.photo(photo)
+        if photo.running:
+            return
         assert (document["replacement"]["status"], document["focal_point"]) == ("done", None)
         assert not outdated & self.check.stored_pictures(photo), "an old picture remains"
+        self.settle()
         self.check.accounts()
 
     @has_photos
     @rule(number=photos, caller=st.sampled_from(("owner", OPERATOR)), kind=bad_files)
     def replace_in_vain(self, number: int, caller: str, kind: str) -> None:
         """Send a file that is refused, or whose run fails. The model stays as it is."""
-        photo, data = self.pick(number), self.library.new_file().data
+        photo, data = self.pick(number), File(-2).data
         if photo.deleted or photo.owner not in self.owners:
             return
         data, status, result, code = {
@@ -238,7 +265,7 @@ class PhotoLife(RuleBasedStateMachine):
 
     def send_file(self, caller: str, photo: Photo, data: bytes, outcome: int) -> bool:
         form = aiohttp.FormData()
-        form.add_field("file", data, filename=f"{photo.word}.png")
+        form.add_field("file", data, filename=file_name(photo.word))
         caller = self.name_caller(caller, photo)
         return self.send(caller, "PUT", "/photos/{}/original", photo, outcome, form=form)
 
@@ -274,7 +301,8 @@ class PhotoLife(RuleBasedStateMachine):
     @at_most_every(10)
     def erase_with_token(self, number: int) -> None:
         """Erase what the owner supplied. The moderator's records and the archive stay."""
-        photo = self.pick(number)
+        self.resume("reconcile")
+        photo = self.pick(number, may_run=True)
         if photo.owner not in self.owners or photo.erased:
             return
 
@@ -282,24 +310,89 @@ class PhotoLife(RuleBasedStateMachine):
             return REASON in str(self.service.call(BACK_END, "GET", f"/status/{photo.id}"))
 
         had_reason = has_reason()
-        deleted = self.service.call(photo.owner, "DELETE", f"/photos/{photo.id}?erase=true")
         self.expect_deletions([photo])
-        photo.delete()
+        deleted = self.service.call(photo.owner, "DELETE", f"/photos/{photo.id}?erase=true")
+        photo.erase(by_owner=True)
         self.follow_erasure(deleted["job"], [])
         self.check.photo(photo)
         self.check.blocklist()
         assert has_reason() == had_reason, "the owner has erased the moderator's reason"
 
+    # The trash
+
     @has_photos
     @rule(number=photos, caller=callers)
-    @at_most_every(5)
+    @at_most_every(3)
     def delete(self, number: int, caller: str) -> None:
-        photo = self.pick(number)
-        if self.send(self.name_caller(caller, photo), "DELETE", "/photos/{}", photo):
+        self.send_deletion(self.pick(number, may_run=True), caller)
+
+    @has_trash
+    @rule(number=photos, caller=callers)
+    @at_most_every(10)
+    def delete_again(self, number: int, caller: str) -> None:
+        self.send_deletion(self.pick_trashed(number), caller)
+
+    def send_deletion(self, photo: Photo, caller: str) -> None:
+        caller = self.name_caller(caller, photo)
+        if self.send(caller, "DELETE", "/photos/{}", photo):
             self.expect_deletions([photo])
-            photo.delete()
+            trash, by_owner = self.service.has_trash, caller != BACK_END
+            for oldest in self.library.delete(photo, trash=trash, by_owner=by_owner):
+                oldest.trashed = False
+                self.check.photo(oldest)
+                self.service.expire_trash(oldest.id)  # a backup may keep it until its date
         self.check.photo(photo)
         self.check.accounts()
+        self.settle()
+
+    @has_trash
+    @rule(number=photos, caller=callers)
+    def undelete(self, number: int, caller: str) -> None:
+        self.send_undeletion(self.pick_trashed(number), caller)
+
+    @has_photos
+    @rule(number=photos, caller=callers)
+    @at_most_every(10)
+    def undelete_any(self, number: int, caller: str) -> None:
+        """Restore a photo that may not be in the trash."""
+        self.send_undeletion(self.library.photos[number % len(self.library.photos)], caller)
+
+    def send_undeletion(self, photo: Photo, caller: str) -> None:
+        caller, revision = self.name_caller(caller, photo), photo.revision
+        outcome = 202
+        if photo.trashed and caller != BACK_END and not photo.owner_may_restore:
+            outcome = 410
+        elif photo.trashed and not self.has_room_for(photo):
+            outcome = 403
+        restores = self.send(caller, "POST", "/photos/{}/restore", photo, outcome) and photo.trashed
+        if restores:
+            self.check.expect_event(photo, "photo.restored")
+            photo.undelete()
+        was_running = photo.running
+        self.check.photo(photo)
+        self.check.accounts()
+        assert restores or was_running or photo.revision == revision, f"{photo} has changed"
+
+    def has_room_for(self, photo: Photo) -> bool:
+        return photo.owner is None or self.library.has_room(photo.owner)
+
+    @has_trash
+    @rule(number=photos)
+    @at_most_every(8)
+    def expire(self, number: int) -> None:
+        self.end_time_in_trash(self.pick_trashed(number))
+
+    def end_time_in_trash(self, photo: Photo) -> None:
+        self.service.expire_trash(photo.id)
+        photo.trashed = False
+        self.send_undeletion(photo, BACK_END)
+        self.settle()
+
+    @rule()
+    @at_most_every(25)
+    def switch_trash(self) -> None:
+        """Turn the trash off or on. Photos that are in the trash stay there."""
+        self.service.set_trash(on=not self.service.has_trash)
 
     # Resumable uploads
 
@@ -310,7 +403,7 @@ class PhotoLife(RuleBasedStateMachine):
         caller, form, fields = self.describe_upload(owner, with_token, preset)
         data = fields["file"].data
         headers = VERSION | BYTES | {"Upload-Length": str(len(data))}
-        headers["Upload-Metadata"] = metadata(filename=f"{fields['word']}.png", **form)
+        headers["Upload-Metadata"] = metadata(filename=file_name(fields["word"]), **form)
         response = self.service.request(caller, "POST", "/tus/", headers=headers, data=data[:size])
         assert response.status == (201 if self.library.has_room(form["owner"]) else 403), response
         if response.status == 201:
@@ -366,6 +459,7 @@ class PhotoLife(RuleBasedStateMachine):
     @rule()
     @at_most_every(15)
     def abandon_uploads(self) -> None:
+        self.resume("reconcile")
         self.service.expire_uploads()
         for upload in self.library.uploads:
             upload.ended = True
@@ -406,6 +500,7 @@ class PhotoLife(RuleBasedStateMachine):
     def reject(self, number: int, blocklist: bool) -> None:
         """Reject the revision that the moderator saw last. Only the blocklist needs its file."""
         photo, label = self.pick(number), "spam" if blocklist else None
+        # See test_an_owner_cannot_prevent_a_rejection_by_replacing.
         outcome = 412 if blocklist and not photo.seen_file else 200
         if self.judge(photo, "reject", outcome, revision=photo.seen, known=label):
             photo.reject(blocklist=blocklist)
@@ -443,22 +538,24 @@ class PhotoLife(RuleBasedStateMachine):
     @rule(number=photos)
     @at_most_every(10)
     def erase_photo(self, number: int) -> None:
-        photo = self.pick(number)
-        deleted = self.service.call(OPERATOR, "DELETE", f"/photos/{photo.id}?erase=true")
+        self.resume("archive", "reconcile")
+        photo = self.pick(number, may_run=True)
         self.expect_deletions([photo])
-        photo.delete(erase=True)
+        deleted = self.service.call(OPERATOR, "DELETE", f"/photos/{photo.id}?erase=true")
+        photo.erase()
         self.follow_erasure(deleted["job"], [photo])
 
     @rule(owner=owners, returns=st.booleans())
     @at_most_every(15)
     def erase_owner(self, owner: int, returns: bool) -> None:
         """Erase an owner. The next user has a new id, unless the owner *returns*."""
+        self.resume("archive", "reconcile")
         name, keys = self.owners[owner], self.service.keys
+        self.expect_deletions(self.library.owned_by(name))
         job = self.service.call(OPERATOR, "DELETE", f"/owners/{name}")
         self.check.revoked.append(revoked := new_word(f"{name}-revoked"))
         keys[revoked] = keys.pop(name)
         self.check.tokens()
-        self.expect_deletions(self.library.owned_by(name))
         erased = self.library.erase_owner(name, returns=returns)
         uploads = [upload for upload in self.library.uploads if upload.owner == name]
         self.erasing |= {upload.fields["word"] for upload in uploads if not upload.photo}
@@ -471,10 +568,9 @@ class PhotoLife(RuleBasedStateMachine):
             self.check.upload(upload)
 
     def expect_deletions(self, deleted: list[Photo]) -> None:
-        # Gap: a restore repeats event ids, so a later event can be dropped as a duplicate.
-        self.check.unreported |= {
-            photo.id for photo in deleted if not photo.deleted and not photo.restored
-        }
+        for photo in deleted:
+            if not photo.deleted:
+                self.check.expect_event(photo, "photo.deleted")
 
     def follow_erasure(self, job_id: str, erased: list[Photo]) -> None:
         def waits_only_for_cache() -> dict[str, Any]:
@@ -500,7 +596,11 @@ class PhotoLife(RuleBasedStateMachine):
     def finish_erasures(self) -> None:
         if self.cache.down:
             return
-        self.service.eventually(self.check.jobs_have_succeeded)
+        if self.erasing:
+            self.resume("archive", "reconcile")
+        if "reconcile" in self.service.paused:
+            return
+        self.service.eventually(self.check.erasures_have_succeeded)
         while self.erasing:
             self.check.erased_at.setdefault(self.erasing.pop(), self.receiver.now())
         # The archive may be copying a photo during its erasure, and removes that copy afterwards.
@@ -510,26 +610,145 @@ class PhotoLife(RuleBasedStateMachine):
     @rule(delete=st.booleans())
     @at_most_every(12)
     def back_up(self, delete: bool) -> None:
+        self.end_runs()
         self.service.back_up(delete=delete)
         self.library.back_up()
 
+    def end_runs(self) -> None:
+        """End the job and all runs, because the model has only their outcomes."""
+        self.resume("detect", "reconcile")
+        for photo in self.library.trash:
+            if photo.running:
+                self.end_time_in_trash(photo)
+
     @precondition(lambda self: self.library.backup is not None)
-    @rule()
+    @rule(starts_early=rarely, skips_deletion=rarely)
     @at_most_every(8)
-    def restore(self) -> None:
+    def restore(self, starts_early: bool = False, skips_deletion: bool = False) -> None:
+        """Restore the backup. The operator may start the roles before running ``recover``."""
+        self.end_runs()
+        lacks_takedown = self.library.backup_lacks_takedown()
+        skipped = self.pick_trashed(0) if skips_deletion and self.library.trash else None
+        options = {"skip_deletions": self.period_of_deletion(skipped)} if skipped else {}
         with self.service.stopped():
             self.service.restore()
-            missed = self.library.backup_lacks_takedown() and self.service.verify()[0] == 0
-            status, output = self.service.recover(STRICTEST)
+            missed = lacks_takedown and self.service.verify()[0] == 0
+            if starts_early and lacks_takedown:
+                with self.service.started_too_early():
+                    self.check.serves_nothing()
+            status, output = self.service.recover(STRICTEST, **options)
             assert status == 0, output
         self.check.tokens()
         self.check.unreported.clear()  # the backup lacks later dead letters
         for owner in self.owners:  # later tokens and quotas are lost
             self.sign_in(owner)
-        self.check.after_restore()
+        self.check.after_restore(skipped)
         self.finish_erasures()
         assert not missed, "verify has not reported the missing takedowns"
         self.check.verify_passes()
+
+    def period_of_deletion(self, photo: Photo) -> tuple[datetime, datetime]:
+        document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
+        deleted_at = datetime.fromisoformat(document["finished_at"])
+        return deleted_at, deleted_at + timedelta(milliseconds=1)
+
+    # Jobs
+
+    @precondition(lambda self: self.library.living and not self.job)
+    @rule(number=photos, preset=presets)
+    @at_most_every(4)
+    def reprocess_by_job(self, number: int, preset: str) -> None:
+        """Start a job. If the photo is in a run, ``reconcile`` pauses while it waits for that."""
+        photo = self.pick(number % 5, may_run=True)
+        if not photo.running:
+            self.resume("detect")
+        job = self.create_job("reprocess", photo, preset)
+        if photo.running and "reconcile" not in self.service.paused:
+
+            def has_begun() -> None:
+                assert self.service.job_has_begun(job.id)
+
+            self.service.eventually(has_begun)
+            self.service.pause("reconcile")
+        self.follow_job()
+
+    @precondition(lambda self: self.library.living and not self.job)
+    @rule(number=photos)
+    @at_most_every(10)
+    def delete_by_job(self, number: int) -> None:
+        self.create_job("delete", self.pick(number % 5, may_run=True))
+        self.follow_job()
+
+    @precondition(lambda self: self.library.trash and not self.job)
+    @rule(number=photos)
+    @at_most_every(5)
+    def undelete_by_job(self, number: int) -> None:
+        self.create_job("restore", self.pick_trashed(number))
+        self.follow_job()
+
+    def create_job(self, action: str, photo: Photo, preset: str = "") -> Job:
+        wanted = {"action": action, "photos": {"ids": [photo.id]}}
+        if preset:
+            wanted["to"] = preset
+        created = self.service.call(OPERATOR, "POST", "/jobs", json=wanted)
+        self.job = Job(created["id"], action, photo, preset, self.service.has_trash)
+        return self.job
+
+    def follow_job(self) -> None:
+        """Unless ``reconcile`` is paused, wait for the job, and check its count and its photo."""
+        if self.job is None or "reconcile" in self.service.paused:
+            return
+        job, self.job = self.job, None
+        was_deleted = job.photo.deleted
+        result = self.library.run_job(job)
+        if job.photo.deleted != was_deleted:
+            self.check.expect_event(job.photo, "photo.restored" if was_deleted else "photo.deleted")
+
+        def has_ended() -> dict[str, Any]:
+            document = self.service.call(OPERATOR, "GET", f"/jobs/{job.id}")
+            assert document["finished_at"], document
+            return document
+
+        document = self.service.eventually(has_ended)
+        assert document[result] == document["total"] == 1, f"not {result}: {document}; {job}"
+        self.check.photo(job.photo)
+        self.check.accounts()
+
+    # Roles
+
+    @precondition(lambda self: len(self.service.paused) < len(ROLES))
+    @rule(number=photos)
+    @at_most_every(3)
+    def pause_role(self, number: int) -> None:
+        running = [role for role in ROLES if role not in self.service.paused]
+        self.service.pause(running[number % len(running)])
+
+    @precondition(lambda self: self.service.paused)
+    @rule(number=photos)
+    @at_most_every(6)
+    def resume_role(self, number: int) -> None:
+        paused = sorted(self.service.paused)
+        self.resume(paused[number % len(paused)])
+
+    def resume(self, *roles: str) -> None:
+        """Let those of *roles* continue that are paused, and check what they have caught up on."""
+        if "reconcile" in roles and self.job and self.job.action == "reprocess":
+            roles = ("detect", *roles)
+        for role in [role for role in ROLES if role in roles and role in self.service.paused]:
+            self.service.resume(role)
+            if role == "detect":
+                for photo in self.library.living:
+                    if photo.running:
+                        self.check.photo(photo)
+            self.follow_job()
+            self.settle()
+
+    def settle(self) -> None:
+        """Wait until the running roles have removed and archived what they should."""
+        if "reconcile" not in self.service.paused:
+            self.service.eventually(self.check.stored_data)
+            if "archive" not in self.service.paused:
+                self.service.eventually(self.check.archive_is_complete)
 
     # The visitor
 
@@ -568,7 +787,8 @@ class PhotoLife(RuleBasedStateMachine):
     @rule()
     @at_most_every(10)
     def receiver_goes_down(self) -> None:
-        self.replay_until(self.check.deletions_are_reported)
+        self.resume("reconcile")  # it records the dead letters
+        self.replay_until(self.check.events_are_reported)
         self.receiver.hang()
 
     @precondition(lambda self: self.receiver.down)
@@ -576,14 +796,15 @@ class PhotoLife(RuleBasedStateMachine):
     def receiver_comes_back(self, after_all_retries: bool) -> None:
         def has_refused_all_attempts() -> None:
             for photo_id in self.check.unreported:
-                assert len(self.receiver.deletions(photo_id)) >= ATTEMPTS, photo_id
+                assert len(self.check.attempts_to_report(photo_id)) >= ATTEMPTS, photo_id
 
+        self.resume("reconcile")
         if after_all_retries:
             self.receiver.fail()
             self.service.eventually(has_refused_all_attempts)
         self.receiver.come_back()
         self.check.webhooks()
-        self.replay_until(self.check.deletions_are_reported)
+        self.replay_until(self.check.events_are_reported)
 
     def replay_until(self, check: Callable[[], None]) -> None:
         """Replay dead letters, as the operator does after an outage, until *check* passes."""
@@ -596,11 +817,13 @@ class PhotoLife(RuleBasedStateMachine):
 
     def finish(self) -> None:
         """End all outages, and check everything once more."""
+        self.resume(*ROLES)
         if self.cache.down:
             self.cache_comes_back(after_all_retries=False)
         self.receiver_comes_back(after_all_retries=False)
         self.check.everything()
-        self.service.eventually(self.check.stored_data)
+        self.check.originals_exist()
+        self.settle()
         # Otherwise RabbitMQ would keep these messages during all later examples.
         for group in self.service.call(OPERATOR, "GET", "/dead")["groups"]:
             selected = {"fingerprint": group["fingerprint"]}
@@ -609,5 +832,6 @@ class PhotoLife(RuleBasedStateMachine):
 
     def teardown(self) -> None:
         if not isinstance(sys.exception(), Exception):  # Hypothesis calls this after failures too
+            self.resume(*ROLES)
             self.service.eventually(self.check.verify_passes)
             self.finish()

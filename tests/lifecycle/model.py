@@ -2,8 +2,8 @@
 
 This module imports nothing from the product, so that it cannot share the product's mistakes. Where
 the manual allows several results, ``Photo.allow`` lists them, and ``Photo.observe`` continues with
-the one that the service has chosen. A comment that begins with "Gap" marks a known weakness of the
-product that the model tolerates: tighten the model there when you remove the weakness.
+the one that the service has chosen. The model excuses no fault. A promise that the product does
+not keep yet is a test in test_known_faults.py, which a comment here names if it affects a rule.
 """
 
 from copy import deepcopy
@@ -15,7 +15,7 @@ from lifecycle.pictures import SIDE, File
 VISITOR, BACK_END, MODERATOR, OPERATOR = "visitor", "back-end", "moderator", "operator"
 """Every other caller is the id of an owner, who uses a token."""
 
-ORIGINAL, CLEAN, WATERMARKED, SIZE = "original", "clean", "clean-watermarked", "w16"
+ORIGINAL, CLEAN, WATERMARKED, SIZE = "original", "size-l", "size-l-watermarked", "w16"
 CROP = f"w{SIDE}-16x9.png"  # no picture is wider, so this is the largest crop of that ratio
 MAX_PHOTOS, MAX_BYTES = 3, 100_000  # the quota of each owner; only a padded file exceeds the bytes
 SPAM = File(-1)  # the moderator has imported its hash into the blocklist
@@ -34,6 +34,10 @@ class Preset(NamedTuple):
     watermarked: bool = False  # and the pictures without a watermark are withheld
     credited: bool = False  # the watermark shows the creator
     reads_text: bool = False
+
+    @property
+    def access(self) -> tuple[bool, bool]:
+        return self.signed, self.watermarked
 
 
 STRICTEST = "strictest"
@@ -80,8 +84,14 @@ class Photo:
     verdict: str | None = None
     blocklisted: frozenset[File] = frozenset()  # the files that its rejections have added
     former_files: tuple[File, ...] = ()  # one for each replacement
+    owed_to_archive: frozenset[File] = frozenset()  # the former files that were not held
     deleted: bool = False
+    trashed: bool = False  # it is deleted, and can be restored
+    owner_may_restore: bool = False
     erased: bool = False
+    running: bool = False  # its run waits for detection; the other fields describe its outcome
+    takedowns: int = 0
+    presets: frozenset[str] = frozenset()  # those that it has had since its latest takedown
     moderated: bool = False  # it was held or judged at some time
     released_whole: bool = False  # it was released at some time without a crop
     former_owners: frozenset[str | None] = frozenset()  # its earlier events name them
@@ -99,6 +109,10 @@ class Photo:
         """Let each of these fields have any of several values, until it is observed."""
         self.allowed |= values
 
+    def possible(self, name: str) -> set[Any]:
+        """Return the values that a field may have. The trash hides them from ``observe``."""
+        return set(self.allowed.get(name, {getattr(self, name)}))
+
     def observe(self, **values: Any) -> None:
         """Compare the fields with what the service reports."""
         for name, value in values.items():
@@ -107,6 +121,8 @@ class Photo:
             setattr(self, name, value)
         if "verdict" not in values:
             return
+        alike = {name for name in self.presets if PRESETS[name].access == self.rules.access}
+        self.presets = frozenset({self.preset, *alike})
         self.gated |= self.rules.detected is not None
         self.moderated |= self.verdict not in (None, "passed")
         self.released_whole |= self.verdict in (None, "passed") or (
@@ -126,9 +142,18 @@ class Photo:
         return (CLEAN, WATERMARKED) if self.rules.watermarked else (CLEAN,)
 
     @property
-    def takedowns(self) -> tuple[object, ...]:
-        """A value that changes when the photo is deleted, rejected, edited or replaced."""
-        return self.deleted, self.verdict == "rejected", self.edit, self.former_files
+    def gone(self) -> bool:
+        """Whether it is deleted for good."""
+        return self.deleted and not self.trashed
+
+    @property
+    def kept_files(self) -> frozenset[File]:
+        """The originals that the storage or the archive must have."""
+        return frozenset() if self.gone else self.owed_to_archive | {self.file}
+
+    @property
+    def visible_caption(self) -> str | None:
+        return None if self.deleted else self.caption
 
     @property
     def appearance(self) -> tuple[object, ...]:
@@ -175,7 +200,7 @@ class Photo:
 
     @property
     def may_approve_blindly(self) -> bool | None:
-        """Whether an approval without a revision succeeds; None if a restore has left it open.
+        """Whether an approval without a revision succeeds; None if both results are possible.
 
         It does not if the held photo got a picture that shows something new since its approval.
         """
@@ -185,14 +210,21 @@ class Photo:
 
     # Actions
 
+    def _take_down(self) -> None:
+        """Note a change that no restore of the database may undo, nor the preset that it had."""
+        self.takedowns += 1
+        self.presets = frozenset(self.possible("preset"))
+
     def run(self) -> None:
         """Make the pictures again. No approval covers a new text in the watermark."""
         self.embedded = self.creator
+        self.running = self.rules.detected is not None
         before, self.drawn = self.drawn, self.creator if self.rules.credited else None
         if self.drawn not in (None, before):
             self._swap()
             if self.verdict == "approved":
                 self.verdict = "review"
+                self._take_down()
         if self.rules.detected is None and self.verdict in RELEASED:
             self.allow(verdict={self.verdict, None})  # without a gate, a run may drop the verdict
         self._check_blocklist()
@@ -211,6 +243,8 @@ class Photo:
     def _swap(self) -> None:
         if self.verdict not in RELEASED:
             self.swapped = True
+        elif self.swapped is False:
+            self.swapped = None  # see test_a_blind_approval_does_not_release_an_unseen_file
 
     def change_edit(self, edit: str) -> None:
         if edit == self.edit:
@@ -223,11 +257,14 @@ class Photo:
     def replace(self, file: File) -> None:
         self._swap()
         self.former_files += (self.file,)
+        if self.verdict in RELEASED:
+            self.owed_to_archive |= {self.file}
         self.file, self.edit = file, "none"
         self.released_whole = self.seen_file = False
         self._judge_again()
 
     def _judge_again(self) -> None:
+        self._take_down()
         self.exempt = False
         if self.verdict == "approved":
             self.verdict = "review"
@@ -236,7 +273,10 @@ class Photo:
         self.run()
 
     def reprocess(self, preset: str) -> None:
-        self.preset = preset
+        before, self.preset = self.rules, preset
+        begins_to_hold = self.verdict in (None, "passed") and self.rules.detected == "review"
+        if begins_to_hold or before.access != self.rules.access:
+            self._take_down()
         self.reprocessings += 1
         if self.verdict not in (None, "passed"):
             self.run()
@@ -260,6 +300,8 @@ class Photo:
         self.blocklisted -= {self.file}
 
     def reject(self, *, blocklist: bool) -> None:
+        if self.verdict != "rejected":
+            self._take_down()
         self.verdict = "rejected"
         if blocklist:
             self.blocklisted |= {self.file}
@@ -276,40 +318,63 @@ class Photo:
         if self.file == SPAM:
             self.allow(verdict={"blocked"})
 
-    def delete(self, *, erase: bool = False) -> None:
-        self.deleted, self.caption = True, None
-        self.erased |= erase
+    def delete(self, *, trash: bool, by_owner: bool = False) -> None:
+        """Delete the photo. Repeating that with a key ends the owner's right to restore it."""
+        if not self.deleted:
+            self.takedowns += 1
+            self.deleted, self.trashed, self.owner_may_restore = True, trash, by_owner
+        self.owner_may_restore &= by_owner
+
+    def erase(self, *, by_owner: bool = False) -> None:
+        self.delete(trash=False)
+        self.trashed = False
+        self.erased |= not by_owner
+
+    def undelete(self) -> None:
+        """Take the photo out of the trash. Only the blocklist may change its verdict."""
+        self._take_down()
+        self.deleted = self.trashed = False
+        verdicts = self.possible("verdict")
+        undecided = verdicts - {"approved", "rejected"}
+        if self.file == SPAM and undecided:
+            self.allow(verdict=verdicts - {None, "passed"} | {"blocked"})
+        if self.file == LOOKALIKE and undecided:
+            self.allow(verdict=verdicts | {"review"})
+        if self.running and not self.swapped:  # the run starts again, and may draw its watermark
+            self.swapped = None
 
     def restore(self, saved: "Photo | None", erased_since: set[str]) -> None:
         """Keep every takedown. Other changes since the backup, which has *saved*, may be lost."""
         self.restored, self.swapped = True, None
         if saved == self or self.erased:
             return
+
+        def then_or_now(name: str) -> set[Any]:
+            return self.possible(name) | (saved.possible(name) if saved else {None})
+
         self.former_owners |= {self.owner}
         saved_owner = saved.owner if saved and saved.owner not in erased_since else None
         self.allow(owner={saved_owner, self.owner})
-        if self.deleted:
+        if self.gone:
             return
+        if self.trashed:
+            self.allow(owner_may_restore={True, False})
         self.embedded = UNKNOWN
-        creators = {saved and saved.creator, self.creator}
-        self.allow(creator=creators, drawn={None, saved and saved.drawn, *creators})
+        creators = then_or_now("creator")
+        self.allow(creator=creators, drawn={None, *then_or_now("drawn"), *creators})
+        self.allow(caption=then_or_now("caption") if saved else {None})
+        self.allow(preset=self.possible("preset") | self.presets)
         if saved is None:  # ``recover`` creates a document from the files
-            self.caption, self.preset = None, STRICTEST
             self.reprocessings += 1
-            if self.verdict != "rejected":
-                self.allow(verdict={*self._held_as, self.verdict} - {None, "passed"})
-            return
-        self.allow(caption={saved.caption, self.caption}, preset={saved.preset, self.preset})
-        if self.verdict == "rejected":
-            return
-        verdicts = self._held_as if self.moderated else set()
-        # Gap: a restore loses a stricter preset, and with it the verdict of that preset's gate.
-        if self.verdict in RELEASED or saved.reprocessings != self.reprocessings:
-            verdicts |= RELEASED
-        # Gap: it loses approvals and undone rejections, and with them the review that followed.
-        if saved.verdict in (None, "passed"):
-            verdicts.add(saved.verdict)
-        self.allow(verdict=verdicts)
+            if not self.takedowns - self.deleted:
+                self.allowed["preset"].add(STRICTEST)
+        if self.verdict != "rejected":
+            self.allow(verdict=self._verdicts_after_restore(is_new=saved is None))
+
+    def _verdicts_after_restore(self, *, is_new: bool) -> set[str | None]:
+        """A held photo stays held. A released one may be held if its approval is lost."""
+        verdicts = self._held_as if self.moderated or is_new else set()
+        return verdicts | RELEASED if self.possible("verdict") & RELEASED else verdicts
 
     @property
     def _held_as(self) -> set[str | None]:
@@ -353,6 +418,16 @@ class Upload:
         self.offset = saved.offset if saved else 0
 
 
+class Job(NamedTuple):
+    """A job for one photo. *preset* is the target of a reprocessing."""
+
+    id: str
+    action: str
+    photo: Photo
+    preset: str
+    has_trash: bool  # when it was created
+
+
 @dataclass
 class Library:
     """All photos and resumable uploads, and what the latest backup has of them."""
@@ -360,6 +435,7 @@ class Library:
     photos: list[Photo] = field(default_factory=list)
     uploads: list[Upload] = field(default_factory=list)
     files: int = 0
+    deletions: list[Photo] = field(default_factory=list)  # by their latest deletion, oldest first
     erased_owners: set[str] = field(default_factory=set)
     erased_since_backup: set[str] = field(default_factory=set)  # also the owners who returned
     backup: dict[str, Photo] | None = None
@@ -376,6 +452,37 @@ class Library:
     @property
     def living(self) -> list[Photo]:
         return [photo for photo in self.photos if not photo.deleted]
+
+    @property
+    def trash(self) -> list[Photo]:
+        return [photo for photo in self.deletions if photo.trashed]
+
+    def delete(self, photo: Photo, *, trash: bool, by_owner: bool) -> list[Photo]:
+        """Delete *photo*, and return the photos for which its owner's trash has no more room."""
+        if not photo.deleted:
+            self.deletions = [*(each for each in self.deletions if each is not photo), photo]
+        photo.delete(trash=trash, by_owner=by_owner)
+        if not (by_owner and photo.trashed):
+            return []
+        own = [each for each in self.trash if each.owner == photo.owner and each.owner_may_restore]
+        return own[:-MAX_PHOTOS]
+
+    def run_job(self, job: Job) -> str:
+        """Apply *job* to its photo as it is now, and return how the job counts the photo."""
+        photo = job.photo
+        if job.action == "reprocess":
+            if photo.deleted:
+                return "skipped"
+            photo.reprocess(job.preset)
+        elif job.action == "delete":
+            if photo.trashed:  # the manual does not say whether a job ends the owner's right
+                photo.allow(owner_may_restore={photo.owner_may_restore, False})
+            self.delete(photo, trash=job.has_trash, by_owner=False)
+        elif photo.deleted:
+            if photo.gone or (photo.owner and not self.has_room(photo.owner)):
+                return "failed"
+            photo.undelete()
+        return "done"
 
     def owned_by(self, owner: str) -> list[Photo]:
         return [photo for photo in self.living if photo.owner == owner]
@@ -403,7 +510,7 @@ class Library:
         """Erase the photos of *owner*, also the deleted ones, and return them."""
         photos = [photo for photo in self.photos if photo.owner == owner and not photo.erased]
         for photo in photos:
-            photo.delete(erase=True)
+            photo.erase()
         for upload in self.uploads:
             upload.erased |= upload.owner == owner
         self.erased_since_backup.add(owner)
@@ -432,21 +539,12 @@ class Library:
         for upload in self.uploads:
             upload.restore(self.saved_uploads.get(upload.url))
 
-    def is_only_reprocessed(self, photo: Photo) -> bool:
-        """Return whether *photo* was reprocessed since the backup, and not taken down."""
-        assert self.backup is not None
-        saved = self.backup.get(photo.id, photo)
-        return saved.reprocessings != photo.reprocessings and saved.takedowns == photo.takedowns
-
     def backup_lacks_takedown(self) -> bool:
         """Return whether the backup has a photo in a state that was taken down since."""
         assert self.backup is not None
         return any(
             (photo.erased and not saved.erased)
-            or (photo.deleted and not saved.deleted)
-            or (not photo.deleted and photo.verdict == "rejected" != saved.verdict)
-            or (not photo.deleted and photo.cropped and photo.edit != saved.edit)
-            or (not photo.deleted and photo.former_files != saved.former_files)
+            or (photo.takedowns != saved.takedowns and not (photo.gone and saved.deleted))
             for photo in self.photos
             if (saved := self.backup.get(photo.id))
         )

@@ -90,18 +90,17 @@ class Receiver:
         self.down = False
         self._responding.set()
 
-    def deletions(self, photo_id: str) -> list[Attempt]:
+    def attempts_for(self, photo_id: str, event_type: str) -> list[Attempt]:
         return [
             attempt
             for attempt in self.attempts
-            if (attempt.event["type"], attempt.event["photo_id"]) == ("photo.deleted", photo_id)
+            if (attempt.event["type"], attempt.event["photo_id"]) == (event_type, photo_id)
         ]
 
     async def receive(self, request: web.Request) -> web.Response:
         text = await request.text()
         event = json.loads(text)
-        # A restore repeats revisions, so an id may stand for several events.
-        key = f"{event['event_id']} {event['at']}"
+        key = event["event_id"]
         sent_after = self._responded_at.get(key, 0)
         attempt = Attempt(event=event, text=text, sent_after=sent_after, accepted=not self.down)
         self.attempts.append(attempt)

@@ -7,7 +7,7 @@ from hashlib import sha256
 from itertools import permutations
 from typing import NamedTuple
 
-from PIL import Image, ImageChops, ImageDraw
+from PIL import ExifTags, Image, ImageChops, ImageDraw
 
 SIDE = 64
 BLOCK = 8
@@ -33,6 +33,11 @@ class File(NamedTuple):
         return self.seed > 0 and self.seed % 2 == 1
 
     @property
+    def is_jpeg(self) -> bool:
+        """Whether it is a JPEG that is larger than its rendition, so that sizes are made from it."""
+        return self.seed > 0 and self.seed % 4 == 0
+
+    @property
     def data(self) -> bytes:
         return _make_picture(self.seed, self.layout)
 
@@ -43,7 +48,7 @@ class File(NamedTuple):
 
 @lru_cache
 def _make_picture(seed: int, layout: str) -> bytes:
-    """Return a PNG. Its blocks vary in brightness, so that it has a perceptual hash of its own."""
+    """Return a file. Its blocks vary in brightness, so that it has a perceptual hash of its own."""
     picture, shades = Image.new("RGB", (SIDE, SIDE)), random.Random(seed)  # noqa: S311
     for top in range(0, SIDE, BLOCK):
         for left in range(0, SIDE, BLOCK):
@@ -55,8 +60,14 @@ def _make_picture(seed: int, layout: str) -> bytes:
         ImageDraw.Draw(picture).text((47, 48), SIGN, "white", anchor="mm", font_size=11)
     # Without grain it would count as a graphic, which is padded instead of cropped.
     grain = Image.frombytes("L", picture.size, bytes(shades.choices(range(24), k=SIDE * SIDE)))
-    file = io.BytesIO()
-    ImageChops.add(picture, grain.convert("RGB")).save(file, "PNG")
+    picture, file = ImageChops.add(picture, grain.convert("RGB")), io.BytesIO()
+    if File(seed).is_jpeg:
+        exif = Image.Exif()
+        exif[ExifTags.Base.Make] = "Camera"
+        larger = picture.resize((2 * SIDE, 2 * SIDE), Image.Resampling.NEAREST)
+        larger.save(file, "JPEG", quality=90, subsampling=0, exif=exif)
+    else:
+        picture.save(file, "PNG")
     return file.getvalue()
 
 

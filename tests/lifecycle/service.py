@@ -7,6 +7,7 @@ the state machine are plain functions, and a restart of the roles takes a fracti
 import asyncio
 import hashlib
 import io
+import json
 import logging
 import os
 import pkgutil
@@ -22,6 +23,7 @@ from contextlib import (
     redirect_stdout,
     suppress,
 )
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any, TypeVar
@@ -36,11 +38,13 @@ from PIL import Image
 
 from lifecycle.model import BACK_END, MODERATOR, OPERATOR, VISITOR
 from lifecycle.outside import Cache, Receiver, Response
+from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.roles import run_roles
 from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.tools.verify.run import verify
+from photo_pipeline.worker.consumer import StageConsumer
 from photo_pipeline.worker.on_demand import Sizes
 from support.models import USUAL_NSFW_MODEL
 from support.ocr_model import ocr_model_folder
@@ -56,6 +60,7 @@ FIRST_PAUSE_S, MAX_PAUSE_S = 0.01, 0.2
 MAX_SKIPPED_S = 3.0  # see ``wait_for_next_run``; longer intervals stay as they are
 WORKERS = ("resize", "watermark", "detect")
 OTHER_ROLES = ("api", "notify", "archive", "reconcile")
+TRASH_S = 86_400
 
 CONSTANTS = {
     "api.endpoints.pictures.sizing:_REPEAT_AFTER_S": (0.2,) * 300,
@@ -66,6 +71,7 @@ CONSTANTS = {
     "purging:LEASE_S": 0.1,  # a backup has the lease of a process that has ended since
     "reconcile.outbox:MIN_AGE_S": 0.1,
     "roles.reconcile:EXPIRY_INTERVAL_S": 1.0,  # below MAX_SKIPPED_S
+    "storage.identity.comparison:CHECK_INTERVAL_S": 86_400.0,  # the workers outlast a restore
     "storage.inventory:MIN_AGE": timedelta(0),  # of the files that ``recover`` looks at
     "webhooks.purge:REPEAT_AFTER_S": 0.0,  # a repeated purge could hide that a later one is missing
     "webhooks.receiver:MAX_TIMEOUTS": 10**6,  # so that every attempt reaches the receiver
@@ -85,7 +91,11 @@ class Service:
         self._saved_files = space.storage.with_name("backup")
         self._saved_documents: dict[str, list[Any]] = {}
         self._space, self._run = space, loop.run_until_complete
-        self._roles = AsyncExitStack()
+        self.paused: set[str] = set()
+        self.has_trash = True
+        self._roles = {role: AsyncExitStack() for role in OTHER_ROLES}
+        self._detecting = asyncio.Event()
+        self._detecting.set()
         self._sleeping: set[asyncio.Task[bool]] = set()
 
     @asynccontextmanager
@@ -93,14 +103,15 @@ class Service:
         self.archive.mkdir(parents=True)
         async with AsyncExitStack() as stack:
             outside = await stack.enter_async_context(_serving(self.cache, self.receiver))
-            self._settings = read_settings(self._environment(outside))
+            self._variables = self._environment(outside)
             mongo = pymongo.MongoClient(self._space.environment["PHOTO_MONGO_URL"])
             self._database = stack.enter_context(mongo).get_default_database()
             self._http = await stack.enter_async_context(aiohttp.ClientSession())
             await stack.enter_async_context(_roles(WORKERS, self._settings))
-            await stack.enter_async_context(self._roles)
+            stack.push_async_callback(self._stop, *OTHER_ROLES)
             stack.callback(self.receiver.come_back)
-            await self._start()
+            stack.callback(self._detecting.set)
+            await self._start(*OTHER_ROLES)
             yield
 
     def _environment(self, outside: str) -> dict[str, str]:
@@ -125,8 +136,62 @@ class Service:
             "PHOTO_WEBHOOK_URLS": f"{outside}/webhook",
         }
 
-    async def _start(self) -> None:
-        self._url = await self._roles.enter_async_context(_roles(OTHER_ROLES, self._settings))
+    @property
+    def _settings(self) -> Settings:
+        trash_s = TRASH_S if self.has_trash else 0
+        return read_settings(self._variables | {"PHOTO_TRASH_S": str(trash_s)})
+
+    # Roles
+
+    async def _start(self, *roles: str) -> None:
+        settings = self._settings
+
+        async def start(role: str) -> None:
+            if url := await self._roles[role].enter_async_context(_roles([role], settings)):
+                self._url = url
+
+        await asyncio.gather(*map(start, roles))
+
+    async def _stop(self, *roles: str) -> None:
+        await asyncio.gather(*(self._roles[role].aclose() for role in roles))
+
+    def pause(self, role: str) -> None:
+        self.paused.add(role)
+        if role == "detect":
+            self._detecting.clear()
+        else:
+            self._run(self._stop(role))
+
+    def resume(self, role: str) -> None:
+        self.paused.remove(role)
+        if role == "detect":
+            self._detecting.set()
+        else:
+            self._run(self._start(role))
+
+    def pausing_detect(self) -> Any:
+        """Return a patch with which a paused ``detect`` acts like a suspended process of its own.
+
+        Stopping the role would do too, but loading its models takes seconds.
+        """
+        real = StageConsumer.__call__
+
+        async def consume(consumer: StageConsumer, delivery: Delivery) -> Settlement:
+            if consumer.name == "detect":
+                await self._detecting.wait()
+            elif "detect" in self.paused:
+                stages = dict(consumer.runner.stages)
+                del stages["detect"]
+                consumer = replace(consumer, runner=replace(consumer.runner, stages=stages))
+            return await real(consumer, delivery)
+
+        return patch.object(StageConsumer, "__call__", consume)
+
+    def set_trash(self, *, on: bool) -> None:
+        if on != self.has_trash:
+            self.has_trash = on
+            self._run(self._stop("api"))
+            self._run(self._start("api"))
 
     # Requests
 
@@ -150,9 +215,10 @@ class Service:
     async def _request(self, caller: str, method: str, url: str, **options: Any) -> Response:
         headers = {} if caller == VISITOR else {"Authorization": f"Bearer {self.keys[caller]}"}
         headers |= options.pop("headers", {})
+        may_refuse = options.pop("may_refuse", False)
         async with self._http.request(method, self._url + url, headers=headers, **options) as sent:
             response = Response(sent.status, sent.headers, await sent.read())
-        assert response.status < 500, f"{caller}: {method} {url}: {response.body!r}"
+        assert may_refuse or response.status < 500, f"{caller}: {method} {url}: {response.body!r}"
         return response
 
     @contextmanager
@@ -227,6 +293,25 @@ class Service:
         """Return the files with the bytes of a resumable upload, which ``stored`` omits."""
         return list(self.storage.glob(f"tmp/*{upload_url.rpartition('/')[2]}*"))
 
+    def originals(self, folder: Path) -> list[tuple[str, bytes]]:
+        """Return the name and content of each original in the storage or the archive."""
+        return list(_read_files(folder, only="original"))
+
+    def job_has_begun(self, job_id: str) -> bool:
+        return bool(self._database.jobs.find_one({"_id": int(job_id)})["active"])
+
+    def expire_trash(self, photo_id: str) -> None:
+        """Let the time in the trash end, wherever it is stored: time passes for a backup too."""
+        past = datetime.now(UTC) - timedelta(seconds=1)
+        in_trash = {"_id": photo_id, "trash.until": {"$gt": past}}
+        self._database.photos.update_one(in_trash, {"$set": {"trash.until": past}})
+        for saved in self._saved_documents.get("photos", ()):
+            if saved["_id"] == photo_id and saved.get("trash"):
+                saved["trash"]["until"] = past
+        for folder in (self.storage, self._saved_files):
+            for record in folder.glob(f"takedowns/*/{photo_id}.*.deleted.json"):
+                record.write_text(json.dumps({"restorable_until": past.isoformat()}))
+
     def expire_uploads(self) -> None:
         """Let a day pass for all resumable uploads, but not for those in the backup."""
         past, database = datetime.now(UTC) - timedelta(seconds=1), self._database
@@ -278,6 +363,9 @@ class Service:
     def reset(self) -> None:
         """Return to an empty library."""
         self.cache.down = False
+        for role in sorted(self.paused):
+            self.resume(role)
+        self.set_trash(on=True)
         names = set(self._database.list_collection_names()) - self._of_installation
         self._load({name: [] for name in names})
         for folder in (self.storage, self.archive, self._saved_files):
@@ -293,13 +381,25 @@ class Service:
     def stopped(self) -> Iterator[None]:
         """Stop all roles but the workers, which are idle between steps, and slow to start."""
         self.receiver.fail()
-        self._run(self._roles.aclose())
+        self._run(self._stop(*OTHER_ROLES))
         try:
             yield
         finally:
             if self.receiver.down:
                 self.receiver.hang()
-            self._run(self._start())
+            self._run(self._start(*set(OTHER_ROLES) - self.paused))
+
+    @contextmanager
+    def started_too_early(self) -> Iterator[None]:
+        """Run the stopped roles during the block, and check that they remove no file."""
+        files = set(dict(_read_files(self.storage)))
+        self._run(self._start(*set(OTHER_ROLES) - self.paused))
+        try:
+            yield
+        finally:
+            self._run(self._stop(*OTHER_ROLES))
+        removed = files - set(dict(_read_files(self.storage)))
+        assert not removed, f"{removed} were removed before the recovery"
 
     # Commands
 
@@ -309,8 +409,8 @@ class Service:
             verify(self._settings, photo_id=None, jobs=1, as_json=False, quick=True)
         )
 
-    def recover(self, preset: str) -> tuple[int, str]:
-        return self._command(recover(self._settings, preset=preset))
+    def recover(self, preset: str, **options: Any) -> tuple[int, str]:
+        return self._command(recover(self._settings, preset=preset, **options))
 
     def _command(self, command: Awaitable[int]) -> tuple[int, str]:
         with redirect_stdout(io.StringIO()) as output, redirect_stderr(output):
@@ -335,6 +435,7 @@ def running_service(space: Space) -> Iterator[Service]:
         stack.enter_context(patch.object(Image, "MAX_IMAGE_PIXELS", Image.MAX_IMAGE_PIXELS))
         runner = stack.enter_context(asyncio.Runner(loop_factory=uvloop.new_event_loop))
         service = Service(space, runner.get_loop())
+        stack.enter_context(service.pausing_detect())
         for module in ("running.periodic", "jobs.runner"):
             waiting = f"photo_pipeline.{module}.wait_for_stop"
             stack.enter_context(patch(waiting, service.wait_for_next_run))
@@ -376,11 +477,11 @@ async def _serving(cache: Cache, receiver: Receiver) -> AsyncIterator[str]:
         await runner.cleanup()
 
 
-def _read_files(folder: Path) -> Iterator[tuple[str, bytes]]:
+def _read_files(folder: Path, only: str = "") -> Iterator[tuple[str, bytes]]:
     for parent, _, names in os.walk(folder):
         for path in (Path(parent, name) for name in names):
             name = path.relative_to(folder).as_posix()
-            if not name.startswith("tmp/"):
+            if only in name and not name.startswith("tmp/"):
                 with suppress(FileNotFoundError):  # the service keeps running
                     yield name, path.read_bytes()
 

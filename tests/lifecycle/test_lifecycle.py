@@ -1,8 +1,10 @@
 """A photo's whole life, in random and in scripted steps.
 
-A Hypothesis state machine finds faults where features meet. It acts in random order, while the
-cache and the webhook receiver fail and recover, and compares the real service with a model after
-each step. To add an action, write a rule in machine.py that sends a request and changes the model.
+A Hypothesis state machine finds faults where features meet. It acts in random order, while
+roles pause and the cache and the webhook receiver fail, and compares the real service with a model
+after each step.
+
+To add an action, write a rule in machine.py that sends a request and changes the model.
 Write the expected behaviour in model.py from the manual, without importing the product's code.
 
 Each seed gives one sequence of steps. To try other seeds:
@@ -22,7 +24,7 @@ from hypothesis.internal.conjecture.providers import HypothesisProvider
 from hypothesis.stateful import run_state_machine_as_test
 
 from lifecycle.machine import PhotoLife
-from lifecycle.model import BACK_END, OPERATOR, VISITOR, WAITING
+from lifecycle.model import BACK_END, MAX_PHOTOS, OPERATOR, VISITOR, WAITING
 from lifecycle.pictures import SIGN
 from lifecycle.service import Service
 from photo_pipeline.storage.blobs import _SIZES, rendition_key
@@ -82,15 +84,6 @@ def test_many_random_lives_keep_the_promises(service, capsys):
     explore(service, capsys, first_seed=first_seed, steps=steps)
 
 
-@pytest.fixture
-def life(service: Service) -> PhotoLife:
-    """Return a machine in which each owner has one public photo: numbers 0 and 1."""
-    life = PhotoLife(service)
-    life.upload(owner=0, with_token=True, preset="public")
-    life.upload(owner=1, with_token=False, preset="public")
-    return life
-
-
 def test_takedowns_survive_a_restore(life):
     life.upload(owner=0, with_token=True, preset="screened")
     life.back_up(delete=True)
@@ -98,6 +91,68 @@ def test_takedowns_survive_a_restore(life):
     life.edit(number=2, caller="owner", edit="left half")
     life.erase_owner(owner=1, returns=False)
     life.restore()
+    life.finish()
+
+
+def test_a_replaced_original_waits_for_the_archive(life):
+    life.service.pause("archive")
+    life.upload(owner=0, with_token=True, preset="public")
+    life.replace(number=2, caller="owner", kind="new")
+    life.check.originals_exist()
+    life.finish()
+
+
+def test_a_job_does_not_count_the_run_of_an_owner(life):
+    life.reprocess(number=0, preset="screened")
+    life.service.pause("detect")
+    life.edit(number=0, caller="owner", edit="rotated")
+    life.reprocess_by_job(number=0, preset="signed")
+    life.edit(number=0, caller="owner", edit="left half")
+    life.resume("reconcile")
+    assert life.pick(0).preset == "signed"
+
+
+@pytest.mark.parametrize("preset", ["signed", "proofs", "moderated"])
+def test_a_stricter_preset_survives_a_restore(life, preset):
+    life.back_up(delete=True)
+    life.reprocess(number=0, preset=preset)
+    life.restore()
+    assert life.pick(0).preset == preset
+
+
+def test_the_trash_keeps_takedowns_across_a_restore(life):
+    life.back_up(delete=True)
+    life.replace(number=0, caller="owner", kind="new")
+    life.edit(number=0, caller="owner", edit="left half")
+    life.reject(number=1, blocklist=False)
+    life.delete(number=0, caller="owner")
+    life.delete_by_job(number=0)
+    life.restore(starts_early=True, skips_deletion=True)
+    life.undelete_by_job(number=0)
+    assert (life.pick(0).edit, life.pick(1).verdict) == ("left half", "rejected")
+    life.finish()
+
+
+def test_an_owners_trash_is_limited_and_expires(life):
+    for _ in range(MAX_PHOTOS):
+        life.upload(owner=0, with_token=True, preset="public")
+        life.delete(number=2, caller="owner")
+    life.delete(number=0, caller="owner")
+    assert [photo.gone for photo in life.library.deletions] == [True, False, False, False]
+    life.expire(number=0)
+    life.delete_again(number=0, caller=BACK_END)
+    life.undelete(number=0, caller="owner")
+    life.undelete(number=1, caller="owner")
+    assert len(life.library.trash) == 1
+
+
+def test_a_restored_photo_continues_its_replacement(life):
+    life.reprocess(number=0, preset="screened")
+    life.service.pause("detect")
+    life.replace(number=0, caller="owner", kind="new")
+    life.delete(number=0, caller="owner")
+    life.resume("detect")
+    life.undelete(number=0, caller="owner")
     life.finish()
 
 
