@@ -3,7 +3,7 @@
 This module imports nothing from the product, so that it cannot share the product's mistakes. Where
 the manual allows several results, ``Photo.allow`` lists them, and ``Photo.observe`` continues with
 the one that the service has chosen. The model excuses no fault. A promise that the product does
-not keep yet is a test in test_known_faults.py, which a comment here names if it affects a rule.
+not keep yet is a test that is expected to fail, which a comment names if it affects a rule.
 """
 
 from copy import deepcopy

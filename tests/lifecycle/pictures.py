@@ -34,7 +34,7 @@ class File(NamedTuple):
 
     @property
     def is_jpeg(self) -> bool:
-        """Whether it is a JPEG that is larger than its rendition, so that sizes are made from it."""
+        """Whether it is a JPEG that is larger than its rendition, and so the source of sizes."""
         return self.seed > 0 and self.seed % 4 == 0
 
     @property

@@ -24,7 +24,7 @@ from hypothesis.internal.conjecture.providers import HypothesisProvider
 from hypothesis.stateful import run_state_machine_as_test
 
 from lifecycle.machine import PhotoLife
-from lifecycle.model import BACK_END, MAX_PHOTOS, OPERATOR, VISITOR, WAITING
+from lifecycle.model import BACK_END, MAX_PHOTOS, MODERATOR, OPERATOR, VISITOR, WAITING
 from lifecycle.pictures import SIGN
 from lifecycle.service import Service
 from photo_pipeline.storage.blobs import _SIZES, rendition_key
@@ -335,3 +335,30 @@ def test_a_pending_crop_does_not_outlive_its_picture(life, service, step, method
     assert (current.status == 200) == (method in ("PATCH", "PUT"))
     assert crops() == ({waited.body, current.body} if current.status == 200 else set())
     assert len(crops()) <= 1
+
+
+known_fault = pytest.mark.xfail(strict=True, raises=AssertionError, reason="a known fault")
+
+
+@known_fault
+def test_a_blind_approval_does_not_release_an_unseen_file(life, service):
+    life.upload(owner=0, with_token=True, preset="screened")
+    life.replace(number=2, caller="owner", kind="lookalike")
+    url = f"/review/{life.pick(2).id}"
+    assert service.request(MODERATOR, "POST", url, json={"verdict": "approve"}).status == 412
+
+
+@known_fault
+def test_an_owner_cannot_prevent_a_rejection_by_replacing(life):
+    photo = life.pick(0)
+    life.replace(number=0, caller="owner", kind="same")
+    life.judge(photo, "reject", 200, revision=photo.seen, known="spam")
+
+
+@known_fault
+def test_an_erasure_removes_the_upload_that_a_restored_database_lacks(life, service):
+    life.back_up(delete=True)
+    life.begin_upload(owner=0, with_token=True, preset="public", size=100)
+    life.restore()
+    life.erase_owner(owner=0, returns=False)
+    assert not service.parts_of(life.library.uploads[0].url)

@@ -116,8 +116,8 @@ async def check_mongodb(settings: StoreSettings) -> Finding:
     text = f"{state.version} at {where}, {kind}; clock skew {abs(skew_s):.1f} s"
     if abs(skew_s) > MAX_SKEW_S:
         direction = "ahead" if skew_s > 0 else "behind"
-        remedy = "synchronize the clocks of this machine and of MongoDB's machines with NTP"
-        return warning(f"{text}: this machine is {direction}", remedy)
+        advice = "synchronize the clocks of this machine and of MongoDB's machines with NTP"
+        return warning(f"{text}: this machine is {direction}", advice)
     return _check_version(state.version, SUPPORTED_MONGODB, text)
 
 
