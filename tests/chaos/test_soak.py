@@ -18,7 +18,7 @@ from support.waiting import until
 
 BROKEN: Final = ROOT / "tests" / "broken"
 QUICK: Final = Path(__file__).with_name("quick_soak")
-WITHIN_S: Final = 240  # a busy machine; at rest it takes a minute
+WITHIN_S: Final = 500  # a busy machine; at rest it takes a minute
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,7 +103,7 @@ async def test_60_photos_survive_killed_workers_and_servers(
 
 async def test_a_pipeline_with_one_broken_line_fails_the_proof(tmp_path: Path) -> None:
     """Both run concurrently, because the soak waits a while before it reports a stuck photo."""
-    # This seed kills both stages and the API while photos come in.
+    # This seed kills the API three times while photos come in.
     options = ("--photos", "30", "--kill", "workers", "--patience", "20", "--seed", "72")
     soaks = await asyncio.gather(
         _soak(tmp_path / "ack", *options, changes=BROKEN / "ack_before_publish"),
@@ -133,7 +133,7 @@ async def test_an_interrupted_soak_leaves_neither_process_nor_file(tmp_path: Pat
         def fleet_runs() -> bool:
             return sum("--role" in line for line in _left_behind(folder)) > 3
 
-        await until(fleet_runs, within_s=60)
+        await until(fleet_runs, within_s=WITHIN_S)
         process.send_signal(signal.SIGINT)
         async with asyncio.timeout(60):
             _, stderr = await process.communicate()

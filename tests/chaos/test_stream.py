@@ -79,7 +79,7 @@ async def test_streams_show_changes_while_the_broker_is_unavailable(
     """Without status hints, a deletion must still show in the streams of the other replica."""
     first, second = await asyncio.gather(fleet.start_api(), fleet.start_api())
     one, other = [await fleet.upload(first, PHOTO) for _ in range(2)]
-    async with fleet.http.ws_connect(f"{second.url}/ws") as all_, asyncio.timeout(60):
+    async with fleet.http.ws_connect(f"{second.url}/ws") as all_, asyncio.timeout(240):
         assert len((await all_.receive_json())["photos"]) == 2
         await servers.rabbitmq.kill()
         await fleet.until_connected(second, connected=False)
@@ -92,12 +92,14 @@ async def test_streams_show_changes_while_the_broker_is_unavailable(
         assert (await polling)["status"] == "deleted"
         assert (await all_.receive_json())["photo_id"] == one
 
+        # A client answers pings only while it reads, and the broker can start slowly.
+        next_change = asyncio.create_task(all_.receive_json())
         await servers.rabbitmq.start()
         await fleet.until_connected(second)
         await fleet.until_connected(first)
         async with fleet.http.delete(f"{first.url}/photos/{other}") as response:
             assert response.status == 202
-        assert (await all_.receive_json())["photo_id"] == other
+        assert (await next_change)["photo_id"] == other
 
 
 def _assert_same(frames: list[dict[str, Any]], document: dict[str, Any]) -> None:

@@ -4,24 +4,17 @@ The soak test must fail with it. Python runs this file at its start if its folde
 Nothing imports it.
 """
 
-import asyncio
 import sys
 
-if "--role" in sys.orig_argv:
+if "--role" in sys.orig_argv and "resize" in sys.orig_argv:
     from photo_pipeline.domain.photo import Photo
     from photo_pipeline.worker.attempt import Attempt
     from photo_pipeline.worker.consumer import StageConsumer
 
     forward = StageConsumer._forward
-    later: set[asyncio.Task[None]] = set()
 
-    async def publish_later(self: StageConsumer, attempt: Attempt, photo: Photo) -> None:
-        async def publish() -> None:
-            await asyncio.sleep(2)  # turns a rare loss into a certain one
-            await forward(self, attempt, photo)
+    async def lose_one_message(_self: StageConsumer, _attempt: Attempt, _photo: Photo) -> None:
+        """Do what a kill between the two steps does. On a busy machine, no kill may hit them."""
+        StageConsumer._forward = forward
 
-        task = asyncio.create_task(publish())
-        later.add(task)
-        task.add_done_callback(later.discard)
-
-    StageConsumer._forward = publish_later
+    StageConsumer._forward = lose_one_message
