@@ -9,22 +9,24 @@ from docs.generate.status_document import links
 
 from photo_pipeline.api.contract.parts import EXAMPLES
 from photo_pipeline.domain.messages import OutcomeEvent
-from photo_pipeline.domain.status import TERMINAL_EVENTS, EventType
+from photo_pipeline.domain.status import EventType
+from photo_pipeline.subscribers import ALL_EVENTS
 
 
 def blocks() -> Iterator[str]:
     """Yield the page."""
     yield "# Events"
     yield prose(
-        "Every change of a photo is an event. Status streams send all of them. Outcomes and the "
-        "decisions of moderators also go to webhooks, to subscribers and to the RabbitMQ exchange "
-        "`processed_images`. Ignore types and fields that you do not know."
+        "Every change of a photo is an event. Status streams send all of them. Outcomes, "
+        "deletions, restores and the decisions of moderators also go to webhooks, to subscribers "
+        "and to the RabbitMQ exchange `processed_images`. Ignore types and fields that you do not "
+        "know."
     )
     yield "## Event types"
     docs = attribute_docs(EventType)
     yield table(
         ("Type", "Meaning", "Webhook"),
-        [(code(t), docs[t.name], "yes" if t in TERMINAL_EVENTS else "no") for t in EventType],
+        [(code(t), docs[t.name], "yes" if t in ALL_EVENTS else "no") for t in EventType],
     )
     yield "## Outcome events"
     yield prose(

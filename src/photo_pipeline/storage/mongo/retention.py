@@ -58,13 +58,12 @@ class MongoRetention:
             return
         own = {"owner": owner, **BY_OWNER}
         totals = {"_id": None, "photos": {"$sum": 1}, "bytes": {"$sum": "$bytes"}}
+        summing: list[Document] = [{"$match": own}, {"$group": totals}]
         while True:
             with client.mongo_errors():
                 # Choose before counting, so that concurrent calls do not each empty another photo.
                 oldest = await self._photos.find_one(own, ["_id"], sort=[(UNTIL, ASCENDING)])
-                sums = await self._photos.aggregate([{"$match": own}, {"$group": totals}]).to_list(
-                    1
-                )
+                sums = await self._photos.aggregate(summing).to_list(1)
             if oldest is None or not sums:
                 return
             too_many = max_photos is not None and sums[0]["photos"] > max_photos
