@@ -598,6 +598,20 @@ class NotModeratedError(PermanentError, http_status=409):
     """
 
 
+class NotAppealableError(PermanentError, http_status=409):
+    """The photo is neither rejected nor blocked, so there is nothing to appeal against.
+
+    Remedy: Read `moderation.verdict`. A photo with the verdict `review` already waits.
+    """
+
+
+class PreservedError(PermanentError, http_status=409):
+    """A moderator has preserved the photo, so its file cannot be replaced.
+
+    Remedy: Upload the new file as another photo.
+    """
+
+
 class StageNotReusableError(PermanentError, http_status=409):
     """The run must start earlier: a stage before it is not done, or has other parameters.
 

@@ -1,7 +1,7 @@
 """Remove the originals of accepted photos, current or former. No other module does.
 
 A deletion or a replacement only stops serving a file. The file is removed afterwards, once neither
-the trash nor the archive needs it.
+the trash nor the archive needs it, and no moderator preserves it.
 """
 
 import structlog
@@ -41,7 +41,7 @@ async def remove_deleted(photo: Photo, photos: Photos, blobs: Blobs) -> str | No
 
 
 async def empty_trash(tombstone: Photo, photos: Photos, blobs: Blobs) -> None:
-    """Remove the texts and files of a photo in the trash, unless it was restored meanwhile."""
+    """Remove the texts and files of a photo in the trash, unless it is restored or preserved."""
     if await photos.retention.begin_emptying(tombstone):  # first, so that no restore can follow
         await _remove_all(tombstone, photos, blobs)
         await photos.retention.end_emptying(tombstone)

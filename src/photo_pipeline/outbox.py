@@ -90,13 +90,18 @@ async def erase(
     return why_kept
 
 
+async def publish_review(photo: Photo, photos: Photos, publisher: Publisher) -> None:
+    """Publish the latest change of *photo*, such as a report or a decision."""
+    await publisher.status(messages.latest_event(photo), trace=photo.trace)
+    await send_verdicts(photo, photos, publisher)
+
+
 async def publish_restore(photo: Photo, photos: Photos, publisher: Publisher) -> None:
     """Publish that *photo* was restored from the trash, and resume its run if it has one."""
     if is_running(photo):
         await begin_run(photo, photos, publisher)
-        return
-    await publisher.status(messages.latest_event(photo), trace=photo.trace)
-    await send_verdicts(photo, photos, publisher)
+    else:
+        await publish_review(photo, photos, publisher)
 
 
 async def erase_dead_letters(
@@ -144,9 +149,8 @@ def is_running(photo: Photo) -> bool:
 
 async def publish_verdicts(photo: Photo, publisher: Publisher) -> None:
     """Publish pending verdicts without clearing the outbox; may raise BrokerUnavailableError."""
-    pending_since = photo.owed_since
-    events = messages.verdict_events(photo, publisher.public_url)
-    pending = [event for event in events if pending_since and event.at >= pending_since]
-    for event in pending:
+    if photo.owed_since is None:
+        return
+    for event in messages.verdict_events(photo, publisher.public_url, since=photo.owed_since):
         await publisher.outcome(event, trace=photo.trace)
         log.info("verdict.published", photo_id=photo.id, event_id=event.event_id)

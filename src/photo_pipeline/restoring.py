@@ -1,5 +1,6 @@
 """Take a photo out of the trash, for a request or for a job."""
 
+from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.removal.takedowns import decision_time
@@ -11,7 +12,7 @@ from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, label_to_hold
 
 
 async def restoring_changes(
-    photo: Photo, *, blobs: Blobs, blocklist: MongoBlocklist, by_owner: bool = False
+    photo: Photo, *, blobs: Blobs, blocklist: MongoBlocklist, actor: Actor
 ) -> list[Change]:
     """Return the changes that restore *photo*; none if it is not deleted.
 
@@ -19,8 +20,9 @@ async def restoring_changes(
     """
     if photo.status is not PhotoStatus.DELETED:
         return []
-    require_restorable(photo, by_owner=by_owner, at=utc_now())
+    require_restorable(photo, by_owner=actor.by_owner, at=utc_now())
     if await blobs.size(photo.original) is None:  # releases up to 0.4.0 remove it
         raise PhotoDeletedError(f"photo {photo.id} was deleted, and its original is gone")
     label = await label_to_hold(undeleted(photo), blocklist)
-    return photo_restored(photo, label, at=decision_time(photo))
+    restoration, *run = photo_restored(photo, label, at=decision_time(photo))
+    return [restoration.made_by(actor), *run]

@@ -8,16 +8,26 @@ from photo_pipeline.client.errors import (
     UnexpectedAnswerError,
     UnreachableError,
 )
-from photo_pipeline.client.responses import Deletion, Job, Owner, Page, Token, Uploaded, UploadUrl
+from photo_pipeline.client.responses import (
+    Decided,
+    Deletion,
+    Job,
+    Owner,
+    Page,
+    Token,
+    Uploaded,
+    UploadUrl,
+)
 from photo_pipeline.client.signatures import sign_url, verify_webhook
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.views.detection import Detection
+from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.domain.views.summary import PhotoSummary
 
 __all__ = [  # noqa: RUF022  # grouped: calls, results, errors
     "Client", "sign_url", "verify_webhook",
-    "Deletion", "Detection", "Job", "OutcomeEvent", "Owner", "Page", "PhotoSummary",
-    "StatusDocument", "Token", "Uploaded", "UploadUrl",
+    "Decided", "Deletion", "Detection", "Job", "OutcomeEvent", "Owner", "Page", "PhotoSummary",
+    "ReviewItem", "StatusDocument", "Token", "Uploaded", "UploadUrl",
     "BusyError", "InvalidWebhookError", "RefusedError", "UnexpectedAnswerError", "UnreachableError",
 ]  # fmt: skip

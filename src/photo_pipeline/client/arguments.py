@@ -11,6 +11,17 @@ Values = str | Sequence[str]
 """One value, or several values of which a photo must match at least one."""
 
 
+class DecisionFields(TypedDict, total=False):
+    """The fields of ``POST /review/{id}`` besides the verdict."""
+
+    by: str
+    reason: str
+    statement: str
+    known: str
+    copies: bool
+    preserve_until: date | str | None
+
+
 class TrashTerms(TypedDict, total=False):
     """The search terms that also match deleted photos. ``from_`` is ``from``."""
 

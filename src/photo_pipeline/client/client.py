@@ -5,14 +5,17 @@ import hashlib
 import os
 from base64 import b64encode
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from datetime import date
 from http import HTTPStatus
 from pathlib import Path
 from typing import Any, Final, Literal, Self, Unpack
 
 import aiohttp
+from yarl import URL
 
 from photo_pipeline.client.arguments import (
     Changes,
+    DecisionFields,
     FixedFields,
     Id,
     OwnerSettings,
@@ -27,6 +30,7 @@ from photo_pipeline.client.arguments import (
 from photo_pipeline.client.errors import UnexpectedAnswerError
 from photo_pipeline.client.files import File, file_part
 from photo_pipeline.client.responses import (
+    Decided,
     Deletion,
     Job,
     Owner,
@@ -39,6 +43,7 @@ from photo_pipeline.client.responses import (
 from photo_pipeline.client.transport import CONNECT_S, RESPONSE_S, Transport, read_object, require
 from photo_pipeline.domain.document import RenditionDocument, StatusDocument
 from photo_pipeline.domain.status import TERMINAL
+from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.domain.views.summary import PhotoSummary
 
 MIN_BYTES_PER_S: Final = 16 * 1024  # a slower upload counts as stuck
@@ -175,7 +180,9 @@ class Client:
 
     async def picture(self, photo_id: Id, name: str) -> bytes:
         """Return a rendition, an on-demand size such as ``w800-16x9.webp``, or the ``original``."""
-        url = self._http.url("photos", photo_id, name)
+        return await self._read(self._http.url("photos", photo_id, name))
+
+    async def _read(self, url: URL) -> bytes:
         async with self._http.request("GET", url, limit_s=None) as response:
             await require(response, HTTPStatus.OK)
             return await response.read()
@@ -227,6 +234,62 @@ class Client:
             photos.setdefault(name, []).append(value)
         body = {"action": "restore", "photos": photos}
         return parse(Job, await self.call("POST", "jobs", body=body))
+
+    async def report(
+        self,
+        photo_id: Id,
+        reason: str | None = None,
+        *,
+        kind: Literal["report", "appeal"] = "report",
+        reference: Id | None = None,
+        hold: bool = False,
+    ) -> StatusDocument:
+        """Put a photo into the review queue. A repeated *reference* changes nothing.
+
+        With *hold*, the photo is not served until a moderator has decided.
+        """
+        reference_text = None if reference is None else id_text(reference)
+        body = _without_none(kind=kind, reason=reason, reference=reference_text, hold=hold)
+        response = await self.call("POST", "photos", photo_id, "reports", body=body)
+        return parse(StatusDocument, response)
+
+    async def review_queue(
+        self, *, cause: Literal["detection", "report", "appeal"] | None = None
+    ) -> AsyncIterator[ReviewItem]:
+        """Yield every photo that waits for a moderator, oldest first."""
+        async for item in self._items("review", _without_none(cause=cause)):
+            yield parse(ReviewItem, item)
+
+    async def decide(
+        self,
+        photo_id: Id,
+        verdict: Literal["approve", "reject", "undecided"],
+        *,
+        revision: int | None = None,
+        **fields: Unpack[DecisionFields],
+    ) -> Decided:
+        """Give a verdict, and close the photo's reports. *revision* is what the moderator saw."""
+        return await self._review(photo_id, {"verdict": verdict, **fields}, revision)
+
+    async def preserve(
+        self, photo_id: Id, until: date | str | None, *, by: str | None = None
+    ) -> StatusDocument:
+        """Keep a photo's original *until* then, even if it is deleted; None ends that."""
+        return await self._review(photo_id, {"preserve_until": until, **_without_none(by=by)}, None)
+
+    async def _review(self, photo_id: Id, body: dict[str, object], revision: int | None) -> Decided:
+        if isinstance(until := body.get("preserve_until"), date):
+            body["preserve_until"] = until.isoformat()
+        headers = None if revision is None else {"If-Match": f'"{revision}"'}
+        url = self._http.url("review", photo_id)
+        async with self._http.request(
+            "POST", url, limit_s=MAX_CALL_S, json=body, headers=headers, allow_redirects=False
+        ) as response:
+            return parse(Decided, await read_object(response, HTTPStatus.OK))
+
+    async def reviewed_picture(self, photo_id: Id, name: str = "original") -> bytes:
+        """Return a picture for a moderator, even if the photo is held, or deleted and preserved."""
+        return await self._read(self._http.url("review", photo_id, name))
 
     async def create_token(
         self,

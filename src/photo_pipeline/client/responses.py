@@ -11,6 +11,7 @@ from typing import Generic, TypeVar
 from pydantic import BaseModel, Field, ValidationError
 
 from photo_pipeline.client.errors import UnexpectedAnswerError
+from photo_pipeline.domain.document import StatusDocument
 
 T = TypeVar("T")
 M = TypeVar("M", bound=BaseModel)
@@ -76,6 +77,16 @@ class Deletion(BaseModel, frozen=True):
     restorable_until: datetime | None = None
 
 
+class Decided(StatusDocument):
+    """A photo after a decision. The ``job`` rejects its copies.
+
+    ``ignored`` lists the fields that had no effect, each with ``field`` and ``reason``.
+    """
+
+    job: str | None = None
+    ignored: tuple[dict[str, str], ...] = ()
+
+
 class Job(BaseModel, frozen=True):
     """A background job; ``done``, ``failed``, ``skipped`` and ``left`` add up to ``total``."""
 
@@ -86,6 +97,7 @@ class Job(BaseModel, frozen=True):
     done: int
     failed: int
     skipped: int
+    preserved: int = 0  # part of `skipped`: an erasure waits for their preservation to end
     left: int
     created_at: datetime
     finished_at: datetime | None

@@ -10,8 +10,9 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import Enum, auto
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, Self
 
+from photo_pipeline.domain.actor import NOBODY, Actor
 from photo_pipeline.domain.facts.detect import TEXT
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.moderation import (
@@ -21,6 +22,7 @@ from photo_pipeline.domain.moderation import (
     Moderation,
     Verdict,
     after_detection,
+    after_hold,
     after_new_watermark,
     awaiting,
     judged,
@@ -33,6 +35,7 @@ from photo_pipeline.domain.photo import (
     PhotoError,
     Position,
     Rendition,
+    Report,
     StageError,
     StageSlot,
     TimelineEntry,
@@ -40,6 +43,7 @@ from photo_pipeline.domain.photo import (
 from photo_pipeline.domain.pictures.personal_watermark import shows_more
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import rendition_names, stores_text
+from photo_pipeline.domain.reports import Reports, closed_reports
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, KEYWORDS
 from photo_pipeline.domain.status import (
@@ -110,6 +114,10 @@ class Change:
         embedded = embedded_layer(self.of_file, photo.embedded if photo else None)
         layers = (photo.layers if photo else TextLayers()).model_copy(update={"embedded": embedded})
         return {**sets, **layers.shown}
+
+    def made_by(self, actor: Actor) -> Self:
+        """Return this change with *actor* in its timeline entry."""
+        return replace(self, entry=self.entry.model_copy(update=actor.entry_fields))
 
     @property
     def allowed_photo_statuses(self) -> tuple[PhotoStatus, ...]:
@@ -241,9 +249,10 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
 
 
 def swapped(photo: Photo) -> dict[str, int]:
-    """Record when a held photo's picture changed, so that nobody approves the new one unseen."""
+    """Record when a picture under review changed, so that nobody approves the new one unseen."""
     verdict = photo.moderation and photo.moderation.verdict
-    return {"swapped_after": photo.revision} if verdict in (*WAITING, Verdict.REJECTED) else {}
+    is_looked_at = verdict in (*WAITING, Verdict.REJECTED) or photo.report_count
+    return {"swapped_after": photo.revision} if is_looked_at else {}
 
 
 def _begins_to_hold(before: Moderation | None, after: Moderation | None) -> bool:
@@ -403,6 +412,11 @@ def same_verdict(moderation: Moderation | None) -> dict[str, Any]:
     }
 
 
+def same_preservation(photo: Photo) -> dict[str, Any]:
+    """Return the precondition that protects a concurrent preservation, which has no revision."""
+    return {"preservation.at": photo.preservation and photo.preservation.at}
+
+
 def photo_deleted(photo: Photo, *, at: datetime) -> Change:
     """Leave a tombstone: name, size and checksum of the upload, and the timeline.
 
@@ -429,28 +443,57 @@ def photo_deleted(photo: Photo, *, at: datetime) -> Change:
             "found": None,
             **(dict.fromkeys(("candidate", "replacement")) if photo.replacement else {}),
             **({"former_originals": []} if photo.former_originals else {}),
+            **Reports().stored,
             "finished_at": at,
             "position": None,
             **({"background": False} if photo.background else {}),
         },
         increments={"run": 1},
         fills_outbox=True,
-        expects={"owner": photo.owner, "original": photo.original},
+        expects={"owner": photo.owner, "original": photo.original, **same_preservation(photo)},
         usage=usage_changes(photo.bytes, photo.owner, None),
         purge=PurgeCause.TAKEDOWN,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_DELETED),
     )
 
 
+def photo_reported(
+    photo: Photo, report: Report, *, reason: str | None, actor: Actor = NOBODY, at: datetime
+) -> Change:
+    """Open a review of *photo*, in any status; the event is pending in the outbox."""
+    sets: dict[str, Any] = {"report_kinds": sorted({*photo.report_kinds, report.kind})}
+    moderation = after_hold(photo.moderation, at) if report.hold else photo.moderation
+    is_takedown = moderation != photo.moderation
+    if moderation and is_takedown:
+        sets["moderation"] = moderation.model_dump(mode="python")
+    change = Change(
+        photo_status=photo.status,
+        sets=sets,
+        increments={"report_count": 1},
+        expects={"revision": photo.revision},
+        fills_outbox=True,
+        purge=PurgeCause.TAKEDOWN if is_takedown else None,
+        entry=TimelineEntry(at=at, type=EventType.PHOTO_REPORTED, reason=reason, report=report),
+    )
+    return change.made_by(actor)
+
+
 def photo_judged(photo: Photo, moderation: Moderation, *, at: datetime) -> Change:
-    """Record a moderator's decision, in any status; its event is pending in the outbox.
+    """Record a moderator's decision, in any status, and close the open reports.
+
+    Its event is pending in the outbox.
 
     The change requires the revision of *photo*, so the first of two concurrent decisions wins.
     """
     entry = TimelineEntry(
-        at=at, type=_VERDICT_EVENT[moderation.verdict], by=moderation.by, reason=moderation.reason
+        at=at,
+        type=_VERDICT_EVENT[moderation.verdict],
+        by=moderation.by,
+        reason=moderation.reason,
+        statement=moderation.statement,
     )
-    return _verdict_changed(photo, moderation.model_copy(update={"version": photo.version}), entry)
+    judged_version = moderation.model_copy(update={"version": photo.version})
+    return _verdict_changed(photo, judged_version, entry, Reports())
 
 
 def decision_withdrawn(
@@ -459,7 +502,8 @@ def decision_withdrawn(
     """Withdraw the moderators' decision, so that the verdict of detection applies again.
 
     *blocklist_label* is the label of a matching blocklist entry. Like a decision, the change
-    requires the revision of *photo* and publishes an event.
+    requires the revision of *photo*, closes the open reports and publishes an event. If none are
+    open, it only undoes the decision, so the reports that the decision had closed are open again.
     """
     before = photo.moderation or Moderation(gate=Gate.OFF)
     undecided, facts = Moderation(gate=before.gate), photo.facts(DETECT)
@@ -473,11 +517,14 @@ def decision_withdrawn(
     elif moderation.released and had_other_findings:
         # An earlier run flagged the photo. Passing a later run does not release it.
         flagged = {"verdict": Verdict.REVIEW, "by": None, "reason": FLAGGED, "at": at}
-        moderation = before.model_copy(update=flagged | {"version": None})
+        moderation = before.model_copy(update=flagged | {"version": None, "statement": None})
     elif _awaits_detection(photo) and unflagged:
         moderation = Moderation(gate=before.gate)  # this run's detection must pass it first
+    reopened = Reports() if photo.report_count else closed_reports(photo.timeline)
+    if reopened.ask_to_hold:
+        moderation = after_hold(moderation, at)
     entry = TimelineEntry(at=at, type=EventType.PHOTO_UNDECIDED, by=by, reason=reason)
-    return _verdict_changed(photo, moderation, entry)
+    return _verdict_changed(photo, moderation, entry, reopened)
 
 
 def _was_never_flagged(moderation: Moderation) -> bool:
@@ -490,10 +537,13 @@ def _awaits_detection(photo: Photo) -> bool:
     return gated and photo.stages[DETECT].status is not StageStatus.DONE
 
 
-def _verdict_changed(photo: Photo, moderation: Moderation, entry: TimelineEntry) -> Change:
+def _verdict_changed(
+    photo: Photo, moderation: Moderation, entry: TimelineEntry, still_open: Reports
+) -> Change:
+    entry = entry.model_copy(update={"closed_reports": photo.report_count or None})
     return Change(
         photo_status=photo.status,
-        sets={"moderation": moderation.model_dump(mode="python")},
+        sets={"moderation": moderation.model_dump(mode="python"), **still_open.stored},
         expects={"revision": photo.revision},
         fills_outbox=True,
         purge=None if entry.type is EventType.PHOTO_APPROVED else PurgeCause.TAKEDOWN,

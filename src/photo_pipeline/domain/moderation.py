@@ -42,6 +42,8 @@ WAITING: Final = (Verdict.REVIEW, Verdict.BLOCKED)  # Verdicts that put a photo 
 BY_A_PERSON: Final = (Verdict.APPROVED, Verdict.REJECTED)
 
 FLAGGED: Final = "flagged for review by detection"
+_EVERY_PHOTO: Final = "the preset holds every photo for review"
+_REPORTED: Final = "held because of a report"
 _KNOWN: Final = "known picture: "  # the reason for a blocklisted photo, before the entry's label
 _SIMILAR: Final = "similar to known picture: "
 _WAS_KNOWN: Final = "held as a known picture in an earlier run"
@@ -101,6 +103,12 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
     )
     band: str | None = Field(None, description="The band of that score: `ok`, `review` or `block`.")
     reason: str | None = Field(None, description="Why the photo got this verdict.")
+    statement: str | None = Field(
+        None,
+        exclude_if=lambda statement: statement is None,
+        description="What the moderator has written for the owner. It is plain text, so escape it "
+        "in HTML. Missing if there is none.",
+    )
     by: str | None = Field(None, description="The moderator, or null if none has decided.")
     at: datetime | None = Field(None, description="When the verdict was given.")
     flags: tuple[Flag, ...] = Field(
@@ -113,6 +121,11 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
         exclude_if=lambda label: label is None,
         description="The label of the blocklist entry that caused this verdict. Missing otherwise, "
         "and in verdicts of releases up to 0.4.0.",
+    )
+    held_by_report: bool = Field(
+        default=False,
+        exclude_if=lambda held: not held,
+        description="True if a report with `hold` has caused this verdict. Missing otherwise.",
     )
     version: str | None = Field(
         None,
@@ -150,6 +163,9 @@ def awaiting(
                 return None if before.released else before
             return before.model_copy(update={"gate": gate})
         has_left_blocklist = known is None and bool(blocklist_label_of(before))
+        if has_left_blocklist and before.held_by_report:
+            before = after_hold(Moderation(gate=before.gate), at)
+            has_left_blocklist = False
         if before.verdict in WAITING and not has_left_blocklist:
             kept = before if loses_gate else before.model_copy(update={"gate": gate})
             return kept if known is None else _held(kept, known, at)
@@ -182,9 +198,21 @@ def after_new_watermark(before: Moderation | None, at: datetime) -> Moderation |
     return before
 
 
-def _for_review(before: Moderation, reason: str, at: datetime) -> Moderation:
-    update = {"verdict": Verdict.REVIEW, "reason": reason, "by": None, "at": at, "version": None}
-    return before.model_copy(update=update)
+def after_hold(before: Moderation | None, at: datetime | None) -> Moderation:
+    """Return the verdict after a report with ``hold``: only a moderator can release the photo."""
+    if before is None:
+        before = Moderation(gate=Gate.OFF)
+    if before.released or before.verdict is Verdict.PENDING:
+        return _for_review(before, _REPORTED, at).model_copy(update={"held_by_report": True})
+    if blocklist_label_of(before) and not before.held_by_report:  # the entry may be removed
+        return before.model_copy(update={"held_by_report": True, "at": at})
+    return before
+
+
+def _for_review(before: Moderation, reason: str, at: datetime | None) -> Moderation:
+    undecided = dict.fromkeys(("by", "statement", "version"))
+    update = {"verdict": Verdict.REVIEW, "reason": reason, "at": at}
+    return before.model_copy(update=undecided | update)
 
 
 def after_detection(
@@ -248,7 +276,8 @@ def judged(
         case "ok":
             verdict = Verdict.PASSED
         case "review":
-            reason = FLAGGED + view
+            holds_all = detection.report(UNSAFE).thresholds.get("review") == 0
+            reason = _EVERY_PHOTO if holds_all else FLAGGED + view
         case "block":
             reason = f"flagged as unsafe by detection{view}"
             verdict = Verdict.BLOCKED if before.gate is Gate.BLOCK else Verdict.REVIEW
@@ -259,7 +288,7 @@ def judged(
         reason = "; ".join(filter(None, (reason, *_flag_reasons(flags, detection))))
         verdict = Verdict.REVIEW if verdict is Verdict.PASSED else verdict
     update |= {"verdict": verdict, "reason": reason, "at": at, "flags": flags}
-    return before.model_copy(update=update | {"blocklist_label": None})
+    return before.model_copy(update=update | {"blocklist_label": None, "held_by_report": False})
 
 
 def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str]:
@@ -306,8 +335,26 @@ def blocklist_label_of(moderation: Moderation | None) -> str | None:
 
 
 def decided(
-    before: Moderation, *, approve: bool, by: str, reason: str | None, at: datetime
+    before: Moderation,
+    *,
+    approve: bool,
+    by: str,
+    reason: str | None,
+    statement: str | None = None,
+    at: datetime,
 ) -> Moderation:
+    """Return a moderator's verdict. If it confirms an earlier one, missing texts stay."""
     verdict = Verdict.APPROVED if approve else Verdict.REJECTED
-    update = {"verdict": verdict, "by": by, "reason": reason, "blocklist_label": None, "at": at}
+    if verdict is before.verdict:
+        reason = before.reason if reason is None else reason
+        statement = before.statement if statement is None else statement
+    update = {
+        "verdict": verdict,
+        "by": by,
+        "reason": reason,
+        "statement": statement or None,
+        "blocklist_label": None,
+        "held_by_report": False,
+        "at": at,
+    }
     return before.model_copy(update=update)

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
+from enum import StrEnum
 from hashlib import sha256
 from typing import Any, Final, Self
 from uuid import UUID
@@ -25,7 +26,13 @@ from photo_pipeline.domain.provenance import Origin
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import ALT_TEXT, ANIMATED, ORIGINAL, Box, Subject
-from photo_pipeline.domain.status import EventType, PhotoStatus, ReplacementStatus, StageStatus
+from photo_pipeline.domain.status import (
+    EventType,
+    PhotoStatus,
+    ReplacementStatus,
+    ReportKind,
+    StageStatus,
+)
 from photo_pipeline.domain.texts.fields import TAKEN_AT, Camera, TextLayers, Texts, embedded_layer
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.errors import PhotoDeletedError
@@ -148,6 +155,18 @@ class Position(_Facts):
     since: datetime
 
 
+class Report(_Facts):
+    """What a timeline entry says about a report or an appeal, besides its reason."""
+
+    kind: ReportKind = ReportKind.REPORT
+    reference: str | None = None
+    hold: bool = False
+
+
+def _is_none(value: object) -> bool:
+    return value is None
+
+
 class TimelineEntry(_Facts):
     """One change of a photo. The n-th entry (from 1) belongs to revision n."""
 
@@ -157,9 +176,37 @@ class TimelineEntry(_Facts):
     attempt: int | None = None
     worker: str | None = None
     error: StageError | None = None
-    by: str | None = None  # the moderator or editor
-    reason: str | None = None  # the moderator's reason
-    job: int | None = Field(None, exclude_if=lambda job: job is None)  # the job that started a run
+    by: str | None = None  # the name of a key or a person
+    key_id: str | None = Field(None, exclude_if=_is_none)
+    by_owner: bool | None = Field(None, exclude_if=_is_none)
+    job: int | None = Field(None, exclude_if=_is_none)
+    reason: str | None = None  # the reason for a decision or a report
+    statement: str | None = Field(None, exclude_if=_is_none)  # of a decision, for the owner
+    report: Report | None = Field(None, exclude_if=_is_none)
+    closed_reports: int | None = Field(None, exclude_if=_is_none)  # how many a decision has closed
+
+
+class Preservation(_Facts):
+    """A moderator's latest order to keep a photo's original, or to stop keeping it."""
+
+    until: datetime | None
+    by: str | None = None
+    at: datetime
+
+    @property
+    def is_active(self) -> bool:
+        return self.until is not None and self.until > utc_now()
+
+
+class ErasureScope(StrEnum):
+    """What an erasure removes. The wider scope sorts first."""
+
+    ALL = "all"
+    OWNER_DATA = "owner-data"
+
+
+CLOSED: Final = datetime.fromtimestamp(0, UTC)
+"""The date in the trash of a photo that cannot be restored, but still has files."""
 
 
 class Trash(_Facts):
@@ -168,6 +215,7 @@ class Trash(_Facts):
     until: datetime
     by_owner: bool = False  # deleted with the owner's token, which may therefore restore it
     fields: Mapping[str, Any] = Field(default_factory=dict)  # empty once the trash is being emptied
+    erasure: ErasureScope | None = Field(None, exclude_if=_is_none)  # waits for a preservation
 
 
 class Erasure(_Facts):
@@ -282,6 +330,13 @@ class Photo(OriginalFile):
     moderation: Moderation | None = None
     swapped_after: int | None = Field(None, exclude_if=lambda revision: revision is None)
     """The last revision before the held photo got a picture that shows something new."""
+    file_since: int | None = Field(None, exclude_if=_is_none)
+    """The first revision that had this SHA-256. A replacement sets it, since release 0.5.0."""
+    report_count: int = Field(0, exclude_if=lambda count: not count)  # open reports and appeals
+    report_kinds: tuple[ReportKind, ...] = Field((), exclude_if=lambda kinds: not kinds)
+    counted_references: tuple[str, ...] = Field((), exclude_if=lambda hashes: not hashes)
+    """The hashed references of the latest reports that were only counted; see ``reports.py``."""
+    preservation: Preservation | None = Field(None, exclude_if=_is_none)
     was_rejected: bool = Field(default=False, exclude_if=lambda rejected: not rejected)
     """This is set on deletion, so that owners cannot lower their count of rejections."""
     found: SearchTerms | None = None  # results of detection, for database indexes
@@ -316,7 +371,16 @@ class Photo(OriginalFile):
     @property
     def restorable_until(self) -> datetime | None:
         """The end of the time in the trash, or None if the photo is not in the trash."""
-        return self.trash.until if self.trash and self.trash.fields else None
+        if self.trash and self.trash.fields and self.trash.until != CLOSED:
+            return self.trash.until
+        return None
+
+    @property
+    def preserve_until(self) -> datetime | None:
+        """The end of the photo's preservation, or None if it is not preserved."""
+        if self.preservation and self.preservation.is_active:
+            return self.preservation.until
+        return None
 
     @property
     def trace(self) -> Trace:

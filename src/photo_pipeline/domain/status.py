@@ -34,6 +34,13 @@ class ReplacementStatus(StrEnum):
     REFUSED = "refused"  #: the file was not accepted; the photo is unchanged
 
 
+class ReportKind(StrEnum):
+    """Who asks a moderator to look at a photo."""
+
+    REPORT = "report"  #: somebody objects to the photo
+    APPEAL = "appeal"  #: its owner disputes that it was rejected or blocked
+
+
 class EventType(StrEnum):
     """What happened to a photo."""
 
@@ -46,6 +53,7 @@ class EventType(StrEnum):
     PHOTO_FAILED = "photo.failed"  #: The photo failed; `error` says why.
     PHOTO_DELETED = "photo.deleted"  #: The photo was deleted.
     PHOTO_RESTORED = "photo.restored"  #: The photo was restored from the trash.
+    PHOTO_REPORTED = "photo.reported"  #: A report or an appeal has opened a review.
     PHOTO_APPROVED = "photo.approved"  #: A moderator approved the photo.
     PHOTO_REJECTED = "photo.rejected"  #: A moderator rejected the photo.
     PHOTO_UNDECIDED = "photo.undecided"  #: A moderator withdrew the decision.
@@ -90,10 +98,12 @@ VERDICT_EVENTS: Final = frozenset(
 )
 """Decisions of moderators, about photos in any status."""
 
-OUTBOX_EVENTS: Final = VERDICT_EVENTS | {EventType.PHOTO_RESTORED}
+REVIEW_EVENTS: Final = VERDICT_EVENTS | {EventType.PHOTO_REPORTED}
+
+OUTBOX_EVENTS: Final = REVIEW_EVENTS | {EventType.PHOTO_RESTORED}
 """Events for subscribers that may occur during a run, and wait in the photo's outbox."""
 
-WITHOUT_STATUS: Final = VERDICT_EVENTS | {EventType.PHOTO_EDITED}
+WITHOUT_STATUS: Final = REVIEW_EVENTS | {EventType.PHOTO_EDITED}
 """Events that leave the status of the photo as it is."""
 
 TERMINAL_EVENTS: Final = VERDICT_EVENTS | {

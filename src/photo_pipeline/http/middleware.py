@@ -26,6 +26,8 @@ _SECURITY_HEADERS: Final = {
 }
 
 METRICS: Final = web.AppKey("metrics", Metrics)
+LOG_FIELDS: Final = web.RequestKey("log_fields", dict[str, object])
+"""Further fields for the request's log line."""
 
 
 @web.middleware
@@ -60,7 +62,14 @@ def _record(request: web.Request, response: web.StreamResponse, seconds: float) 
         metrics.http_seconds.labels(request.method, route).observe(seconds)
     write = log.debug if request.path in _QUIET else log.info
     ms = round(seconds * 1000, 1)
-    write("http.request", method=request.method, path=request.path, status=response.status, ms=ms)
+    write(
+        "http.request",
+        method=request.method,
+        path=request.path,
+        status=response.status,
+        ms=ms,
+        **request.get(LOG_FIELDS, {}),
+    )
 
 
 async def set_common_headers(request: web.Request, response: web.StreamResponse) -> None:

@@ -5,7 +5,6 @@ before it has counted the photo.
 """
 
 from collections.abc import Awaitable, Callable
-from dataclasses import replace
 from functools import partial
 from typing import Final
 
@@ -102,8 +101,7 @@ class Reprocess:
             return SKIPPED
         except PermanentError as error:
             return PhotoResult(Result.FAILED, error.message)
-        change = replace(change, entry=change.entry.model_copy(update={"job": job.id}))
-        result = await self._photos.apply(photo.id, photo.run, change)
+        result = await self._photos.apply(photo.id, photo.run, change.made_by(job.actor))
         if result.applied:
             log.info("photo.requeued", photo_id=photo.id, run=result.photo.run, job=job.id)
             await begin_run(result.photo, self._photos, self._publisher)
@@ -130,7 +128,7 @@ def delete_photos(
 ) -> Action:
     async def delete(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
         try:
-            result = await mark_deleted(photos, active.id, new_trash(job.trash_s))
+            result = await mark_deleted(photos, active.id, new_trash(job.trash_s), job.actor)
         except UnknownPhotoError:
             return SKIPPED
         if result.applied:
@@ -146,9 +144,8 @@ def delete_photos(
 def restore_photos(
     photos: Photos, blobs: Blobs, blocklist: MongoBlocklist, publisher: Publisher
 ) -> Action:
-    decide = partial(restoring_changes, blobs=blobs, blocklist=blocklist)
-
     async def restore(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
+        decide = partial(restoring_changes, blobs=blobs, blocklist=blocklist, actor=job.actor)
         try:
             result = await update_photo(photos, active.id, decide)
         except UnknownPhotoError:

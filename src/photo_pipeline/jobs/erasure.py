@@ -13,7 +13,7 @@ import structlog
 
 from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.owners import owner_hash
-from photo_pipeline.domain.photo import Erasure, Photo
+from photo_pipeline.domain.photo import Erasure, ErasureScope, Photo
 from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, removal_of
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.file_removal import empty_trash, may_remove_files, remove_deleted
@@ -29,6 +29,8 @@ log = structlog.get_logger()
 
 ARCHIVE_BATCH: Final = 20
 ARCHIVE_STEP_S: Final = 0.3  # The pause after a batch, in which a job can flag its next photos.
+
+PRESERVED: Final = PhotoResult(Result.SKIPPED, preserved=True)
 
 NO_ARCHIVE_ROLE: Final = (
     "the archive may still have copies; they are erased when the role archive runs again"
@@ -60,8 +62,14 @@ class Erase:
         erasure = photo.erasure
         # Repeat the erasure of an older job. Also extend an owner's partial erasure to a full one.
         if erasure is None or erasure.job < job.id or erasure.by_owner != job.by_owner:
-            await self._erase(photo.id, job)
+            tombstone = (await mark_deleted(self.stores.photos, photo.id, actor=job.actor)).photo
+            if await self._defer(tombstone, job):
+                return PRESERVED
+            await self._erase(tombstone, job)
             return None
+        return await self._finish(photo, erasure)
+
+    async def _finish(self, photo: Photo, erasure: Erasure) -> PhotoResult | None:
         error = erasure.error
         if erasure.in_archive:
             if await self.has_archive():
@@ -76,14 +84,28 @@ class Erase:
         await stores.erasures.finish(photo, complete=error is None)
         return PhotoResult(Result.FAILED, error) if error else DONE
 
-    async def _erase(self, photo_id: str, job: StoredJob) -> None:
+    async def _defer(self, tombstone: Photo, job: StoredJob) -> bool:
+        """Leave the erasure of a preserved photo to a later job; return whether it is preserved."""
         stores = self.stores
-        photo = (await mark_deleted(stores.photos, photo_id)).photo
+        scope = ErasureScope.OWNER_DATA if job.by_owner else ErasureScope.ALL
+        if not (tombstone.trash and await stores.photos.retention.defer_erasure(tombstone, scope)):
+            return False
+        photo = await stores.photos.get(tombstone.id)
+        await record_takedowns([removal_of(photo)], self.blobs)
+        if photo.owed_since:
+            await erase_deleted(
+                photo, stores.photos, self.blobs, self.publisher, stores.dead_letters
+            )
+        log.info("erasure.deferred", photo_id=photo.id, job=job.id)
+        return True
+
+    async def _erase(self, photo: Photo, job: StoredJob) -> None:
+        stores = self.stores
         if photo.trash:
             await empty_trash(photo, stores.photos, self.blobs)
-            photo = await stores.photos.get(photo_id)
+            photo = await stores.photos.get(photo.id)
             if not may_remove_files(photo):
-                return  # it was restored meanwhile, so the next step deletes it again
+                return  # it was restored or preserved meanwhile, so the next step looks again
         if photo.owed_since:
             # The deletion is unfinished. Finishing it also publishes ``photo.deleted``, which must
             # happen before the erasure removes the photo's owner.

@@ -5,19 +5,23 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.actor import Actor
+from photo_pipeline.domain.photo import ErasureScope, Photo, utc_now
+from photo_pipeline.erasing import erase_one_photo
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WrongStorageError
 from photo_pipeline.file_removal import empty_trash, remove_former_originals
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.stores import Stores
 
 log = structlog.get_logger()
 
 INTERVAL_S: Final = 2.0  # an owner's trash may exceed its limit on the disk for this long
 
 
-async def empty_expired(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> int:
+async def empty_expired(stores: Stores, blobs: Blobs, stop: asyncio.Event) -> int:
     """Empty the trash of the photos whose time has ended; return how many."""
+    photos = stores.photos
     emptied = 0
     now = utc_now()
     async for photo_id in photos.retention.expired(now):
@@ -27,6 +31,8 @@ async def empty_expired(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> in
             if photo.trash is None or photo.trash.until > now:
                 continue  # it was restored meanwhile, and perhaps deleted again
             try:
+                if photo.preservation:
+                    await _resume_erasure(photo, stores)
                 await empty_trash(photo, photos, blobs)
             except (StorageDownError, WrongStorageError):
                 raise
@@ -35,6 +41,17 @@ async def empty_expired(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> in
             else:
                 emptied += 1
     return emptied
+
+
+async def _resume_erasure(tombstone: Photo, stores: Stores) -> None:
+    """Start the erasure that has waited for the end of a preservation, if there is one."""
+    # Read the photo again when it can no longer be preserved, and so no erasure can be deferred.
+    if not await stores.photos.retention.begin_emptying(tombstone):
+        return
+    trash = (await stores.photos.get(tombstone.id)).trash
+    if trash and trash.erasure:
+        actor = Actor(by_owner=trash.erasure is ErasureScope.OWNER_DATA)
+        await erase_one_photo(tombstone.id, stores, actor)
 
 
 async def remove_archived(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> int:

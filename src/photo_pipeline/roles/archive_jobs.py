@@ -15,7 +15,7 @@ from photo_pipeline.broker.consumer import Usable
 from photo_pipeline.domain.messages import OutcomeEvent, outcome_of_run, verdict_events
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, PhotoResult, Result, StoredJob
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.errors import PermanentError
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.actions import DONE, SKIPPED, Action
@@ -61,7 +61,8 @@ def _latest_outcomes(photo: Photo, public_url: PublicUrl) -> list[OutcomeEvent]:
     outcome = next(filter(None, outcomes), None)
     if outcome is None:
         return []
-    verdicts = verdict_events(photo, public_url)
+    events = verdict_events(photo, public_url)
+    verdicts = [each for each in events if each.type is not EventType.PHOTO_REPORTED]
     return [outcome, *(each for each in verdicts if each.revision > outcome.revision)]
 
 

@@ -16,6 +16,7 @@ from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.jobs import background_uploads
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.actions import Reprocess, delete_photos, restore_photos
+from photo_pipeline.jobs.copies import RejectCopies
 from photo_pipeline.jobs.erasure import Erase
 from photo_pipeline.jobs.throttle import Throttle
 from photo_pipeline.migrations import search_keys, tombstones
@@ -145,6 +146,7 @@ def _periodic_tasks(
             JobAction.DELETE: delete_photos(photos, blobs, publisher, dead_letters),
             JobAction.RESTORE: restore_photos(photos, blobs, stores.blocklist, publisher),
             JobAction.ERASE: erase,
+            JobAction.REJECT_COPIES: RejectCopies(photos, publisher),
         },
         throttle=Throttle(lost_search.queues.values(), count_queues),
         process=resources.worker,
@@ -176,7 +178,7 @@ def _periodic_tasks(
     sweep = orphaned_files.sweep_task(
         photos, blobs, metrics, bookmark("orphaned files"), stores.size_uses
     )
-    empty_expired = partial(retained_files.empty_expired, photos, blobs)
+    empty_expired = partial(retained_files.empty_expired, stores, blobs)
     remove_archived = partial(retained_files.remove_archived, photos, blobs)
     discard_uploads = partial(stores.resumable_uploads.discard_expired, blobs)
     renew_keys = search_keys.reindex_task(MongoSearchKeys(resources.database))

@@ -91,22 +91,40 @@ class MissingTakedowns:
             kind = TakedownKind.UNBLOCKED if blocking.kind in undoing_kinds else blocking.kind
             blocking = await with_details(blocking, self.blobs)
             missing.append(blocking.model_copy(update={"kind": kind}))
+        is_preserved = bool(photo and photo.preserve_until)
+        if preservation := latest(records, TakedownKind.PRESERVED):
+            preservation = await with_details(preservation, self.blobs)
+            is_active = takedowns.preservation_of(preservation).is_active
+            if photo is None and is_active:
+                return missing  # the rest must wait until its files have a status document again
+            if photo and takedowns.lacks_preservation(photo, preservation):
+                missing.append(preservation)  # before a removal, which must see it
+                is_preserved = is_active
+        return missing + await self._lacking_rest(records, photo, is_preserved=is_preserved)
+
+    async def _lacking_rest(
+        self, records: Sequence[Takedown], photo: Photo | None, *, is_preserved: bool
+    ) -> list[Takedown]:
+        """Return the missing restore, changes and removal, in this order."""
+        missing = []
         # A full erasure includes an erasure by the owner.
         erasure = latest(records, TakedownKind.ERASED)
         erasure = erasure or latest(records, TakedownKind.ERASED_BY_OWNER)
-        if erasure is not None:
-            return missing + await self._lacking_erasure(records, photo, erasure)
+        if erasure is not None and not is_preserved:
+            return await self._lacking_erasure(records, photo, erasure)
         restore = latest(records, TakedownKind.RESTORED)
         if restore and photo and takedowns.lacks_restore(photo, restore):
             missing.append(restore)
             photo = undeleted(photo)
-        deletion = takedowns.standing_deletion(records)
-        if deletion is None or not takedowns.lacks_removal(photo, deletion):
+        removal = erasure or takedowns.standing_deletion(records)
+        if removal is None or not takedowns.lacks_removal(photo, removal):
             return missing + await self._lacking_changes(records, photo)
-        deletion = await with_details(deletion, self.blobs)
-        if takedowns.keeps_in_trash(deletion):  # a restore must not publish what was taken down
+        if removal is not erasure:
+            removal = await with_details(removal, self.blobs)
+        # A restore must not publish what was taken down, and evidence must be the judged file.
+        if is_preserved or takedowns.keeps_in_trash(removal):
             missing += await self._lacking_changes(records, photo)
-        return [*missing, deletion]
+        return [*missing, removal]
 
     async def _lacking_erasure(
         self, records: Sequence[Takedown], photo: Photo | None, erasure: Takedown

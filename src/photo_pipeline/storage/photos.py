@@ -6,15 +6,18 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Final, Protocol
 
-from photo_pipeline.domain.changes import Change, photo_deleted
+from photo_pipeline.domain.actor import NOBODY, Actor
+from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
 from photo_pipeline.domain.photo import Photo, Replacement, Trash
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import photo_trashed
+from photo_pipeline.domain.reports import ReviewCause
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.status import PhotoStatus, StageStatus
 from photo_pipeline.domain.views.summary import Listed
 from photo_pipeline.errors import UnknownPhotoError
+from photo_pipeline.storage.reports import CountedReports
 from photo_pipeline.storage.retention import Retention
 from photo_pipeline.storage.vectors import Vectors
 from photo_pipeline.urls.public_url import PublicUrl
@@ -82,6 +85,7 @@ class DecisionSelection:
     by: str | None = None
     before: tuple[datetime, str] | None = None  # time and photo id of the previous page's end
     owner: str | None = None
+    photo_id: str | None = None
 
 
 MAX_TAGS: Final = 500
@@ -251,7 +255,14 @@ class Photos(ScopedPhotos, Protocol):
 
     @property
     def retention(self) -> Retention:
-        """The trash and the former originals."""
+        """The trash, the former originals and the preservations."""
+
+    @property
+    def counted_reports(self) -> CountedReports:
+        """The reports beyond those that a status document lists."""
+
+    async def similar_ids(self, photo: Photo) -> list[str]:
+        """Return the ids of all photos with a similar perceptual hash, including equal files."""
 
     def on_takedown(self, callback: Callable[[Photo], Awaitable[None]]) -> None:
         """Let ``apply`` await *callback* with the photo, after each change that is a takedown."""
@@ -298,14 +309,19 @@ class Photos(ScopedPhotos, Protocol):
         Return the photo, or None if it does not wait any more.
         """
 
-    async def waiting_for_review(self, after: str | None, limit: int) -> list[Photo]:
-        """Return at most *limit* photos that wait for a moderator, oldest first.
+    async def waiting_for_review(
+        self, after: str | None, limit: int, causes: Sequence[ReviewCause] = tuple(ReviewCause)
+    ) -> list[Photo]:
+        """Return at most *limit* photos that wait for a moderator for these *causes*, oldest first.
 
         *after* is the id of the last photo of the previous page.
         """
 
     async def decided(self, selection: DecisionSelection, limit: int) -> list[Photo]:
-        """Return at most *limit* photos with a moderator's decision, the latest decision first."""
+        """Return at most *limit* photos with a moderator's decision, the latest decision first.
+
+        A deleted photo is included while it is preserved, as ``undeleted`` returns it.
+        """
 
     async def note_refusal(self, photo: Photo, refusal: Replacement) -> None:
         """Record a refused file, unless a run has started since *photo* was read.
@@ -355,7 +371,9 @@ async def update_photo(
     return result
 
 
-async def mark_deleted(photos: ScopedPhotos, photo_id: str, trash: Trash | None = None) -> Applied:
+async def mark_deleted(
+    photos: ScopedPhotos, photo_id: str, trash: Trash | None = None, actor: Actor = NOBODY
+) -> Applied:
     """Mark a photo as deleted, unless it already is, or raise UnknownPhotoError. Its files stay.
 
     With *trash*, the photo can be restored.
@@ -364,7 +382,6 @@ async def mark_deleted(photos: ScopedPhotos, photo_id: str, trash: Trash | None 
     async def decide(photo: Photo) -> list[Change]:
         if photo.status is PhotoStatus.DELETED:
             return []
-        at = decision_time(photo)
-        return [photo_trashed(photo, trash, at=at) if trash else photo_deleted(photo, at=at)]
+        return [photo_trashed(photo, trash, at=decision_time(photo)).made_by(actor)]
 
     return await update_photo(photos, photo_id, decide)

@@ -1,32 +1,39 @@
-"""The interface for the files that outlast their use: the trash, and former originals."""
+"""The interface for the files that outlast their use: trash, former originals, evidence."""
 
 from collections.abc import AsyncIterator
-from datetime import UTC, datetime
-from typing import Final, Protocol
+from datetime import datetime
+from typing import Protocol
 
-from photo_pipeline.domain.photo import Photo
-
-EMPTYING: Final = datetime.fromtimestamp(0, UTC)
-"""The date of a photo in the trash whose files are being removed. It cannot be restored."""
+from photo_pipeline.domain.photo import ErasureScope, Photo, Preservation
 
 
 class Retention(Protocol):
-    """Changes the fields ``trash`` and ``former_originals``, without a new revision.
+    """Changes ``trash``, ``former_originals`` and ``preservation``, without a new revision.
 
     Every method is idempotent, and may raise StoreUnavailableError.
     """
 
     def expired(self, now: datetime) -> AsyncIterator[str]:
-        """Yield the ids of the photos whose time in the trash has ended."""
+        """Yield the ids of the photos whose time in the trash and preservation have ended."""
 
     async def begin_emptying(self, tombstone: Photo) -> bool:
-        """Remove the texts in the trash; return False if the photo was restored meanwhile."""
+        """End the time in the trash, and remove the texts there.
+
+        Return False if the photo was restored meanwhile. Also return False, and keep the texts, if
+        it is preserved.
+        """
+
+    async def preserve(self, photo_id: str, preservation: Preservation) -> bool:
+        """Begin, change or end a preservation; return False if the files are being removed."""
+
+    async def defer_erasure(self, tombstone: Photo, scope: ErasureScope) -> bool:
+        """Note an erasure for the end of the preservation; return False if it has ended."""
 
     async def end_emptying(self, tombstone: Photo) -> None:
         """Record that the files are removed, and that an archive may erase its copies."""
 
     async def limit_trash(self, owner: str, max_photos: int | None, max_bytes: int | None) -> None:
-        """Begin emptying the oldest photos that *owner* has deleted, until the rest fits."""
+        """End the time of the oldest photos that *owner* has deleted, until the rest fits."""
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
         """Let the owner's token no longer restore a photo that it has deleted."""

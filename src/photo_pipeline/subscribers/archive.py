@@ -24,7 +24,7 @@ import structlog
 from photo_pipeline.domain.document import unsigned
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.photo import OriginalFile, Photo
-from photo_pipeline.domain.status import OUTBOX_EVENTS, PhotoStatus
+from photo_pipeline.domain.status import OUTBOX_EVENTS, EventType, PhotoStatus
 from photo_pipeline.errors import ArchiveCorruptError, BlobUnavailableError, MissingBlobError
 from photo_pipeline.file_removal import may_remove_files
 from photo_pipeline.metrics import Metrics
@@ -198,6 +198,8 @@ def _naming(file: File) -> Iterator[None]:
 def _reason_to_skip(event: OutcomeEvent, photo: Photo) -> str | None:
     if photo.status is PhotoStatus.DELETED:
         return "deleted"
+    if event.type is EventType.PHOTO_REPORTED:
+        return "reported"
     if event.type in OUTBOX_EVENTS and event.photo.status is not PhotoStatus.DONE:
         return "not done"  # the outcome of the run has an event of its own
     for state in (event.photo, photo):  # at the time of the event, and now

@@ -84,7 +84,8 @@ def outdates_pictures(event: OutcomeEvent) -> bool:
     holds while moderation is off, because its pictures were served during the run.
     """
     if event.type not in OUTCOMES:
-        return event.type is not EventType.PHOTO_APPROVED
+        # A report that holds a photo records its own purge.
+        return event.type not in (EventType.PHOTO_APPROVED, EventType.PHOTO_REPORTED)
     moderation = event.photo.moderation
     runs = sum(entry.type is EventType.PHOTO_QUEUED for entry in event.photo.timeline)
     is_held_without_gate = moderation and moderation.gate is Gate.OFF and not moderation.released

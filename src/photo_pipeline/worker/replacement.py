@@ -9,7 +9,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.removal.takedowns import decision_time, takedowns_of
 from photo_pipeline.domain.runs import replacing
 from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.errors import QuotaExceededError
+from photo_pipeline.errors import PreservedError, QuotaExceededError
 from photo_pipeline.file_removal import needed_keys, remove_deleted, remove_former_originals
 from photo_pipeline.storage.blobs import Blobs, is_size, photo_prefixes
 from photo_pipeline.storage.edit_files import edit_files
@@ -46,8 +46,9 @@ async def end_replacement(
             photo, new, label, has_archive=await has_archive(), at=at
         )
         try:
+            replacing.require_replaceable(photo)
             photo = (await recorder.record(attempt, swap)).photo
-        except QuotaExceededError as error:  # the owner has used the room since the request
+        except (PreservedError, QuotaExceededError) as error:  # this has changed since the request
             failed = replacing.candidate_failed(stage_error(error), attempt.message.stage)
             photo = (await recorder.record(attempt, failed)).photo
     if photo.run == run and photo.status is PhotoStatus.PROCESSING and (file := photo.candidate):

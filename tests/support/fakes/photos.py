@@ -9,8 +9,9 @@ from statistics import median_low
 from typing import Any
 
 from photo_pipeline.domain.changes import Change, PurgeCause
-from photo_pipeline.domain.moderation import WAITING, Verdict
+from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo, Position, Replacement, utc_now
+from photo_pipeline.domain.reports import ReviewCause, causes_of
 from photo_pipeline.domain.search.index_keys import keys_of, picture_key
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.search.terms import NEAR, SearchTerms, hamming
@@ -285,13 +286,13 @@ class FakePhotos:
             document["stages"][stage]["queued_at"] = at
         return await self.get(photo.id)
 
-    async def waiting_for_review(self, after: str | None, limit: int) -> list[Photo]:
+    async def waiting_for_review(
+        self, after: str | None, limit: int, causes: Sequence[ReviewCause] = tuple(ReviewCause)
+    ) -> list[Photo]:
         waiting = [
             photo
             for photo in reversed(await self._all())
-            if photo.moderation is not None
-            and photo.moderation.verdict in WAITING
-            and (after is None or photo.id > after)
+            if set(causes_of(photo)) & set(causes) and (after is None or photo.id > after)
         ]
         return waiting[:limit]
 

@@ -4,8 +4,7 @@ from collections.abc import AsyncIterator
 from datetime import datetime
 from typing import Any
 
-from photo_pipeline.domain.photo import Photo
-from photo_pipeline.storage.retention import EMPTYING
+from photo_pipeline.domain.photo import CLOSED, Photo, Preservation, utc_now
 
 
 class FakeRetention:
@@ -16,14 +15,26 @@ class FakeRetention:
 
     async def expired(self, now: datetime) -> AsyncIterator[str]:
         for photo_id, document in list(self._documents.items()):
-            if document.get("trash") and document["trash"]["until"] <= now:
+            has_ended = document.get("trash") and document["trash"]["until"] <= now
+            if has_ended and not _is_preserved(document, now):
                 yield photo_id
 
     async def begin_emptying(self, tombstone: Photo) -> bool:
         document = self._in_trash(tombstone)
-        if document:
-            document["trash"] = {"until": EMPTYING}
-        return document is not None
+        if document is None:
+            return False
+        document["trash"] |= {"until": CLOSED, "by_owner": False}
+        if _is_preserved(document, utc_now()):
+            return False
+        document["trash"].pop("fields", None)
+        return True
+
+    async def preserve(self, photo_id: str, preservation: Preservation) -> bool:
+        document = self._documents[photo_id]
+        if document["status"] == "deleted" and not (document.get("trash") or {}).get("fields"):
+            return False
+        document["preservation"] = preservation.model_dump()
+        return True
 
     async def end_emptying(self, tombstone: Photo) -> None:
         if document := self._in_trash(tombstone):
@@ -42,3 +53,8 @@ class FakeRetention:
         document = self._documents[tombstone.id]
         is_unchanged = document["revision"] == tombstone.revision
         return document if is_unchanged and document.get("trash") else None
+
+
+def _is_preserved(document: dict[str, Any], now: datetime) -> bool:
+    until = (document.get("preservation") or {}).get("until")
+    return until is not None and until > now

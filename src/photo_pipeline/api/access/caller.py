@@ -6,6 +6,7 @@ from typing import Final
 
 from photo_pipeline.api.access.api_keys.key_limits import UNLIMITED, KeyLimits
 from photo_pipeline.api.access.end_users.permissions import EndUser
+from photo_pipeline.domain.actor import Actor
 from photo_pipeline.text.user_input import parse_word, split_list
 
 
@@ -24,8 +25,8 @@ class Caller:
     """Who sent a request, and what it may do.
 
     ``name`` is the name of a key or, if ``person`` is true, of a user whom a proxy has
-    authenticated. A key may have ``limits``. A token acts for an ``end_user``, with the name and
-    limits of the caller that issued it.
+    authenticated. A key may have ``limits``. A token acts for an ``end_user``, with the name,
+    ``key_id`` and limits of the caller that issued it.
     """
 
     name: str | None
@@ -33,6 +34,12 @@ class Caller:
     person: bool = False
     limits: KeyLimits = UNLIMITED
     end_user: EndUser | None = None
+    key_id: str | None = None
+
+    @property
+    def actor(self) -> Actor:
+        """What timelines, events and the log record about this caller."""
+        return Actor(name=self.name, key_id=self.key_id, by_owner=self.end_user is not None)
 
     @property
     def owner(self) -> str | None:

@@ -20,6 +20,7 @@ from photo_pipeline.api.access.end_users.upload_tokens import TOKEN, upload_url_
 from photo_pipeline.api.access.end_users.visible_fields import visible_message
 from photo_pipeline.api.access.keyless import KeylessAccess
 from photo_pipeline.api.access.proxies import TrustedProxies
+from photo_pipeline.api.access.request_log import log_actor
 from photo_pipeline.api.access.rules import PUBLIC, READ, Rule, rule_of
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.stage import ORIGINAL
@@ -84,6 +85,12 @@ async def identify(request: web.Request) -> Caller:
 
     Raises NotAuthenticatedError for an invalid key, and ForeignHostError if ``keyless`` refuses.
     """
+    caller = await _identify(request)
+    log_actor(request, caller.actor)
+    return caller
+
+
+async def _identify(request: web.Request) -> Caller:
     access = request.app[ACCESS]
     if not access.enabled:
         access.keyless.check(request)
@@ -105,6 +112,7 @@ async def identify(request: web.Request) -> Caller:
 async def authenticate(request: web.Request, secret: str) -> Caller:
     """Return the caller that has this key or token, or raise NotAuthenticatedError."""
     if caller := await _find_caller(request, digest_of(secret)):
+        log_actor(request, caller.actor)
         return caller
     if secret.startswith(TOKEN_PREFIX):
         raise NotAuthenticatedError("the token is not valid, or has expired")

@@ -36,12 +36,13 @@ log = structlog.get_logger()
 
 MAX_DELAY_S: Final = 3600  # the delay lets users undo a job, and is not meant for scheduling
 _NUMBER: Final = "[0-9]{1,9}"
+_INDIRECT: Final = (JobAction.ERASE, JobAction.REJECT_COPIES)  # other endpoints create these jobs
 
 
 class JobBody(BaseModel, frozen=True, extra="forbid"):
     """What to do with which photos."""
 
-    action: Annotated[str, OneOf(tuple(each for each in JobAction if each != JobAction.ERASE))]
+    action: Annotated[str, OneOf(tuple(each for each in JobAction if each not in _INDIRECT))]
     photos: dict[str, Any] = Field(
         description=f"`ids`: a list of at most {MAX_IDS} ids; or parameters of `GET /photos`; "
         "`{}` selects all photos. Preview the search before you delete: `q` also matches "
@@ -119,6 +120,7 @@ async def create_job(request: web.Request) -> web.Response:
         waiting=bool(body.begins_in_s),
         measured_at=now,
         by=caller_of(request).name,
+        key_id=caller_of(request).key_id,
     )
     job = await services.stores.jobs.add(job, photo_ids, plan)
     log.info("job.created", job=job.id, action=job.action, photos=job.total, by=job.by)

@@ -165,8 +165,9 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
 @Endpoint("DELETE /owners/{owner}", OPERATE, OWNERS)
 async def erase_owner(request: web.Request) -> web.Response:
     """Erase an owner."""
-    services, by = request.app[SERVICES], caller_of(request).name
-    job = await start_owner_erasure(owner_in_path(request), services.stores, by)
+    services = request.app[SERVICES]
+    actor = caller_of(request).actor
+    job = await start_owner_erasure(owner_in_path(request), services.stores, actor)
     async with unless_unavailable():  # after an outage, the role reconcile does both
         await record_owner_erasure(job, services.all_stores, services.blobs)
         await services.stores.resumable_uploads.discard_expired(services.blobs, services.stopping)

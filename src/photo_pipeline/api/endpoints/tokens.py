@@ -89,6 +89,7 @@ async def create_token(request: web.Request) -> web.Response:
         preset=preset,
         expires_at=utc_now() + timedelta(seconds=body.lifetime_s),
         issuer=caller.name,
+        key_id=caller.key_id,
         by_person=caller.person,
         max_per_day=caller.limits.max_per_day,
         fixed={name: value for name, value in body if name in FIXED_FIELDS and value is not None},

@@ -70,12 +70,17 @@ def require_match(request: web.Request, photo: Photo, *, since: int | None = Non
     With *since*, any revision from *since* on matches. The caller's update must expect the current
     revision, and the caller must repeat this check if the update is not applied.
     """
-    if request.if_match is None:
-        return
-    # An ETag is "REVISION", or "REVISION-SUFFIX" if the status document contains signed URLs.
-    sent = {tag.value.partition("-")[0] for tag in request.if_match}
     accepted = range(photo.revision if since is None else since, photo.revision + 1)
-    if sent.isdisjoint({*map(str, accepted), ETAG_ANY}):
+    if not names_revision(request, accepted):
         raise PreconditionFailedError(
             f"the photo has changed: its revision is now {photo.revision}"
         )
+
+
+def names_revision(request: web.Request, revisions: range) -> bool:
+    """Return whether ``If-Match`` is missing, or names one of the *revisions*."""
+    if request.if_match is None:
+        return True
+    # An ETag is "REVISION", or "REVISION-SUFFIX" if the status document can change without one.
+    sent = {tag.value.partition("-")[0] for tag in request.if_match}
+    return not sent.isdisjoint({*map(str, revisions), ETAG_ANY})

@@ -12,7 +12,7 @@ from aiohttp import web
 from photo_pipeline.api.access.control import ACCESS, AccessControl, authorize
 from photo_pipeline.api.access.end_users.owner_slots import OWNER_SLOTS, OwnerSlots, limit_end_users
 from photo_pipeline.api.access.end_users.owner_tokens import TOKENS
-from photo_pipeline.api.access.end_users.upload_tokens import UPLOAD_URLS
+from photo_pipeline.api.access.end_users.upload_tokens import KEYRING, UPLOAD_URLS
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.endpoints.uploads.tus import set_tus_headers
@@ -65,6 +65,7 @@ def make_app(
     app[PUBLIC_URL] = public_url
     app[ACCESS] = access
     app[UPLOAD_URLS] = services.stores.upload_urls
+    app[KEYRING] = app[ACCESS].keyring
     app[TOKENS] = services.stores.tokens
     app[SERVICES] = services
     # Report this process's own changes to the photo cache directly, which works without RabbitMQ.

@@ -25,6 +25,11 @@ class JobDocument(BaseModel):
     done: int = Field(description="Photos for which the action succeeded.")
     failed: int = Field(description="Photos for which the action failed.")
     skipped: int = Field(description="Photos that needed no action, such as deleted ones.")
+    preserved: int = Field(
+        0,
+        description="The skipped photos that an erasure has only hidden, because a moderator has "
+        "preserved them. Each is erased when its preservation ends.",
+    )
     left: int = Field(description="Photos that are not finished yet.")
     purges_owed: int = Field(
         description="The erased photos that a cache has yet to purge; exact once none is `left`. "
@@ -36,6 +41,7 @@ class JobDocument(BaseModel):
     )
     finished_at: datetime | None = Field(description="Null until the job has ended.")
     by: str | None = Field(description="The key or user that created the job.")
+    key_id: str | None = Field(None, description="The id of that key.")
     by_owner: bool = Field(
         default=False,
         exclude_if=lambda by_owner: not by_owner,

@@ -2,14 +2,17 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from typing import Final
 
 from aiohttp import web
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.moderation import Verdict
+from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.views.review_item import ReviewItem, review_item
 from photo_pipeline.http.path_prefix import PUBLIC_URL
+
+_UNMODERATED: Final = Moderation(gate=Gate.OFF, verdict=Verdict.PASSED)
 
 
 async def review_items(request: web.Request, photos: Sequence[Photo]) -> list[ReviewItem]:
@@ -25,12 +28,11 @@ async def review_items(request: web.Request, photos: Sequence[Photo]) -> list[Re
     return [
         review_item(
             photo,
-            photo.moderation,
+            photo.moderation or _UNMODERATED,
             public_url,
             owner_counts[photo.owner] if photo.owner else name_counts.get(photo.uploaded_by or ""),
         )
         for photo in photos
-        if photo.moderation is not None
     ]
 
 

@@ -18,7 +18,7 @@ from photo_pipeline.outbox import begin_run
 
 
 class IgnoredField(BaseModel):
-    """A form field of an upload that had no effect."""
+    """A field of a request that had no effect."""
 
     field: str
     reason: str
@@ -28,7 +28,7 @@ Ignored = Annotated[
     Sequence[IgnoredField],
     Field(
         exclude_if=lambda fields: not fields,
-        description="Unknown form fields, and values that could not be used. Missing if none.",
+        description="Unknown fields, and values that could not be used. Missing if none.",
     ),
 ]
 

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from photo_pipeline.domain.photo import Erasure, Photo, StageSlot, TimelineEntry
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.status import VERDICT_EVENTS
+from photo_pipeline.domain.status import REVIEW_EVENTS, EventType
 from photo_pipeline.domain.trace_context import trace_of
 
 ERASED: Final = "erased"
@@ -18,6 +18,9 @@ NO_FILE: Final[Mapping[str, Any]] = {
 }
 """The fields about the upload in the tombstone of an erased photo."""
 
+KEPT_FROM_OWNERS: Final = REVIEW_EVENTS | {EventType.PHOTO_DELETED, EventType.PHOTO_RESTORED}
+"""The timeline entries that an owner cannot erase. They have nothing that the owner supplied."""
+
 _TEXT_TERM: Final = re.compile(r"(owner|q|folder|batch|creator|sha256|metadata)\b", re.IGNORECASE)
 """The search terms whose values may be personal data of a photo or its owner."""
 
@@ -27,7 +30,7 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
 
     The document itself stays, so that late workers see a deleted photo and remove what they have
     written. It is built from scratch, so that future fields are erased too. A full erasure removes
-    ``owner`` later, in its last step. An erasure by the owner keeps the moderators' decisions, and
+    ``owner`` later, in its last step. An erasure by the owner keeps reports and decisions, and
     keeps ``owner`` so that a later full erasure can find the photo.
     """
     return Photo(
@@ -45,7 +48,7 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
         stages={name: StageSlot(status=slot.status) for name, slot in tombstone.stages.items()},
         timeline=tuple(
             entry
-            if erasure.by_owner and entry.type in VERDICT_EVENTS
+            if erasure.by_owner and entry.type in KEPT_FROM_OWNERS
             else TimelineEntry(at=entry.at, type=entry.type, stage=entry.stage)
             for entry in tombstone.timeline
         ),

@@ -13,9 +13,10 @@ from typing import Final
 from pydantic import BaseModel
 
 from photo_pipeline.domain.moderation import BY_A_PERSON, WAITING, Verdict
-from photo_pipeline.domain.photo import Photo, TimelineEntry, utc_now
+from photo_pipeline.domain.photo import ErasureScope, Photo, Preservation, TimelineEntry, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry
+from photo_pipeline.domain.removal.trash import undeleted
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
 
 
@@ -34,6 +35,7 @@ class TakedownKind(StrEnum):
     APPROVED = "approved"  #: after an earlier decision
     BLOCKED = "blocked"  #: its picture was added to the blocklist
     UNBLOCKED = "unblocked"
+    PRESERVED = "preserved"  #: until when; also the end of a preservation
     SPARED = "spared"  #: the photo got a new owner during the erasure of its former owner
     OWNER_ERASED = "owner-erased"
 
@@ -66,6 +68,7 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
     fingerprint: str | None = None
     unedited_fingerprint: str | None = None
     restorable_until: datetime | None = None
+    preserve_until: datetime | None = None
     preset: str | None = None
     preset_version: str | None = None
     held_as: Verdict | None = None  # `review` or `blocked`
@@ -90,6 +93,10 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
         yield Takedown(subject=photo.id, kind=_KIND_BY_EVENT[verdicts[-1].type], at=verdicts[-1].at)
     if entry is not None:
         yield blocking_of(entry)
+    if preservation := photo.preservation:
+        until = TakedownDetails(preserve_until=preservation.until)
+        kind = TakedownKind.PRESERVED
+        yield Takedown(subject=photo.id, kind=kind, at=preservation.at, details=until)
     if photo.status is PhotoStatus.DELETED:
         yield removal_of(photo)
         return
@@ -122,8 +129,10 @@ def removal_kind(*, erased: bool, by_owner: bool) -> TakedownKind:
 
 def removal_of(tombstone: Photo, kind: TakedownKind | None = None) -> Takedown:
     """Return a removal record with the time of the deletion; *kind* overrides the tombstone's."""
-    erased = tombstone.erasure is not None
-    kind = kind or removal_kind(erased=erased, by_owner=not tombstone.fully_erased)
+    deferred = tombstone.trash and tombstone.trash.erasure
+    erased = bool(tombstone.erasure or deferred)
+    is_full = tombstone.fully_erased or deferred is ErasureScope.ALL
+    kind = kind or removal_kind(erased=erased, by_owner=not is_full)
     details = TakedownDetails(restorable_until=tombstone.restorable_until)
     return Takedown(subject=tombstone.id, kind=kind, at=tombstone.timeline[-1].at, details=details)
 
@@ -145,6 +154,7 @@ def decision_time(photo: Photo) -> datetime:
     earlier = [entry.at for entry in _verdicts(photo)[-1:]]
     earlier += [photo.last_edit.at] if photo.last_edit else []
     earlier += [photo.taken_down_at] if photo.taken_down_at else []
+    earlier += [photo.preservation.at] if photo.preservation else []
     return max([utc_now(), *(at + timedelta(milliseconds=1) for at in earlier)])
 
 
@@ -174,6 +184,18 @@ def lacks_restriction(photo: Photo, record: Takedown) -> bool:
     """Return whether *record* is later than every takedown that *photo* has."""
     is_later = photo.taken_down_at is None or photo.taken_down_at < record.at
     return is_later and photo.status is not PhotoStatus.DELETED
+
+
+def preservation_of(record: Takedown) -> Preservation:
+    return Preservation(until=record.details.preserve_until, at=record.at)
+
+
+def lacks_preservation(photo: Photo, record: Takedown) -> bool:
+    """Return whether *record*, with details, begins, changes or ends a preservation."""
+    if photo.preservation and photo.preservation.at >= record.at:
+        return False
+    has_files = undeleted(photo).status is not PhotoStatus.DELETED
+    return has_files and bool(photo.preserve_until or preservation_of(record).is_active)
 
 
 def standing_deletion(records: Iterable[Takedown]) -> Takedown | None:

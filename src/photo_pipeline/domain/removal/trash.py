@@ -1,17 +1,24 @@
 """The trash: a deleted photo keeps its files until a date, and can be restored until then.
 
 A photo in the trash is an ordinary tombstone, so nothing can serve or find it by mistake. Its field
-``trash`` has the values that the deletion has removed.
+``trash`` has the values that the deletion has removed. A preserved photo keeps that field and its
+files even if it cannot be restored.
 """
 
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Final
 
-from photo_pipeline.domain.changes import Change, PurgeCause, photo_deleted, photo_requeued
+from photo_pipeline.domain.changes import (
+    Change,
+    PurgeCause,
+    photo_deleted,
+    photo_requeued,
+    same_preservation,
+)
 from photo_pipeline.domain.moderation import Moderation, after_detection, awaiting
 from photo_pipeline.domain.owners import usage_changes
-from photo_pipeline.domain.photo import DETECT, Photo, TimelineEntry, Trash, utc_now
+from photo_pipeline.domain.photo import CLOSED, DETECT, Photo, TimelineEntry, Trash, utc_now
 from photo_pipeline.domain.runs.replacing import replacement_requested
 from photo_pipeline.domain.status import TERMINAL, EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import PhotoDeletedError
@@ -27,9 +34,16 @@ def new_trash(trash_s: float, *, by_owner: bool = False) -> Trash | None:
     return Trash(until=until, by_owner=by_owner)
 
 
-def photo_trashed(photo: Photo, trash: Trash, *, at: datetime) -> Change:
-    """Delete *photo*, and keep in *trash* every field that the deletion changes."""
+def photo_trashed(photo: Photo, trash: Trash | None, *, at: datetime) -> Change:
+    """Delete *photo*, and keep in *trash* every field that the deletion changes.
+
+    Without *trash*, the deletion is final.
+    """
     deletion = photo_deleted(photo, at=at)
+    if trash is None:
+        if photo.preserve_until is None:
+            return deletion
+        trash = Trash(until=CLOSED)
     names = {_STATUS, *(path.partition(".")[0] for path in deletion.sets)}
     stored = photo.model_dump(mode="python", include=names)
     # A dump omits the fields that have their default.
@@ -40,7 +54,7 @@ def photo_trashed(photo: Photo, trash: Trash, *, at: datetime) -> Change:
     return replace(
         deletion,
         sets={**deletion.sets, "trash": filled.model_dump(mode="python")},
-        expects={"revision": photo.revision},
+        expects={"revision": photo.revision, **same_preservation(photo)},
     )
 
 

@@ -14,6 +14,7 @@ from typing import Any, Final, Self
 
 from pydantic import BaseModel, Field
 
+from photo_pipeline.domain.actor import Actor
 from photo_pipeline.errors import JobEndedError
 
 FAILED_IN_A_ROW: Final = 20
@@ -35,6 +36,7 @@ class JobAction(StrEnum):
     READ_METADATA = "read_metadata"  #: fill the fields that come from the original's metadata
     RESTORE = "restore"  #: take out of the trash
     ERASE = "erase"  #: delete, and leave only the id
+    REJECT_COPIES = "reject_copies"  #: reject the copies of a photo, and report similar photos
 
 
 class JobState(StrEnum):
@@ -60,6 +62,18 @@ class PhotoResult:
 
     result: Result
     error: str | None = None
+    preserved: bool = False  # an erasure has skipped the photo until its preservation ends
+
+
+class Rejection(BaseModel, frozen=True):
+    """A decision that a job extends to copies. The owner may erase the photo meanwhile."""
+
+    photo_id: str
+    sha256: str
+    hash: str | None  # the perceptual hash
+    by: str
+    reason: str | None
+    statement: str | None
 
 
 class ActivePhoto(BaseModel, frozen=True):
@@ -81,11 +95,13 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     to: str | None = None  # the preset to reprocess with
     from_stage: str | None = None
     trash_s: float = 0  # how long the photos that the job deletes can be restored
+    rejection: Rejection | None = None  # removed at the end, because no erasure looks here
     state: JobState = JobState.RUNNING
     total: int
     done: int = 0
     failed: int = 0
     skipped: int = 0
+    preserved: int = 0  # part of `skipped`
     purges_owed: int = 0  # an erasure is not done while purges are pending
     active: tuple[ActivePhoto, ...] = ()
     created_at: datetime
@@ -93,6 +109,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     waiting: bool = False  # the job does nothing until the store starts it, at `begins_at`
     finished_at: datetime | None = None
     by: str | None = None
+    key_id: str | None = None
     reason: str | None = None
     last_error: str | None = None
     failed_in_a_row: int = 0
@@ -101,6 +118,10 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     speed: float | None = None  # photos per second, to estimate the end
     measured_at: datetime
     measured: int = 0  # the value of `ended` at `measured_at`
+
+    @property
+    def actor(self) -> Actor:
+        return Actor(name=self.by, key_id=self.key_id, by_owner=self.by_owner, job=self.id)
 
     @property
     def ended(self) -> int:
@@ -149,9 +170,10 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
             done=self.done + counts[Result.DONE],
             failed=self.failed + counts[Result.FAILED],
             skipped=self.skipped + counts[Result.SKIPPED],
+            preserved=self.preserved + sum(each.preserved for each in results),
         )
         if job.state in (JobState.RUNNING, JobState.PAUSED) and not (job.left or job.purges_owed):
-            return job.changed(state=JobState.DONE, waiting=False, finished_at=at)
+            return job.changed(state=JobState.DONE, waiting=False, rejection=None, finished_at=at)
         for each in results:
             job = job.judge(each, at)
         return job
@@ -161,7 +183,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         if ended.result is Result.SKIPPED or self.state is not JobState.RUNNING:
             return self
         # These continue after failures: one owner's full quota says nothing about other photos.
-        if self.action in (JobAction.ERASE, JobAction.RESTORE):
+        if self.action in (JobAction.ERASE, JobAction.RESTORE, JobAction.REJECT_COPIES):
             return self
         failed = ended.result is Result.FAILED
         streak = self.failed_in_a_row + 1 if failed else 0
@@ -204,6 +226,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
             state=state,
             waiting=self.waiting and state is not JobState.STOPPED,
             finished_at=at if state is JobState.STOPPED else None,
+            rejection=None if state is JobState.STOPPED else self.rejection,
             reason=None,
             failed_in_a_row=0,
             sampled=0,

@@ -32,7 +32,7 @@ from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.status import EventType, PhotoStatus, ReplacementStatus
 from photo_pipeline.domain.texts.fields import EMBEDDED, embedded_layer
-from photo_pipeline.errors import PhotoPipelineError
+from photo_pipeline.errors import PhotoPipelineError, PreservedError
 
 _UNEDITED: Final = dict.fromkeys(("edit", "last_edit", "focal_point"))
 _RESULT_FIELDS: Final = {"pipeline", "stages", "moderation", "found", "last_edit"}
@@ -83,6 +83,20 @@ def file_fields(new: Photo, at: datetime) -> dict[str, Any]:
     return {**changes.NO_TEXTS, **_UNEDITED, **dumped, "replaced_at": at}
 
 
+def file_since(photo: Photo) -> int:
+    """Return the first revision at which *photo* had a file with its current SHA-256."""
+    if photo.file_since is not None:
+        return photo.file_since
+    if photo.replaced_at is None:
+        return 1
+    return sum(entry.at <= photo.replaced_at for entry in photo.timeline)  # by release 0.4.0
+
+
+def require_replaceable(photo: Photo) -> None:
+    if photo.preserve_until:
+        raise PreservedError(f"the file of photo {photo.id} cannot be replaced at present")
+
+
 def after_swap(photo: Photo, at: datetime) -> Photo:
     """Return *photo* with its candidate swapped in, which voids its verdict as an edit does."""
     return with_new_picture(in_run(photo), None, None, original_released=False, at=at)
@@ -117,10 +131,13 @@ def candidate_swapped(
     has_failed = photo.candidate is not None and photo.candidate.earlier_error is not None
     is_archived = has_archive and (has_failed or not photo.held)
     sets |= with_former_originals(photo, photo, awaits_archive=is_archived)
+    sets["file_since"] = file_since(photo) if new.sha256 == photo.sha256 else photo.revision + 1
+    # Even if the old file was served, an approval that was meant for it must not release this one.
+    sets |= changes.swapped(photo) | changes.swapped(new)
     return Change(
         photo_status=PhotoStatus.PROCESSING,
-        sets=sets | changes.swapped(photo),
-        expects={"revision": photo.revision},
+        sets=sets,
+        expects={"revision": photo.revision, **changes.same_preservation(photo)},
         usage={photo.owner: Usage(0, new.bytes - photo.bytes)} if photo.owner else {},
         purge=PurgeCause.TAKEDOWN,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_EDITED),

@@ -5,13 +5,12 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
+from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.changes import (
     Change,
     PurgeCause,
     decision_withdrawn,
-    photo_deleted,
     photo_judged,
-    swapped,
 )
 from photo_pipeline.domain.moderation import (
     WAITING,
@@ -122,9 +121,8 @@ def repeated_restore(tombstone: Photo, record: Takedown, label: str | None) -> l
 def repeated_deletion(photo: Photo, record: Takedown) -> Change:
     """Return the deletion of *record*. It keeps its time, so that it needs no second record."""
     until = record.details.restorable_until
-    if until and keeps_in_trash(record):
-        return photo_trashed(photo, Trash(until=until), at=record.at)
-    return photo_deleted(photo, at=record.at)
+    trash = Trash(until=until) if until and keeps_in_trash(record) else None
+    return photo_trashed(photo, trash, at=record.at).made_by(Actor(name=MODERATOR))
 
 
 def keeping_takedown_time(photo: Photo, change: Change) -> Change:
@@ -161,7 +159,8 @@ def repeated_replacement(
     replaced = [each for each in (photo, *formers) if each.original != file.original]
     # The backup does not tell whether a held file was approved before it was replaced.
     sets |= with_former_originals(photo, *replaced, awaits_archive=has_archive)
-    return replace(change, sets={**sets, **change.sets, **swapped(photo)})
+    sets |= {"file_since": photo.revision + 1, "swapped_after": photo.revision}
+    return replace(change, sets={**sets, **change.sets})
 
 
 def placeholder(photo_id: str) -> Photo:

@@ -12,10 +12,17 @@ from photo_pipeline.domain.moderation import WAITING, Moderation, Verdict
 from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, TimelineEntry
 from photo_pipeline.domain.provenance import Origin
+from photo_pipeline.domain.reports import ReviewCause, causes_of, open_reports
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import VERDICT_EVENTS
 from photo_pipeline.domain.views.detection import DetectedText
+from photo_pipeline.domain.views.reports import (
+    REPORT_COUNT_MEANS,
+    REPORTS_MEANS,
+    ReportDocument,
+    report_documents,
+)
 from photo_pipeline.domain.views.uncropped import is_uncropped
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -60,15 +67,22 @@ class DecisionDocument(BaseModel):
     by: str | None = Field(description="Who decided.")
     at: datetime | None = Field(description="When the decision was made.")
     reason: str | None = Field(description="The moderator's reason.")
+    statement: str | None = Field(None, description="The moderator's statement for the owner.")
 
     @classmethod
     def of_entry(cls, entry: TimelineEntry) -> Self:
         verdict = entry.type.removeprefix("photo.")
-        return cls(verdict=verdict, by=entry.by, at=entry.at, reason=entry.reason)
+        return cls(
+            verdict=verdict,
+            by=entry.by,
+            at=entry.at,
+            reason=entry.reason,
+            statement=entry.statement,
+        )
 
 
 class ReviewItem(BaseModel, extra="ignore"):
-    """A photo with a gate; ``pictures`` are the URLs of its pictures."""
+    """A photo for a moderator; ``pictures`` are the URLs of its pictures."""
 
     id: str = Field(description="The photo's id.")
     filename: str = Field(description="The name of the uploaded file.")
@@ -77,7 +91,17 @@ class ReviewItem(BaseModel, extra="ignore"):
     width: int = Field(description="In pixels.")
     height: int = Field(description="In pixels.")
     created_at: datetime = Field(description="When the photo was uploaded.")
-    moderation: Moderation
+    replaced_at: datetime | None = Field(
+        None, description="When the file was last replaced. Earlier decisions were about another."
+    )
+    deleted_at: datetime | None = Field(None, description="When this preserved photo was deleted.")
+    preserve_until: datetime | None = Field(None, description="Null unless it is preserved.")
+    moderation: Moderation = Field(description="A photo that has no verdict is shown as `passed`.")
+    causes: list[ReviewCause] = Field(
+        default_factory=list, description="Why the photo waits for a moderator."
+    )
+    reports: list[ReportDocument] = Field(default_factory=list, description=REPORTS_MEANS)
+    report_count: int = Field(0, description=REPORT_COUNT_MEANS)
     thresholds: ReviewThresholds | None = Field(description="Null if no model judged the photo.")
     pictures: dict[str, str] = Field(description="The URL of each picture, by name.")
     whole: dict[str, int] = Field(
@@ -142,7 +166,11 @@ def review_item(
     fields = {
         **dict(photo),
         "preset": photo.preset.name,
+        "deleted_at": photo.timeline[-1].at if photo.trash else None,
+        "preserve_until": photo.preserve_until,
         "moderation": moderation,
+        "causes": [] if photo.trash else causes_of(photo),
+        "reports": report_documents(open_reports(photo).entries),
         "thresholds": _thresholds(detection),
         "pictures": {name: public_url.http(f"/review/{photo.id}/{name}") for name in names},
         "whole": _whole(photo),

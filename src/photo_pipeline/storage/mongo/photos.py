@@ -16,6 +16,8 @@ from pymongo import ASCENDING, DESCENDING, ReturnDocument
 
 from photo_pipeline.domain.changes import Change, PurgeCause
 from photo_pipeline.domain.photo import Photo, Position, Replacement, utc_now
+from photo_pipeline.domain.removal.trash import undeleted
+from photo_pipeline.domain.reports import ReviewCause
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.status import (
     NOT_DELETED,
@@ -38,17 +40,19 @@ from photo_pipeline.storage.mongo.photo_changes import (
     stored_moderation,
     update_for,
 )
+from photo_pipeline.storage.mongo.queries import review
 from photo_pipeline.storage.mongo.queries.horizon import taken_horizon, up_to, upload_horizon
 from photo_pipeline.storage.mongo.queries.library import Library
 from photo_pipeline.storage.mongo.queries.near_hashes import near_ids
 from photo_pipeline.storage.mongo.queries.paging import read_pages
-from photo_pipeline.storage.mongo.queries.photo_counts import UNDER_REVIEW, MongoPhotoCounts
+from photo_pipeline.storage.mongo.queries.photo_counts import MongoPhotoCounts
 from photo_pipeline.storage.mongo.queries.photo_ids import MongoPhotoIds
-from photo_pipeline.storage.mongo.queries.photo_indexes import DECIDED, INDEXES
+from photo_pipeline.storage.mongo.queries.photo_indexes import INDEXES
 from photo_pipeline.storage.mongo.queries.photo_selection import owned_by, page_bounds, query_for
 from photo_pipeline.storage.mongo.queries.summaries import SUMMARY_FIELDS, Summaries
 from photo_pipeline.storage.mongo.queries.taken_order import page_by_taken
 from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder, sort_key_of
+from photo_pipeline.storage.mongo.reports import MongoCountedReports
 from photo_pipeline.storage.mongo.retention import MongoRetention
 from photo_pipeline.storage.mongo.vectors import MongoVectors
 from photo_pipeline.storage.photos import (
@@ -64,6 +68,8 @@ from photo_pipeline.urls.public_url import PublicUrl
 log = structlog.get_logger()
 
 _BATCH: Final = 1000  # Decoding a batch blocks the event loop, so it must be small.
+
+_OLDEST: Final = [("_id", ASCENDING)]
 
 _WITHOUT_TEXTS: Final[Document] = {
     **dict.fromkeys(("embedded", "text_layers", "alt_text", "taken_at")),
@@ -130,6 +136,7 @@ class MongoPhotos:
         self.counts = MongoPhotoCounts(database, self._order)
         self.vectors = MongoVectors(database)
         self.retention = MongoRetention(database)
+        self.counted_reports = MongoCountedReports(database)
         self._on_takedown: Callable[[Photo], Awaitable[None]] | None = None
         self._on_change: Callable[[str, int], None] = lambda *_: None
 
@@ -142,6 +149,7 @@ class MongoPhotos:
     async def ensure_indexes(self) -> None:
         await self.vectors.ensure_indexes()
         await self.retention.ensure_indexes()
+        await self.counted_reports.ensure_indexes()
         await client.create_indexes(self._collection, INDEXES)
 
     async def insert(self, photo: Photo) -> bool:
@@ -271,15 +279,16 @@ class MongoPhotos:
         }
         return await self._find(duplicates, [("_id", DESCENDING)], limit)
 
-    async def near_duplicates(
-        self, photo: Photo, limit: int, *, owners: tuple[str, ...] | None = None
-    ) -> list[Photo]:
+    async def similar_ids(self, photo: Photo) -> list[str]:
         if photo.found is None or photo.found.hash is None or not photo.found.bands:
             return []
         large = await self._library.is_large()
-        similar = await near_ids(
-            self._collection, photo.found.hash, photo.found.bands, bounded=large
-        )
+        return await near_ids(self._collection, photo.found.hash, photo.found.bands, bounded=large)
+
+    async def near_duplicates(
+        self, photo: Photo, limit: int, *, owners: tuple[str, ...] | None = None
+    ) -> list[Photo]:
+        similar = await self.similar_ids(photo)
         photos: list[Photo] = []
         for start in range(0, len(similar), limit):
             ids = similar[start : start + limit]
@@ -364,23 +373,22 @@ class MongoPhotos:
             )
         return None if document is None else await self._photo(document, photo.id)
 
-    async def waiting_for_review(self, after: str | None, limit: int) -> list[Photo]:
-        matching = dict(UNDER_REVIEW)
-        if after is not None:
-            matching["_id"] = {"$gt": after}
-        return await self._find(matching, [("_id", ASCENDING)], limit)
+    async def waiting_for_review(
+        self, after: str | None, limit: int, causes: Sequence[ReviewCause] = tuple(ReviewCause)
+    ) -> list[Photo]:
+        following = {} if after is None else {"_id": {"$gt": after}}
+        found: dict[str, Photo] = {}
+        for cause in causes:  # one by one, so that each query follows the order of an index
+            photos = await self._find(review.waiting_for(cause) | following, _OLDEST, limit)
+            found |= {photo.id: photo for photo in photos}
+        return [found[photo_id] for photo_id in sorted(found)[:limit]]
 
     async def decided(self, selection: DecisionSelection, limit: int) -> list[Photo]:
-        matching: Document = {"moderation.verdict": {"$in": list(selection.verdicts)}}
-        matching |= {"moderation.by": selection.by} if selection.by else DECIDED
-        if selection.owner is not None:
-            matching["owner"] = selection.owner
-        if selection.before is not None:
-            at, photo_id = selection.before
-            matching["moderation.at"] = {"$lte": at}
-            matching["$or"] = [{"moderation.at": {"$lt": at}}, {"_id": {"$lt": photo_id}}]
-        latest_first = [("moderation.at", DESCENDING), ("_id", DESCENDING)]
-        return await self._find(matching, latest_first, limit)
+        found = []
+        for field in (review.MODERATION, review.MODERATION_IN_TRASH):
+            latest_first = [(f"{field}.at", DESCENDING), ("_id", DESCENDING)]
+            found += await self._find(review.decisions(selection, field), latest_first, limit)
+        return sorted(map(undeleted, found), key=_decision_order, reverse=True)[:limit]
 
     async def note_refusal(self, photo: Photo, refusal: Replacement) -> None:
         idle = {"_id": photo.id, "run": photo.run, "status": {"$nin": list(UNFINISHED)}}
@@ -463,6 +471,11 @@ class MongoPhotos:
     async def _readable(self, documents: Sequence[Document]) -> list[Photo]:
         await self._long_values.attach(documents)
         return [photo for photo in map(_validate, documents) if photo is not None]
+
+
+def _decision_order(photo: Photo) -> tuple[datetime, str]:
+    decided_at = photo.moderation and photo.moderation.at
+    return decided_at or photo.created_at, photo.id
 
 
 def _validate(document: Document) -> Photo | None:

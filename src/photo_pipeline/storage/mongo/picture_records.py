@@ -41,7 +41,7 @@ _STAGE_FIELDS: Final = ("renditions.receipt", "queued_at", "started_at", "finish
 _DETECT_FACTS: Final = ("detectors", "timings_ms", "tags", "colours", "exposure", "groups", "text")
 LEFT_OUT: Final = (
     *("timeline", "found", "metadata", "caption", "keywords", "details", "camera"),
-    *("embedded", "text_layers", "texts", "candidate", "replacement"),
+    *("embedded", "text_layers", "texts", "candidate", "replacement", "counted_references"),
     *(f"stages.{stage}.{field}" for stage in PIPELINE for field in _STAGE_FIELDS),
     *(f"stages.detect.facts.{fact}" for fact in _DETECT_FACTS),
 )

@@ -6,24 +6,25 @@ from typing import Final
 
 from pymongo import ASCENDING, IndexModel
 
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.photo import CLOSED, ErasureScope, Photo, Preservation, utc_now
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.installation.state import MongoSubscriberUses
 from photo_pipeline.storage.mongo.queries.paging import read_pages
-from photo_pipeline.storage.retention import EMPTYING
 
 UNTIL: Final = "trash.until"
 BY_OWNER: Final[Document] = {"trash.by_owner": True}
 WITHDRAW_FROM_OWNER: Final[Document] = {"$set": {"trash.by_owner": False}}
 _EMPTIED: Final = "trash_emptied"
 _AWAITS_ARCHIVE: Final = "former_originals.awaits_archive"
-_BEGIN_EMPTYING: Final[Document] = {"$set": {"trash": {"until": EMPTYING}}}
+PRESERVED_UNTIL: Final = "preservation.until"
+_CLOSE: Final[Document] = {"$set": {UNTIL: CLOSED, "trash.by_owner": False}}
 
 _INDEXES: Final = (
     IndexModel([UNTIL, "_id"], partialFilterExpression={UNTIL: {"$exists": True}}),
     IndexModel(["owner", UNTIL, "bytes"], partialFilterExpression=BY_OWNER),
+    IndexModel(PRESERVED_UNTIL, partialFilterExpression={PRESERVED_UNTIL: {"$exists": True}}),
     IndexModel([_EMPTIED, "_id"], partialFilterExpression={_EMPTIED: True}),
     IndexModel(
         [_AWAITS_ARCHIVE, "_id"], partialFilterExpression={_AWAITS_ARCHIVE: {"$exists": True}}
@@ -42,10 +43,27 @@ class MongoRetention:
         await client.create_indexes(self._photos, _INDEXES)
 
     def expired(self, now: datetime) -> AsyncIterator[str]:
-        return self._ids({UNTIL: {"$lte": now}}, UNTIL)
+        return self._ids({UNTIL: {"$lte": now}, **_unpreserved(now)}, UNTIL)
 
     async def begin_emptying(self, tombstone: Photo) -> bool:
-        return await client.update_one(self._photos, _in_trash(tombstone), _BEGIN_EMPTYING)
+        if not await client.update_one(self._photos, _in_trash(tombstone), _CLOSE):
+            return False
+        unpreserved = _in_trash(tombstone) | _unpreserved(utc_now())
+        return await client.update_one(self._photos, unpreserved, {"$unset": {"trash.fields": ""}})
+
+    async def preserve(self, photo_id: str, preservation: Preservation) -> bool:
+        exists = {"status": {"$ne": PhotoStatus.DELETED}}
+        has_files = {"_id": photo_id, "$or": [exists, {"trash.fields": {"$exists": True}}]}
+        update = {
+            "$set": {"preservation": preservation.model_dump()},
+            "$max": {"updated_at": preservation.at},  # so that ``reconcile`` checks its record
+        }
+        return await client.update_one(self._photos, has_files, update)
+
+    async def defer_erasure(self, tombstone: Photo, scope: ErasureScope) -> bool:
+        preserved = _in_trash(tombstone) | {PRESERVED_UNTIL: {"$gt": utc_now()}}
+        update = {**_CLOSE, "$min": {"trash.erasure": scope}}  # the wider scope stays
+        return await client.update_one(self._photos, preserved, update)
 
     async def end_emptying(self, tombstone: Photo) -> None:
         update: Document = {"$unset": {"trash": ""}}
@@ -70,7 +88,7 @@ class MongoRetention:
             too_large = max_bytes is not None and sums[0]["bytes"] > max_bytes
             if not (too_many or too_large):
                 return
-            await client.update_one(self._photos, oldest | own, _BEGIN_EMPTYING)
+            await client.update_one(self._photos, oldest | own, _CLOSE)
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
         await client.update_one(self._photos, _in_trash(tombstone), WITHDRAW_FROM_OWNER)
@@ -97,6 +115,10 @@ class MongoRetention:
         async for page in read_pages(self._photos, matching, [(order, ASCENDING)], []):
             for document in page:
                 yield document["_id"]
+
+
+def _unpreserved(now: datetime) -> Document:
+    return {PRESERVED_UNTIL: {"$not": {"$gt": now}}}
 
 
 def _in_trash(tombstone: Photo) -> Document:

@@ -19,6 +19,7 @@ _EVENTS: Final = [*VERDICT_EVENTS, EventType.PHOTO_DELETED]
 _TAKEN_DOWN: Final = {
     "$or": [
         {"taken_down_at": {"$ne": None}},
+        {"preservation": {"$ne": None}},
         # Releases up to 0.4.0 do not set that field.
         {"timeline.type": {"$in": _EVENTS}},
         {"last_edit": {"$ne": None}},

@@ -1,8 +1,9 @@
 """Repeat the takedowns that a restored database lacks.
 
-A takedown is a deletion, erasure, edit, replacement, verdict, restriction or blocklist change.
-Repeating one needs no RabbitMQ: later, ``reconcile`` publishes the events and starts the runs,
-``notify`` sends the purges, and ``archive`` erases its copies. Every step is idempotent.
+A takedown is a deletion, erasure, edit, replacement, verdict, restriction, preservation or
+blocklist change. Repeating one needs no RabbitMQ: later, ``reconcile`` publishes the events and
+starts the runs, ``notify`` sends the purges, and ``archive`` erases its copies. Every step is
+idempotent.
 """
 
 import sys
@@ -15,7 +16,7 @@ from pathlib import PurePosixPath
 from typing import Final
 
 from photo_pipeline.domain.changes import Change, photo_edited
-from photo_pipeline.domain.photo import Erasure, OriginalFile, Photo, utc_now
+from photo_pipeline.domain.photo import Erasure, ErasureScope, OriginalFile, Photo, utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.removal import takedowns
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
@@ -34,6 +35,7 @@ from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Selection, find_photo, update_photo
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details
+from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.tools.recovery.files import copy_from_archive, read_original
 
 LABEL: Final = "restored"  # for blocklist entries, because a takedown record stores no label
@@ -87,6 +89,10 @@ class TakedownRecovery:
                 if spared is None or spared.at < erasure.at:
                     kind = TakedownKind.ERASED
                     erased[photo_id] = [Takedown(subject=photo_id, kind=kind, at=erasure.at)]
+                    if takedowns.latest(records.get(photo_id, ()), TakedownKind.PRESERVED):
+                        # The erasure may have to wait, even for a new status document.
+                        await record_takedowns(erased[photo_id], self.blobs)
+                        erased[photo_id] += records[photo_id]
             await self.repeat(await self.missing.among(erased))
 
     async def _disown(self, owner: str) -> None:
@@ -143,6 +149,9 @@ class TakedownRecovery:
         for record in records:
             if record.kind in takedowns.REMOVALS:
                 await self._remove(record)
+            elif record.kind is TakedownKind.PRESERVED:
+                preservation = takedowns.preservation_of(record)
+                await self.stores.photos.retention.preserve(record.subject, preservation)
             elif record.kind is TakedownKind.RESTRICTED:
                 await self._restrict(record)
             elif record.kind in takedowns.BLOCKINGS:
@@ -174,8 +183,11 @@ class TakedownRecovery:
 
         photo = (await update_photo(stores.photos, record.subject, decide)).photo
         if record.kind is not TakedownKind.DELETED:
-            await empty_trash(photo, stores.photos, self.blobs)
             is_full_erasure = record.kind is TakedownKind.ERASED  # else only the owner's own data
+            scope = ErasureScope.ALL if is_full_erasure else ErasureScope.OWNER_DATA
+            if await stores.photos.retention.defer_erasure(photo, scope):
+                return
+            await empty_trash(photo, stores.photos, self.blobs)
             await stores.photos.vectors.remove(photo.id, photo.run)
             await stores.dead_letters.erase([photo.id], utc_now())
             await stores.erasures.erase_case_files(photo)

@@ -11,7 +11,7 @@ import structlog
 from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.photo import Erasure
-from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
+from photo_pipeline.domain.status import REVIEW_EVENTS, EventType
 from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.subscribers import Handle
@@ -35,8 +35,8 @@ class WithoutErasedData:
             transferred = event.owner is not None and event.owner != owner
             if transferred and await self.stores.owners.get(event.owner or "") is None:
                 event = await self._with_current_document(event)  # the former owner was erased
-        elif erasure.by_owner and event.type in VERDICT_EVENTS:
-            # Deliver the event, so that owners cannot hide a moderator's decision by erasing.
+        elif erasure.by_owner and event.type in REVIEW_EVENTS:
+            # Deliver the event, so that owners cannot hide a report or a decision by erasing.
             event = await self._with_current_document(event)
         elif event.type is not EventType.PHOTO_DELETED:
             log.info("event.dropped", event_id=event.event_id, reason="the photo was erased")
@@ -57,5 +57,6 @@ class WithoutErasedData:
         photo = await self.stores.photos.get(event.photo_id)
         if photo.fully_erased:  # the document may still name the owner if the erasure failed
             photo = photo.model_copy(update={"owner": None})
+            event = event.model_copy(update={"by": None, "key_id": None})
         document = status_document(photo, self.public_url, for_event=True)
         return event.model_copy(update={"owner": photo.owner, "photo": document})

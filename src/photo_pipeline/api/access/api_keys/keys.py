@@ -16,6 +16,7 @@ from photo_pipeline.api.access.caller import Caller, Scope, parse_scopes
 
 KEY_PREFIX: Final = "photo_"  # lets people and secret scanners recognise a key
 RANDOM_BYTES: Final = 32  # too many to brute-force, so an unsalted SHA-256 is safe
+ID_DIGITS: Final = 8  # of the SHA-256, so that an operator finds an id in the list of keys
 
 _NAME: Final = re.compile(r"[\w.@+-]{1,64}")
 _DIGEST: Final = re.compile(r"[0-9a-fA-F]{64}")
@@ -36,7 +37,8 @@ class ApiKey:
 
     @property
     def caller(self) -> Caller:
-        return Caller(self.name, self.scopes, limits=self.limits)
+        key_id = self.digest.hex()[:ID_DIGITS]
+        return Caller(self.name, self.scopes, limits=self.limits, key_id=key_id)
 
 
 def make_key() -> str:
@@ -106,6 +108,9 @@ class Keyring:
     """The keys that are valid at this moment."""
 
     keys: tuple[ApiKey, ...] = ()
+
+    def named(self, name: str | None) -> list[ApiKey]:
+        return [key for key in self.keys if key.name == name]
 
     def find(self, digest: bytes) -> ApiKey | None:
         """Return the key with this SHA-256. Compare all keys, so that timing reveals nothing."""

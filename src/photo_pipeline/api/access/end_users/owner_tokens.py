@@ -28,8 +28,9 @@ def token_caller(token: StoredToken, keyring: Keyring | None) -> Caller | None:
     """
     scopes = frozenset(map(Scope, token.scopes))
     if keyring is not None and not token.by_person:  # a person signs in at a proxy and has no key
-        issuers = (key.caller for key in keyring.keys if key.name == token.issuer)
+        issuers = (key.caller for key in keyring.named(token.issuer))
         if not any(all(may_grant(issuer, scope) for scope in scopes) for issuer in issuers):
             return None
     limits = KeyLimits(token.preset, token.max_per_day)
-    return Caller(token.issuer, scopes, token.by_person, limits, EndUser.of_token(token))
+    user = EndUser.of_token(token)
+    return Caller(token.issuer, scopes, token.by_person, limits, user, token.key_id)

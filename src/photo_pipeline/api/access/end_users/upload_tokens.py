@@ -5,14 +5,17 @@ from typing import Final
 
 from aiohttp import web
 
-from photo_pipeline.api.access.api_keys.keys import digest_of
+from photo_pipeline.api.access.api_keys.keys import Keyring, digest_of
 from photo_pipeline.api.access.end_users.permissions import EndUser
+from photo_pipeline.api.access.request_log import log_actor
 from photo_pipeline.api.access.rules import rule_of
+from photo_pipeline.domain.actor import Actor
 from photo_pipeline.errors import UnknownUploadAddressError
 from photo_pipeline.storage.mongo.access.credentials import MongoUploadUrls, StoredUploadUrl
 
 TOKEN: Final = "token"  # noqa: S105  # the name of the query parameter
 UPLOAD_URLS: Final = web.AppKey("upload_urls", MongoUploadUrls)
+KEYRING: Final = web.AppKey("keyring", Keyring)
 
 
 async def upload_url(request: web.Request) -> StoredUploadUrl:
@@ -21,6 +24,10 @@ async def upload_url(request: web.Request) -> StoredUploadUrl:
     sent = digest_of(request.query.get(TOKEN, "")).hex()
     if url is None or not compare_digest(url.token, sent):
         raise UnknownUploadAddressError
+    # Like a token, the URL outlasts the rotation of its key, but not the removal of its name.
+    if url.key_id and not request.app[KEYRING].named(url.sender):
+        raise UnknownUploadAddressError
+    log_actor(request, Actor(name=url.sender or None, key_id=url.key_id, by_owner=True))
     return url
 
 

@@ -1,7 +1,7 @@
 """List the model fields and facts (results of stages) that end users may see; hide all others.
 
-End users never see the names of machines and keys, or who moderated a photo and why. Nor do they
-see the scores and rules of moderation, which would help them to tune a picture until it passes.
+End users never see the names of machines and keys, reports, or who moderated a photo and why. Nor
+do they see the scores and rules of moderation, which would help to tune a picture until it passes.
 """
 
 from collections.abc import Mapping
@@ -15,6 +15,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.photo import PhotoError, StageError
+from photo_pipeline.domain.status import EventType
 
 _PHOTO: Final = (
     "id status revision filename folder owner batch content_type bytes width height preset "
@@ -32,7 +33,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "StageDocument": "name status attempts queued_at started_at finished_at wait_ms work_ms error",
     "TimelineDocument": _CHANGE,
     "Replacement": "status at error",
-    "Moderation": "gate verdict at",
+    "Moderation": "gate verdict statement at",
     "PhotoError": "code stage fingerprint",
     "StageError": "code retryable",
     "RenditionDocument": f"{_RENDITION} credentials",
@@ -53,7 +54,7 @@ FIELDS: Final[Mapping[str, str]] = {
     # Lists
     "PhotoPage": "items next_cursor incomplete withheld_labels total",
     "SimilarPhotos": "items next_cursor",
-    "Duplicates": "id exact near incomplete",
+    "Duplicates": "id exact exact_count near incomplete",
     "Duplicate": "id filename created_at links",
     "NearDuplicate": "id filename created_at links distance",
     "DayPage": "items next_cursor incomplete undated",
@@ -129,6 +130,8 @@ def visible(value: Any, user: EndUser) -> Any:
         shown = visible(actual, user) if name in listed else _blank(value, name)
         if shown is not actual:
             update[name] = shown
+    if getattr(value, "type", None) is EventType.PHOTO_REPORTED:
+        update["type"] = EventType.PHOTO_EDITED  # a stream cannot leave out a revision
     if isinstance(value, PhotoError | StageError):  # its message may name servers and files
         error = errors.error_class(value.code)
         update["message"] = error.meaning() if error else "The photo could not be processed."

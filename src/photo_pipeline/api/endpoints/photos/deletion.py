@@ -56,10 +56,10 @@ async def delete_photo(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     photos, dead_letters = services.stores.photos, services.stores.dead_letters
     erase, ignored = _wants_erasure(request)
-    job_id, caller = None, caller_of(request)
-    by_owner = caller.end_user is not None
+    actor = caller_of(request).actor
+    by_owner = actor.by_owner
     trash = None if erase else new_trash(services.settings.store.trash_s, by_owner=by_owner)
-    result = await mark_deleted(photos, request.match_info["id"], trash)
+    result = await mark_deleted(photos, request.match_info["id"], trash, actor)
     photo = await _update_trash(result.photo, services, erase=erase, by_owner=by_owner)
     if result.applied:
         log.info("photo.deleted", photo_id=photo.id)
@@ -67,8 +67,9 @@ async def delete_photo(request: web.Request) -> web.Response:
             photo, services.all_stores.photos, services.blobs, services.publisher, dead_letters
         )
         services.background.spawn(f"erase {photo.id}", erasing)
+    job_id = None
     if erase:
-        job = await start_photo_erasure(photo.id, services.stores, caller.name, by_owner=by_owner)
+        job = await start_photo_erasure(photo.id, services.stores, actor)
         job_id = str(job.id)
     kind = removal_kind(erased=erase, by_owner=by_owner)
     await try_to_record([removal_of(photo, kind)], services.blobs)
@@ -121,7 +122,8 @@ API_DOCS[delete_photo] = EndpointDoc(
     "and the content of its dead letters are erased shortly afterwards. Then the event "
     "`photo.deleted` is published. Stages that are processing the photo no longer change it. "
     "Deletion is idempotent.\n\n"
-    "With `PHOTO_TRASH_S`, the files stay, and the photo can be restored until `restorable_until`.",
+    "With `PHOTO_TRASH_S`, the files stay, and the photo can be restored until `restorable_until`. "
+    "A preserved photo keeps its files, and even an erasure waits for the end of its preservation.",
     parameters=(ID, _ERASE),
     responses={202: Response("Deleted.", Deleted)},
 )

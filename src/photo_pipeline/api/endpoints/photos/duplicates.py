@@ -7,7 +7,7 @@ from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.rules import READ, for_owners
+from photo_pipeline.api.access.rules import READ, REVIEW, Rule, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, optional_flag
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
@@ -15,9 +15,11 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.document import LinksDocument, links
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.search.terms import HASH_BITS, NEAR, hamming
+from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.storage.estimates import Incomplete
+from photo_pipeline.storage.photos import ScopedPhotos, Selection
 from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_DUPLICATES: Final = 100  # in each of the two lists; nobody looks through more
@@ -43,6 +45,7 @@ class Duplicates(BaseModel):
 
     id: str = Field(description="The id of the compared photo.")
     exact: list[Duplicate] = Field(description="Photos with the same bytes, newest first.")
+    exact_count: int = Field(0, description="How many there are, including those beyond the list.")
     near: list[NearDuplicate] | None = Field(
         description="Photos with other bytes that look alike, most similar first. "
         "Null until detection has finished."
@@ -52,7 +55,7 @@ class Duplicates(BaseModel):
     )
 
 
-@Endpoint("GET /photos/{id}/duplicates", for_owners(READ), PHOTOS)
+@Endpoint("GET /photos/{id}/duplicates", for_owners(Rule(READ.scopes | REVIEW.scopes)), PHOTOS)
 async def list_duplicates(request: web.Request) -> web.Response:
     """List duplicates of a photo."""
     photos, public_url = request.app[SERVICES].stores.photos, request.app[PUBLIC_URL]
@@ -69,10 +72,19 @@ async def list_duplicates(request: web.Request) -> web.Response:
     duplicates = Duplicates(
         id=photo.id,
         exact=[Duplicate(**_summary(other, public_url)) for other in exact],
+        exact_count=await _count_exact(photo, photos, listed=len(exact)),
         near=near,
         incomplete=isinstance(others, Incomplete),
     )
     return json_response(duplicates, headers={hdrs.CACHE_CONTROL: "no-cache"})
+
+
+async def _count_exact(photo: Photo, photos: ScopedPhotos, *, listed: int) -> int:
+    if listed < MAX_DUPLICATES:
+        return listed
+    same_file = Selection(statuses=NOT_DELETED, sha256=(photo.sha256,))
+    count = await photos.counts.selected(same_file)
+    return listed if count is None else count - 1
 
 
 def _hash(photo: Photo) -> str:

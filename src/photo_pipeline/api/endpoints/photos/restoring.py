@@ -29,7 +29,7 @@ async def restore_photo(request: web.Request) -> web.Response:
         restoring_changes,
         blobs=services.blobs,
         blocklist=services.stores.blocklist,
-        by_owner=caller_of(request).end_user is not None,
+        actor=caller_of(request).actor,
     )
     result = await update_within_limits(services, request.match_info["id"], decide)
     photo = result.photo

@@ -18,6 +18,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming.one_photo import next_hint
 from photo_pipeline.domain.document import StatusDocument, status_document
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.reports import MAX_LISTED
 from photo_pipeline.domain.status import TERMINAL, ReplacementStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
@@ -65,10 +66,15 @@ async def get_status(request: web.Request) -> web.Response:
 
 
 def _etag(photo: Photo, signer: Signer) -> str:
-    """Return the revision, and what changes without one: the expiry of URLs, a refused file."""
+    """Return the revision, and what changes without one: such as the expiry of URLs."""
     etag = f"{photo.revision}-{signer.expiry()}" if photo.preset.signs else str(photo.revision)
     if photo.replacement and photo.replacement.status is ReplacementStatus.REFUSED:
         etag += f"-{photo.replacement.at.timestamp():.3f}"
+    if current_end_user() is None:  # end users must learn neither
+        if photo.report_count > MAX_LISTED:
+            etag += f"-{photo.report_count}"
+        if photo.preserve_until:
+            etag += f"-{photo.preserve_until.timestamp():.3f}"
     return etag
 
 

@@ -46,6 +46,7 @@ from photo_pipeline.api.services.pictures.served_photos import NEEDS_PRIMARY, Se
 from photo_pipeline.domain.document import VERSION
 from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE
 from photo_pipeline.domain.pictures.on_demand import WIDTHS
+from photo_pipeline.domain.removal.trash import undeleted
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.storage.blobs import is_size
 from photo_pipeline.urls.signed_urls import EXPIRY, SIGNATURE
@@ -111,10 +112,9 @@ async def _send(request: web.Request, file: StoredFile) -> web.StreamResponse:
 
 async def _file(request: web.Request, find: Find, served: Served, lookup: Lookup) -> StoredFile:
     """Return the file. If the photo is stale, return only a file that shared caches may keep."""
-    served.photo.existing()  # raises if the photo was deleted
     if not served.stale:
         return await find(request, served, lookup)
-    if served.photo.moderation is None:  # a stale verdict cannot be trusted
+    if served.photo.existing().moderation is None:  # a stale verdict cannot be trusted
         # Do not report a refusal, because the current revision may allow the request.
         with suppress(errors.PhotoPipelineError):
             file = await find(request, served, lookup)
@@ -132,13 +132,15 @@ async def _find_picture(request: web.Request, served: Served, lookup: Lookup) ->
         lookup=lookup,
         stale=served.stale,
     )
-    return await find_picture(wanted, served.photo)
+    return await find_picture(wanted, served.photo.existing())
 
 
 async def _find_reviewed(request: web.Request, served: Served, _: Lookup) -> StoredFile:
     photo = served.photo
     name = request.match_info["rendition"]
-    if photo.moderation is None:
+    if photo.trash and photo.preserve_until:
+        photo = undeleted(await request.app[SERVICES].stores.photos.get(photo.id))
+    if not (photo.existing().moderation or photo.report_count or photo.preserve_until):
         raise errors.NotModeratedError(f"preset {photo.preset.name!r} of the photo has no gate")
     if name == ORIGINAL:
         return original_file(photo, REVIEW_CACHE)
@@ -239,9 +241,9 @@ API_DOCS[get_rendition] = EndpointDoc(
     errors=(*description.FILE_ERRORS, *_HELD, errors.UnknownRenditionError, *_NOT_YET, *_UNSIGNED),
 )
 API_DOCS[get_reviewed_picture] = EndpointDoc(
-    "Return the `original` or a rendition of a photo whose preset has a gate, even while the "
-    "photo is held. This endpoint is for moderators. If you use no API keys, restrict `/review` "
-    "at your proxy.",
+    "Return the `original` or a rendition of a photo that has a verdict or a report, even while "
+    "the photo is held. A preserved photo is returned even after its deletion or erasure. This "
+    "endpoint is for moderators. If you use no API keys, restrict `/review` at your proxy.",
     parameters=(
         ID,
         in_path("rendition", "`original`, or the rendition's name.", "1280"),

@@ -41,6 +41,7 @@ async def replace_original(request: web.Request) -> web.Response:
     services, form, sender = request.app[SERVICES], Form(), Sender.of_caller(caller_of(request))
     photo = await services.stores.photos.get(request.match_info["id"])
     require_match(request, photo.existing())  # before a large file is sent in vain
+    replacing.require_replaceable(photo)
     reprocessing.require_finished(photo)
     await check_limits(sender, DailyRun(services, sender.owner), owner=None, size=0)  # no quota yet
     try:
@@ -72,6 +73,7 @@ async def _start_run(request: web.Request, id_: str, file: OriginalFile, sender:
 
     async def decide(photo: Photo) -> list[Change]:
         require_match(request, photo.existing())
+        replacing.require_replaceable(photo)
         preset = preset_for_new_picture(services, photo)
         sender.check_replacement(services.plans, preset)
         if photo.owner and file.bytes > photo.bytes:  # the swap charges the owner, and checks again
@@ -101,6 +103,6 @@ API_DOCS[replace_original] = EndpointDoc(
     responses={202: Response("Accepted.", runs.Accepted, STATUS_LOCATION)},
     errors=(
         *(*REFUSALS, errors.PhotoDeletedError, errors.NotFinishedError, errors.EditLimitError),
-        *(errors.PreconditionFailedError, errors.PresetNotAllowedError),
+        *(errors.PreconditionFailedError, errors.PresetNotAllowedError, errors.PreservedError),
     ),
 )

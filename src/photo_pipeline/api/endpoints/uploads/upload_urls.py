@@ -140,6 +140,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
         max_bytes=body.max_bytes or largest,
         expires_at=utc_now() + timedelta(seconds=body.lifetime_s),
         sender=sender.name,
+        key_id=caller_of(request).key_id,
         max_per_day=sender.limits.max_per_day,
     )
     await services.stores.upload_urls.add(url)

@@ -35,6 +35,7 @@ class StoredUploadUrl(BaseModel, frozen=True, populate_by_name=True):
     expires_at: datetime
     batch: str | None = None
     sender: str = ""  # the key or person who requested the URL
+    key_id: str | None = None  # None if the sender is no key, and in releases up to 0.4.0
     max_per_day: int | None = None  # the daily limit of the sender's key
     owner: str | None = None
     texts: Mapping[str, str] = Field(default_factory=dict)  # the upload cannot change these
@@ -59,6 +60,7 @@ class StoredToken(BaseModel, frozen=True, populate_by_name=True):
     preset: str | None
     expires_at: datetime
     issuer: str | None  # the key or person that made the token; None without access control
+    key_id: str | None = None  # of the issuer's key; releases up to 0.4.0 do not store it
     by_person: bool
     max_per_day: int | None  # the daily limit of the issuer's key
     fixed: Mapping[str, Any] = Field(default_factory=dict)  # photo fields that the issuer has set

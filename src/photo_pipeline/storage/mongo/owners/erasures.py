@@ -24,6 +24,7 @@ from photo_pipeline.storage.mongo.events.purges import new_purge
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.storage.mongo.jobs import listing_any
 from photo_pipeline.storage.mongo.photo_changes import search_fields
+from photo_pipeline.storage.mongo.reports import REFERENCES
 
 _IN_ARCHIVE: Final[client.Document] = {"erasure.in_archive": True}
 _BY_OWNER: Final[client.Document] = {"erasure.by_owner": True}
@@ -115,6 +116,7 @@ class MongoErasures:
         replacement = {"$replaceWith": {"$mergeObjects": [erased, kept]}}
         with client.mongo_errors():
             await self._database["idempotency_keys"].delete_many({"photo_id": photo.id})
+            await self._database[REFERENCES].delete_many({"photo_id": photo.id})
             await self._database["upload_addresses"].delete_one(by_id)
             await self._uploads.update_one(by_id, end_upload(owner=None))
             if not erasure.by_owner:

@@ -27,6 +27,7 @@ from photo_pipeline.storage.mongo.queries.photo_selection import (
     page_bounds,
     query_for,
 )
+from photo_pipeline.storage.mongo.queries.review import HELD, ONLY_REPORTED
 from photo_pipeline.storage.mongo.queries.sharding import count_stages, for_counting
 from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder
 from photo_pipeline.storage.photos import MAX_TAGS, Ended, Selection
@@ -42,8 +43,6 @@ MAX_BATCH_KEYS: Final = 2_000_000
 """The same limit for a page of batches. One import alone may have a million photos."""
 
 K = TypeVar("K")
-
-UNDER_REVIEW: Final[Document] = {"moderation.verdict": {"$in": list(WAITING)}}
 
 DURATION_SAMPLE: Final = 500
 """The sample size for the median duration. Reading a million photos would take seconds."""
@@ -164,12 +163,14 @@ class MongoPhotoCounts:
 
     async def under_review(self) -> int:
         counts = await self._count_or_estimate(
-            {"waiting": UNDER_REVIEW},
+            {"waiting": HELD, "reported": ONLY_REPORTED},
             estimates.EXACT_UP_TO,
             owners=None,
             matched_by=lambda photo: ["waiting"] if photo.get("verdict") in WAITING else [],
         )
-        return counts["waiting"]
+        total = sum(counts.values())
+        is_estimated = any(isinstance(count, Estimate) for count in counts.values())
+        return Estimate(total) if is_estimated else total
 
     async def of_uploader(self, name: str) -> Mapping[Verdict, int]:
         return await self._held({"uploaded_by": name})

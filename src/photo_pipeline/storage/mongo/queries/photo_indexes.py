@@ -14,6 +14,7 @@ _AT_A_STAGE: Final[Document] = {"position.stage": {"$exists": True}}
 
 MADE_WITH_AI: Final[Document] = {"origin.ai": True}
 WAS_REJECTED: Final[Document] = {"was_rejected": True}
+REPORTED: Final[Document] = {"report_count": {"$gt": 0}}
 WITHOUT_ALT_TEXT: Final[Document] = {"alt_text": None}  # also matches a missing field
 
 KEYS: Final = "found_by.keys"
@@ -100,6 +101,7 @@ INDEXES: Final[Sequence[IndexModel]] = (
     # that share a part of the hash.
     IndexModel(["found.bands", "found.hash", "_id"], partialFilterExpression=_with("found.bands")),
     IndexModel(["moderation.verdict", "_id"], partialFilterExpression=_with("moderation.verdict")),
+    IndexModel(["report_kinds", "_id"], partialFilterExpression=REPORTED),
     IndexModel(_LATEST_DECISION, name="decisions", partialFilterExpression=DECIDED),
     IndexModel(
         ["moderation.by", *_LATEST_DECISION], name="decisions_by", partialFilterExpression=DECIDED

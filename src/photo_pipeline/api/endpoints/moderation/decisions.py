@@ -34,6 +34,9 @@ class DecisionQuery(paging.PageQuery):
         description="Only decisions of this moderator, with the name that the list shows in `by`.",
     )
     owner: OwnerId | None = Field(None, description="Only decisions about this owner's photos.")
+    id: Annotated[str, StringConstraints(strip_whitespace=True, to_lower=True)] | None = Field(
+        None, description="Only the decision about the photo with this id."
+    )
     cursor: paging.TimeCursor = Field(None, description=paging.CURSOR)
 
 
@@ -59,6 +62,7 @@ async def list_decisions(request: web.Request) -> web.Response:
         by=query.by,
         before=query.cursor,
         owner=query.owner,
+        photo_id=query.id,
     )
     read = partial(services.all_stores.photos.decided, selection)
     shown, cursor = await paging.read_page(read, query.limit, _cursor)
@@ -76,8 +80,8 @@ def _cursor(photo: Photo) -> str | None:
 
 API_DOCS[list_decisions] = EndpointDoc(
     "Return a page of the current decisions of moderators, the latest first. Each photo appears "
-    "once, and its field `decisions` includes earlier decisions. A decision that was withdrawn, "
-    "or whose photo was deleted, is not listed any more.",
+    "once, and its field `decisions` includes earlier decisions. A decision that was withdrawn "
+    "is not listed any more. Neither is one whose photo was deleted, unless that is preserved.",
     query=DecisionQuery,
     responses={200: documented_page(DecisionPage, "/review/decisions", "listDecisions")},
 )

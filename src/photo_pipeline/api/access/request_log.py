@@ -1,0 +1,11 @@
+"""Name the caller in the log line of a request."""
+
+from aiohttp import web
+
+from photo_pipeline.domain.actor import Actor
+from photo_pipeline.http.middleware import LOG_FIELDS
+
+
+def log_actor(request: web.Request, actor: Actor) -> None:
+    fields = {"caller": actor.name, "key_id": actor.key_id, "by_owner": actor.by_owner}
+    request[LOG_FIELDS] = {name: value for name, value in fields.items() if value}

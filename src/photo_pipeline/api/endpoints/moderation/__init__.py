@@ -1,0 +1,1 @@
+"""The endpoints for reports, the review queue and the decisions of moderators."""

@@ -1,0 +1,326 @@
+"""Record a moderator's decision, and carry out what it includes."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import replace
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Annotated, Final
+
+import structlog
+from aiohttp import ETag, hdrs, web
+from pydantic import BaseModel, BeforeValidator, Field, StringConstraints
+
+from photo_pipeline import errors
+from photo_pipeline.api.access.caller import Caller
+from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.rules import REVIEW
+from photo_pipeline.api.contract import parts
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
+from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
+from photo_pipeline.api.http.ranges import names_revision, require_match
+from photo_pipeline.api.services import SERVICES, Services
+from photo_pipeline.api.services.copies import start_rejecting_copies
+from photo_pipeline.api.services.preserving import preserve
+from photo_pipeline.api.services.runs import Ignored, IgnoredField
+from photo_pipeline.domain.changes import Change, decision_withdrawn, photo_judged
+from photo_pipeline.domain.document import StatusDocument, status_document
+from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict, decided
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.removal.blocklist import Label, blocklist_entry
+from photo_pipeline.domain.removal.takedowns import blocking_of, decision_time, takedowns_of
+from photo_pipeline.domain.runs.editing import awaits_pictures
+from photo_pipeline.domain.runs.job import StoredJob
+from photo_pipeline.domain.runs.replacing import file_since
+from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
+from photo_pipeline.http.path_prefix import PUBLIC_URL
+from photo_pipeline.http.problems import json_response
+from photo_pipeline.http.validation import OneOf, read_body
+from photo_pipeline.outbox import publish_review
+from photo_pipeline.storage.mongo.blocklist import MongoBlocklist, find_label
+from photo_pipeline.storage.photos import update_photo
+from photo_pipeline.takedowns import try_to_record
+from photo_pipeline.text.user_input import parse_times
+
+log = structlog.get_logger()
+
+MAX_BY: Final = 100  # a name or an e-mail address
+MAX_REASON: Final = 500  # only a few sentences, because the status document contains the reason
+
+MAX_STATEMENT: Final = 2000
+BODY_BYTES: Final = 32_000  # JSON may need 12 bytes for a character
+
+UNDECIDED: Final = "undecided"
+"""The verdict that withdraws an approval or a rejection."""
+
+_UNSEEN_FILE: Final = "the file was replaced after the revision in If-Match; look at the new one"
+
+
+def _parse_future(text: object) -> datetime:
+    """Return the time that *text* names, or the end of its day."""
+    begin, end = parse_times(str(text))
+    until = end if end - begin == timedelta(days=1) else begin
+    if until <= utc_now():
+        raise ValueError("must be in the future; null ends a preservation")
+    return until.replace(microsecond=until.microsecond // 1000 * 1000)  # as MongoDB stores it
+
+
+class ReviewBody(BaseModel, frozen=True, extra="forbid"):
+    """A verdict, who gives it, and why."""
+
+    verdict: Annotated[str, OneOf(("approve", "reject", UNDECIDED))] | None = Field(
+        None, description="Required, unless the request only changes `preserve_until`."
+    )
+    by: (
+        Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=MAX_BY)]
+        | None
+    ) = Field(None, description="Who decides; required unless the API knows the caller.")
+    reason: str | None = Field(None, max_length=MAX_REASON, description="For moderators only.")
+    statement: str | None = Field(
+        None,
+        max_length=MAX_STATEMENT,
+        description="Plain text for the owner, who sees it as `moderation.statement`.",
+    )
+    known: Label | None = Field(
+        None,
+        description="With `reject`: also add this picture to the blocklist, with this label, such "
+        "as `spam`.",
+    )
+    copies: bool = Field(
+        default=False,
+        description="With `reject`: a job also rejects all photos with the same SHA-256, with this "
+        "reason and statement, and reports similar photos.",
+    )
+    preserve_until: Annotated[datetime, BeforeValidator(_parse_future)] | None = Field(
+        None,
+        description="Keep the original until this time, or until the end of this day in UTC. Null "
+        "ends a preservation. Without this field, it stays as it is.",
+    )
+
+    @property
+    def preserves(self) -> bool:
+        """Whether the request begins, changes or ends a preservation."""
+        return "preserve_until" in self.model_fields_set
+
+    def given(self, *names: str) -> list[str]:
+        return [name for name in names if getattr(self, name)]
+
+    def check(self) -> None:
+        """Raise InvalidRequestError if the fields do not fit the verdict."""
+        if self.verdict is None and not self.preserves:
+            raise errors.InvalidRequestError("invalid request body: verdict: is missing")
+        if self.verdict != "reject" and (names := self.given("known", "copies")):
+            raise errors.InvalidRequestError(f"invalid request body: {names[0]}: only for reject")
+        if self.statement and self.verdict not in ("approve", "reject"):
+            raise errors.InvalidRequestError(
+                "invalid request body: statement: only for approve and reject"
+            )
+
+
+class Reviewed(StatusDocument):
+    """The status document after a decision."""
+
+    job: str | None = Field(
+        None, description="With `copies`: the id of the job.", exclude_if=lambda job: job is None
+    )
+    ignored: Ignored = ()
+
+
+@Endpoint("POST /review/{id}", REVIEW, parts.PHOTOS)
+async def review_photo(request: web.Request) -> web.Response:
+    """Approve, reject or preserve a photo."""
+    body = await read_body(request, ReviewBody, limit=BODY_BYTES)
+    body.check()
+    services = request.app[SERVICES]
+    by = _reviewer(caller_of(request), body.by)
+    photo = await services.stores.photos.get(request.match_info["id"])
+    # If its owner has just deleted the photo, the evidence matters more than the verdict.
+    if body.preserves and (body.verdict is None or photo.trash):
+        photo = await preserve(photo, body.preserve_until, by, services)
+        unused = body.given("verdict", "statement", "known", "copies")
+        return _response(request, photo, ignored=dict.fromkeys(unused, "the photo was deleted"))
+    photo = await _give_verdict(request, body, by)
+    # The blocklist and the copies follow the verdict, so that a refused request changes neither.
+    # They also follow a repeated verdict, because the earlier request may have failed before.
+    unseen = [] if _has_seen_file(request, photo) else body.given("known", "copies")
+    await _update_blocklist(photo, body, by, services, may_add=not unseen)
+    job = None
+    if body.copies and not unseen:
+        job = await start_rejecting_copies(photo, services.all_stores, caller_of(request).actor, by)
+    return _response(request, photo, job=job, ignored=dict.fromkeys(unseen, _UNSEEN_FILE))
+
+
+async def _give_verdict(request: web.Request, body: ReviewBody, by: str) -> Photo:
+    services = request.app[SERVICES]
+    photo_id = request.match_info["id"]
+    actor = replace(caller_of(request).actor, name=by)
+
+    async def decide(photo: Photo) -> list[Change]:
+        _require_seen(request, photo.existing(), body)
+        if photo.replaced_at and (body.known or body.verdict != "reject"):
+            await _detach_old_entry(photo, services)
+        change = await _change(photo, body, by, services.stores.blocklist)
+        if body.preserves:  # first, because the owner may react to the verdict at once
+            await preserve(photo, body.preserve_until, by, services)
+        return [change.made_by(actor)] if change else []
+
+    result = await update_photo(services.stores.photos, photo_id, decide)
+    photo = result.photo
+    if not result.applied:  # a preservation may have changed it
+        return await services.stores.photos.get(photo_id)
+    log.info(
+        "photo.judged",
+        photo_id=photo_id,
+        verdict=photo.moderation and photo.moderation.verdict,
+        by=by,
+    )
+    publishing = publish_review(photo, services.all_stores.photos, services.publisher)
+    services.background.spawn(f"verdict {photo_id}", publishing)
+    return photo
+
+
+async def _update_blocklist(
+    photo: Photo, body: ReviewBody, by: str, services: Services, *, may_add: bool
+) -> None:
+    entry = None
+    if body.known and may_add:
+        entry = blocklist_entry(photo, label=body.known, by=by, at=decision_time(photo))
+        await services.stores.blocklist.put([entry])
+    elif body.verdict != "reject":  # without a rejection, the picture leaves the blocklist
+        await services.stores.blocklist.remove(photo.id)
+    await try_to_record(takedowns_of(photo, entry), services.blobs)
+
+
+def _response(
+    request: web.Request, photo: Photo, *, job: StoredJob | None = None, ignored: Mapping[str, str]
+) -> web.Response:
+    document = Reviewed(
+        **dict(status_document(photo, request.app[PUBLIC_URL])),
+        job=str(job.id) if job else None,
+        ignored=[IgnoredField(field=name, reason=reason) for name, reason in ignored.items()],
+    )
+    response = json_response(document, headers={hdrs.CACHE_CONTROL: "no-cache"})
+    response.etag = ETag(str(photo.revision))
+    return response
+
+
+async def _detach_old_entry(photo: Photo, services: Services) -> None:
+    """Give the blocklist entry of a replaced picture its own id, so that no verdict changes it."""
+    blocklist = services.stores.blocklist
+    entry = (await blocklist.entries([photo.id])).get(photo.id)
+    if entry and entry.sha256 != photo.sha256:
+        detached = entry.model_copy(update={"id": f"{photo.id}-{entry.sort_key[-12:]}"})
+        await blocklist.put([detached])
+        await try_to_record([blocking_of(detached)], services.blobs)
+        await blocklist.remove(photo.id)
+
+
+async def _change(
+    photo: Photo, body: ReviewBody, by: str, blocklist: MongoBlocklist
+) -> Change | None:
+    """Return the change that applies the verdict in *body*, or None if nothing would change."""
+    if body.verdict != "reject":
+        _require_verdict(photo)
+    moderation, at = photo.moderation or Moderation(gate=Gate.OFF), decision_time(photo)
+    if body.verdict == UNDECIDED:
+        if moderation.verdict not in BY_A_PERSON:
+            return None
+        label = await find_label(photo, partial(blocklist.label_of, ignore=photo.id))
+        return decision_withdrawn(photo, by=by, reason=body.reason, blocklist_label=label, at=at)
+    approve = body.verdict == "approve"
+    verdict = decided(
+        moderation, approve=approve, by=by, reason=body.reason, statement=body.statement, at=at
+    )
+    is_repeated = (verdict.verdict, verdict.statement) == (moderation.verdict, moderation.statement)
+    if is_repeated and not photo.report_count:
+        return None
+    return photo_judged(photo, verdict, at=at)
+
+
+def _require_seen(request: web.Request, photo: Photo, body: ReviewBody) -> None:
+    """Raise PreconditionFailedError if the moderator may have missed a change that matters."""
+    if body.verdict == "reject":  # only a newer verdict blocks a rejection, never an owner's edit
+        require_match(request, photo, since=_latest_revision(photo, VERDICT_EVENTS))
+        return
+    require_match(request, photo)
+    approved_at = _latest_revision(photo, {EventType.PHOTO_APPROVED})
+    # swapped_after is the last revision before the held photo got a picture with new content.
+    picture_changed = photo.held and (photo.swapped_after or 0) >= approved_at
+    if body.verdict == "approve" and picture_changed and request.if_match is None:
+        raise errors.PreconditionFailedError(
+            "the picture was changed while the photo was held: look at it again, and send its "
+            "revision in If-Match"
+        )
+
+
+def _has_seen_file(request: web.Request, photo: Photo) -> bool:
+    return names_revision(request, range(file_since(photo), photo.revision + 1))
+
+
+def _latest_revision(photo: Photo, types: Collection[EventType]) -> int:
+    """Return the revision of the latest change of one of these *types*, or 1 if there is none."""
+    entries = enumerate(photo.timeline, start=1)
+    return max((revision for revision, entry in entries if entry.type in types), default=1)
+
+
+def _reviewer(caller: Caller, by: str | None) -> str:
+    """Return the moderator's name, such as ``ada (backend)`` if the key backend acts for ada."""
+    if caller.name is None:
+        if by is None:
+            raise errors.InvalidRequestError("invalid request body: by: is missing")
+        return by
+    return caller.name if by is None or caller.person else f"{by} ({caller.name})"
+
+
+def _require_verdict(photo: Photo) -> None:
+    """Raise NotModeratedError if *photo* has no verdict that a moderator could overrule."""
+    if photo.moderation is None and not photo.report_count:
+        raise errors.NotModeratedError(f"preset {photo.preset.name!r} of the photo has no gate")
+    is_pending = photo.moderation and photo.moderation.verdict is Verdict.PENDING
+    if is_pending and photo.status is not PhotoStatus.DONE:
+        raise errors.NotModeratedError(f"the photo is {photo.status}; review it after detection")
+    if awaits_pictures(photo):
+        raise errors.NotModeratedError("the photo was edited; review it when it has pictures")
+
+
+API_DOCS[review_photo] = EndpointDoc(
+    "Give a verdict on a photo. Any photo can be rejected, with or without a `gate`, even while it "
+    "is processed or after it has failed; from then on only its status document is served. A photo "
+    "with a verdict or a report can be approved, and is then served. The verdict applies to the "
+    "current run and later ones, and can be changed at any time; `undecided` withdraws it, and the "
+    "verdict of detection applies again.\n\n"
+    "With `If-Match`, the verdict is only given if the photo still has that revision. A rejection "
+    "is only refused if another moderator has decided since. If the photo has another file by "
+    "then, it is rejected too, but `known` and `copies` are listed in `ignored`. "
+    "An approval needs `If-Match` if the held photo got a picture that shows something "
+    "new: another file, a wider crop, or another text or logo in its watermark.\n\n"
+    "A picture that is rejected with a label in `known` is added to the blocklist: copies get "
+    "the verdict `blocked` and the reason `known picture: …`, and similar photos `review`, until "
+    "the rejection is withdrawn or the rejected photo is approved.\n\n"
+    "The timeline records who decided and why. A changed verdict is published as an outcome "
+    "event: `photo.approved`, `photo.rejected` or `photo.undecided`. A decision closes the open "
+    "reports, and its event lists them. Repeating a verdict changes nothing and publishes nothing, "
+    "unless it closes reports or has a new `statement`.\n\n"
+    "Until `preserve_until`, the file cannot be replaced. A deletion or an erasure hides the "
+    "photo, but `GET /review/{id}/original` still returns it. A photo in the trash can be "
+    "preserved too; all other fields are then listed in `ignored`.",
+    parameters=(parts.ID, parts.IF_MATCH),
+    body=parts.json_body(
+        ReviewBody,
+        BODY_BYTES,
+        approve={"verdict": "approve", "by": "ada", "reason": "a statue"},
+        reject={"verdict": "reject", "by": "ada"},
+        reject_and_block={"verdict": "reject", "known": "spam", "by": "ada"},
+        reject_with_copies_and_preserve={
+            "verdict": "reject",
+            "statement": "This photo breaks rule 4.",
+            "copies": True,
+            "preserve_until": "2099-12-31T00:00:00Z",
+            "by": "ada",
+        },
+        undo={"verdict": "undecided", "by": "ada"},
+    ),
+    responses={
+        200: Response("The status document with the new verdict.", Reviewed, parts.NO_CACHE)
+    },
+    errors=(errors.PhotoDeletedError, errors.NotModeratedError, errors.PreconditionFailedError),
+)

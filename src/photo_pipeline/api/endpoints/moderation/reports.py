@@ -1,0 +1,86 @@
+"""Pass a visitor's report or an owner's appeal to the moderators."""
+
+from typing import Annotated, Final
+
+import structlog
+from aiohttp import web
+from pydantic import BaseModel, Field
+
+from photo_pipeline import errors
+from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.rules import OPERATE, REVIEW, Rule
+from photo_pipeline.api.contract import parts
+from photo_pipeline.api.contract.endpoint import Endpoint, Response
+from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
+from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.runs import changed_response
+from photo_pipeline.domain.document import StatusDocument
+from photo_pipeline.domain.photo import Report
+from photo_pipeline.domain.reports import MAX_LISTED
+from photo_pipeline.domain.status import ReportKind
+from photo_pipeline.http.validation import OneOf, read_body
+from photo_pipeline.outbox import publish_review
+from photo_pipeline.reporting import add_report
+
+log = structlog.get_logger()
+
+MAX_REASON: Final = 2000  # some paragraphs; a status document has many reports
+MAX_REFERENCE: Final = 200
+BODY_BYTES: Final = 32_000  # JSON may need 12 bytes for a character
+
+
+class ReportBody(BaseModel, frozen=True, extra="forbid"):
+    """Why a moderator should look at a photo."""
+
+    kind: Annotated[str, OneOf(ReportKind)] = Field(
+        ReportKind.REPORT.value, description="`appeal`: the owner disputes that it is not served."
+    )
+    reason: str | None = Field(
+        None, max_length=MAX_REASON, description="Plain text for moderators. No owner sees it."
+    )
+    reference: str | None = Field(
+        None,
+        max_length=MAX_REFERENCE,
+        coerce_numbers_to_str=True,
+        description="Your id for the report, such as a ticket number. If the photo has ever had a "
+        "report with this reference, nothing changes.",
+    )
+    hold: bool = Field(
+        default=False, description="`true`: do not serve the photo until a moderator has decided."
+    )
+
+
+@Endpoint("POST /photos/{id}/reports", Rule(REVIEW.scopes | OPERATE.scopes), parts.PHOTOS)
+async def report_photo(request: web.Request) -> web.Response:
+    """Report a photo, or appeal against its verdict."""
+    body = await read_body(request, ReportBody, limit=BODY_BYTES)
+    services = request.app[SERVICES]
+    photos = services.all_stores.photos
+    report = Report(kind=ReportKind(body.kind), reference=body.reference or None, hold=body.hold)
+    actor = caller_of(request).actor
+    photo_id = request.match_info["id"]
+    result = await add_report(photos, photo_id, report, reason=body.reason, actor=actor)
+    if result.applied:
+        log.info("photo.reported", photo_id=photo_id, kind=report.kind, hold=report.hold)
+        publishing = publish_review(result.photo, photos, services.publisher)
+        services.background.spawn(f"report {photo_id}", publishing)
+    return changed_response(request, result.photo)
+
+
+API_DOCS[report_photo] = EndpointDoc(
+    "Put a photo into the review queue. Your back end calls this for a visitor's report or an "
+    "owner's appeal. The photo stays as public as it is, unless `hold` gives it the verdict "
+    "`review`. The next decision closes all its reports.\n\n"
+    f"Each of the first {MAX_LISTED} open reports is listed in `reports`, and published as the "
+    "event `photo.reported`. Further ones only increase `report_count`, but their `hold` applies.",
+    parameters=(parts.ID,),
+    body=parts.json_body(
+        ReportBody,
+        BODY_BYTES,
+        report={"reason": "This is my child", "reference": "ticket-4711"},
+        report_and_hold={"reason": "Shows a passport", "hold": True},
+        appeal={"kind": "appeal", "reason": "It is a statue"},
+    ),
+    responses={200: Response("The status document.", StatusDocument, parts.NO_CACHE)},
+    errors=(errors.PhotoDeletedError, errors.NotAppealableError),
+)

@@ -1,0 +1,25 @@
+"""Who has caused a change."""
+
+from dataclasses import dataclass
+from typing import Any, Final
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Actor:
+    """A caller, or a job that a caller has created.
+
+    It never has an owner's id, so that an erasure need not look for that id in other places.
+    """
+
+    name: str | None = None  # of a key or a person; None without access control
+    key_id: str | None = None  # tells keys with the same name apart
+    by_owner: bool = False  # the photo's owner has acted, with a token that this key has issued
+    job: int | None = None
+
+    @property
+    def entry_fields(self) -> dict[str, Any]:
+        """The fields of a timeline entry that name this actor."""
+        return {"by": self.name, "key_id": self.key_id, "by_owner": self.by_owner, "job": self.job}
+
+
+NOBODY: Final = Actor()

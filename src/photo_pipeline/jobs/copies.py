@@ -1,0 +1,88 @@
+"""The action ``reject_copies``: reject a photo with the same file, and report a similar one."""
+
+from dataclasses import dataclass, replace
+from functools import partial
+
+import structlog
+
+from photo_pipeline.broker.publisher import Publisher
+from photo_pipeline.domain.changes import Change, photo_judged
+from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, decided
+from photo_pipeline.domain.photo import Photo, Report
+from photo_pipeline.domain.removal.takedowns import decision_time
+from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Rejection, StoredJob
+from photo_pipeline.domain.search.terms import NEAR, hamming
+from photo_pipeline.domain.status import VERDICT_EVENTS, PhotoStatus
+from photo_pipeline.errors import PhotoDeletedError, UnknownPhotoError
+from photo_pipeline.jobs.actions import DONE, SKIPPED
+from photo_pipeline.outbox import publish_review
+from photo_pipeline.reporting import add_report
+from photo_pipeline.storage.photos import Applied, Photos, update_photo
+
+log = structlog.get_logger()
+
+
+@dataclass(frozen=True, slots=True)
+class RejectCopies:
+    """Extend a job's rejection to each of its photos. Repeating a step changes nothing."""
+
+    photos: Photos
+    publisher: Publisher
+
+    async def __call__(self, job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
+        if job.rejection is None:  # the job was stopped
+            return SKIPPED
+        try:
+            result = await self._reject_or_report(job, job.rejection, active.id)
+        except (UnknownPhotoError, PhotoDeletedError):
+            return SKIPPED
+        if result.applied:
+            log.info("copy.handled", photo_id=active.id, job=job.id)
+            await publish_review(result.photo, self.photos, self.publisher)
+        # After a crash, an earlier attempt may have made the change.
+        return DONE if any(entry.job == job.id for entry in result.photo.timeline) else SKIPPED
+
+    async def _reject_or_report(self, job: StoredJob, rejection: Rejection, id_: str) -> Applied:
+        result = await update_photo(self.photos, id_, partial(_rejecting, job, rejection))
+        photo = result.photo
+        if photo.sha256 == rejection.sha256:
+            if photo.trash:  # its owner was faster, and must not restore it
+                await self.photos.retention.withdraw_from_owner(photo)
+            return result
+        if not _is_undecided(photo, job) or not _is_similar(photo, rejection):
+            return result
+        report = Report(reference=f"similar:{rejection.photo_id}")
+        reason = f"similar to the rejected photo {rejection.photo_id}"
+        return await add_report(self.photos, id_, report, reason=reason, actor=job.actor)
+
+
+async def _rejecting(job: StoredJob, rejection: Rejection, photo: Photo) -> list[Change]:
+    if photo.sha256 != rejection.sha256 or not _is_undecided(photo, job):
+        return []
+    at = decision_time(photo)
+    verdict = decided(
+        photo.moderation or Moderation(gate=Gate.OFF),
+        approve=False,
+        by=rejection.by,
+        reason=rejection.reason,
+        statement=rejection.statement,
+        at=at,
+    )
+    return [photo_judged(photo, verdict, at=at).made_by(replace(job.actor, name=rejection.by))]
+
+
+def _is_undecided(photo: Photo, job: StoredJob) -> bool:
+    """Return whether *photo* is neither deleted nor rejected, and has no decision after *job*."""
+    is_rejected = photo.moderation is not None and photo.moderation.verdict is Verdict.REJECTED
+    if is_rejected or photo.status is PhotoStatus.DELETED:
+        return False
+    decisions = (entry for entry in photo.timeline if entry.type in VERDICT_EVENTS)
+    return all(entry.at < job.created_at for entry in decisions)
+
+
+def _is_similar(photo: Photo, rejection: Rejection) -> bool:
+    """Return False if the photo has got another picture since the job has listed it."""
+    own_hash = photo.found and photo.found.hash
+    if not own_hash or not rejection.hash:
+        return True  # it is being edited, and a moderator should still see it
+    return hamming(own_hash, rejection.hash) <= NEAR

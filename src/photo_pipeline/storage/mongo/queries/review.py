@@ -1,0 +1,49 @@
+"""The queries for the review queue, and for the list of decisions."""
+
+from typing import Final
+
+from photo_pipeline.domain.moderation import WAITING
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.reports import ReviewCause
+from photo_pipeline.domain.status import ReportKind
+from photo_pipeline.storage.mongo.client import Document
+from photo_pipeline.storage.mongo.queries.photo_indexes import REPORTED
+from photo_pipeline.storage.mongo.retention import PRESERVED_UNTIL
+from photo_pipeline.storage.photos import DecisionSelection
+
+HELD: Final[Document] = {"moderation.verdict": {"$in": list(WAITING)}}
+ONLY_REPORTED: Final[Document] = {
+    **REPORTED,
+    "report_kinds": {"$in": list(ReportKind)},
+    "moderation.verdict": {"$nin": list(WAITING)},
+}
+
+MODERATION: Final = "moderation"
+MODERATION_IN_TRASH: Final = "trash.fields.moderation"
+
+
+def waiting_for(cause: ReviewCause) -> Document:
+    """Return the query for the photos with *cause*, as ``causes_of`` defines it."""
+    if cause is not ReviewCause.DETECTION:
+        return {**REPORTED, "report_kinds": cause}
+    only_by_report = {"moderation.held_by_report": True, "moderation.blocklist_label": None}
+    return {**HELD, "$nor": [only_by_report]}
+
+
+def decisions(selection: DecisionSelection, field: str) -> Document:
+    """Return the query for the decisions in *field*; in the trash, only of preserved photos."""
+    matching: Document = {
+        f"{field}.verdict": {"$in": list(selection.verdicts)},
+        f"{field}.by": selection.by or {"$gt": ""},
+    }
+    if field == MODERATION_IN_TRASH:
+        matching[PRESERVED_UNTIL] = {"$gt": utc_now()}
+    if selection.owner is not None:
+        matching["owner"] = selection.owner
+    if selection.photo_id is not None:
+        matching["_id"] = selection.photo_id
+    if selection.before is not None:
+        at, photo_id = selection.before
+        matching[f"{field}.at"] = {"$lte": at}
+        matching["$or"] = [{f"{field}.at": {"$lt": at}}, {"_id": {"$lt": photo_id}}]
+    return matching

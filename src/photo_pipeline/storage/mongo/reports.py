@@ -1,0 +1,48 @@
+"""Count reports in the status documents, and remember their references."""
+
+from typing import Final
+
+from pymongo import IndexModel
+
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.reports import MAX_COUNTED_REFERENCES, hash_reference
+from photo_pipeline.storage.mongo import client
+from photo_pipeline.storage.mongo.client import Database, Document
+
+REFERENCES: Final = "report_references"
+
+
+class MongoCountedReports:
+    """Implements ``CountedReports``. The collection ``report_references`` has only hashes."""
+
+    def __init__(self, database: Database) -> None:
+        self._photos = database["photos"]
+        self._references = database[REFERENCES]
+
+    async def ensure_indexes(self) -> None:
+        await client.create_indexes(self._references, [IndexModel("photo_id")])
+
+    async def add(self, photo: Photo, reference: str | None) -> bool:
+        unchanged: Document = {"_id": photo.id, "revision": photo.revision}
+        update: Document = {"$inc": {"report_count": 1}}
+        if reference is None:
+            return await client.update_one(self._photos, unchanged, update)
+        hashed = hash_reference(reference)
+        unchanged["counted_references"] = {"$ne": hashed}
+        latest = {"$each": [hashed], "$slice": -MAX_COUNTED_REFERENCES}
+        update["$push"] = {"counted_references": latest}
+        if not await client.update_one(self._photos, unchanged, update):
+            return False
+        # Afterwards, so that a report is not taken for a repetition if its count has failed.
+        await client.insert(
+            self._references, {"_id": _id(photo.id, reference), "photo_id": photo.id}
+        )
+        return True
+
+    async def has_reference(self, photo_id: str, reference: str) -> bool:
+        found = await client.find_one(self._references, {"_id": _id(photo_id, reference)})
+        return found is not None
+
+
+def _id(photo_id: str, reference: str) -> str:
+    return f"{photo_id}/{hash_reference(reference)}"
