@@ -346,6 +346,7 @@ class Photo:
     def restore(self, saved: "Photo | None", erased_since: set[str]) -> None:
         """Keep every takedown. Other changes since the backup, which has *saved*, may be lost."""
         self.restored, self.swapped = True, None
+        self.owner_may_restore = False  # a key may have deleted it again since the backup
         if saved == self or self.erased:
             return
 
@@ -357,8 +358,6 @@ class Photo:
         self.allow(owner={saved_owner, self.owner})
         if self.gone:
             return
-        if self.trashed:
-            self.allow(owner_may_restore={True, False})
         self.embedded = UNKNOWN
         creators = then_or_now("creator")
         self.allow(creator=creators, drawn={None, *then_or_now("drawn"), *creators})
@@ -475,8 +474,6 @@ class Library:
                 return "skipped"
             photo.reprocess(job.preset)
         elif job.action == "delete":
-            if photo.trashed:  # the manual does not say whether a job ends the owner's right
-                photo.allow(owner_may_restore={photo.owner_may_restore, False})
             self.delete(photo, trash=job.has_trash, by_owner=False)
         elif photo.deleted:
             if photo.gone or (photo.owner and not self.has_room(photo.owner)):
