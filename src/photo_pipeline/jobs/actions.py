@@ -6,6 +6,7 @@ before it has counted the photo.
 
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
+from datetime import datetime
 from functools import partial
 from typing import Final
 
@@ -60,7 +61,7 @@ class Reprocess:
         self._photos = photos
         self._blocklist = blocklist
         self._publisher = publisher
-        self._plans = FIFOCache[int, RerunPlan](MAX_PLANS)
+        self._plans = FIFOCache[tuple[int, datetime], RerunPlan](MAX_PLANS)
 
     async def __call__(
         self, job: StoredJob, active: ActivePhoto, state: tuple[int, PhotoStatus] | None
@@ -110,9 +111,10 @@ class Reprocess:
         return None
 
     async def _plan_of(self, job: StoredJob) -> RerunPlan:
-        if job.id not in self._plans:
-            self._plans[job.id] = await self._jobs.plan(job.id)
-        return self._plans[job.id]
+        key = job.id, job.created_at  # ids repeat after a restore of the database
+        if key not in self._plans:
+            self._plans[key] = await self._jobs.plan(job.id)
+        return self._plans[key]
 
 
 def _end_of_run(photo: Photo, run: int) -> PhotoResult:

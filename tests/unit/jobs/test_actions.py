@@ -1,6 +1,7 @@
 """Job actions on photos that have changed, or cannot be reprocessed."""
 
 from collections.abc import AsyncIterator, Sequence
+from datetime import timedelta
 
 import pytest
 
@@ -80,6 +81,19 @@ async def test_run_of_somebody_else_does_not_count_for_the_job(
     await world.reprocess(photo.id)
     await world.run()
     assert await reprocess(*step, (4, PhotoStatus.DONE)) == PhotoResult(Result.DONE)
+
+
+async def test_job_of_a_restored_database_does_not_get_the_plan_of_a_lost_job(
+    world: World, photo: Photo, jobs: FakeJobs, reprocess: Reprocess
+) -> None:
+    lost, active = await _job(jobs, photo, problem="the lost plan")
+    assert (await reprocess(lost, active, FIRST_RUN_DONE)).error == "the lost plan"
+    jobs.__init__()
+    job, active = await _job(jobs, photo)
+    job = job.changed(created_at=lost.created_at + timedelta(hours=1))
+    assert job.id == lost.id
+    assert await reprocess(job, active, FIRST_RUN_DONE) is None
+    assert (await world.photos.get(photo.id)).run == 2
 
 
 async def test_photo_deleted_just_before_the_update_gets_no_run(
