@@ -145,7 +145,7 @@ class FakePhotos:
             parent[name] = value
         for path, by in {"revision": 1, **change.increments}.items():
             parent, name = _walk(document, path)
-            parent[name] += by
+            parent[name] = parent.get(name, 0) + by
         document["timeline"] = [*document["timeline"], change.entry.model_dump()]
         return True
 
