@@ -18,9 +18,8 @@ def blocks() -> Iterator[str]:
     yield "# Events"
     yield prose(
         "Every change of a photo is an event. Status streams send all of them. Outcomes, "
-        "deletions, restores and the decisions of moderators also go to webhooks, to subscribers "
-        "and to the RabbitMQ exchange `processed_images`. Ignore types and fields that you do not "
-        "know."
+        "deletions, restores, reports and decisions also go to webhooks, to subscribers and to the "
+        "RabbitMQ exchange `processed_images`. Ignore types and fields that you do not know."
     )
     yield "## Event types"
     docs = attribute_docs(EventType)

@@ -114,8 +114,12 @@ class Library:
 
         return await until(ended)
 
-    async def judge(self, name: str, verdict: str, **more: str) -> None:
-        await self.api.json(f"/review/{self.ids[name]}", "POST", json={"verdict": verdict, **more})
+    async def judge(self, name: str, verdict: str | None, status: int = 200, **more: Any) -> Any:
+        body = {"verdict": verdict, **more}
+        return await self.api.json(f"/review/{self.ids[name]}", "POST", status, json=body)
+
+    async def report(self, name: str, status: int = 200, **body: Any) -> Any:
+        return await self.api.json(f"/photos/{self.ids[name]}/reports", "POST", status, json=body)
 
     async def change(self, name: str, **fields: Any) -> None:
         await self.api.json(f"/photos/{self.ids[name]}", "PATCH", json=fields)

@@ -241,6 +241,15 @@ async def test_erase_a_user(reader: Reader) -> None:
     assert (photo["status"], photo["filename"], photo["owner"]) == ("deleted", "", None)
 
 
+async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> None:
+    """It has a library of its own, because it takes down every copy of a sample."""
+    (folder := tmp_path / "reader").mkdir()
+    async with Fleet(new_space(servers, tmp_path)) as fleet, reading(fleet, folder) as reader:
+        await fleet.start("workers,reconcile")
+        await reader.follow(page("guides/handle-incidents"))
+    assert (folder / "appealed.jpg").read_bytes() == CAT.read_bytes()
+
+
 async def test_troubleshooting(reader: Reader, space: Space, tmp_path: Path) -> None:
     servers = {**space.environment, "PHOTO_URL": reader.url, "PHOTO_UNDERSTANDING": "off"}
     lines = "".join(f"export {name}='{value}'\n" for name, value in servers.items())

@@ -1,114 +1,25 @@
 """Deleted photos wait in the trash, and replaced originals wait for the archive."""
 
 import io
-import os
-from collections.abc import AsyncIterator
 from contextlib import suppress
-from dataclasses import dataclass, replace
-from datetime import UTC, datetime, timedelta
+from dataclasses import replace
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
 
-import bson
 import pytest
 
-from photo_pipeline.storage.mongo.client import Database, open_database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
-from support.backups import PRESETS, ROLES, SIGNING_SECRET, Library
+from support.backups import ROLES, Library
 from support.guides import Reader
 from support.manual import blocks, page
-from support.outcome_watcher import Watcher, watching_outcomes
-from support.owners import KEYS, OPERATOR, Caller, http_session
+from support.owners import OPERATOR, Caller, http_session
 from support.pictures import gaussian_noise, save
-from support.servers.processes import Fleet, Space, new_space
+from support.servers.processes import Fleet, Space
+from support.sites import Site, all_files, configured, new_owner, running_site  # noqa: F401
 from support.waiting import until
 
 CHANGING = {"revision", "updated_at", "timeline"}
-
-
-@dataclass
-class Site:
-    """A service with a trash, and an archive that erases deleted photos."""
-
-    space: Space
-    api: Caller
-    database: Database
-    watcher: Watcher
-
-    def library(self, caller: Caller | None = None) -> Library:
-        return Library(caller or self.api, {})
-
-    def files(self, photo_id: str) -> list[Path]:
-        """Return the files of a photo in the storage and in the archive."""
-        return [path for path in _files(self.space) if photo_id in path.parts]
-
-    async def has_word(self, word: str) -> bool:
-        for name in await self.database.list_collection_names():
-            async for document in self.database[name].find():
-                if word.encode() in bson.encode(document):
-                    return True
-        return False
-
-    async def expire(self, photo_id: str) -> None:
-        past = datetime.now(UTC) - timedelta(minutes=1)
-        await self.database.photos.update_one({"_id": photo_id}, {"$set": {"trash.until": past}})
-
-    async def listed(self, query: str, caller: Caller | None = None) -> set[str]:
-        found = await (caller or self.api).json(f"/photos?{query}")
-        return {item["id"] for item in found["items"]}
-
-    async def run_job(self, action: str, **photos: Any) -> dict[str, Any]:
-        job = await self.api.json("/jobs", "POST", 202, json={"action": action, "photos": photos})
-        return await self.until_finished(job)
-
-    async def until_finished(self, job: dict[str, Any]) -> dict[str, Any]:
-        async def finished() -> Any:
-            state = await self.api.json(f"/jobs/{job['id']}")
-            return state["finished_at"] and state
-
-        return await until(finished)
-
-
-def _files(space: Space) -> list[Path]:
-    """Return all files of *space*. Unlike ``glob``, this tolerates folders that disappear."""
-    walked = os.walk(space.storage.parent)
-    return [Path(folder, name) for folder, _, names in walked for name in names]
-
-
-def configured(space: Space, **more: str) -> Space:
-    folder = space.storage.parent
-    (folder / "presets.toml").write_text(PRESETS)
-    settings = {
-        "PHOTO_API_KEYS": KEYS,
-        "PHOTO_SIGNING_SECRETS": SIGNING_SECRET,
-        "PHOTO_PRESETS_FILE": str(folder / "presets.toml"),
-        "PHOTO_ARCHIVE_URL": (folder / "archive").as_uri(),
-        **more,
-    }
-    return replace(space, environment={**space.environment, **settings})
-
-
-@pytest.fixture(scope="module")
-async def site(
-    servers: EmbeddedServers, tmp_path_factory: pytest.TempPathFactory
-) -> AsyncIterator[Site]:
-    space = new_space(servers, tmp_path_factory.mktemp("trash"))
-    space = configured(space, PHOTO_TRASH_S="7d", PHOTO_ARCHIVE_ERASE="true")
-    async with (
-        watching_outcomes(space) as watcher,
-        Fleet(space) as fleet,
-        http_session() as http,
-        open_database(space.environment["PHOTO_MONGO_URL"]) as database,
-    ):
-        service = await fleet.start_api(f"{ROLES},archive")
-        yield Site(space, Caller(http, service.url, OPERATOR), database, watcher)
-
-
-@pytest.fixture
-def owner() -> str:
-    return uuid4().hex
 
 
 async def test_restore_brings_back_the_same_photo(site: Site, owner: str) -> None:
@@ -268,7 +179,7 @@ async def test_replaced_originals_wait_for_the_archive(space: Space, photos_in_f
     space = configured(space)
 
     def checksums(folder: Path) -> set[str]:
-        files = [each for each in _files(space) if each.stem == "size-chart"]
+        files = [each for each in all_files(space) if each.stem == "size-chart"]
         found = set()
         for file in files:
             with suppress(FileNotFoundError):
