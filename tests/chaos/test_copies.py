@@ -28,7 +28,7 @@ async def test_all_copies_are_rejected_once(space: Space, count: int) -> None:
             assert (await api.json(f"/photos/{source}/duplicates"))["exact_count"] == count
             decided = await client.decide(source, "reject", statement="Rule 4", copies=True)
             await client.delete(source, erase=True)
-        await service.kill()
+        service.kill()
         service = await fleet.start_api("api")
         api, client = replace(api, url=service.url), Client(service.url, OPERATOR)
 
@@ -37,7 +37,7 @@ async def test_all_copies_are_rejected_once(space: Space, count: int) -> None:
 
         reconcile = await fleet.start("reconcile")
         await until(has_begun)
-        await reconcile.kill()
+        reconcile.kill()
         await fleet.start("reconcile")
         async with client:
             job = await client.wait_for_job(decided.job, timeout_s=500)

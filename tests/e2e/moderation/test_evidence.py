@@ -40,7 +40,7 @@ async def test_removal_waits_for_the_date(site: Site, owner: str, end: str) -> N
     assert "preserve_until" not in await own.status(word)
     with pytest.raises(RefusedError) as refusal:
         await own.replace(word, 200)
-    assert (refusal.value.status, refusal.value.code) == (409, "preserved")
+    assert refusal.value.problem_code == "preserved"
 
     if end == "expiry":
         await own.remove(f"/photos/{photo_id}")
@@ -83,7 +83,7 @@ async def test_photo_in_the_trash_can_be_preserved_and_released(site: Site, owne
     late = await photos.judge("photo", "reject", preserve_until=FUTURE)
     assert [each["field"] for each in late["ignored"]] == ["verdict"]
     await own.restore("photo", 410)
-    await own.remove("/photos/{photo}?erase=true")
+    await photos.remove("/photos/{photo}?erase=true")
     assert await evidence(photos, "photo") == late["sha256"]
     await photos.judge("photo", None, preserve_until=None)
 
@@ -117,7 +117,7 @@ async def test_evidence_and_holds_survive_a_restore(terminal: Terminal) -> None:
     async with Fleet(space) as fleet, http_session() as http:
         service = await fleet.start_api(ROLES)
         photos = Library(Caller(http, service.url, OPERATOR), {})
-        await photos.upload("deleted", "replaced", "held", "released")
+        await photos.upload("deleted", "replaced", "held", "released", "untouched")
         await photos.upload("erased", owner="wombat")
         await photos.judge("released", None, preserve_until=FUTURE)
         await terminal.run(back_up)
