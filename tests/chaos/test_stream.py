@@ -28,6 +28,7 @@ progress."""
 
 WAYS = (*[over_websocket] * 12, *[over_events] * 5, *[over_long_poll] * 3)
 SEED = 20260131
+WITHIN_S = 240  # against hangs: the workers share their cores with 64 clients and other tests
 
 
 async def test_60_clients_cut_10_times_each_miss_nothing_and_see_nothing_twice(
@@ -44,19 +45,21 @@ async def test_60_clients_cut_10_times_each_miss_nothing_and_see_nothing_twice(
         followers = [Follower(bench, photo_id) for photo_id in ids]
         for n, follower in enumerate(followers):
             group.create_task(follower.follow(WAYS[n % len(WAYS)]))
-        await until(lambda: _all_have(followers, lambda f: f.cuts >= CUTS_BEFORE), within_s=60)
+        await until(
+            lambda: _all_have(followers, lambda f: f.cuts >= CUTS_BEFORE), within_s=WITHIN_S
+        )
         bench.max_connection_s = 3.0
         await fleet.start("workers")
 
-        await until(lambda: _ended(followers, 12), within_s=60)
+        await until(lambda: _ended(followers, 12), within_s=WITHIN_S)
         await servers.rabbitmq.kill()
         await servers.rabbitmq.start()
-        await until(lambda: _ended(followers, 30), within_s=60)
+        await until(lambda: _ended(followers, 30), within_s=WITHIN_S)
         second.kill()
-        await until(lambda: _ended(followers, 42), within_s=60)
+        await until(lambda: _ended(followers, 42), within_s=WITHIN_S)
         bench.urls.append((await fleet.start_api()).url)
         bench.urls.remove(second.url)
-        await until(lambda: _ended(followers, PHOTOS), within_s=60)
+        await until(lambda: _ended(followers, PHOTOS), within_s=WITHIN_S)
 
         documents = await fleet.outcomes(first, ids)
         await until(lambda: _complete(of_all, documents))

@@ -18,3 +18,12 @@ if "--role" in sys.orig_argv and "resize" in sys.orig_argv:
         StageConsumer._forward = forward
 
     StageConsumer._forward = lose_one_message
+
+if "--role" in sys.orig_argv and "reconcile" in sys.orig_argv:
+    from photo_pipeline.reconcile import lost_messages
+
+    async def repair_nothing(*_: object) -> int:
+        """Leave the loss, which ``reconcile`` would repair if the soak took over a minute."""
+        return 0
+
+    lost_messages.republish_lost = repair_nothing

@@ -12,6 +12,7 @@ import pytest
 
 from photo_pipeline.storage.mongo.client import open_database
 from support.backups import ROLES, Library, Terminal, terminal_for_each_storage  # noqa: F401
+from support.manual import blocks, page
 from support.outcome_watcher import watching_outcomes
 from support.owners import OPERATOR, Caller, http_session
 from support.servers.processes import Fleet
@@ -209,23 +210,26 @@ async def test_mistaken_deletion_can_be_left_out(terminal: Terminal) -> None:
         job = {"action": "delete", "photos": {}, "state": "paused"}
         job = await photos.api.json("/jobs", "POST", 202, json=job)
         await terminal.run(back_up)
+        await photos.upload("late")
         await photos.judge("rejected", "reject")
         await photos.remove("/photos/{mistake}")
+        await photos.remove("/photos/{late}")
         await photos.remove("/photos/{erased}?erase=true")
         await photos.remove("/photos/{rejected}")
         assert await service.terminate() == 0
 
         await terminal.run(restore)
         report = await terminal.run("photo-pipeline recover --dry-run")
-        assert "takedowns to reapply, deleted: 2" in report
+        assert "takedowns to reapply, deleted: 3" in report
         assert await terminal.run("photo-pipeline recover --dry-run") == report
         await terminal.run("photo-pipeline recover")  # the operator has not read the report
         assert [file for file in space.files() if "originals" in file.parts] == []
 
         first, *_, last = re.findall(r"\d{4}-[\d:.T-]+Z", report)
         await terminal.run(restore)
-        output = await terminal.run(f"photo-pipeline recover --skip-deletions {first}..{last}")
+        output = await terminal.run(f"photo-pipeline recover --skip-deletions {first}..{last} 2>&1")
         assert "deletions skipped: 2" in output
+        assert f"{photos.ids['late']}: stays deleted" in output
         service = await fleet.start_api(ROLES)
         assert (await photos.at(service.url).api.json(f"/jobs/{job['id']}"))["state"] == "stopped"
         assert await service.terminate() == 0
@@ -234,7 +238,35 @@ async def test_mistaken_deletion_can_be_left_out(terminal: Terminal) -> None:
 
         photos = photos.at((await fleet.start_api(ROLES)).url)
         seen = await photos.seen_by_visitors()
-        assert seen == {"mistake": (200, 240), "rejected": (403, 240), "erased": (410, 0)}
+        assert seen == {
+            "mistake": (200, 240),
+            "rejected": (403, 240),
+            "erased": (410, 0),
+            "late": (410, 0),
+        }
+
+
+@pytest.mark.parametrize("terminal", ["local"], indirect=True)
+async def test_preset_of_the_manual_holds_every_recreated_photo(
+    terminal: Terminal, models: None
+) -> None:
+    space, (back_up, restore, repair) = terminal.space, terminal.steps()
+    (preset,) = blocks("toml", page("operations/backup"))
+    with (terminal.folder / "presets.toml").open("a") as presets:
+        presets.write(preset)
+    async with Fleet(space) as fleet, http_session() as http:
+        service = await fleet.start_api(ROLES)
+        photos = Library(Caller(http, service.url, OPERATOR), {})
+        await photos.upload("early")
+        await terminal.run(back_up)
+        await photos.upload("late", preset="private")
+        assert await service.terminate() == 0
+
+        await terminal.run(restore)
+        await terminal.run(repair.replace("default", "recovered"))
+        photos = photos.at((await fleet.start_api("api,workers,reconcile")).url)
+        document = await photos.status("late")
+        assert (document["moderation"]["verdict"], document["renditions"]) == ("review", [])
 
 
 @pytest.mark.parametrize("terminal", ["local"], indirect=True)

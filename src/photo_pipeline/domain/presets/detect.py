@@ -118,8 +118,9 @@ class DetectParameters(Parameters):
     """The lowest score of a group of labels."""
     min_face: Annotated[float, Field(ge=0.5, le=1)] = 0.9
     """The lowest score of a face."""
-    review: Annotated[float, Field(ge=0.01, le=1)] = 0.2
-    """The unsafe score at which the band `review` begins. Below it, the band is `ok`."""
+    review: Annotated[float, Field(ge=0, le=1)] = 0.2
+    """The unsafe score at which the band `review` begins. Below it, the band is `ok`. With 0, a
+    gate holds every photo."""
     block: Annotated[float, Field(ge=0.01, le=1)] = 0.8
     """The unsafe score at which the band `block` begins."""
     min_object: Annotated[float, Field(ge=0.1, le=1)] = 0.5

@@ -1,9 +1,10 @@
 """Leave out the deletions of a period: ``recover --skip-deletions``."""
 
+import sys
 from datetime import datetime
 from typing import NamedTuple
 
-from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.removal.takedowns import (
     Takedown,
     TakedownKind,
@@ -13,7 +14,7 @@ from photo_pipeline.domain.removal.takedowns import (
 from photo_pipeline.domain.runs.job import JobAction, JobState
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.storage.blobs import SHARDS
+from photo_pipeline.storage.blobs import SHARDS, Blobs, photo_prefixes
 from photo_pipeline.storage.inventory import PAGE
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.jobs import MongoJobs
@@ -53,8 +54,17 @@ async def undoing_records(missing: MissingTakedowns, period: Period) -> list[Tak
             deletion = standing_deletion(records)
             is_erased = latest(records, TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER)
             is_skipped = deletion and begin <= deletion.at < end and not is_erased
-            if is_skipped and await _can_return(photo_id, missing):
+            if not is_skipped:
+                continue
+            photo = await find_photo(missing.stores.photos, photo_id)
+            if photo is None and missing.shared:  # it may be another installation's
+                continue
+            if await _can_return(photo_id, photo, missing.blobs):
                 undoing.append(Takedown(subject=photo_id, kind=TakedownKind.RESTORED, at=utc_now()))
+            else:
+                _warn(f"{photo_id}: stays deleted, because the backup does not have this photo")
+    if not undoing:
+        _warn("--skip-deletions: this period has no deletion that can be left out")
     return undoing
 
 
@@ -70,8 +80,12 @@ async def stop_deleting_jobs(jobs: MongoJobs, period: Period) -> None:
         before = page[-1].id
 
 
-async def _can_return(photo_id: str, missing: MissingTakedowns) -> bool:
-    photo = await find_photo(missing.stores.photos, photo_id)
-    if photo is None:
-        return not missing.shared  # otherwise it may be another installation's
+async def _can_return(photo_id: str, photo: Photo | None, blobs: Blobs) -> bool:
+    if photo is None:  # it was uploaded after the backup of the database
+        originals, _ = photo_prefixes(photo_id)
+        return bool(await blobs.keys_under(originals))
     return photo.status is not PhotoStatus.DELETED or photo.restorable_until is not None
+
+
+def _warn(message: str) -> None:
+    print(message, file=sys.stderr)  # noqa: T201

@@ -323,7 +323,7 @@ def test_a_large_input_is_shrunk_for_the_detectors() -> None:
         {"detectors": ["faces", "faces"]},
         {"min_label": 0.01},
         {"min_face": 1.1},
-        {"review": 0},
+        {"review": -0.1},
         {"review": 0.9, "block": 0.8},
     ],
 )
