@@ -120,7 +120,9 @@ class CuttingProxy:
                 yield
             finally:
                 for writer in self._writers:
-                    writer.transport.abort()
+                    # asyncio cannot abort a transport that has closed after sending its buffer.
+                    if writer.get_extra_info("socket").fileno() != -1:
+                        writer.transport.abort()
 
     async def _connect(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._writers.add(writer)

@@ -56,6 +56,9 @@ async def test_no_request_causes_an_undocumented_response(
     await fleet.until_connected(api)  # all checks pass, so the text model is loaded
     photo_id = await fleet.upload(api, SAMPLES / "cat-small.jpg")
     assert (await fleet.outcome(api, photo_id))["status"] == "done"
+    # The API builds this once. On a busy machine, that takes longer than Schemathesis waits.
+    async with fleet.http.get(f"{api.url}/openapi.json") as response:
+        assert response.status == 200
     # Streams of photos that wait before a paused stage would not end.
     operations: tuple[str, ...] = ("--exclude-path", PAUSE)
     (configuration := tmp_path / "schemathesis.toml").write_text(CONFIGURATION)

@@ -80,8 +80,12 @@ async def test_a_photo_from_its_replacement_to_its_erasure(
         assert (new.title, old.caption, new.caption) == ("Typed", "harbour", "quokka")
         assert new.picture_version != old.picture_version
         assert await client.picture(id_, "original") == NEW
-        stored = [file for file in space.files() if id_ in file.parts and file.suffix != ".json"]
-        assert {sha256(file.read_bytes()).hexdigest() for file in stored} == {
+
+        def stored() -> list[Path]:
+            return [file for file in space.files() if id_ in file.parts and file.suffix != ".json"]
+
+        await until(lambda: len(stored()) == 2)  # the old original waits for the archive
+        assert {sha256(file.read_bytes()).hexdigest() for file in stored()} == {
             new.sha256,
             new.renditions[0].sha256,
         }

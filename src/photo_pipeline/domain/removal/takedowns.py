@@ -98,7 +98,7 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
     if photo.taken_down_at:
         yield _restriction_of(photo, photo.taken_down_at)
     if at := photo.replaced_at:
-        where = TakedownDetails(subfolder=photo.subfolder, sha256=photo.sha256)
+        where = TakedownDetails(subfolder=photo.subfolder)  # no checksum: this outlasts an erasure
         yield Takedown(subject=photo.id, kind=TakedownKind.REPLACED, at=at, details=where)
     if (last := photo.last_edit) and last.at != photo.replaced_at:
         edit = TakedownDetails(edit=photo.edit, original_released=last.original_released)

@@ -254,12 +254,12 @@ class TakedownRecovery:
 
     async def _replacement(self, photo: Photo, record: Takedown) -> OriginalFile:
         """Return the new original. If it is lost, the old picture must still not come back."""
-        subfolder, sha256 = record.details.subfolder, record.details.sha256
+        subfolder = record.details.subfolder
         folder = f"{photo_prefixes(photo.id)[0]}/{subfolder}"
         if self.archive and not await self.blobs.keys_under(folder):
             for source in await self.archive.keys_under(archived_originals(photo, subfolder)):
                 target = f"{folder}/{PurePosixPath(source).name}"
-                await copy_from_archive(self.archive, source, self.blobs, target, sha256)
+                await copy_from_archive(self.archive, source, self.blobs, target, sha256=None)
         lost = OriginalFile(**vars(photo) | {"original": f"{folder}/lost"})
         return await self._read_file(folder) or lost
 
