@@ -232,7 +232,8 @@ def test_every_query_is_covered() -> None:
     public = (method for name, method in vars(MongoPhotos).items() if not name.startswith("_"))
     methods = {method.__name__ for method in public}  # a former name counts as the present one
     methods |= {f"counts.{name}" for name in vars(MongoPhotoCounts) if not name.startswith("_")}
-    others = {"ensure_indexes", "on_change", "horizon"}  # test_large_library.py has the last
+    # test_large_library.py covers ``horizon``.
+    others = {"ensure_indexes", "on_change", "on_takedown", "horizon"}
     assert methods == {method for method, _ in QUESTIONS.values()} | others
 
 
