@@ -14,7 +14,7 @@ from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.file_removal import may_remove_files, remove_deleted
 from photo_pipeline.imaging.decode.probe import probe
-from photo_pipeline.storage.blobs import SHARDS, Blobs, archived_original_key
+from photo_pipeline.storage.blobs import SHARDS, Blobs, archived_original_key, photo_prefixes
 from photo_pipeline.storage.edit_files import read_edit
 from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages, all_photos, incomplete_files
 from photo_pipeline.storage.photos import Photos
@@ -100,6 +100,11 @@ async def copy_from_archive(
             return False
         await upload.commit(target)
     return True
+
+
+async def has_original(photo_id: str, blobs: Blobs) -> bool:
+    originals, _ = photo_prefixes(photo_id)
+    return bool(await blobs.keys_under(originals))
 
 
 async def read_original(key: str, blobs: Blobs, max_pixels: int) -> OriginalFile:

@@ -14,13 +14,14 @@ from photo_pipeline.domain.removal.takedowns import (
 from photo_pipeline.domain.runs.job import JobAction, JobState
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.storage.blobs import SHARDS, Blobs, photo_prefixes
+from photo_pipeline.storage.blobs import SHARDS, Blobs
 from photo_pipeline.storage.inventory import PAGE
 from photo_pipeline.storage.missing_takedowns import MissingTakedowns
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.storage.takedown_files import list_takedowns
 from photo_pipeline.text.user_input import parse_times
+from photo_pipeline.tools.recovery.files import has_original
 
 
 class Period(NamedTuple):
@@ -82,8 +83,7 @@ async def stop_deleting_jobs(jobs: MongoJobs, period: Period) -> None:
 
 async def _can_return(photo_id: str, photo: Photo | None, blobs: Blobs) -> bool:
     if photo is None:  # it was uploaded after the backup of the database
-        originals, _ = photo_prefixes(photo_id)
-        return bool(await blobs.keys_under(originals))
+        return await has_original(photo_id, blobs)
     return photo.status is not PhotoStatus.DELETED or photo.restorable_until is not None
 
 

@@ -34,7 +34,7 @@ from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Selection, find_photo, update_photo
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details
-from photo_pipeline.tools.recovery.files import copy_from_archive, read_original
+from photo_pipeline.tools.recovery.files import copy_from_archive, has_original, read_original
 
 LABEL: Final = "restored"  # for blocklist entries, because a takedown record stores no label
 NO_JOB: Final = 0  # lower than the id of any job, so that a later erasure looks at the photo again
@@ -159,8 +159,7 @@ class TakedownRecovery:
             return False
         if await find_photo(self.stores.photos, record.subject) is not None:
             return False
-        originals, _ = photo_prefixes(record.subject)
-        return bool(await self.blobs.keys_under(originals))
+        return await has_original(record.subject, self.blobs)
 
     async def _remove(self, record: Takedown) -> None:
         """Delete a photo again; for an erasure, also remove its personal data."""
