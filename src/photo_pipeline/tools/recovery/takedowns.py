@@ -36,7 +36,7 @@ from photo_pipeline.storage.photos import Selection, find_photo, update_photo
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details
 from photo_pipeline.takedowns import record_takedowns
-from photo_pipeline.tools.recovery.files import copy_from_archive, read_original
+from photo_pipeline.tools.recovery.files import copy_from_archive, has_original, read_original
 
 LABEL: Final = "restored"  # for blocklist entries, because a takedown record stores no label
 NO_JOB: Final = 0  # lower than the id of any job, so that a later erasure looks at the photo again
@@ -168,8 +168,7 @@ class TakedownRecovery:
             return False
         if await find_photo(self.stores.photos, record.subject) is not None:
             return False
-        originals, _ = photo_prefixes(record.subject)
-        return bool(await self.blobs.keys_under(originals))
+        return await has_original(record.subject, self.blobs)
 
     async def _remove(self, record: Takedown) -> None:
         """Delete a photo again; for an erasure, also remove its personal data."""
@@ -266,12 +265,12 @@ class TakedownRecovery:
 
     async def _replacement(self, photo: Photo, record: Takedown) -> OriginalFile:
         """Return the new original. If it is lost, the old picture must still not come back."""
-        subfolder, sha256 = record.details.subfolder, record.details.sha256
+        subfolder = record.details.subfolder
         folder = f"{photo_prefixes(photo.id)[0]}/{subfolder}"
         if self.archive and not await self.blobs.keys_under(folder):
             for source in await self.archive.keys_under(archived_originals(photo, subfolder)):
                 target = f"{folder}/{PurePosixPath(source).name}"
-                await copy_from_archive(self.archive, source, self.blobs, target, sha256)
+                await copy_from_archive(self.archive, source, self.blobs, target, sha256=None)
         lost = OriginalFile(**vars(photo) | {"original": f"{folder}/lost"})
         return await self._read_file(folder) or lost
 
