@@ -23,7 +23,7 @@ REPLICAS: Final = 2  # when one replica is killed, the other gets its photos
 def replicas(*, fused: bool) -> dict[str, str]:
     """Return the roles of each process that a photo passes through, by process name.
 
-    With *fused*, one process runs all stages.
+    With *fused*, one process runs all stages. The roles are in the order in which messages flow.
     """
     stages = ("workers",) if fused else stage_names()
     return {
@@ -39,7 +39,7 @@ class RoleProcess:
     def __init__(self, roles: str, environment: Mapping[str, str], log: Path) -> None:
         self.crashes: list[int] = []
         """The exit statuses of processes that ended on their own."""
-        self._roles = roles
+        self.roles = roles
         self._environment = environment
         self._log = log
         self._process: asyncio.subprocess.Process  # set by keep_running
@@ -87,7 +87,7 @@ class RoleProcess:
     async def _spawn(self) -> asyncio.subprocess.Process:
         with self._log.open("ab") as log:
             return await asyncio.create_subprocess_exec(
-                *die_with_parent([sys.executable, "-m", "photo_pipeline", "--role", self._roles]),
+                *die_with_parent([sys.executable, "-m", "photo_pipeline", "--role", self.roles]),
                 env=self._environment,
                 stdin=asyncio.subprocess.DEVNULL,
                 stdout=log,

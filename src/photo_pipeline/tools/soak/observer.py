@@ -3,6 +3,7 @@
 import asyncio
 from contextlib import suppress
 from datetime import timedelta
+from itertools import groupby
 from typing import Final
 
 from photo_pipeline.broker.queue_counts import count_messages
@@ -43,6 +44,19 @@ async def wait_until_finished(pipeline: RunningPipeline, load: Load, patience_s:
             patience_end, seen = loop.time() + patience_s, received.outcomes
         await asyncio.sleep(POLL_S)
     return False
+
+
+async def stop_in_order(pipeline: RunningPipeline, load: Load, patience_s: float) -> None:
+    """Stop the roles from the API to the subscribers, and let the queues empty after each role.
+
+    A queue's count omits the messages that consumers hold. So a worker may still have a redelivered
+    message, and publish its result while it stops. The next role must be there to receive it.
+    """
+    roles_in_order = groupby(pipeline.fleet.values(), key=lambda process: process.roles)
+    for _, replicas in roles_in_order:
+        await asyncio.gather(*(process.stop() for process in replicas))
+        if not await wait_until_finished(pipeline, load, patience_s):
+            return
 
 
 async def _messages(pipeline: RunningPipeline) -> dict[str, int]:

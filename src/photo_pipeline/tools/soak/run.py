@@ -19,7 +19,7 @@ from photo_pipeline.tools.client.console import (
 from photo_pipeline.tools.soak.faults import disturb
 from photo_pipeline.tools.soak.fleet import replicas
 from photo_pipeline.tools.soak.load import Load, reprocess_all, upload_all
-from photo_pipeline.tools.soak.observer import read_evidence, wait_until_finished
+from photo_pipeline.tools.soak.observer import read_evidence, stop_in_order, wait_until_finished
 from photo_pipeline.tools.soak.pipeline import ReceivedEvents, running_pipeline
 from photo_pipeline.tools.soak.plan import Plan, make_plan
 from photo_pipeline.tools.soak.verdict import SoakResult, judge
@@ -102,7 +102,9 @@ async def _test(
                 group.create_task(reprocess_all(plan, pipeline.services))
             faults = await disturb(pipeline, plan.faults)
         phase_starts.append(time.monotonic())
-        if not await wait_until_finished(pipeline, load, patience_s):
+        if await wait_until_finished(pipeline, load, patience_s):
+            await stop_in_order(pipeline, load, patience_s)
+        else:
             print_message(err, f"no progress for {patience_s:g} s")
         phase_starts.append(time.monotonic())
         await asyncio.gather(*(process.stop() for process in pipeline.fleet.values()))
