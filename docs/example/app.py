@@ -2,33 +2,24 @@
 
 from collections.abc import Awaitable, Callable
 from os import environ
-from pathlib import Path
 from typing import Annotated
 
 import accounts
-from fastapi import Cookie, Depends, FastAPI, Form, HTTPException, Request, Response
+import reports
+from common import HERE, User, photos, templates
+from fastapi import Cookie, FastAPI, Form, HTTPException, Request, Response
 from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import RedirectResponse
 from fastapi.staticfiles import StaticFiles
-from fastapi.templating import Jinja2Templates
 
-from photo_pipeline.client import Client, InvalidWebhookError, Token, verify_webhook
+from photo_pipeline.client import InvalidWebhookError, RefusedError, Token, verify_webhook
 
-HERE = Path(__file__).parent
-
-photos = Client(environ["PHOTO_URL"], environ["PHOTO_API_KEY"])
-templates = Jinja2Templates(HERE / "templates")  # escapes every value
 app = FastAPI(openapi_url=None)
 app.mount("/static", StaticFiles(directory=HERE / "static"))
 app.add_exception_handler(InvalidWebhookError, lambda *_: Response(status_code=401))
+app.add_exception_handler(RefusedError, reports.show_refusal)
+app.include_router(reports.router)
 
-
-def current_user(session: Annotated[str, Cookie()] = "") -> accounts.User | None:
-    """Return who is signed in."""
-    return accounts.user_of_session(session)
-
-
-User = Annotated[accounts.User | None, Depends(current_user)]
 Text = Annotated[str, Form(max_length=200)]
 
 
@@ -47,7 +38,7 @@ async def protect(request: Request, handle: Callable[[Request], Awaitable[Respon
 @app.exception_handler(accounts.AccountError)
 def show_error(request: Request, error: accounts.AccountError) -> Response:
     """Explain why a form was refused."""
-    return templates.TemplateResponse(request, "error.html", {"error": error}, status_code=400)
+    return templates.TemplateResponse(request, "message.html", {"text": error}, status_code=400)
 
 
 @app.get("/")
@@ -56,7 +47,6 @@ async def home(request: Request, user: User) -> Response:
     if user is None:
         return templates.TemplateResponse(request, "welcome.html")
     page = {"user": user, "notices": await run_in_threadpool(accounts.notices, user)}
-    page["service"] = environ["PHOTO_URL"]
     return templates.TemplateResponse(request, "gallery.html", page)
 
 
@@ -105,7 +95,7 @@ async def delete_account(user: User, password: Text) -> Response:
 
 @app.post("/webhook", status_code=204)
 async def receive_webhook(request: Request) -> None:
-    """Note the outcome of a photo for its owner, who may have closed the page meanwhile."""
+    """Note what has happened to a photo for its owner, who may have closed the page meanwhile."""
     event = verify_webhook(await request.body(), request.headers, environ["PHOTO_WEBHOOK_SECRET"])
-    text = f"{event.photo.filename}: {event.photo.status}"
-    await run_in_threadpool(accounts.add_notice, event.event_id, event.photo.owner, text)
+    if text := reports.notice(event):
+        await run_in_threadpool(accounts.add_notice, event.event_id, event.photo.owner, text)

@@ -1,4 +1,5 @@
 import { call, service, upload } from "./service.js";
+import { showVerdict } from "./verdict.js";
 
 const WIDTHS = [384, 640, 828, 1200];
 
@@ -15,8 +16,9 @@ async function show(query = "") {
 }
 
 function card(photo) {
-  const figure = document.querySelector("template").content.firstElementChild.cloneNode(true);
+  const figure = document.querySelector("#card").content.firstElementChild.cloneNode(true);
   const image = figure.querySelector("img");
+  figure.querySelector("a").href = `/photos/${photo.id}`;
   // The version changes with the pictures, so browsers can keep these URLs for a year.
   const crop = (width) => `${service}/photos/${photo.id}/w${width}-4x3?v=${photo.picture_version} ${width}w`;
   image.srcset = WIDTHS.map(crop).join(", ");
@@ -27,6 +29,7 @@ function card(photo) {
   figure.querySelector("button").onclick = () => {
     if (confirm(`Delete ${photo.filename}?`)) call(`/photos/${photo.id}`, "DELETE").then(() => figure.remove(), report);
   };
+  showVerdict(figure, photo);
   return figure;
 }
 

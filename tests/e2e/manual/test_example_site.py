@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple
+from uuid import uuid4
 
 import pytest
 from playwright.async_api import Browser, Page, Route, expect
@@ -23,6 +24,7 @@ EXAMPLE = ROOT / "docs" / "example"
 PASSWORD = "correct horse"  # noqa: S105
 MARKUP = "<b>Zoë</b> & Co"
 ADAS_PHOTOS = ("mountains-orientation-3.jpg", "rocket-adobe-rgb.jpg", "coffee-gps.jpg")
+OF_MODERATION = ("reports.py", "verdict.js", "photo.html")
 OF_THE_SERVICE = re.compile(
     r'photo_pipeline|PHOTO_|photos?\.|[Ww]ebhook|event\b|token|call\(|response\.json|cursor|"file"'
 )
@@ -32,6 +34,7 @@ class Site(NamedTuple):
     url: str
     service: str
     data: Path
+    moderator: Client
 
 
 @pytest.fixture
@@ -39,7 +42,9 @@ async def site(tmp_path: Path) -> AsyncIterator[Site]:
     port, service_port = next(own_ports()), next(own_ports())
     command = [sys.executable, EXAMPLE / "run.py", tmp_path / "data"]
     command += ["--port", port, "--service-port", service_port]
-    process = await asyncio.create_subprocess_exec(*die_with_parent([*map(str, command)]))
+    with (tmp_path / "printed").open("wb") as output:
+        arguments = die_with_parent([*map(str, command)])
+        process = await asyncio.create_subprocess_exec(*arguments, stdout=output)
 
     def listening() -> bool:
         assert process.returncode is None
@@ -47,9 +52,9 @@ async def site(tmp_path: Path) -> AsyncIterator[Site]:
 
     try:
         await until(listening, within_s=120)
-        yield Site(
-            f"http://localhost:{port}", f"http://127.0.0.1:{service_port}", tmp_path / "data"
-        )
+        printed = (tmp_path / "printed").read_text()
+        ((service, key),) = re.findall(r"moderators sign in on (\S+) with the key (\S+)", printed)
+        yield Site(f"http://localhost:{port}", service, tmp_path / "data", Client(service, key))
     finally:
         process.terminate()
         await process.wait()
@@ -110,9 +115,85 @@ async def retry_renew_and_delete(page: Page, client: Client) -> None:
     assert len((await client.search()).items) == 1
 
 
-async def test_users_publish_their_own_photos_and_leave(
-    site: Site, pages: tuple[Page, Page]
-) -> None:
+async def until_notice(page: Page, text: str) -> str:
+    """Return the HTML of the user's gallery once it has the notice *text*."""
+
+    async def gallery() -> str | None:
+        html = await (await page.request.get("/")).text()
+        return html if text in html else None
+
+    return await until(gallery, interval_s=0.2)
+
+
+async def report_twice(site: Site, visitor: Page, photo_id: str) -> None:
+    await visitor.goto(f"/photos/{photo_id}")
+    await expect(visitor.get_by_role("heading")).to_have_text(f"Photo by {MARKUP}")
+    await visitor.locator("img").evaluate("image => image.decode()")
+    await visitor.get_by_text("Report this photo").click()
+    await visitor.get_by_label("What is wrong").fill("This is my cat")
+    await visitor.get_by_role("button", name="Send report").click()
+    await expect(visitor.get_by_role("alert")).to_contain_text("Thank you")
+    await visitor.reload()  # sends the form again
+    await expect(visitor.get_by_role("alert")).to_contain_text("Thank you")
+    photo = await site.moderator.status(photo_id)
+    assert [report.reason for report in photo.reports] == ["This is my cat"]
+    assert photo.renditions
+
+
+async def hold_and_reject(site: Site, owner: Page, visitor: Page, photo_id: str) -> None:
+    await site.moderator.report(photo_id, hold=True)
+    await until_notice(owner, "cat-small.jpg: held for review")
+    await owner.reload()
+    await expect(owner.locator("figure")).to_contain_text("waits for a moderator")
+    await expect(owner.get_by_role("button", name="Appeal")).to_be_hidden()
+    assert (await visitor.request.get(f"/photos/{photo_id}")).status == 404
+    too_early = await owner.request.post(f"/photos/{photo_id}/appeal", form={"reason": "Why?"})
+    assert too_early.status == 409
+
+    await site.moderator.decide(photo_id, "reject", reason="quokka", statement=MARKUP)
+    html = await until_notice(owner, "cat-small.jpg: rejected")
+    assert html.count("held for review") == 1
+    assert not re.search("quokka|reported|my cat", html)
+    await owner.reload()
+    await expect(owner.locator("figure p")).to_have_text(MARKUP)
+    await expect(owner.locator("#gallery img")).to_have_count(0)
+
+
+async def appeal(site: Site, owner: Page, stranger: Page, photo_id: str) -> None:
+    path, form = f"/photos/{photo_id}/appeal", {"reason": "Another text"}
+    assert (await stranger.request.post(path, form=form)).status == 404
+    await sign_up(stranger, "Grace", "grace@example.org")
+    assert (await stranger.request.post(path, form=form)).status == 404
+    await owner.get_by_label("Why is this decision wrong?").fill("I have the RAW file")
+    await owner.get_by_role("button", name="Appeal").click()
+    await expect(owner.get_by_role("alert")).to_contain_text("look at your photo again")
+    assert (await owner.request.post(path, form=form)).ok
+    (report,) = (await site.moderator.status(photo_id)).reports
+    assert (report.kind, report.reason) == ("appeal", "I have the RAW file")
+
+    await site.moderator.decide(photo_id, "reject", statement="Your appeal was refused.")
+    assert (await owner.request.post(path, form=form)).ok
+    assert (await site.moderator.status(photo_id)).report_count == 1
+
+
+async def leave_despite_preservation(site: Site, owner: Page, photo_id: str) -> None:
+    await site.moderator.decide(photo_id, "approve", preserve_until="2099-12-31")
+    assert (await owner.request.get(f"/photos/{photo_id}")).ok
+    await leave(owner, PASSWORD)
+    await expect(owner.get_by_role("button", name="Sign up")).to_be_visible()
+
+    async def is_hidden() -> bool:
+        return (await owner.request.get(f"/photos/{photo_id}")).status == 404
+
+    await until(is_hidden, interval_s=0.2)
+    form = {"reason": "Too late", "form_id": str(uuid4())}
+    assert (await owner.request.post(f"/photos/{photo_id}/report", form=form)).status == 404
+    assert (await owner.request.get(f"/photos/{uuid4()}")).status == 404
+    original = await site.moderator.reviewed_picture(photo_id)
+    assert original == (SAMPLES / "cat-small.jpg").read_bytes()
+
+
+async def test_users_publish_report_appeal_and_leave(site: Site, pages: tuple[Page, Page]) -> None:
     ada, zoe = pages
     await sign_up(ada, "Ada Lovelace", "ada@example.org")
     await sign_up(zoe, MARKUP, "zoe@example.org")
@@ -133,10 +214,7 @@ async def test_users_publish_their_own_photos_and_leave(
     assert f"/{photos[-1].id}/w640-4x3?v={photos[-1].picture_version} 640w" in srcset
     await expect(zoe.locator("figcaption span")).to_have_text(f"Photo: {MARKUP}")
 
-    async def has_notice() -> bool:
-        return "coffee-gps.jpg: done" in await (await ada.request.get("/")).text()
-
-    await until(has_notice, interval_s=0.2)
+    await until_notice(ada, "coffee-gps.jpg: done")
     assert (await ada.request.post("/webhook", data="{}")).status == 401
     foreign = await ada.request.post("/sign-out", headers={"Sec-Fetch-Site": "cross-site"})
     assert foreign.status == 403
@@ -164,17 +242,26 @@ async def test_users_publish_their_own_photos_and_leave(
     assert (await ada.request.post("/token")).status == 401
     await retry_renew_and_delete(zoe, clients[MARKUP])
 
+    photo_id = (await zoe.locator("#gallery a").get_attribute("href")).removeprefix("/photos/")
+    await report_twice(site, ada, photo_id)
+    await hold_and_reject(site, zoe, ada, photo_id)
+    await appeal(site, zoe, ada, photo_id)
+    await leave_despite_preservation(site, zoe, photo_id)
+
 
 def test_at_most_40_lines_concern_the_service() -> None:
+    """Reports and appeals are optional, so their files do not count."""
+
     def statements(*patterns: str) -> list[str]:
         lines = [
             line.strip()
             for pattern in patterns
             for path in EXAMPLE.glob(pattern)
+            if path.name not in OF_MODERATION
             for line in path.read_text().splitlines()
         ]
         return [line for line in lines if line and not line.startswith(("#", "//", '"""'))]
 
-    code = statements("app.py", "accounts.py", "static/*.js", "templates/*")
+    code = statements("app.py", "accounts.py", "common.py", "static/*.js", "templates/*")
     own = [line for line in code if OF_THE_SERVICE.search(line) and "secrets." not in line]
     assert 20 < len(own + statements("presets.toml")) <= 40, "\n".join(own)

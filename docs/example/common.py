@@ -1,0 +1,25 @@
+"""What all routes use: the client, the templates and the signed-in user."""
+
+from os import environ
+from pathlib import Path
+from typing import Annotated
+
+import accounts
+from fastapi import Cookie, Depends
+from fastapi.templating import Jinja2Templates
+
+from photo_pipeline.client import Client
+
+HERE = Path(__file__).parent
+
+photos = Client(environ["PHOTO_URL"], environ["PHOTO_API_KEY"])
+templates = Jinja2Templates(HERE / "templates")  # escapes every value
+templates.env.globals["service"] = environ["PHOTO_URL"]
+
+
+def current_user(session: Annotated[str, Cookie()] = "") -> accounts.User | None:
+    """Return who is signed in."""
+    return accounts.user_of_session(session)
+
+
+User = Annotated[accounts.User | None, Depends(current_user)]
