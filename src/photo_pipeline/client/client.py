@@ -274,12 +274,14 @@ class Client:
     async def preserve(
         self, photo_id: Id, until: date | str | None, *, by: str | None = None
     ) -> StatusDocument:
-        """Keep a photo's original *until* then, even if it is deleted; None ends that."""
+        """Keep a photo's original *until* that time, even if it is deleted; None ends that.
+
+        A date means the end of that day in UTC. Meanwhile, ``replace`` is refused with
+        ``preserved``, and an erasure only hides the photo.
+        """
         return await self._review(photo_id, {"preserve_until": until, **_without_none(by=by)}, None)
 
     async def _review(self, photo_id: Id, body: dict[str, object], revision: int | None) -> Decided:
-        if isinstance(until := body.get("preserve_until"), date):
-            body["preserve_until"] = until.isoformat()
         headers = None if revision is None else {"If-Match": f'"{revision}"'}
         url = self._http.url("review", photo_id)
         async with self._http.request(

@@ -1,7 +1,10 @@
 """The Python client, and the commands for the trash, against a real service."""
 
-from datetime import UTC, datetime, timedelta, timezone
+from collections.abc import Awaitable
+from datetime import UTC, date, datetime, timedelta, timezone
 from pathlib import Path
+from typing import Any
+from uuid import uuid4
 
 import pytest
 
@@ -15,6 +18,13 @@ from support.waiting import until
 
 KEY = make_key()
 CAT = SAMPLES / "cat-small.jpg"
+
+
+async def refusal(call: Awaitable[object]) -> str:
+    """Return the error code of a call that must be refused."""
+    with pytest.raises(RefusedError) as refused:
+        await call
+    return refused.value.problem_code
 
 
 async def test_life_of_an_owner(fleet: Fleet, tmp_path: Path) -> None:
@@ -86,6 +96,50 @@ async def test_client_and_commands_restore_from_the_trash(fleet: Fleet) -> None:
     assert status == 2
     assert "--label: the trash has only the terms" in messages
     assert (await client.delete(grace, erase=True)).restorable_until is None
-    with pytest.raises(RefusedError) as refused:
-        await client.restore(grace)
-    assert refused.value.problem_code == "photo_deleted"
+    assert await refusal(client.restore(grace)) == "photo_deleted"
+
+
+async def test_moderation_from_report_to_evidence(fleet: Fleet, tmp_path: Path) -> None:
+    (tmp_path / "presets.toml").write_text("[default]\ndetect = false\nwatermark = false")
+    environment = {"PHOTO_PRESETS_FILE": str(tmp_path / "presets.toml")}
+    api = await fleet.start_api("api,resize,reconcile", environment=environment)
+    client = Client(api.url)
+    photo = await client.wait((await client.upload(CAT, owner="ada")).id)
+    copy = await client.wait((await client.upload(CAT, owner="bob")).id)
+
+    async def queue(**terms: Any) -> list[tuple[str, str | None]]:
+        return [(each.id, each.reports[0].reason) async for each in client.review_queue(**terms)]
+
+    assert await refusal(client.report(photo.id, kind="appeal")) == "not_appealable"
+    await client.report(photo.id, "My cat", reference=7, hold=True)
+    held = await client.report(photo.id, "Again", reference="7")
+    assert (held.report_count, held.moderation.verdict) == (1, "review")
+    assert await queue() == await queue(cause="report") == [(photo.id, "My cat")]
+    assert await refusal(client.picture(photo.id, "original")) == "held"
+    rendition = photo.renditions[0]
+    assert len(await client.reviewed_picture(photo.id, rendition.name)) == rendition.bytes
+
+    outdated = client.decide(photo.id, "approve", by="mia", revision=photo.revision)
+    assert await refusal(outdated) == "precondition_failed"
+    rejected = await client.decide(
+        photo.id, "reject", by="mia", revision=held.revision, statement="Rule 4", copies=True
+    )
+    assert (rejected.report_count, rejected.ignored) == (0, ())
+    assert (await client.wait_for_job(rejected.job)).done == 1
+    assert (await client.status(copy.id)).moderation.statement == "Rule 4"
+    await client.report(copy.id, "A statue", kind="appeal", reference=uuid4())
+    assert await queue(cause="appeal") == [(copy.id, "A statue")]
+    assert await queue(cause="report") == []
+
+    noon = datetime(2099, 1, 31, 12, tzinfo=timezone(timedelta(hours=2)))
+    approved = await client.decide(copy.id, "approve", by="mia", preserve_until=noon)
+    assert (approved.preserve_until, approved.job) == (noon, None)
+    assert (await client.preserve(copy.id, None, by="mia")).preserve_until is None
+    preserved = await client.preserve(photo.id, date(2099, 1, 31), by="mia")
+    assert preserved.preserve_until == datetime(2099, 2, 1, tzinfo=UTC)
+    assert await refusal(client.replace(photo.id, CAT)) == "preserved"
+    erasure = await client.wait_for_job((await client.erase_owner("ada")).id)
+    assert (erasure.skipped, erasure.preserved) == (1, 1)
+    assert await client.reviewed_picture(photo.id) == CAT.read_bytes()
+    late = await client.decide(photo.id, "reject", by="mia", preserve_until=noon)
+    assert [each["field"] for each in late.ignored] == ["verdict"]
