@@ -151,6 +151,28 @@ def test_generated_api_key_has_all_scopes() -> None:
     secret = _made_secrets()["photo-api-keys"]
     (found,) = parse_keys(secret["keys"])
     assert (found.digest, found.scopes) == (digest_of(secret["admin"]), set(Scope) - {Scope.EDIT})
+    assert found.name == "admin"
+
+
+@pytest.mark.parametrize("name", ["site-2", "x" * 64])
+def test_api_key_gets_the_given_name(name: str) -> None:
+    secret = yaml.safe_load(subprocess.check_output([DEPLOY / "make-api-key", name]))
+    (found,) = parse_keys(secret["stringData"]["keys"])
+    assert (found.name, found.digest) == (name, digest_of(secret["stringData"]["admin"]))
+
+
+@pytest.mark.parametrize("name", ["", "two words", "a\nb", "--help", "x" * 65])
+def test_invalid_name_gives_no_api_key(name: str) -> None:
+    run = subprocess.run([DEPLOY / "make-api-key", name], capture_output=True, check=False)
+    assert (run.returncode, run.stdout) == (2, b"")
+    assert b"a name has" in run.stderr
+
+
+def test_manual_replaces_a_leaked_key_under_a_new_name() -> None:
+    (command,) = re.findall(r"deploy/(make-api-key.*) \| kubectl .* replace", ALL)
+    secret = yaml.safe_load(subprocess.check_output(["/bin/sh", "-c", f"./{command}"], cwd=DEPLOY))
+    (found,) = parse_keys(secret["stringData"]["keys"])
+    assert found.name != "admin"
 
 
 def test_manual_never_overwrites_generated_passwords() -> None:
