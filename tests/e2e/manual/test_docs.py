@@ -11,7 +11,7 @@ import pytest
 from PIL import Image
 from playwright.async_api import Page, Route, expect
 
-from photo_pipeline.client import Client
+from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.exports import takeout_json, write_files
 from support.guides import UNDERSTANDING, Reader, reading
@@ -243,11 +243,28 @@ async def test_erase_a_user(reader: Reader) -> None:
 
 async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> None:
     """It has a library of its own, because it takes down every copy of a sample."""
-    (folder := tmp_path / "reader").mkdir()
+    folder = tmp_path / "reader"
+    folder.mkdir()
+    guide = page("guides/handle-incidents")
     async with Fleet(new_space(servers, tmp_path)) as fleet, reading(fleet, folder) as reader:
         await fleet.start("workers,reconcile")
-        await reader.follow(page("guides/handle-incidents"))
-    assert (folder / "appealed.jpg").read_bytes() == CAT.read_bytes()
+        await reader.follow(guide)
+        assert len(list(folder.glob(".out-*"))) == guide.count("```sh")
+        assert (folder / "appealed.jpg").read_bytes() == CAT.read_bytes()
+
+        # The guide shows no output for the commands that have these effects.
+        site, moderator = (
+            Client(reader.url, json.loads((folder / f"{name}.key").read_text())["key"])
+            for name in ("site-2", "mia")
+        )
+        assert (await moderator.call("GET", "known"))["items"] == []
+        assert [each async for each in moderator.review_queue()] == []
+        jobs = (await site.call("GET", "jobs"))["items"]
+        assert [job["state"] for job in jobs if job["begins_at"]] == ["stopped"]
+        assert [each.id async for each in site.photos()] == [reader.variables["ID"]]
+        banned = Client(reader.url, (await site.create_token("bob")).token)
+        with pytest.raises(RefusedError, match="limit"):
+            await banned.upload(CAT)
 
 
 async def test_troubleshooting(reader: Reader, space: Space, tmp_path: Path) -> None:
