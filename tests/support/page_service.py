@@ -93,6 +93,7 @@ class PageService:
             "/counts", self._respond_with({"photos": None, "review": 1, "dead_letters": 0})
         )
         app.router.add_get("/photos", self._list_photos)
+        app.router.add_get("/photos/{id}/duplicates", self._respond_with({"exact": [], "near": []}))
         app.router.add_get("/batches", self._list_batches)
         app.router.add_get("/days", self._respond_with({"items": []}))
         app.router.add_get("/ws", self._stream)

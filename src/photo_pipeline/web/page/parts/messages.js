@@ -1,4 +1,4 @@
-// Messages for the API's error codes, stage names and receipts.
+// Messages for the API's error codes, stage names, actors and receipts.
 
 import { t, textAt } from "./text.js";
 import { listed } from "./ui.js";
@@ -18,6 +18,26 @@ export const tooLarge = (limit) =>
 export function stageName(name) {
   const own = name.replace("processed_images.", "");
   return textAt(`words.stages.${own}`) ?? own.charAt(0).toUpperCase() + own.slice(1);
+}
+
+/**
+ * Who has made a change: a key or a person, the photo's owner, or a job. Undefined without access control.
+ * @param {Api.TimelineDocument} entry
+ */
+export function actorName({ by, by_owner: byOwner, job }) {
+  const name = byOwner ? t("words.actors.owner") : by;
+  if (!job) return name;
+  return name ? t("words.actors.jobOf", { job, name }) : t("words.actors.job", { job });
+}
+
+/**
+ * "Deleted by its owner"; undefined if nobody is named.
+ * @param {Api.StatusDocument} photo
+ */
+export function deletedBy({ timeline }) {
+  const deletion = timeline.findLast(({ type }) => type === "photo.deleted");
+  const actor = deletion && actorName(deletion);
+  return actor && t("trash.deletedBy", { actor });
 }
 
 /** Summarise the privacy receipts of a photo's renditions in one or two sentences. */

@@ -2,6 +2,7 @@
 
 import { fetchJson } from "./api.js";
 import { listen } from "./photos.js";
+import { onStream } from "./stream.js";
 
 const POLL_INTERVAL_MS = 30_000;
 const SOON_MS = 1000; // after a change
@@ -35,6 +36,7 @@ export function recount(inMs = SOON_MS) {
 
 export function followCounts() {
   listen(() => recount());
+  onStream("reported", () => recount());
   document.addEventListener("visibilitychange", () => recount());
   recount(0);
 }

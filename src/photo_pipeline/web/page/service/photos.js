@@ -284,6 +284,7 @@ export function applyChange(photo, change) {
     case "photo.deleted":
       return forget(photo);
     case "photo.edited":
+    case "photo.reported":
     case "photo.restored":
       photo.stale = true;
       break;

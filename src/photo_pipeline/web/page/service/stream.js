@@ -65,6 +65,7 @@ function receive(frame) {
   const photo = photos.get(frame.photo_id);
   if (photo) applyChange(photo, frame);
   else emit("unknown", frame);
+  if (frame.type === "photo.reported") emit("reported"); // any photo can be reported, loaded or not
 }
 
 /** Reconnect, for example after signing in. A connection may also be dead without having closed. */

@@ -1,9 +1,11 @@
 // The trash view: deleted photos as a list, because their pictures are not served.
 
+import { deletedBy } from "../parts/messages.js";
 import { problemNode } from "../parts/problem.js";
 import { restoreAll, restoreEach } from "../parts/restore.js";
 import { t } from "../parts/text.js";
 import { button, dayAndTime, el, focusedIn, go, openDialog, present, size } from "../parts/ui.js";
+import { fetchJson } from "../service/api.js";
 import { listen } from "../service/photos.js";
 import { mayEdit, tokenOwner, trashMs } from "../service/session.js";
 import { onStream } from "../service/stream.js";
@@ -23,6 +25,7 @@ export function trashView(query) {
   const help = el("p", { class: "soft" }, t(trashMs() ? "trash.help" : "trash.off"));
   const node = el("article", { class: "trash" }, heading, help, periodForm(terms), content);
   const selected = new Set(); // ids
+  const deleters = new Deleters();
   /** @type {Awaited<ReturnType<typeof readTrash>>} What is shown; null at first, and after an error. */
   let found = null;
   let limit = TRASH_PAGE;
@@ -121,7 +124,7 @@ export function trashView(query) {
         "p",
         {},
         el("a", { href: `#/photos/${id}`, "data-name": `open ${id}` }, name),
-        el("small", {}, facts.filter(Boolean).join(" · ")),
+        el("small", {}, facts.filter(Boolean).join(" · "), !tokenOwner() && deleters.nodeOf(photo)),
       ),
       mayEdit() &&
         button(t("trash.restore"), {
@@ -144,8 +147,39 @@ export function trashView(query) {
     left() {
       for (const unsubscribe of subscriptions) unsubscribe();
       clearTimeout(due);
+      deleters.stop();
     },
   };
+}
+
+/** Who has deleted each photo. Only its status document says that, so it is read when its row comes into view. */
+class Deleters {
+  #nodes = new Map(); // id and revision: the node, which outlives a redraw
+  #observer = new IntersectionObserver((entries) => {
+    for (const { isIntersecting, target } of entries) if (isIntersecting) this.#fill(target);
+  });
+
+  /** @param {Api.PhotoSummary} photo */
+  nodeOf({ id, revision }) {
+    const key = `${id} ${revision}`;
+    if (!this.#nodes.has(key)) {
+      const node = el("span", { "data-id": id });
+      this.#nodes.set(key, node);
+      this.#observer.observe(node);
+    }
+    return this.#nodes.get(key);
+  }
+
+  stop() {
+    this.#observer.disconnect();
+  }
+
+  async #fill(node) {
+    this.#observer.unobserve(node);
+    const photo = await fetchJson(`/status/${node.dataset.id}`).catch(() => null);
+    const text = photo && deletedBy(photo);
+    if (text) node.textContent = ` · ${text}`;
+  }
 }
 
 const checkbox = (name, label, checked, change) =>

@@ -63,6 +63,7 @@ function row(job, change) {
     "li",
     { "data-state": job.state },
     el("b", {}, title),
+    el("p", {}, origin(job)),
     !waits(job) && el("progress", { max: Math.max(1, job.total), value: job.total ? over : 1, "aria-label": title }),
     el("p", { class: gaveUp(job) ? "alarm" : null }, gaveUp(job) && icon("alert"), progress(job, over), links(job)),
     (open || gaveUp(job)) &&
@@ -79,9 +80,19 @@ function row(job, change) {
   );
 }
 
+/**
+ * "Job 7 · Created by ada · 24 Dec 2026, 14:05".
+ * @param {Api.JobDocument} job
+ */
+function origin({ id, by, by_owner: byOwner, created_at: at }) {
+  const name = byOwner ? t("words.actors.owner") : by;
+  const facts = [t("operations.jobNumber", { id }), name && t("operations.createdBy", { name }), dayAndTime(at)];
+  return facts.filter(Boolean).join(" · ");
+}
+
 /** A job in words: "Reprocess: 412 photos, Preset web, switching to preset small". */
 function describe({ action, total, photos, to }) {
-  const { ids, ...terms } = photos;
+  const { ids, copies_of: _, ...terms } = photos;
   const words = readFilters(new URLSearchParams(parameters(terms))).map(({ text }) => text);
   for (const name of ["deleted_from", "deleted_to"])
     if (terms[name]) words.push(t(`trash.terms.${name}`, { time: timeText(String(terms[name])) }));
@@ -99,6 +110,8 @@ const timeText = (value) => (/T.*(Z|[+-]\d\d:\d\d)$/.test(value) && Date.parse(v
 /** Links to a job's photos in the gallery, and to the failed ones; none after a deletion. */
 function links({ action, photos, total, failed, left, state }) {
   const { ids, ...terms } = photos;
+  if (action === "reject_copies")
+    return [" · ", el("a", { href: `#/photos/${photos.copies_of}` }, t("operations.showRejected"))];
   if (!total || (action === "delete" && state === "done")) return null;
   // The gallery cannot search by the time of a deletion, and what a restore has left is in the trash.
   if (action === "restore") return (failed > 0 || left > 0) && [" · ", el("a", { href: "#/trash" }, t("trash.open"))];
@@ -120,10 +133,12 @@ function progress(job, over) {
   if (waits(job))
     return t("operations.beginsIn", { time: duration(Math.max(1000, Date.parse(job.begins_at) - now())) });
   const left = job.state === "running" && job.ends_at ? Date.parse(job.ends_at) - now() : 0;
+  const skipped = job.skipped - (job.preserved ?? 0);
   return [
     job.state !== "running" && t(`operations.states.${job.state}`),
     t("operations.progress", { done: over, n: job.total }),
-    job.skipped > 0 && t("operations.nothingToDo", { n: job.skipped }),
+    skipped > 0 && t("operations.nothingToDo", { n: skipped }),
+    job.preserved > 0 && t("operations.jobPreserved", { n: job.preserved }),
     job.purges_owed > 0 && t("operations.jobPurges", { n: job.purges_owed }),
     left > 0 && t("operations.left", { time: duration(Math.max(1000, left)) }),
     job.reason,

@@ -1,4 +1,4 @@
-// The actions for a photo: edit, replace, copy as HTML, reject, reprocess, download the original, delete.
+// The actions for a photo: edit, replace, copy as HTML, reject, preserve, reprocess, download the original, delete.
 
 import { openPresetDialog } from "../../parts/preset-dialog.js";
 import { t } from "../../parts/text.js";
@@ -8,6 +8,7 @@ import { draftOf } from "../../service/drafts.js";
 import { held, inProgress, isRejected } from "../../service/photos.js";
 import { may, mayEdit } from "../../service/session.js";
 import { openEmbed } from "../../sharing/embed.js";
+import { openPreserveDialog } from "../review/preservation.js";
 import { openRejectDialog } from "../review/reject-dialog.js";
 import { reject } from "../review/rejections.js";
 import { openEditor } from "./editor/editor.js";
@@ -23,8 +24,10 @@ export function actions(state, remove, edited) {
   // Pressing a button saves the field that had the focus, so the click may find a newer status document.
   const action = (name, text, iconName, run, kind = "quiet") =>
     button(text, { kind, "data-name": name, onclick: () => run(state.document) }, iconName);
+  const preserve = (latest) => openPreserveDialog(latest, (document) => state.accept(document));
   const second = (kind) =>
     present([
+      may("review") && action("preserve", t("review.preserve.open"), "shield", preserve, kind),
       isIdle && may("operate") && action("again", t("photo.again"), "again", reprocess, kind),
       photo.links.original &&
         linkButton(
@@ -58,10 +61,14 @@ function openMenu(items) {
 /** The alt text may still be on its way to the API. */
 const embed = (photo) => openEmbed({ ...photo, alt_text: draftOf(photo.id, "alt_text") ?? photo.alt_text });
 
-const askAndReject = ({ id, filename, revision, moderation }) =>
-  openRejectDialog(t("review.rejection.title", { n: 1, name: filename }), (body) =>
-    reject([{ id, read: revision, moderation }], body),
+/** @param {Api.StatusDocument} photo */
+function askAndReject(photo) {
+  const { id, filename, revision, moderation } = photo;
+  const title = t("review.rejection.title", { n: 1, name: filename });
+  openRejectDialog(title, photo, (body) =>
+    reject([{ id, read: revision, moderation }], body, new Map([[id, revision]])),
   );
+}
 
 /** Reprocess the photo; its current preset is preselected. Unchanged stages are skipped. */
 const reprocess = (photo) =>

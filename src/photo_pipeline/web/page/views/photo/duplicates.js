@@ -1,47 +1,56 @@
 // Other photos with the same bytes, or that look alike.
 
 import { t } from "../../parts/text.js";
-import { el } from "../../parts/ui.js";
-import { apiUrl, fetchJson } from "../../service/api.js";
+import { el, icon } from "../../parts/ui.js";
+import { apiUrl } from "../../service/api.js";
 import { readChosen } from "../../service/chosen.js";
-import { held, rendition } from "../../service/photos.js";
+import { held, isRejected, rendition } from "../../service/photos.js";
+import { may } from "../../service/session.js";
+import { copiesText, readCopies } from "../review/copies.js";
 
 const ALIKE = 4;
 
+/** The `total` of the duplicates in words, and the first few `items`; null if there are none. */
 export async function alike(photo) {
-  const { exact = [], near } = await fetchJson(`/photos/${photo.id}/duplicates`).catch(() => ({}));
-  const all = new Map([
-    ...(near ?? []).map((one) => [one.id, t("photo.looksSame")]),
-    ...exact.map((one) => [one.id, t("photo.sameFile")]),
-  ]);
-  const ids = [...all.keys()].reverse().slice(0, ALIKE);
-  const read = await readChosen({ ids });
-  return read
-    .filter((other) => other.renditions.length > 0 && !held(other))
-    .map((other) => ({ photo: other, text: all.get(other.id) }));
+  const copies = await readCopies(photo.id).catch(() => null);
+  if (!copies) return null;
+  const all = new Map(copies.exact.map(({ id }) => [id, t("photo.sameFile")]));
+  for (const { id } of copies.near ?? []) all.set(id, t("photo.looksSame"));
+  const read = await readChosen({ ids: [...all.keys()].slice(0, ALIKE) });
+  const items = read
+    .filter((other) => (held(other) ? may("review") : other.renditions.length > 0))
+    .map((other) => describe(other, all.get(other.id)));
+  return all.size > 0 ? { total: copiesText(copies), items } : null;
 }
 
-export const alikeNode = (all) =>
-  all.length > 0 &&
+/** @param {Photo} photo */
+function describe(photo, likeness) {
+  const { id, filename, alt_text: alt } = photo;
+  if (!held(photo)) return { id, filename, alt, text: likeness, url: rendition(photo, 160).url };
+  const state = t(isRejected(photo) ? "photo.held.rejected.title" : "photo.held.review.title");
+  return { id, filename, alt, text: `${likeness} · ${state}`, url: null };
+}
+
+const row = ({ id, filename, alt, text, url }) =>
+  el(
+    "li",
+    {},
+    el(
+      "a",
+      { href: `#/photos/${id}` },
+      url ? el("img", { src: apiUrl(url), alt: alt ?? "" }) : el("span", {}, icon("hidden")),
+      el("b", {}, filename),
+      el("small", {}, text),
+    ),
+  );
+
+/** @param {Awaited<ReturnType<typeof alike>>} duplicates */
+export const alikeNode = (duplicates) =>
+  duplicates &&
   el(
     "section",
     { class: "alike" },
     el("h2", {}, t("photo.hereAlready")),
-    el(
-      "ul",
-      {},
-      all.map(({ photo, text }) =>
-        el(
-          "li",
-          {},
-          el(
-            "a",
-            { href: `#/photos/${photo.id}` },
-            el("img", { src: apiUrl(rendition(photo, 160).url), alt: photo.alt_text ?? "" }),
-            el("b", {}, photo.filename),
-            el("small", {}, text),
-          ),
-        ),
-      ),
-    ),
+    el("p", { class: "soft" }, duplicates.total),
+    el("ul", {}, duplicates.items.map(row)),
   );

@@ -1,14 +1,17 @@
-// Notices about a photo: why it failed, what it is waiting for, which metadata was removed, that it is in the trash.
+// Notices about a photo: why it failed, what it is waiting for, its reports, its preservation, which metadata was
+// removed, and that it is deleted.
 
-import { failure, receipt, stageName } from "../../parts/messages.js";
+import { deletedBy, failure, receipt, stageName } from "../../parts/messages.js";
 import { restoreEach } from "../../parts/restore.js";
 import { t, textAt } from "../../parts/text.js";
 import { button, dayAndTime, el, emptyView, icon, linkButton, toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { letterOf, retryPhoto } from "../../service/failures.js";
-import { may, mayEdit } from "../../service/session.js";
+import { may, mayEdit, tokenOwner } from "../../service/session.js";
 import { moderatorName } from "../review/facts.js";
-import { undoRejections } from "../review/rejections.js";
+import { openPreserveDialog, originalLink, preservedText } from "../review/preservation.js";
+import { confirmRejection, undoRejections } from "../review/rejections.js";
+import { quote, reportList, statementNode } from "../review/reports.js";
 
 /** The dead letter of a failed photo with its traceback, as far as the caller may see it. */
 export async function details(photo) {
@@ -65,10 +68,11 @@ export function broken(photo, letter) {
   );
 }
 
-/** @param {Api.StatusDocument} photo */
-export function waiting(photo) {
-  const { verdict, reason, by } = photo.moderation;
-  const rejected = by ? (reason ? "rejectedFor" : "rejectedBy") : "rejected"; // owners see only the verdict
+/** @param {import("./state.js").PhotoState} state */
+export function waiting(state) {
+  const photo = state.document;
+  const { verdict, reason, statement, by } = photo.moderation;
+  const rejected = by ? (reason ? "rejectedFor" : "rejectedBy") : "rejected"; // owners see neither name nor reason
   const name = { rejected, pending: "pending" }[verdict] ?? "review";
   const { title } = textAt(`photo.held.${name}`);
   return el(
@@ -76,25 +80,81 @@ export function waiting(photo) {
     { class: "notice" },
     el("h2", {}, icon("hidden"), title),
     el("p", {}, t(`photo.held.${name}.text`, { by: moderatorName(by), reason })),
-    ["review", "blocked"].includes(verdict) &&
-      may("review") &&
-      el("p", { class: "row" }, linkButton(t("photo.review"), `#/review/${photo.id}`)),
-    verdict === "rejected" && may("review") && el("p", { class: "row" }, undoButton(photo)),
+    tokenOwner() ? statement && quote(statement) : statementNode(statement),
+    ["review", "blocked"].includes(verdict) && !photo.report_count && reviewLink(photo),
+    verdict === "rejected" && may("review") && rejectionActions(state),
   );
 }
+
+const reviewLink = ({ id }) =>
+  may("review") && el("p", { class: "row" }, linkButton(t("photo.review"), `#/review/${id}`));
+
+/** @param {import("./state.js").PhotoState} state */
+function rejectionActions(state) {
+  const photo = state.document;
+  const [text, iconName] = state.isRevealed ? [t("photo.hide"), "hidden"] : [t("review.show"), "review"];
+  const confirm = () => confirmRejection(photo, (document) => state.accept(document));
+  function toggle() {
+    state.toggleRevealed();
+    window.scrollTo(0, 0); // on a phone, the picture is above the notice
+  }
+  return el(
+    "p",
+    { class: "row" },
+    button(text, { "data-name": "reveal", onclick: toggle }, iconName),
+    state.isRevealed && originalLink(photo),
+    button(t("review.confirm.open"), { "data-name": "confirm", onclick: confirm }),
+    undoButton(photo),
+  );
+}
+
+/** @param {Api.StatusDocument} photo */
+export const reported = (photo) =>
+  photo.report_count > 0 &&
+  el(
+    "section",
+    { class: "notice" },
+    el("h2", {}, icon("alert"), t("review.reports.title")),
+    reportList(photo),
+    reviewLink(photo),
+  );
+
+/** @param {Api.StatusDocument} photo */
+export const preserved = ({ preserve_until: until }) =>
+  until && el("section", { class: "receipt" }, icon("shield"), el("p", {}, preservedText(until)));
 
 function undoButton(photo) {
   const onclick = ({ detail }) => detail < 2 && undoRejections([photo]); // a double click undoes once
   return button(t("review.rejection.undo"), { "data-name": "undo", onclick }, "undo");
 }
 
-/** @param {Api.StatusDocument} photo */
-export function inTrash(photo) {
-  const times = { deleted: dayAndTime(photo.finished_at), until: dayAndTime(photo.restorable_until) };
-  const onclick = ({ detail }) => detail < 2 && restoreEach([photo.id]);
-  return emptyView("trash", photo.filename, t("trash.photoHelp", times), [
-    mayEdit() && button(t("trash.restore"), { kind: "main", "data-name": "restore", onclick }, "undo"),
-    linkButton(t("trash.open"), "#/trash"),
+/**
+ * The view of a deleted photo: who has deleted it, and whether it is in the trash or preserved.
+ * @param {import("./state.js").PhotoState} state
+ */
+export function deleted(state) {
+  const { document: photo, inTrash } = state;
+  const until = photo.preserve_until;
+  const time = dayAndTime(photo.finished_at);
+  const who = deletedBy(photo);
+  const texts = [
+    inTrash
+      ? t("trash.photoHelp", { deleted: time, until: dayAndTime(photo.restorable_until) })
+      : t("trash.gone", { time }),
+    who && `${who}.`,
+    until && preservedText(until),
+  ];
+  const restore = ({ detail }) => detail < 2 && restoreEach([photo.id]);
+  const preserve = () => openPreserveDialog(photo, (document) => state.accept(document));
+  return emptyView("trash", photo.filename || t("trash.deletedPhoto"), texts.filter(Boolean).join(" "), [
+    inTrash &&
+      mayEdit() &&
+      button(t("trash.restore"), { kind: "main", "data-name": "restore", onclick: restore }, "undo"),
+    may("review") && [
+      (inTrash || until) && button(t("review.preserve.open"), { "data-name": "preserve", onclick: preserve }, "shield"),
+      until && originalLink(photo),
+    ],
+    inTrash ? linkButton(t("trash.open"), "#/trash") : linkButton(t("common.allPhotos"), "#/photos"),
   ]);
 }
 

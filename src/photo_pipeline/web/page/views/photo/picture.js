@@ -3,7 +3,8 @@
 import { labelName, t } from "../../parts/text.js";
 import { el, icon, listed } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
-import { detectedNames, held, isRejected, photos } from "../../service/photos.js";
+import { detectedNames, held, isRejected, photos, rendition } from "../../service/photos.js";
+import { reviewedUrl } from "../review/viewer.js";
 
 export function picture(photo, shown, faces, before) {
   // A failed photo shows its original, as far as the browser can decode it.
@@ -15,6 +16,20 @@ export function picture(photo, shown, faces, before) {
     const text = t(`photo.noPicture.${isRejected(photo) ? "rejected" : name}`);
     return el("div", { class: "nothing" }, icon(name), el("p", {}, text));
   }
+  return framed(photo, source, shown, faces, before);
+}
+
+/**
+ * The largest picture of a rejected photo, which only moderators get.
+ * @param {Api.StatusDocument} photo
+ */
+export function revealedPicture(photo, faces, before) {
+  const largest = rendition(photo, Infinity);
+  const source = reviewedUrl(`/review/${photo.id}/${largest?.name ?? "original"}`, photo.replacement?.at);
+  return framed(photo, source, largest, faces, before);
+}
+
+function framed(photo, source, shown, faces, before) {
   const image = el("img", { src: source, alt: described(photo), decoding: "async", draggable: "false" });
   // The previous picture stays as the background until the new one has loaded.
   const under = before?.complete && before.src !== source && before.naturalWidth ? before.src : photo.placeholder;

@@ -7,13 +7,14 @@ import { clock, count, day, el, emptyView, focusedIn, icon, linkButton, present,
 import { now } from "../../service/clock.js";
 import { currentList, galleryUrl } from "../../service/lists.js";
 import { held, photos } from "../../service/photos.js";
-import { mayEdit } from "../../service/session.js";
+import { may, mayEdit, tokenOwner } from "../../service/session.js";
 import { actions } from "./actions.js";
 import { credits } from "./credits.js";
 import { shows } from "./detection.js";
 import { alikeNode } from "./duplicates.js";
-import { broken, inTrash, privacy, waiting } from "./notices.js";
-import { picture } from "./picture.js";
+import { historyNode } from "./history.js";
+import { broken, deleted, preserved, privacy, reported, waiting } from "./notices.js";
+import { picture, revealedPicture } from "./picture.js";
 import { renditions } from "./renditions.js";
 import { replacement } from "./replace.js";
 import { similarNode } from "./similar.js";
@@ -88,9 +89,12 @@ export class PhotoRenderer {
     const state = this.#state;
     const photo = state.document ?? photos.get(state.id);
     const before = this.viewer.querySelector(".picture img");
+    const shown = state.isRevealed
+      ? revealedPicture(state.document, state.faces, before)
+      : photo && picture(photo, state.shownOf(photo), state.faces, before);
     this.#keepingFocus(() =>
       this.viewer.replaceChildren(
-        photo ? picture(photo, state.shownOf(photo), state.faces, before) : el("div", { class: "nothing" }),
+        shown ?? el("div", { class: "nothing" }),
         el(
           "div",
           { class: "turns" },
@@ -127,18 +131,22 @@ export class PhotoRenderer {
         heading(photo, saved),
         photo.status === "failed" && broken(photo, state.letter),
         replacement(photo),
-        held(photo) && waiting(photo),
+        held(photo) && waiting(state),
+        reported(photo),
+        preserved(photo),
       );
       fill(
         this.#below,
         shows(photo, this.node, state),
         privacy(photo),
-        !held(photo) && [similarNode(state.similar), alikeNode(state.alike)],
+        !held(photo) && similarNode(state.similar),
+        (!held(photo) || may("review")) && alikeNode(state.alike),
       );
       fill(
         this.#folded,
         renditions(photo, state.shownOf(photo), (name) => state.choose(name)),
         timeline(photo),
+        !tokenOwner() && historyNode(photo),
       );
       // A node loses the focus when it is detached, so these are attached only once.
       if (!this.#above.parentNode) this.#facts.append(this.#above);
@@ -151,9 +159,9 @@ export class PhotoRenderer {
   }
 
   #drawDeleted(photo) {
-    if (!this.#state.inTrash) return this.node.replaceChildren(notFound());
+    if (tokenOwner() && !this.#state.inTrash) return this.node.replaceChildren(notFound());
     setTitle(photo.filename);
-    this.#keepingFocus(() => this.node.replaceChildren(inTrash(photo)));
+    this.#keepingFocus(() => this.node.replaceChildren(deleted(this.#state)));
   }
 
   #folds() {

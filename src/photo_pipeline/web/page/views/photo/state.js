@@ -1,6 +1,6 @@
 // The state of the photo view: the status document, the neighbours, and what the user has chosen.
 
-import { photos, refresh, rendition } from "../../service/photos.js";
+import { held, isRejected, photos, refresh, rendition } from "../../service/photos.js";
 import { isInTrash } from "../../service/trash.js";
 import { alike } from "./duplicates.js";
 import { isBetween, listedNeighbours, readNeighbours } from "./neighbours.js";
@@ -15,11 +15,12 @@ export class PhotoState {
   document = null;
   chosen = null; // the name of a rendition
   faces = false; // whether their boxes are shown
-  alike = []; // duplicates
+  alike = null; // duplicates
   similar = [];
   letter = null; // the dead letter of a failed photo
   inTrash = false; // whether the user can restore the photo, if it is deleted
   near; // the id of the photo that the gallery focuses if this one is deleted
+  #revealed = null; // the SHA-256 of the rejected file that the moderator has asked to see
   #readingNeighbours = false;
   #on;
 
@@ -37,6 +38,16 @@ export class PhotoState {
   /** The rendition to show of *photo*. */
   shownOf(photo) {
     return photo.renditions.find((one) => one.name === this.chosen) ?? rendition(photo, 1280);
+  }
+
+  /** Whether the picture is shown although it is rejected. A new file is hidden again. */
+  get isRevealed() {
+    return Boolean(this.document) && isRejected(this.document) && this.#revealed === this.document.sha256;
+  }
+
+  toggleRevealed() {
+    this.#revealed = this.isRevealed ? null : this.document.sha256;
+    this.#on.changed();
   }
 
   choose(name) {
@@ -65,10 +76,10 @@ export class PhotoState {
     this.findNeighbours();
     const { document, letter } = this;
     this.#readSimilar(document);
-    const { length } = this.alike;
+    const before = JSON.stringify(this.alike);
     const failed = document.status === "failed";
     [this.alike, this.letter] = await Promise.all([alike(document), failed ? details(document) : null]);
-    if (this.alike.length !== length || this.letter !== letter) this.#on.changed();
+    if (JSON.stringify(this.alike) !== before || this.letter !== letter) this.#on.changed();
   }
 
   async #readSimilar(document) {
@@ -81,8 +92,14 @@ export class PhotoState {
   /** @param {Photo[]} changed */
   photosChanged(changed) {
     const isStale = this.document && photos.get(this.id)?.revision !== this.document.revision;
-    if (isStale && changed.some((one) => one.id === this.id)) this.read();
+    const hasChanged = isStale && changed.some((one) => one.id === this.id);
+    if (hasChanged || changed.some((one) => this.#isOutdatedCopy(one))) this.read();
     this.findNeighbours(changed);
+  }
+
+  /** Whether *photo* is listed as a duplicate with its picture, but has been taken down. */
+  #isOutdatedCopy(photo) {
+    return held(photo) && this.alike?.items.some(({ id, url }) => id === photo.id && url);
   }
 
   /** Find the newer and the older photo, whenever they may have changed. */

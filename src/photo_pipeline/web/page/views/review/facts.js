@@ -1,10 +1,13 @@
 // Why a photo is waiting for review, whose it is, and its metadata.
 
 import { format, labelName, t } from "../../parts/text.js";
-import { clock, el, listed, shortDay } from "../../parts/ui.js";
+import { clock, dayAndTime, el, listed, shortDay } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { galleryUrl } from "../../service/lists.js";
+import { held } from "../../service/photos.js";
 import { may } from "../../service/session.js";
+import { preservedText } from "./preservation.js";
+import { quote, reportList, statementNode } from "./reports.js";
 import { ANONYMOUS } from "./verdicts.js";
 
 /* The API's prefixes of these reasons. */
@@ -12,6 +15,7 @@ const BLOCKLISTED = "known picture: ";
 const NOT_RUN = "detection did not run: ";
 const UNCHECKED = "detection did not check: ";
 const EDITED = "edited after its approval";
+const EVERY_PHOTO = "the preset holds every photo";
 export const NEW_WATERMARK = "its watermark has changed";
 export const SIMILAR = /(?:^|; )similar to known picture: (.*)/s;
 const FLAG_REASONS = /(^|; )(rule|code|text) (met|found|not checked): .*/s;
@@ -24,27 +28,67 @@ const MAX_REJECTIONS = 3; // of an owner; a link leads to the others
 const score = (value) => format("NumberFormat", { minimumFractionDigits: 2, maximumFractionDigits: 2 }).format(value);
 
 /**
- * The reasons for the review: rules, codes and text, and what the detector of unsafe content found.
+ * The reasons for the review: reports and appeals, the decision in force, and the findings of detection.
  * @param {Api.ReviewItem} item
  */
 export function why(item) {
+  const { moderation, causes = [], report_count: reported } = item;
+  return el(
+    "section",
+    { class: "why" },
+    el("h2", {}, t(held(item) ? "review.why.title" : "review.why.titlePublic")),
+    reported > 0 && moderation.held_by_report && el("p", {}, t("review.why.heldByReport")),
+    reported > 0 && !held(item) && el("p", {}, t("review.why.public")),
+    reportList(item),
+    reported > 0 && moderation.by && decisionInForce(moderation),
+    (causes.includes("detection") || !reported) && findings(item),
+    watermark(item),
+    fileNotices(item),
+    moderation.verdict === "blocked" && el("p", {}, t("review.why.blocked")),
+  );
+}
+
+/** @param {Api.Moderation} moderation */
+const decisionInForce = ({ verdict, by, at, reason, statement }) =>
+  el(
+    "div",
+    { class: "in-force" },
+    el("p", {}, el("b", {}, decisionText({ verdict, by, at }))),
+    reason && quote(reason),
+    statementNode(statement),
+  );
+
+/**
+ * What has become of the file: it was replaced after the decision in force, was deleted, or is preserved.
+ * @param {Api.ReviewItem} item
+ */
+export function fileNotices({ moderation, replaced_at: replaced, deleted_at: deleted, preserve_until: until }) {
+  const isOtherFile = moderation.by && Date.parse(replaced) > Date.parse(moderation.at);
+  const notices = [
+    isOtherFile && t("review.log.replaced", { time: dayAndTime(replaced) }),
+    deleted && t("review.log.deleted", { time: dayAndTime(deleted) }),
+    until && preservedText(until),
+  ];
+  return notices.filter(Boolean).map((text) => el("p", { class: "file-notice" }, text));
+}
+
+/**
+ * Rules, codes and text, and what the detector of unsafe content found.
+ * @param {Api.ReviewItem} item
+ */
+function findings(item) {
   const { moderation } = item;
   const { flags = [], band, by } = moderation;
   const similar = !by && moderation.reason?.match(SIMILAR); // it may follow other reasons
   const reason = by ? moderation.reason : moderation.reason?.replace(SIMILAR, "").replace(FLAG_REASONS, "");
   const onlySimilar = similar && !reason;
   const onlyFlags = flags.length > 0 && band === "ok" && (by || !reason);
-  return el(
-    "section",
-    { class: "why" },
-    el("h2", {}, t("review.why.title")),
+  return [
     similar && el("p", {}, t("review.why.known", { label: similar[1] })),
     !onlyFlags && !onlySimilar && rating({ ...moderation, reason }, item.thresholds),
     flags.filter((flag) => !isUnreadText(flag)).map((flag) => flagged(flag, item)),
     flags.some(isUnreadText) && el("p", {}, t("review.why.textNotChecked")),
-    watermark(item),
-    moderation.verdict === "blocked" && el("p", {}, t("review.why.blocked")),
-  );
+  ];
 }
 
 const isUnreadText = (/** @type {Api.Flag} */ { kind, checked }) => kind === "text" && !checked;
@@ -114,6 +158,7 @@ function rating(moderation, thresholds) {
 /** The reason, unless it is the score. After an Undo, `reason` is still that of the moderator. */
 function inWords(/** @type {Api.Moderation} */ { score: rated, reason, band, by, verdict }) {
   if (!by && reason?.startsWith(BLOCKLISTED)) return t("review.why.known", { label: reason.slice(BLOCKLISTED.length) });
+  if (!by && reason?.startsWith(EVERY_PHOTO)) return t("review.why.everyPhoto");
   if (!by && reason?.startsWith(EDITED)) return t("review.why.edited");
   if (!by && reason?.startsWith(NEW_WATERMARK)) return t("review.why.newWatermark");
   if (rated === null && !by && reason?.startsWith(NOT_RUN))
@@ -171,8 +216,10 @@ export function facts(item) {
 }
 
 /** A link from which the browser's Back button returns to this photo, not to the first one that waits. */
-const detour = (id, href, text) =>
-  el("a", { href, onclick: () => history.replaceState(null, "", `#/review/${id}`) }, text);
+function detour(id, href, text) {
+  const onclick = () => history.replaceState(null, "", location.hash.replace(/^[^?]*/, `#/review/${id}`));
+  return el("a", { href, onclick }, text);
+}
 
 const ownerOf = (id, owner) => [
   el("bdi", {}, owner),

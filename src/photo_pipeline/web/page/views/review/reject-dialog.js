@@ -1,4 +1,4 @@
-// The form for a rejection in a dialog, for the photo view and the gallery.
+// The form for a rejection in a dialog, for the photo view, the gallery and the log of decisions.
 
 import { singleKeys } from "../../parts/keys.js";
 import { t } from "../../parts/text.js";
@@ -8,15 +8,15 @@ import { readWaiting } from "./waiting.js";
 
 let reasons = null; // as the service has configured them
 
-/** Ask for the reason of a rejection; *settle* gets the request body. */
-export async function openRejectDialog(title, settle) {
-  reasons ??= (await readWaiting(null, 1).catch(() => null))?.reasons;
+/** Ask for the reason of a rejection of *photo* (null for several); *settle* gets the request body. */
+export async function openRejectDialog(title, photo, settle) {
+  reasons ??= (await readWaiting(null, null, 1).catch(() => null))?.reasons;
   if (document.querySelector("dialog[open]")) return; // a second click came before the response
   const send = (body) => {
     dialog.close();
     settle(body);
   };
-  const form = rejectForm(reasons ?? [], send, () => dialog.close());
+  const form = rejectForm(photo, reasons ?? [], send, () => dialog.close());
   function onkeydown(event) {
     const { key, target, repeat, altKey, ctrlKey, metaKey } = event;
     if (repeat || altKey || ctrlKey || metaKey || isTyping(target) || !singleKeys()) return;

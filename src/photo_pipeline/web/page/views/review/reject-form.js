@@ -3,11 +3,18 @@
 import { pressedAt } from "../../parts/press.js";
 import { t, textAt } from "../../parts/text.js";
 import { button, el } from "../../parts/ui.js";
+import { isRejected } from "../../service/photos.js";
+import { copiesOption } from "./copies.js";
+import { preservationField } from "./preservation.js";
 
-const MAX_LABEL_LENGTH = 100; // the API's limit
+const MAX_LABEL_LENGTH = 100; // the API's limits
+const MAX_STATEMENT_LENGTH = 2000;
 
-/** The form with *own* reasons, or the default ones. *settle* gets the request body; *stay* cancels. */
-export function rejectForm(own, settle, stay) {
+/**
+ * The form with *own* reasons, or the default ones. *settle* gets the request body; *stay* cancels.
+ * @param {{id: string, moderation?: Api.Moderation, preserve_until?: string}} photo Null for several photos.
+ */
+export function rejectForm(photo, own, settle, stay) {
   const reasons = own.length ? own : textAt("review.reasons");
   const since = performance.now();
   const text = el("input", {
@@ -18,6 +25,10 @@ export function rejectForm(own, settle, stay) {
     placeholder: t("review.otherReason"),
   });
   const keep = el("input", { type: "checkbox", id: "keep-out", onchange: showSubmit });
+  const copies = photo && copiesOption(photo.id);
+  const earlierStatement = photo && isRejected(photo) ? photo.moderation.statement : null;
+  const statement = el("textarea", { rows: 2, maxlength: MAX_STATEMENT_LENGTH, dir: "auto" }, earlierStatement);
+  const preservation = preservationField(photo?.preserve_until);
   const submit = el("button", { type: "submit", class: "main" });
   showSubmit();
 
@@ -26,13 +37,19 @@ export function rejectForm(own, settle, stay) {
   }
 
   function send(reason) {
-    const label = (reason ?? t("review.unwanted")).slice(0, MAX_LABEL_LENGTH);
-    settle({ verdict: "reject", reason, ...(keep.checked && { known: label }) });
+    if (!node.reportValidity()) return true;
+    const body = { verdict: "reject", reason, preserve_until: preservation.chosen() };
+    if (keep.checked) body.known = (reason ?? t("review.unwanted")).slice(0, MAX_LABEL_LENGTH);
+    if (copies?.checkbox.checked) body.copies = true;
+    if (statement.value.trim() || earlierStatement) body.statement = statement.value.trim();
+    settle(body);
     return true;
   }
 
-  // A double click on "Reject" chooses neither a reason nor the blocklist.
+  // A double click on "Reject" chooses neither a reason nor an option.
   const isNewPress = (event) => event.detail < 2 && pressedAt(event) > since;
+  const option = (...children) =>
+    el("label", { class: "choice", onclick: (event) => isNewPress(event) || event.preventDefault() }, children);
   const row = (reason, n) =>
     el(
       "li",
@@ -53,15 +70,16 @@ export function rejectForm(own, settle, stay) {
         send(text.value.trim() || null);
       },
     },
-    // A reason submits the form, so this option comes first.
-    el(
-      "label",
-      { class: "choice", onclick: (event) => isNewPress(event) || event.preventDefault() },
+    // A reason submits the form, so the options come first.
+    option(
       keep,
       el("span", {}, el("b", {}, t("review.keepOut")), el("small", {}, t("review.keepOutHelp"))),
       el("kbd", { "aria-hidden": "true" }, "K"),
     ),
-    el("h2", {}, t("review.rejectBecause")),
+    copies && option(copies.checkbox, copies.label),
+    el("label", { class: "detail-field" }, t("review.statement"), statement),
+    preservation.node,
+    el("h2", {}, t("review.rejectBecause"), el("small", {}, t("review.internal"))),
     el("ul", {}, reasons.map(row)),
     el("label", { class: "unseen", for: "reason" }, t("review.ownWords")),
     text,

@@ -1,4 +1,4 @@
-// Reject photos outside of the review queue, and undo rejections.
+// Reject photos outside of the review queue, and confirm or undo rejections.
 
 import { sendEach } from "../../parts/send-each.js";
 import { t } from "../../parts/text.js";
@@ -8,10 +8,13 @@ import { now } from "../../service/clock.js";
 import { latestDeletion } from "../../service/deletion.js";
 import { held, isRejected, merge, refresh } from "../../service/photos.js";
 import { may, userName } from "../../service/session.js";
+import { hasBlocked, hasIgnored, sentences, sideEffects } from "./outcome.js";
+import { openRejectDialog } from "./reject-dialog.js";
 import { ANONYMOUS, forget, postVerdict } from "./verdicts.js";
 
 const UNDO_MS = 30_000; // as for a deletion
-const DECISIONS = ["photo.approved", "photo.rejected", "photo.undecided"];
+const OTHER_DECISIONS = ["photo.approved", "photo.undecided"];
+const ENDS_OF_APPROVAL = ["photo.rejected", "photo.reported"];
 const RUN_STEPS = ["photo.queued", "stage.done"];
 
 const seenApproved = new Map(); // id: the revision that was approved when this browser rejected it
@@ -20,30 +23,64 @@ let latest = null; // {undo, until}: the rejection that Ctrl Z undoes
 /**
  * Reject *photos* with a request *body*, and offer to undo that. Resolve to the errors by photo.
  * @param {Pick<Photo, "id" | "read" | "moderation" | "stale">[]} photos
+ * @param {Map<string, number>} seen The revisions that the moderator saw, by id.
  */
-export async function reject(photos, body) {
+export async function reject(photos, body, seen) {
+  const responses = [];
   const { done, errors } = await sendEach(photos, t("review.rejection.progress"), async (photo) => {
     const { id, read, moderation } = photo;
     if (isRejected(photo) && !photo.stale) return null;
     if (moderation?.verdict === "approved") seenApproved.set(id, read);
-    // Without If-Match: a takedown must not fail because a worker or the owner has changed the photo.
-    const document = await postVerdict(id, body);
+    // The revision keeps the API from blocking a file that the moderator has not seen, or its copies.
+    const document = await postVerdict(id, body, body.known || body.copies ? seen.get(id) : undefined);
     merge(document);
+    responses.push(document);
+    if (hasIgnored(document, "verdict")) return null;
     // If another moderator was faster, the request has changed nothing, and Undo must leave the photo alone.
     const { by, at } = document.moderation;
     return by === (userName() ?? ANONYMOUS) && at !== moderation?.at ? document : null;
   });
   const rejected = done.filter(Boolean);
-  const earlier = done.length - rejected.length;
+  const blocked = rejected.filter((document) => hasBlocked(body, document));
+  const deleted = responses.filter((document) => hasIgnored(document, "verdict"));
+  const earlier = done.length - rejected.length - deleted.length;
   const message = sentences(
-    rejected.length > 0 && t(body.known ? "review.rejection.blocked" : "review.rejection.done", { n: rejected.length }),
+    blocked.length > 0 && t("review.rejection.blocked", { n: blocked.length }),
+    rejected.length > blocked.length && t("review.rejection.done", { n: rejected.length - blocked.length }),
     earlier > 0 && t("review.rejection.already", { n: earlier }),
+    sideEffects(body, responses),
     failures("review.rejection.failed", errors),
   );
-  const undo = () => (body.known && rejected.length > 1 ? undoBlocked(rejected) : undoRejections(rejected));
+  const undo = () =>
+    blocked.length > 0 && rejected.length > 1 ? undoBlocked(rejected, blocked) : undoRejections(rejected);
   latest = rejected.length ? { undo, until: now() + UNDO_MS } : null;
   toast(message, latest && { text: t("common.undo"), run: undo, ms: UNDO_MS });
   return errors;
+}
+
+/**
+ * Ask for a new statement or other options for a rejected *photo*, and reject it again.
+ * @param {Api.StatusDocument | Api.ReviewItem} photo
+ * @param {(document: Api.StatusDocument) => void} saved
+ */
+export function confirmRejection(photo, saved) {
+  const { id, filename: name, revision, moderation } = photo;
+  openRejectDialog(t("review.confirm.title", { name }), photo, async (body) => {
+    try {
+      const document = await postVerdict(id, body, revision);
+      const isRecorded = !hasIgnored(document, "verdict") && document.moderation.at !== moderation.at;
+      const message = sentences(
+        isRecorded && t("review.confirm.done"),
+        hasBlocked(body, document) && t("review.confirm.blocked"),
+        sideEffects(body, [document]),
+      );
+      toast(message || t("review.confirm.unchanged"));
+      merge(document);
+      saved(document);
+    } catch (error) {
+      toast(t("review.notConfirmed", { name, reason: error.message }));
+    }
+  });
 }
 
 /** Undo the latest rejection, unless it is too old or a deletion has followed it. Return whether it did. */
@@ -54,9 +91,10 @@ export function undoLatestRejection() {
 }
 
 /** Remove all entries from the blocklist first, or the entry of one photo would block its duplicates. */
-async function undoBlocked(photos) {
+async function undoBlocked(photos, blocked) {
   latest = null;
   const { done, errors } = await sendEach(photos, t("review.rejection.progress"), async (photo) => {
+    if (!blocked.includes(photo)) return photo;
     if (hasSameRejection(await refresh(photo.id), photo)) await fetchJson(`/known/${photo.id}`, { method: "DELETE" });
     return photo;
   });
@@ -98,12 +136,13 @@ export async function undoRejections(photos) {
  * @param {Api.StatusDocument} photo
  */
 function wasApproved({ id, timeline }) {
-  const before = timeline.filter(({ type }) => DECISIONS.includes(type)).at(-2);
+  const before = timeline.findLast(({ type }) => OTHER_DECISIONS.includes(type));
   if (before?.type !== "photo.approved") return false;
+  const next = timeline.find(({ type, revision }) => ENDS_OF_APPROVAL.includes(type) && revision > before.revision);
+  if (next?.type === "photo.reported") return false; // an approval would leave that report closed
   const since = Math.max(before.revision, seenApproved.get(id) ?? 0);
   return !timeline.some(({ type, revision }) => RUN_STEPS.includes(type) && revision > since);
 }
 
-const sentences = (...texts) => texts.filter(Boolean).join(" ");
 const failures = (path, errors) =>
   errors.size > 0 && t(path, { n: errors.size, reason: [...errors.values()][0].message });

@@ -5,6 +5,7 @@ import { t } from "../../parts/text.js";
 import { toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { recount } from "../../service/counts.js";
+import { isRejected } from "../../service/photos.js";
 import { userName } from "../../service/session.js";
 
 const STORED = "decided";
@@ -18,7 +19,7 @@ export const ANONYMOUS = "web page";
 let decided = []; // for Undo: the items of each decision
 const confirmed = new Map(); // id: {at}, when the API confirmed its verdict; Infinity until then
 const revisions = new Map(); // id: the revision that this browser's latest verdict made; LOST without a response
-let last = Promise.resolve(true);
+let last = Promise.resolve([]);
 let unsent = 0;
 
 export const sendingVerdicts = () => unsent > 0;
@@ -30,10 +31,13 @@ export const undecided = (items, moment) => items.filter(({ id }) => !(confirmed
 /** The items that Undo brings back. */
 export const latest = () => decided.at(-1);
 
-/** Send the same verdict about each of *items*. Resolve to whether the API has confirmed all. */
+/** Whether a decision about *item* can be undone. Undo would also withdraw an earlier rejection, and publish the photo. */
+export const isUndoable = (item) => !(isRejected(item) && item.report_count);
+
+/** Send the same verdict about each of *items*. Resolve to the responses; null unless the API has confirmed all. */
 export function decide(items, body) {
   items.forEach(forget);
-  keep([...decided, items]);
+  keep(items.every(isUndoable) ? [...decided, items] : []); // else Undo would hit the decision before
   return send(items, body, true);
 }
 
@@ -64,38 +68,38 @@ function send(items, body, decides) {
   });
   unsent += 1;
   last = last.then(async () => {
-    const errors = await Promise.all(items.map((item, n) => sendOne(item, body, marks[n])));
-    const stale = items.filter((_, n) => errors[n]?.status === STALE);
+    const results = await Promise.all(items.map((item, n) => sendOne(item, body, marks[n])));
+    const stale = items.filter((_, n) => results[n].error?.status === STALE);
     if (stale.length) toast(t("review.stale", { n: stale.length, name: stale[0].filename }));
     unsent -= 1;
     recount();
-    return !errors.some(Boolean);
+    return results.some(({ error }) => error) ? null : results.map(({ photo }) => photo);
   });
   return last;
 }
 
-/** @returns {Promise<Api.StatusDocument>} The photo after a verdict, which applies only to *revision* if given. */
+/** @returns {Promise<Api.Reviewed>} The photo after a verdict, which applies only to *revision* if given. */
 export const postVerdict = (id, body, revision) =>
   // The API records who decides, and knows it if there are keys.
   fetchJson(`/review/${id}`, { method: "POST", body: { ...body, by: userName() ? undefined : ANONYMOUS }, revision });
 
-/** Send one verdict, unless somebody else has changed the photo. Resolve to the error, if there is one. */
+/** Send one verdict, unless somebody else has changed the photo. Resolve to the `photo`, or to an `error`. */
 async function sendOne(item, body, mark) {
   try {
     const photo = await postVerdict(item.id, body, await seenRevision(item));
     revisions.set(item.id, photo.revision);
     mark.at = performance.now();
-    return null;
+    return { photo };
   } catch (error) {
     mark.at = 0;
     forget(item);
     // After a lost response the verdict may be in force, so Undo must remain possible.
     if (!(error.status >= 400 && error.status < 500)) {
-      keep([...decided, [item]]);
+      if (isUndoable(item)) keep([...decided, [item]]);
       revisions.set(item.id, LOST);
     }
     if (error.status !== STALE) toast(t("review.notConfirmed", { name: item.filename, reason: error.message }));
-    return error;
+    return { error };
   }
 }
 

@@ -8,27 +8,30 @@ import { isOnScreen, LOOK_MS } from "./onscreen.js";
 import { zoom } from "./zoom.js";
 
 const KEPT = 4;
+const PIXELS = 1280;
 
-const images = new Map(); // id: the element, which is preloaded and outlives a redraw
+const images = new Map(); // URL: the element, which is preloaded and outlives a redraw
 
 /** Load the picture of an item, or return the cached one. */
 export function load(item) {
-  const image =
-    images.get(item.id) ??
-    el("img", { src: pictureOf(item, 1280), tabindex: "-1", "data-name": "picture", decoding: "sync" });
-  images.delete(item.id);
-  images.set(item.id, image);
+  const src = pictureOf(item, PIXELS);
+  const image = images.get(src) ?? el("img", { src, tabindex: "-1", "data-name": "picture", decoding: "sync" });
+  images.delete(src);
+  images.set(src, image);
   if (images.size > KEPT) images.delete(images.keys().next().value);
   return image;
 }
 
 /** The URL of an uncropped picture with this longest side, else of the next larger one, or of the largest. */
-export function pictureOf({ pictures, whole = {} }, pixels) {
+export function pictureOf({ pictures, whole = {}, replaced_at: replaced = null }, pixels) {
   const sizes = Object.entries(whole).sort(([, a], [, b]) => a - b);
   const [name] = sizes.find(([, size]) => size >= pixels) ??
     sizes.at(-1) ?? [1280 in pictures ? 1280 : Object.keys(pictures)[0]];
-  return apiUrl(pictures[name]);
+  return reviewedUrl(pictures[name], replaced);
 }
+
+/** The URL of a picture for moderators. A *replaced* file gets another one, because a page reuses the images it has. */
+export const reviewedUrl = (path, replaced) => apiUrl(replaced ? `${path}?v=${Date.parse(replaced)}` : path);
 
 /** Outline the lines of text that hold the photo. */
 function textBoxes(/** @type {Api.ReviewItem} */ { text: lines = [] }) {
@@ -69,7 +72,7 @@ export function viewer(item, open, look, changed) {
       changed();
     }, LOOK_MS);
   image.decode().then(wait, () => {
-    images.delete(item.id);
+    images.delete(pictureOf(item, PIXELS));
     self.broken = true;
     const again = button(t("common.tryAgain"), { onclick: () => changed(true) }, "again");
     self.node.replaceChildren(el("div", { class: "nothing" }, icon("alert"), t("review.broken"), again));

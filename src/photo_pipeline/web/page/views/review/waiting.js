@@ -5,15 +5,17 @@ import { onCounts } from "../../service/counts.js";
 import { idAfter } from "../../service/ids.js";
 import { listen } from "../../service/photos.js";
 import { may } from "../../service/session.js";
+import { onStream } from "../../service/stream.js";
 import { allSent, undecided } from "./verdicts.js";
 
 export const PAGE = 50;
 const SOON_MS = 500; // after a change
 
-/** Read a page of the photos that wait, without those that were decided since it `begun`. */
-export async function readWaiting(cursor, limit = PAGE) {
+/** Read a page of the photos that wait for *cause* (null: any), without those that were decided since it `begun`. */
+export async function readWaiting(cause, cursor = null, limit = PAGE) {
   const begun = performance.now();
-  const page = await fetchJson(`/review?limit=${limit}${cursor ? `&cursor=${cursor}` : ""}`);
+  const terms = Object.entries({ limit, cursor, cause }).filter(([, value]) => value);
+  const page = await fetchJson(`/review?${new URLSearchParams(terms)}`);
   return {
     begun,
     items: undecided(page.items, begun),
@@ -23,14 +25,14 @@ export async function readWaiting(cursor, limit = PAGE) {
 }
 
 /** The photo with this id, wherever it is in the list; null if it does not wait. */
-export async function readOne(id) {
+export async function readOne(cause, id) {
   if (!/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(id)) return null;
   // Any id is a valid cursor, so start right before this one.
-  const { items } = await readWaiting(idAfter(id, -1n), 1);
+  const { items } = await readWaiting(cause, idAfter(id, -1n), 1);
   return items[0]?.id === id ? items[0] : null;
 }
 
-/** Call *read* soon after others have decided, new photos have come, or one of those that *isShown* has changed. */
+/** Call *read* soon after others have decided, photos or reports have come, or one of those that *isShown* has changed. */
 export function onChanges(isShown, read) {
   let due = 0;
   function soon() {
@@ -39,7 +41,11 @@ export function onChanges(isShown, read) {
   }
   // The stream of changes needs the scope "read", which many moderators do not have.
   if (!may("read")) return onCounts(soon);
-  return listen((changed) => {
-    if ([...changed].some(({ id, moderation }) => moderation || isShown(id))) soon();
-  });
+  const subscriptions = [
+    listen((changed) => [...changed].some(({ id, moderation }) => moderation || isShown(id)) && soon()),
+    onStream("reported", soon),
+  ];
+  return () => {
+    for (const unsubscribe of subscriptions) unsubscribe();
+  };
 }

@@ -13,5 +13,7 @@ export async function rejectChosen(chosen, n, done) {
   const photos = n > MAX_REJECTED ? null : await readChosen(chosen, { limit: MAX_REJECTED + 1 });
   if (!photos || photos.length > MAX_REJECTED) return toast(t("review.rejection.limit", { limit: MAX_REJECTED }));
   const title = t("review.rejection.title", { n: photos.length, name: photos[0]?.filename });
-  if (photos.length) await openRejectDialog(title, async (body) => done(await reject(photos, body)));
+  const seen = new Map(photos.map(({ id, read }) => [id, read]));
+  const only = photos.length === 1 ? photos[0] : null;
+  if (photos.length) await openRejectDialog(title, only, async (body) => done(await reject(photos, body, seen)));
 }

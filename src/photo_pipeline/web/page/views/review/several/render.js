@@ -4,6 +4,7 @@ import { problemNode } from "../../../parts/problem.js";
 import { keyName, t } from "../../../parts/text.js";
 import { button, el, emptyView, icon, linkButton, renew, update } from "../../../parts/ui.js";
 import { isOnScreen, LOOK_MS } from "../onscreen.js";
+import { causeFilter, reportList } from "../reports.js";
 import { tabs, undoText } from "../tabs.js";
 import { isOpen } from "../veil.js";
 import { latest } from "../verdicts.js";
@@ -39,8 +40,9 @@ export class SeveralRenderer {
   draw() {
     const { node } = this;
     const grid = this.#grid;
-    const { entries } = this.#state;
-    if (!entries.length) return node.replaceChildren(tabs("several"), this.#empty());
+    const { entries, cause } = this.#state;
+    const header = el("header", {}, tabs("several"), causeFilter("#/review/several", ["detection", "report"], cause));
+    if (!entries.length) return node.replaceChildren(header, this.#empty());
     for (const entry of entries) if (!this.#tiles.has(entry)) this.#tiles.set(entry, this.#tile(entry));
     // A tile that stays is not moved, because it may have the focus.
     const nodes = entries.map((entry) => this.#tiles.get(entry).node);
@@ -48,7 +50,7 @@ export class SeveralRenderer {
     nodes.forEach((one, n) => grid.children[n] !== one && grid.insertBefore(one, grid.children[n] ?? null));
     if (grid.parentNode !== node) {
       const help = el("p", { class: "soft" }, t("review.several.help"));
-      node.replaceChildren(tabs("several"), this.#title, help, grid, this.#bar);
+      node.replaceChildren(header, this.#title, help, grid, this.#bar);
     }
     node.classList.toggle("closed", !isOpen());
     this.markSeenSoon();
@@ -61,13 +63,15 @@ export class SeveralRenderer {
 
   /** Show which photos are seen or set aside, and how many the button would approve. */
   drawChoice() {
-    const { entries } = this.#state;
+    const { entries, cause } = this.#state;
     for (const entry of entries) {
       const { node, toggle } = this.#tiles.get(entry);
       node.classList.toggle("seen", entry.seenAt < Infinity);
       toggle.setAttribute("aria-pressed", String(entry.aside));
     }
-    this.#title.textContent = t("review.several.title", { n: entries.length });
+    this.#title.textContent = t(cause === "report" ? "review.several.reported" : "review.several.title", {
+      n: entries.length,
+    });
     const n = this.#state.approvable().length;
     const [name, text, key] = isOpen()
       ? ["check", t("review.several.approve", { n }), "A"]
@@ -118,7 +122,7 @@ export class SeveralRenderer {
       image,
       el("span", { class: "mark" }, icon("check"), icon("cross")),
     );
-    const tile = { node: el("li", {}, toggle), toggle, image, loaded: false };
+    const tile = { node: el("li", {}, toggle, reportList(item)), toggle, image, loaded: false };
     image.decode().then(
       () => {
         tile.loaded = true;
@@ -130,10 +134,11 @@ export class SeveralRenderer {
   }
 
   #empty() {
+    const isReported = this.#state.cause === "report";
     return emptyView(
       "check",
-      t("review.several.nothing"),
-      t("review.several.nothingHelp"),
+      t(isReported ? "review.several.noReported" : "review.several.nothing"),
+      t(isReported ? "review.several.noReportedHelp" : "review.several.nothingHelp"),
       latest()
         ? button(undoText(), { onclick: this.#actions.undoDecision }, "undo")
         : linkButton(t("review.ways.single"), "#/review"),

@@ -11,8 +11,8 @@ import { SeveralState } from "./state.js";
 const VIEWPORT_EVENTS = ["scroll", "resize", "visibilitychange"];
 
 /** @returns {View} */
-export function severalView() {
-  const state = new SeveralState();
+export function severalView(query) {
+  const state = new SeveralState(query.get("cause") === "report" ? "report" : "detection");
   const renderer = new SeveralRenderer(state, { approve, toggleAside, undoDecision });
   const { node } = renderer;
 

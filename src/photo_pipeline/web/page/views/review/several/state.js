@@ -1,5 +1,6 @@
 // The state of "Several at once": the harmless-looking photos on offer, and what the moderator has done with each.
 
+import { held } from "../../../service/photos.js";
 import { NEW_WATERMARK, SIMILAR } from "../facts.js";
 import { allSent, recall } from "../verdicts.js";
 import { readWaiting } from "../waiting.js";
@@ -16,6 +17,12 @@ const isHarmless = ({ moderation: { verdict, band, score, reason, flags = [] } }
   !reason?.match(SIMILAR) &&
   !flags.some(({ kind }) => kind === "text"); // a tile shows neither small text nor the watermark
 
+/** Whether to offer *item* for *cause*. A reported photo is offered only if its approval publishes nothing. */
+function isOffered(item, cause) {
+  if (cause === "report") return !held(item);
+  return !item.report_count && isHarmless(item);
+}
+
 const setAside = new Set(); // ids; it outlives the view
 
 /**
@@ -30,6 +37,11 @@ export class SeveralState {
   entries = [];
   #reads = 0;
 
+  /** @param {"detection" | "report"} cause */
+  constructor(cause) {
+    this.cause = cause;
+  }
+
   /**
    * Read the queue, then call *done* or *failed* unless a later read has begun.
    * @param {() => void} done
@@ -40,7 +52,7 @@ export class SeveralState {
     const number = this.#reads;
     let items;
     try {
-      items = await readHarmless();
+      items = await readOffered(this.cause);
     } catch (error) {
       if (number === this.#reads) failed(error);
       return;
@@ -66,25 +78,29 @@ export class SeveralState {
     const ids = items.map((item) => item.id);
     for (const id of ids) setAside.delete(id);
     const others = this.entries.map(({ item }) => item).filter((item) => !ids.includes(item.id));
-    this.#fill([...items.filter(isHarmless), ...others]);
+    this.#fill([...items.filter((item) => isOffered(item, this.cause)), ...others]);
   }
 
   /** A photo that is already shown keeps its entry, but gets the new item: a verdict names the current revision. */
   #fill(items) {
     this.entries = items.slice(0, MAX_PHOTOS).map((item) => {
-      const entry = this.entries.find((one) => one.item.id === item.id);
+      const entry = this.entries.find((one) => looksSame(one.item, item));
       return Object.assign(entry ?? { aside: false, seenAt: Infinity }, { item });
     });
   }
 }
 
-async function readHarmless() {
+/** Whether the tile of one item also shows the other. After a new file or report, the moderator must look again. */
+const looksSame = (one, other) =>
+  one.id === other.id && one.replaced_at === other.replaced_at && one.report_count === other.report_count;
+
+async function readOffered(cause) {
   await Promise.all([allSent(), recall()]);
   const items = [];
   let next = null;
   for (let page = 0; page < MAX_PAGES && items.length < MAX_PHOTOS && (next || !page); page += 1) {
-    const found = await readWaiting(next);
-    items.push(...found.items.filter((item) => isHarmless(item) && !setAside.has(item.id)));
+    const found = await readWaiting(cause === "report" ? cause : null, next);
+    items.push(...found.items.filter((item) => isOffered(item, cause) && !setAside.has(item.id)));
     next = found.next;
   }
   return items;

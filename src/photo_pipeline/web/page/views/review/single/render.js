@@ -4,6 +4,7 @@ import { problemNode } from "../../../parts/problem.js";
 import { t } from "../../../parts/text.js";
 import { button, el, emptyView, focusedIn, icon, linkButton } from "../../../parts/ui.js";
 import { facts, why } from "../facts.js";
+import { CAUSES, causeFilter } from "../reports.js";
 import { tabs, undoText } from "../tabs.js";
 import { latest } from "../verdicts.js";
 import { load, viewer } from "../viewer.js";
@@ -31,7 +32,7 @@ export class ReviewRenderer {
     const state = this.#state;
     const item = state.current;
     const focused = focusedIn(node)?.dataset.name;
-    const isOther = item?.id !== this.shown?.item.id;
+    const isOther = item?.id !== this.shown?.item.id || item?.replaced_at !== this.shown?.item.replaced_at;
     if (isOther) state.form = null;
     if (!item) this.shown = null;
     else if (isOther || state.unveiled !== this.shown.open)
@@ -93,6 +94,7 @@ export class ReviewRenderer {
       "div",
       { class: "desk" },
       tabs("single"),
+      this.#filter(),
       el(
         "header",
         {},
@@ -112,8 +114,18 @@ export class ReviewRenderer {
       "div",
       { class: "empty-review" },
       tabs("single"),
-      emptyView("check", t("review.nothing"), t("review.nothingHelp"), action),
+      this.#filter(),
+      emptyView(
+        "check",
+        t("review.nothing"),
+        t(this.#state.cause ? "review.nothingOfCause" : "review.nothingHelp"),
+        action,
+      ),
     );
+  }
+
+  #filter() {
+    return causeFilter("#/review", [null, ...CAUSES], this.#state.cause);
   }
 }
 

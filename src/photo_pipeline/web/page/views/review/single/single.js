@@ -1,18 +1,22 @@
-// The single review: one held picture at a time, veiled until the moderator asks for it, decided with one key.
+// The single review: one picture at a time, veiled until the moderator asks for it, decided with one key.
 
 import { t } from "../../../parts/text.js";
 import { toast } from "../../../parts/ui.js";
+import { hasBlocked, hasIgnored, sentences, sideEffects } from "../outcome.js";
 import { rejectForm } from "../reject-form.js";
+import { reject as rejectPhotos } from "../rejections.js";
+import { CAUSES } from "../reports.js";
 import { open } from "../veil.js";
-import { decide, latest, undo, withdraw } from "../verdicts.js";
+import { allSent, decide, isUndoable, latest, undo, withdraw } from "../verdicts.js";
 import { onChanges } from "../waiting.js";
 import { reviewKeys } from "./keys.js";
 import { ReviewRenderer } from "./render.js";
 import { ReviewState } from "./state.js";
 
 /** @returns {View} */
-export function singleView(_, id) {
-  const state = new ReviewState(id);
+export function singleView(query, id) {
+  const cause = CAUSES.find((one) => one === query.get("cause")) ?? null;
+  const state = new ReviewState(cause, id);
   const actions = { unveil, approve, reject, undoDecision, cancel };
   const renderer = new ReviewRenderer(state, actions);
   const { node } = renderer;
@@ -48,7 +52,7 @@ export function singleView(_, id) {
     if (state.form || !renderer.shown) return false;
     if (!state.unveiled) return unveil();
     if (!renderer.shown.broken && !renderer.shown.judged(event)) return true;
-    state.form = rejectForm(state.reasons, settle, cancel);
+    state.form = rejectForm(renderer.shown.item, state.reasons, settle, cancel);
     renderer.draw();
     renderer.focus(".reasons button");
     state.form.node.querySelector("ul").scrollIntoView({ block: "nearest" });
@@ -56,14 +60,31 @@ export function singleView(_, id) {
   }
 
   /** Send the verdict about the shown photo, and show the next one. */
-  function settle(body) {
+  async function settle(body) {
     const { item } = renderer.shown;
+    const name = item.filename;
     state.remove(item);
-    showResult(decide([item], body));
-    const done = body.known ? "keptOut" : body.verdict === "approve" ? "approved" : "rejected";
-    // The toast outlives this view and later decisions.
-    const run = () => (node.isConnected && latest()?.includes(item) ? undoDecision() : withdraw([item]));
-    toast(t(`review.done.${done}`, { name: item.filename }), { text: t("common.undo"), run });
+    const sent = decide([item], body);
+    showResult(sent);
+    const action = toastAction(item, body);
+    toast(t(body.verdict === "approve" ? "review.done.approved" : "review.done.rejected", { name }), action);
+    if (!body.known && !body.copies && !body.preserve_until) return;
+
+    // Only the response says what else has happened.
+    const [document] = (await sent) ?? [];
+    if (!document || state.items.includes(item)) return; // it was refused or undone
+    if (hasIgnored(document, "verdict")) return toast(sideEffects(body, [document]));
+    const done = t(hasBlocked(body, document) ? "review.done.keptOut" : "review.done.rejected", { name });
+    toast(sentences(done, sideEffects(body, [document])), action);
+  }
+
+  /** The action that corrects a mistaken verdict. The toast outlives this view and later decisions. */
+  function toastAction(item, { verdict }) {
+    if (isUndoable(item)) {
+      const run = () => (node.isConnected && latest()?.includes(item) ? undoDecision() : withdraw([item]));
+      return { text: t("common.undo"), run };
+    }
+    return verdict === "approve" ? { text: t("review.rejectAgain"), run: () => rejectAgain(item) } : null;
   }
 
   function undoDecision(event) {
@@ -102,4 +123,10 @@ export function singleView(_, id) {
     ),
     keys: reviewKeys(state, renderer, actions),
   };
+}
+
+/** Give an approved *item* its earlier rejection again. */
+async function rejectAgain({ id, moderation: { reason, statement } }) {
+  await allSent();
+  rejectPhotos([{ id }], { verdict: "reject", reason, statement }, new Map());
 }

@@ -1,4 +1,4 @@
-// The state of the single review: the queue of held photos, and the position in it.
+// The state of the single review: the queue of photos that wait, and the position in it.
 
 import { isOpen } from "../veil.js";
 import { recall, undecided } from "../verdicts.js";
@@ -15,8 +15,12 @@ export class ReviewState {
   #firstId;
   #reads = 0;
 
-  /** @param {string} [firstId] The photo to begin with. */
-  constructor(firstId) {
+  /**
+   * @param {string} cause Why the photos wait; null for all photos.
+   * @param {string} [firstId] The photo to begin with.
+   */
+  constructor(cause, firstId) {
+    this.cause = cause;
     this.#firstId = firstId;
   }
 
@@ -36,10 +40,10 @@ export class ReviewState {
   async read(done) {
     this.#reads += 1;
     const number = this.#reads;
-    const [{ items: first, next, begun, reasons }] = await Promise.all([readWaiting(), recall()]);
+    const [{ items: first, next, begun, reasons }] = await Promise.all([readWaiting(this.cause), recall()]);
     const wanted = () => this.current?.id ?? this.#firstId;
     const id = wanted();
-    const beyond = next && id && !first.some((item) => item.id === id) && (await readOne(id));
+    const beyond = next && id && !first.some((item) => item.id === id) && (await readOne(this.cause, id));
     if (number !== this.#reads) return;
     if (wanted() !== id) return this.read(done); // the moderator has moved on meanwhile
     const items = undecided(beyond ? [beyond, ...first] : first, begun);
@@ -77,6 +81,8 @@ export class ReviewState {
   }
 }
 
-const areSame = (some, others) =>
-  some.length === others.length &&
-  some.every(({ id, revision }, n) => id === others[n].id && revision === others[n].revision);
+/** A report that is only counted makes no revision. */
+const isSame = (one, other) =>
+  one.id === other.id && one.revision === other.revision && one.report_count === other.report_count;
+
+const areSame = (some, others) => some.length === others.length && some.every((one, n) => isSame(one, others[n]));
