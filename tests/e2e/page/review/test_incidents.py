@@ -1,0 +1,351 @@
+"""Reports, appeals, copies, evidence and deletions in the web UI, on one real service."""
+
+from collections.abc import AsyncIterator
+from dataclasses import dataclass, replace
+from random import Random
+from typing import Any
+from uuid import uuid4
+
+import pytest
+from PIL import Image
+from playwright.async_api import Locator, Page, expect
+
+from photo_pipeline.client import Client
+from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from support.browser import Seen, violations
+from support.owners import KEYS, OPERATOR, Caller, http_session
+from support.pictures import save
+from support.servers.processes import Fleet, new_space
+from support.waiting import until
+
+PRESETS = """\
+[default]
+resize.sizes = [320, 900]
+watermark = false
+detect.detectors = []
+"""
+REASON = "<img src=x onerror=alert(1)> is my cat"
+STATEMENT = "<b>Somebody else</b> took this photo."
+LAST_DAY = "2099-01-31"
+PRESERVED = "Preserved until"
+PHONE = {"width": 360, "height": 740}
+WIDTH = 900
+
+
+def new_picture(seed: str, width: int = WIDTH) -> bytes:
+    """Return a picture that looks like those with the same *seed*, and like no other."""
+    pixels = Random(seed).randbytes(6 * 4 * 3)  # noqa: S311  # not for secrets
+    small = Image.frombytes("RGB", (6, 4), pixels)
+    return save(small.resize((width, width * 2 // 3), Image.Resampling.BICUBIC), "JPEG")
+
+
+@dataclass
+class Desk:
+    """The API with an operator's key, and the web UI in a browser."""
+
+    api: Caller
+    page: Page
+
+    @property
+    def client(self) -> Client:
+        return Client(self.api.url, self.api.secret)
+
+    @property
+    def toast(self) -> Locator:
+        return self.page.locator("#toast")
+
+    def button(self, name: str) -> Locator:
+        return self.page.get_by_role("button", name=name, exact=True)
+
+    async def upload(self, name: str, picture: bytes | None = None, **fields: str) -> str:
+        _, accepted = await self.api.upload(picture or new_picture(name), filename=name, **fields)
+        await self.client.wait(accepted["id"])
+        return str(accepted["id"])
+
+    async def report(self, photo_id: str, **body: Any) -> None:
+        await self.api.json(f"/photos/{photo_id}/reports", "POST", json=body)
+
+    async def decide(self, photo_id: str, verdict: str, **body: Any) -> None:
+        await self.api.json(f"/review/{photo_id}", "POST", json={"verdict": verdict, **body})
+
+    async def status(self, photo_id: str) -> Any:
+        return await self.api.json(f"/status/{photo_id}")
+
+    async def until_queue_is_empty(self) -> None:
+        async def is_empty() -> bool:
+            return not (await self.api.json("/review"))["items"]
+
+        await until(is_empty)
+
+    async def open(self, route: str, caller: Caller | None = None) -> None:
+        """Sign in as the operator or as *caller*, and load the web UI at *route*."""
+        key = {"key": (caller or self.api).secret}
+        assert (await self.page.request.post(f"{self.api.url}/session", data=key)).ok
+        await self.page.goto("about:blank")
+        await self.page.goto(f"{self.api.url}/#/{route}")
+
+    async def look_at(self, name: str) -> None:
+        """Wait until a photo can be judged in Review."""
+        await expect(self.page.get_by_alt_text(name)).to_be_visible()
+        await expect(self.button("Approve")).to_have_attribute("aria-disabled", "false")
+
+    async def check_view(self) -> None:
+        """Check that the view is accessible, and fits a phone."""
+        assert await violations(self.page) == []
+        desktop = self.page.viewport_size
+        await self.page.set_viewport_size(PHONE)
+        assert await self.page.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
+        await self.page.set_viewport_size(desktop)
+
+
+@pytest.fixture(scope="module")
+async def operator(
+    servers: EmbeddedServers, tmp_path_factory: pytest.TempPathFactory
+) -> AsyncIterator[Caller]:
+    folder = tmp_path_factory.mktemp("incidents")
+    (presets := folder / "presets.toml").write_text(PRESETS)
+    settings = {"PHOTO_API_KEYS": KEYS, "PHOTO_PRESETS_FILE": str(presets), "PHOTO_TRASH_S": "7d"}
+    async with Fleet(new_space(servers, folder)) as fleet, http_session() as http:
+        api = await fleet.start_api("api,resize,detect,reconcile", environment=settings)
+        yield Caller(http, api.url, OPERATOR)
+
+
+@pytest.fixture
+async def desk(operator: Caller, page: Page) -> Desk:
+    """Each test begins with an empty review queue."""
+    desk = Desk(operator, page)
+    for item in (await operator.json("/review"))["items"]:
+        await desk.decide(item["id"], "reject")
+    return desk
+
+
+async def test_reports_arrive_live_and_a_decision_closes_them(
+    desk: Desk, page: Page, seen: Seen
+) -> None:
+    owner = await desk.api.token(uuid4().hex)
+    cat = await replace(desk, api=owner).upload("cat.jpg")
+    await desk.open("review")
+    await expect(page.get_by_role("heading", name="No photos to review")).to_be_visible()
+    await desk.report(cat, reason=REASON, reference="ticket-1")
+    await expect(page.locator(".why .quote")).to_have_text(REASON)
+    await expect(page.locator(".why")).to_contain_text("It is still public.")
+    await expect(page.locator(".why")).not_to_contain_text("not been checked")
+    await expect(page.locator("[data-count=review]")).to_contain_text("1")
+
+    for _ in range(21):
+        await desk.report(cat)
+    await page.get_by_role("link", name="Appeals").click()
+    await expect(page.get_by_role("heading", name="No photos to review")).to_be_visible()
+    await page.get_by_role("link", name="Reports").click()
+    await expect(page.locator(".reports li").first).to_contain_text("ticket-1")
+    await expect(page.locator(".reports li").last).to_have_text("and 2 more")
+    await desk.button("Show the picture").click()
+    await desk.look_at("cat.jpg")
+    await desk.check_view()
+    await page.keyboard.press("a")
+    await desk.until_queue_is_empty()
+    await page.keyboard.press("z")
+    await desk.look_at("cat.jpg")
+    await expect(page.locator(".reports li").last).to_have_text("and 2 more")
+
+    await page.keyboard.press("r")
+    await page.get_by_label("Statement for the owner").fill(STATEMENT)
+    await expect(page.get_by_text("None found")).to_be_visible()
+    await desk.check_view()
+    await page.get_by_role("button", name="Privacy violation").click()
+    await expect(desk.toast).to_contain_text("cat.jpg rejected.")
+    await desk.until_queue_is_empty()
+
+    await desk.report(cat, reason=REASON)
+    await desk.open(f"photos/{cat}", owner)
+    await expect(page.locator(".notice .quote")).to_have_text(STATEMENT)
+    await desk.check_view()
+    for hidden in ("is my cat", "Privacy", "Report", "Show the picture"):
+        await expect(page.locator("article")).not_to_contain_text(hidden)
+    assert seen.complaints == []
+
+
+async def test_several_public_photos_are_cleared_at_once(desk: Desk, page: Page) -> None:
+    ids = [await desk.upload(name) for name in ("one.jpg", "two.jpg", "held.jpg")]
+    await desk.decide(ids[0], "reject")
+    await desk.report(ids[0], kind="appeal")
+    await desk.decide(ids[0], "approve")
+    for photo_id in ids:
+        await desk.report(photo_id, reason=REASON, hold=photo_id == ids[2])
+    await desk.open("review/several")
+    await expect(page.get_by_role("heading", name="No harmless-looking photos")).to_be_visible()
+    await page.get_by_role("link", name="Reports").click()
+    await expect(page.locator(".grid .quote")).to_have_text([REASON] * 2)
+    await page.locator("[data-name=approve]").click()
+    await expect(page.locator(".seen")).to_have_count(2)
+    await desk.check_view()
+    await page.keyboard.press("a")
+    await expect(page.get_by_role("heading", name="No reported photos")).to_be_visible()
+    await page.get_by_role("link", name="One at a time").click()
+    await expect(page.get_by_role("heading", name="1 photo to review")).to_be_visible()
+    await expect(page.locator(".why")).to_contain_text("A report holds it")
+
+
+async def test_appeal_is_decided_without_an_undo_that_publishes(desk: Desk, page: Page) -> None:
+    statue = await desk.upload("statue.jpg")
+    await desk.decide(statue, "reject", reason=REASON, statement=STATEMENT)
+    await desk.report(statue, kind="appeal", reason="It is a statue")
+    await desk.open("review?cause=appeal")
+    await expect(page.locator(".why .quote")).to_have_text(["It is a statue", REASON, STATEMENT])
+    await expect(page.locator(".why")).to_contain_text("Rejected by operator")
+    await desk.button("Show the picture").click()
+    await desk.look_at("statue.jpg")
+    await desk.check_view()
+    await page.keyboard.press("r")
+    await expect(page.get_by_label("Statement for the owner")).to_have_value(STATEMENT)
+    await page.keyboard.press("1")
+    await desk.until_queue_is_empty()
+    await expect(desk.toast).to_have_text("statue.jpg rejected.")
+    await expect(page.get_by_role("button", name="Undo")).to_have_count(0)
+
+    await desk.report(statue, kind="appeal")
+    await desk.look_at("statue.jpg")
+    await page.keyboard.press("a")
+    await desk.button("Reject again").click()
+    await expect(desk.toast).to_contain_text("1 photo rejected.")
+    moderation = (await desk.status(statue))["moderation"]
+    assert (moderation["verdict"], moderation["statement"]) == ("rejected", STATEMENT)
+
+
+async def test_one_rejection_takes_down_copies_and_keeps_evidence(
+    desk: Desk, page: Page, seen: Seen
+) -> None:
+    picture = new_picture("illegal")
+    first, *copies = [await desk.upload(f"{n}.jpg", picture, owner=f"user-{n}") for n in range(3)]
+    smaller = await desk.upload("smaller.jpg", new_picture("illegal", 600))
+    await desk.open(f"photos/{first}")
+    await desk.button("Reject").click()
+    dialog = page.get_by_role("dialog")
+    await expect(dialog).to_contain_text("2 identical copies and 1 similar photo")
+    await dialog.get_by_label("Add to the blocklist").check()
+    await dialog.get_by_label("Take down the copies").check()
+    await dialog.get_by_label("Preserve as evidence until").fill(LAST_DAY)
+    await desk.check_view()
+    await dialog.get_by_role("button", name="Violence").click()
+    await expect(desk.toast).to_contain_text("rejected and blocked. Its copies are being taken")
+    await expect(page.locator(".alike li", has_text="Rejected")).to_have_count(2)
+    await expect(page.locator(".alike p")).to_have_text("2 identical copies and 1 similar photo")
+    await expect(page.locator(".facts")).to_contain_text(PRESERVED)
+    await expect(page.locator("[data-count=review]")).to_contain_text("1")
+    assert (await desk.status(smaller))["report_count"] == 1
+
+    await expect(page.locator(".picture img")).to_have_count(0)
+    await desk.button("Show the picture").click()
+    await expect(page.locator(".picture img")).to_have_js_property("naturalWidth", WIDTH)
+    assert await replace(desk.api, secret="").status(f"/photos/{first}/900") == 403
+    await desk.button("Confirm rejection").click()
+    await dialog.get_by_label("Statement for the owner").fill(STATEMENT)
+    await dialog.get_by_role("button", name="Reject", exact=True).click()
+    await expect(desk.toast).to_have_text("The rejection is confirmed.")
+    await page.get_by_role("heading", name="History").click()
+    await expect(page.locator(".history li").first).to_contain_text(STATEMENT)
+    await desk.check_view()
+
+    await page.goto(f"{desk.api.url}/#/photos/{copies[0]}")
+    await page.get_by_role("heading", name="History").click()
+    await expect(page.locator(".history li").first).to_contain_text("Rejection · by job")
+    await desk.api.json("/owners/user-0", "DELETE", 202)
+    await page.get_by_role("link", name="Operations").click()
+    jobs = page.locator(".jobs li")
+    await expect(jobs.filter(has_text="Take down copies: 3 photos")).to_contain_text("by operator")
+    await expect(jobs.filter(has_text="Erase")).to_contain_text("1 preserved")
+    await desk.check_view()
+    assert seen.complaints == []
+
+
+@pytest.mark.parametrize("view", ["review", "photos"])
+async def test_file_that_was_replaced_unseen_is_not_called_blocked(
+    desk: Desk, page: Page, view: str
+) -> None:
+    name = f"swapped-in-{view}.jpg"
+    photo_id = await desk.upload(name)
+    await desk.report(photo_id, reason=REASON)
+    await desk.open(f"{view}/{photo_id}")
+    await expect(page.locator(".reports .quote")).to_have_text(REASON)
+    if view == "review":
+        await desk.button("Show the picture").click()
+        await desk.look_at(name)
+    await desk.check_view()
+    await desk.button("Reject").click()
+    await page.get_by_label("Add to the blocklist").check()
+    await page.get_by_label("Take down the copies").check()
+    await desk.client.replace(photo_id, new_picture(f"harmless {view}", 600), name=name)
+    await desk.client.wait(photo_id)
+    await page.get_by_role("button", name="Violence").click()
+    await expect(desk.toast).to_contain_text("not added to the blocklist. No copies were taken")
+    await expect(desk.toast).not_to_contain_text("blocked")
+    assert (await desk.status(photo_id))["moderation"]["verdict"] == "rejected"
+
+
+async def test_decisions_are_searched_revealed_and_preserved(
+    desk: Desk, page: Page, seen: Seen
+) -> None:
+    owner = uuid4().hex
+    swapped, kept = [await desk.upload(name, owner=owner) for name in ("swapped.jpg", "kept.jpg")]
+    for photo_id in (swapped, kept):
+        await desk.decide(photo_id, "reject", reason=REASON, statement=STATEMENT)
+    await desk.client.replace(swapped, new_picture("harmless", 600), name="swapped.jpg")
+    await desk.client.wait(swapped)
+    await desk.open("review/decisions")
+    rows, dialog = page.locator(".log li"), page.get_by_role("dialog")
+    await page.get_by_label("Owner").fill(owner)
+    await desk.button("Search").click()
+    await expect(rows).to_contain_text([STATEMENT, "The decision was about another picture."])
+    await expect(rows).to_have_count(2)
+    await desk.check_view()
+    await desk.button("Full size: swapped.jpg").click()
+    await expect(dialog.locator("img")).to_have_js_property("naturalWidth", 600)
+    await desk.check_view()
+    await desk.button("Close").click()
+
+    await page.get_by_label("Photo ID or URL").fill(f"{desk.api.url}/photos/{kept}/320")
+    await desk.button("Search").click()
+    await expect(page.locator(".log b")).to_have_text(["kept.jpg"])
+    await desk.button("Confirm rejection: kept.jpg").click()
+    await dialog.get_by_label("Statement for the owner").fill("Appeal refused")
+    await desk.button("Reject").click()
+    await expect(rows.locator(".quote")).to_have_text("Appeal refused")
+
+    await desk.client.delete(kept)
+    await rows.get_by_role("link", name="kept.jpg").click()
+    await desk.button("Preserve").click()
+    await dialog.get_by_label("Preserve as evidence until").fill(LAST_DAY)
+    await page.keyboard.press("Enter")
+    await expect(page.locator(".empty")).to_contain_text(PRESERVED)
+    await desk.check_view()
+    await page.go_back()
+    await expect(rows.locator(".file-notice")).to_contain_text(["was deleted on", PRESERVED])
+    await desk.button("Preserve: kept.jpg").click()
+    await expect(dialog.get_by_label("Preserve as evidence until")).to_have_value(LAST_DAY)
+    await desk.check_view()
+    await desk.button("End now").click()
+    await expect(page.get_by_role("heading", name="No matching decisions")).to_be_visible()
+    assert "preserve_until" not in await desk.status(kept)
+    assert seen.complaints == []
+
+
+async def test_trash_and_photo_say_who_has_deleted(desk: Desk, page: Page) -> None:
+    owner = replace(desk, api=await desk.api.token(uuid4().hex))
+    by_editor, by_owner, by_job = [await owner.upload(f"gone-{n}.jpg") for n in range(3)]
+    await desk.client.delete(by_editor)
+    await owner.client.delete(by_owner)
+    body = {"action": "delete", "photos": {"ids": [by_job]}}
+    job = await desk.api.json("/jobs", "POST", 202, json=body)
+    await desk.open("trash")
+    await expect(page.locator(".trash li", has_text="gone-")).to_contain_text(
+        [f"Deleted by job {job['id']} of operator", "Deleted by the owner", "Deleted by operator"]
+    )
+    await desk.check_view()
+    await page.get_by_role("link", name="gone-1.jpg").click()
+    await expect(page.locator(".empty")).to_contain_text("Deleted by the owner.")
+
+    erased = await desk.upload("erased.jpg")
+    await desk.api.json(f"/photos/{erased}?erase=true", "DELETE", 202)
+    await desk.open(f"photos/{erased}")
+    await expect(page.locator(".empty")).to_contain_text("cannot be restored. Deleted by")
+    await desk.check_view()
