@@ -172,6 +172,8 @@ async def record_review(api: Recorder) -> None:
     """Decide about held photos."""
     drum = (SAMPLES / "drum-orientation-5.jpg").read_bytes()
     flagged = [await api.upload(f"drum-{n}.jpg", drum, preset="gallery") for n in range(2)]
+    report = {"reason": "This is my drum", "reference": "ticket-4711"}
+    await api.record("reportPhoto", "POST", f"/photos/{flagged[0]}/reports", json=report)
     await api.record("listReview", "GET", "/review?limit=1")
     verdict = {"verdict": "approve", "by": "ada", "reason": "a glass of wine"}
     other = {"verdict": "reject", "by": "ada"}

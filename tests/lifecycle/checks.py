@@ -22,6 +22,7 @@ from lifecycle.model import (
     WATERMARKED,
     Library,
     Photo,
+    Report,
     Upload,
 )
 from lifecycle.outside import Attempt, Response
@@ -30,6 +31,8 @@ from lifecycle.service import Service
 from support.tus import VERSION
 
 REASON = "moderatorsreason"
+STATEMENT = "moderatorsstatement"
+COMPLAINT = "visitorscomplaint"
 SAMPLED_REQUESTS = 3
 NO_EDIT = {"flip": False, "rotate": 0, "crop": None}
 
@@ -148,6 +151,7 @@ class Checks:
         assert document["status"] == status, f"{photo.word} is not {status}: {document}"
         photo.running &= photo.deleted
         photo.revision = document["revision"]
+        assert bool(document.get("preserve_until")) == photo.preserved, f"{photo}: {document}"
         if not photo.erased:
             photo.observe(owner=document["owner"])
         if photo.deleted:
@@ -161,6 +165,7 @@ class Checks:
                 creator=document["creator"],
                 drawn=_drawn_creator(document),
                 edit=_name_edit(document["edit"]),
+                reports=tuple(Report(each["kind"], each["hold"]) for each in document["reports"]),
                 verdict=(document["moderation"] or {}).get("verdict"),
             )
         return document
@@ -228,6 +233,7 @@ class Checks:
             if any(photo.running for photo in self.library.owned_by(owner)):
                 expected["bytes"] = charged["bytes"]  # a new file counts from the end of its run
             assert charged == expected, f"{owner} is charged {usage.body!r}"
+            assert COMPLAINT.encode() not in listed.body, f"{owner} is shown a report"
             ids = {item["id"] for item in listed.json()["items"]}
             assert ids == {photo.id for photo in self.library.owned_by(owner)}, owner
 
@@ -262,6 +268,19 @@ class Checks:
             for file in {photo.file, *photo.former_files} - {SPAM}:
                 is_listed = file.sha256 in listed
                 assert photo.erased or is_listed == (file in photo.blocklisted), (photo, entries)
+
+    def review_queue(self) -> None:
+        items = self.service.call(MODERATOR, "GET", "/review?limit=100")["items"]
+        counts = {item["id"]: item["report_count"] for item in items}
+        assert len(counts) == len(items), f"a photo is listed twice: {items}"
+        for photo in self.library.photos:
+            expected = len(photo.reports) if photo.waits_for_review else None
+            assert photo.running or counts.get(photo.id) == expected, f"{photo}: {counts}"
+
+    def evidence(self, photo: Photo) -> None:
+        """Check that the moderator gets the very file of a preserved photo."""
+        response = self.service.request(MODERATOR, "GET", f"/review/{photo.id}/{ORIGINAL}")
+        assert response.body == photo.file.data, f"{response.status} for the evidence of {photo}"
 
     def webhooks(self) -> None:
         """Check that an id stands for one event, and that no attempt has erased data."""
@@ -363,6 +382,9 @@ class Checks:
             self.photo(photo)
         for upload in self.library.uploads:
             self.upload(upload)
+        for photo in self.library.preserved:
+            self.evidence(photo)
+        self.review_queue()
         self.accounts()
         self.tokens()
         self.blocklist()
@@ -395,9 +417,18 @@ def _find_fault_in_texts(photo: Photo, caller: str, response: Response) -> str |
         return None if refused else f"it is served: {response.body!r}"
     if caller != BACK_END and REASON.encode() in response.body:
         return "it has the moderator's reason"
-    has_caption = response.status == 200 and response.json().get("caption") == photo.visible_caption
-    if not has_caption and not photo.deleted:
+    hidden = (COMPLAINT, "report", "preserve")
+    if caller != BACK_END and any(word.encode() in response.body for word in hidden):
+        return f"it reveals a report or a preservation: {response.body!r}"
+    return None if photo.deleted else _find_missing_text(photo, response)
+
+
+def _find_missing_text(photo: Photo, response: Response) -> str | None:
+    if response.status != 200 or response.json().get("caption") != photo.caption:
         return f"it lacks the caption: {response.body!r}"
+    has_statement = (response.json()["moderation"] or {}).get("statement") == STATEMENT
+    if has_statement != (photo.verdict == "rejected") and not photo.restored:
+        return f"its statement does not fit the verdict: {response.body!r}"
     return None
 
 

@@ -17,9 +17,10 @@ from hypothesis import assume
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
-from lifecycle.checks import REASON, Checks
+from lifecycle.checks import COMPLAINT, REASON, STATEMENT, Checks
 from lifecycle.model import (
     BACK_END,
+    COPIED,
     CREATORS,
     EDITS,
     FIXED_CREATOR,
@@ -37,6 +38,7 @@ from lifecycle.model import (
     Job,
     Library,
     Photo,
+    Report,
     Upload,
 )
 from lifecycle.outside import Response
@@ -49,9 +51,11 @@ owners = st.sampled_from((0, 1))
 callers = st.sampled_from(("owner", "owner", BACK_END, "stranger"))
 presets = st.sampled_from([name for name in PRESETS if name != STRICTEST])
 creators = st.sampled_from(CREATORS)
-good_files = st.sampled_from(("new", "new", "new", "same", "spam", "lookalike"))
+good_files = st.sampled_from(("new", "new", "new", "same", "spam", "lookalike", "copied"))
 bad_files = st.sampled_from(("truncated", "truncated", "text", "padded"))
 rarely = st.sampled_from((False, False, True))
+report_kinds = st.sampled_from(("report", "report", "appeal"))
+FAR_FUTURE = "2099-01-01T00:00:00Z"
 ROLES = ("detect", "archive", "reconcile")  # those that can be paused
 
 has_photos = precondition(lambda self: self.library.living)
@@ -183,9 +187,11 @@ class PhotoLife(RuleBasedStateMachine):
     def fix_creator(self, owner: int) -> None:
         self.sign_in(self.owners[owner], creator=FIXED_CREATOR)
 
-    @rule(owner=owners, with_token=st.booleans(), preset=presets)
-    def upload(self, owner: int, with_token: bool, preset: str) -> None:
+    @rule(owner=owners, with_token=st.booleans(), preset=presets, copied=rarely)
+    def upload(self, owner: int, with_token: bool, preset: str, copied: bool = False) -> None:
         caller, texts, fields = self.describe_upload(owner, with_token, preset)
+        if copied:
+            fields["file"] = COPIED
         form = aiohttp.FormData(texts)
         form.add_field("file", fields["file"].data, filename=file_name(fields["word"]))
         response = self.service.request(caller, "POST", "/upload/", data=form)
@@ -226,14 +232,14 @@ class PhotoLife(RuleBasedStateMachine):
     @rule(number=photos, caller=callers | st.just(OPERATOR), kind=good_files)
     def replace(self, number: int, caller: str, kind: str) -> None:
         photo = self.pick(number)
-        files = {"same": photo.file, "spam": SPAM}
+        files = {"same": photo.file, "spam": SPAM, "copied": COPIED}
         # Only one photo gets this file, because rejecting that photo would block the others.
         if not any(LOOKALIKE in (each.file, *each.former_files) for each in self.library.photos):
             files["lookalike"] = LOOKALIKE
         file = files.get(kind) or self.library.new_file()
         outdated = self.check.stored_pictures(photo) if file != photo.file else set()
         outdated -= {each.data for each in (*photo.former_files, photo.file)}  # see ``settle``
-        if not self.send_file(caller, photo, file.data, 202):
+        if not self.send_file(caller, photo, file.data, 409 if photo.preserved else 202):
             self.check.photo(photo)
             return
         photo.replace(file)
@@ -250,7 +256,7 @@ class PhotoLife(RuleBasedStateMachine):
     def replace_in_vain(self, number: int, caller: str, kind: str) -> None:
         """Send a file that is refused, or whose run fails. The model stays as it is."""
         photo, data = self.pick(number), File(-2).data
-        if photo.deleted or photo.owner not in self.owners:
+        if photo.deleted or photo.preserved or photo.owner not in self.owners:
             return
         data, status, result, code = {
             "text": (b"no picture" * 9, 415, "refused", "unsupported_format"),
@@ -473,7 +479,7 @@ class PhotoLife(RuleBasedStateMachine):
         self.service.call(MODERATOR, "POST", "/known", json=hashes)
 
     def judge(self, photo: Photo, verdict: str, *outcomes: int, **more: Any) -> bool:
-        if photo.verdict is None and verdict != "reject":
+        if photo.verdict is None and not photo.reports and verdict != "reject":
             outcomes, more = (409,), {}
         body = {"verdict": verdict, "reason": REASON, **more}
         return self.send(MODERATOR, "POST", "/review/{}", photo, *outcomes, **body)
@@ -482,6 +488,7 @@ class PhotoLife(RuleBasedStateMachine):
         """Check *photo* after a decision. The moderator has then seen its current revision."""
         self.check.photo(photo)
         self.check.blocklist()
+        self.check.review_queue()
         photo.see()
 
     @has_photos
@@ -499,12 +506,32 @@ class PhotoLife(RuleBasedStateMachine):
     @rule(number=photos, blocklist=st.booleans())
     def reject(self, number: int, blocklist: bool) -> None:
         """Reject the revision that the moderator saw last. Only the blocklist needs its file."""
-        photo, label = self.pick(number), "spam" if blocklist else None
-        # See test_an_owner_cannot_prevent_a_rejection_by_replacing.
-        outcome = 412 if blocklist and not photo.seen_file else 200
-        if self.judge(photo, "reject", outcome, revision=photo.seen, known=label):
-            photo.reject(blocklist=blocklist)
+        photo = self.pick(number)
+        label = "spam" if blocklist and photo.file != COPIED else None
+        if self.judge(photo, "reject", revision=photo.seen, known=label, statement=STATEMENT):
+            photo.reject(blocklist=label is not None)
         self.look(photo)
+
+    @has_photos
+    @rule(number=photos)
+    @at_most_every(6)
+    def reject_with_copies(self, number: int) -> None:
+        """Reject a photo that has copies, if there is one."""
+        self.resume("detect", "reconcile")
+        library = self.library
+        candidates = [each for each in library.living if library.copies_of(each)] or library.living
+        if not candidates:  # a job has deleted the last photo
+            return
+        photo = candidates[number % len(candidates)]
+        body = {"verdict": "reject", "reason": REASON, "statement": STATEMENT, "copies": True}
+        reviewed = self.service.call(MODERATOR, "POST", f"/review/{photo.id}", json=body)
+        copies = [each for each in library.copies_of(photo) if each.verdict != "rejected"]
+        job = self.wait_for_job(reviewed["job"])
+        assert (job["done"], job["failed"]) == (len(copies), 0), job
+        for each in (photo, *copies):
+            each.reject(blocklist=False)
+        for each in (photo, *copies):
+            self.look(each)
 
     @has_photos
     @rule(number=photos)
@@ -513,6 +540,66 @@ class PhotoLife(RuleBasedStateMachine):
         if self.judge(photo, "undecided"):
             photo.undo()
         self.look(photo)
+
+    @has_photos
+    @rule(number=photos, kind=report_kinds, hold=st.booleans())
+    def report(self, number: int, kind: str, hold: bool) -> None:
+        """Pass on a report twice, as a back end does that gets no response."""
+        photo = self.pick(number)
+        reason = f"{COMPLAINT}-{photo.word}"
+        body = {"kind": kind, "hold": hold, "reason": reason, "reference": new_word(COMPLAINT)}
+        url = f"/photos/{photo.id}/reports"
+        assert self.service.request(self.owners[0], "POST", url, json=body).status == 403
+        may_appeal = photo.verdict in ("rejected", "blocked")
+        outcome = 200 if kind == "report" or may_appeal else 409
+        if self.send(OPERATOR, "POST", url, photo, outcome, **body):
+            self.send(MODERATOR, "POST", url, photo, **body)
+            self.check.expect_event(photo, "photo.reported")
+            photo.report(Report(kind, hold))
+        self.check.photo(photo)
+        self.check.review_queue()
+        if photo.owner in self.owners:
+            self.check.requests(photo, [(photo.owner, f"/status/{photo.id}")])
+
+    @rule(number=photos)
+    @at_most_every(6)
+    def preserve(self, number: int) -> None:
+        """Preserve a photo, also one in the trash."""
+        candidates = [each for each in self.library.photos if not each.gone and not each.running]
+        if not candidates:
+            return
+        photo = candidates[number % len(candidates)]
+        self.set_preservation(photo, FAR_FUTURE)
+        if not photo.preserved:
+            photo.preserve()
+        self.check.photo(photo)
+        self.check.evidence(photo)
+
+    @precondition(lambda self: self.library.preserved)
+    @rule(number=photos, expires=st.booleans())
+    @at_most_every(12)
+    def end_preservation(self, number: int, expires: bool) -> None:
+        """End a preservation, or let it expire. A deletion or an erasure then takes full effect."""
+        self.resume("archive", "reconcile")
+        photo = self.library.preserved[number % len(self.library.preserved)]
+        self.check.evidence(photo)
+        if expires:
+            self.service.expire_preservation(photo.id)
+        else:
+            self.set_preservation(photo, None)
+        photo.preserved = False
+
+        def is_erased() -> None:
+            assert photo.word not in str(self.service.call(BACK_END, "GET", f"/status/{photo.id}"))
+
+        if photo.erased:
+            self.service.eventually(is_erased)
+        self.finish_erasures()
+        self.settle()
+        self.check.photo(photo, thoroughly=True)
+
+    def set_preservation(self, photo: Photo, until: str | None) -> None:
+        self.service.call(MODERATOR, "POST", f"/review/{photo.id}", json={"preserve_until": until})
 
     # The operator
 
@@ -583,10 +670,12 @@ class PhotoLife(RuleBasedStateMachine):
 
         job = self.service.eventually(waits_only_for_cache)
         if job["finished_at"] and not job["failed"]:
-            cached = [photo.word for photo in self.check.stale().values() if photo in erased]
+            stale = self.check.stale().values()
+            cached = [photo.word for photo in stale if photo in erased and not photo.preserved]
             assert not cached, f"the erasure has succeeded, but the cache still serves {cached}"
         else:
             assert self.cache.down, job
+        assert job.get("preserved", 0) >= sum(photo.preserved for photo in erased), job
         self.erasing |= {photo.word for photo in erased}
         self.finish_erasures()
         for photo in erased:
@@ -596,13 +685,15 @@ class PhotoLife(RuleBasedStateMachine):
     def finish_erasures(self) -> None:
         if self.cache.down:
             return
-        if self.erasing:
+        words = {word for word in self.erasing if not self.library.keeps(word)}
+        if words:
             self.resume("archive", "reconcile")
         if "reconcile" in self.service.paused:
             return
         self.service.eventually(self.check.erasures_have_succeeded)
-        while self.erasing:
-            self.check.erased_at.setdefault(self.erasing.pop(), self.receiver.now())
+        self.erasing -= words
+        for word in words:
+            self.check.erased_at.setdefault(word, self.receiver.now())
         # The archive may be copying a photo during its erasure, and removes that copy afterwards.
         self.service.eventually(self.check.stored_data)
 
@@ -703,16 +794,18 @@ class PhotoLife(RuleBasedStateMachine):
         result = self.library.run_job(job)
         if job.photo.deleted != was_deleted:
             self.check.expect_event(job.photo, "photo.restored" if was_deleted else "photo.deleted")
-
-        def has_ended() -> dict[str, Any]:
-            document = self.service.call(OPERATOR, "GET", f"/jobs/{job.id}")
-            assert document["finished_at"], document
-            return document
-
-        document = self.service.eventually(has_ended)
+        document = self.wait_for_job(job.id)
         assert document[result] == document["total"] == 1, f"not {result}: {document}; {job}"
         self.check.photo(job.photo)
         self.check.accounts()
+
+    def wait_for_job(self, job_id: str) -> dict[str, Any]:
+        def has_ended() -> dict[str, Any]:
+            document = self.service.call(OPERATOR, "GET", f"/jobs/{job_id}")
+            assert document["finished_at"], document
+            return document
+
+        return self.service.eventually(has_ended)
 
     # Roles
 

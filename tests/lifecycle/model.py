@@ -20,6 +20,7 @@ CROP = f"w{SIDE}-16x9.png"  # no picture is wider, so this is the largest crop o
 MAX_PHOTOS, MAX_BYTES = 3, 100_000  # the quota of each owner; only a padded file exceeds the bytes
 SPAM = File(-1)  # the moderator has imported its hash into the blocklist
 LOOKALIKE = File(-100_010)  # only its mirror image is on the blocklist
+COPIED = File(-3)  # several photos have it, so no moderator blocks it
 MIRRORED_HASH = "bbf4d8fb0c550628"
 RELEASED = frozenset({None, "passed", "approved"})
 WAITING = frozenset({"review", "blocked"})
@@ -67,6 +68,14 @@ EDITS = {
 WHOLE = EDITS["none"].quadrants
 
 
+class Report(NamedTuple):
+    kind: str
+    hold: bool
+
+
+Reports = tuple[Report, ...]
+
+
 @dataclass(kw_only=True)
 class Photo:
     """A photo. All its texts contain ``word``, and nothing else does."""
@@ -85,10 +94,13 @@ class Photo:
     blocklisted: frozenset[File] = frozenset()  # the files that its rejections have added
     former_files: tuple[File, ...] = ()  # one for each replacement
     owed_to_archive: frozenset[File] = frozenset()  # the former files that were not held
+    reports: Reports = ()  # the open ones
+    closed: frozenset[Reports] = frozenset({()})  # by the last decision; a restore adds doubt
+    preserved: bool = False
     deleted: bool = False
     trashed: bool = False  # it is deleted, and can be restored
     owner_may_restore: bool = False
-    erased: bool = False
+    erased: bool = False  # while it is preserved, the erasure waits
     running: bool = False  # its run waits for detection; the other fields describe its outcome
     takedowns: int = 0
     presets: frozenset[str] = frozenset()  # those that it has had since its latest takedown
@@ -102,7 +114,7 @@ class Photo:
     swapped: bool | None = field(default=False, compare=False)  # see ``may_approve_blindly``
     revision: int = field(default=0, compare=False)
     seen: int = field(default=0, compare=False)  # the revision that the moderator saw last
-    seen_file: bool = field(default=True, compare=False)  # it was not replaced since that revision
+    seen_file: bool = field(default=True, compare=False)  # it has had no other file since then
     allowed: dict[str, set[Any]] = field(default_factory=dict)
 
     def allow(self, **values: set[Any]) -> None:
@@ -143,17 +155,17 @@ class Photo:
 
     @property
     def gone(self) -> bool:
-        """Whether it is deleted for good."""
-        return self.deleted and not self.trashed
+        """Whether it is deleted for good, and its files may go."""
+        return self.deleted and not self.trashed and not self.preserved
+
+    @property
+    def waits_for_review(self) -> bool:
+        return not self.deleted and (self.verdict in WAITING or bool(self.reports))
 
     @property
     def kept_files(self) -> frozenset[File]:
         """The originals that the storage or the archive must have."""
         return frozenset() if self.gone else self.owed_to_archive | {self.file}
-
-    @property
-    def visible_caption(self) -> str | None:
-        return None if self.deleted else self.caption
 
     @property
     def appearance(self) -> tuple[object, ...]:
@@ -184,10 +196,12 @@ class Photo:
 
     def shows(self, caller: str, picture: str, *, signed_url: bool = False) -> bool | None:
         """Return whether *caller* gets *picture*; None if the manual allows both."""
-        if self.deleted or picture not in (ORIGINAL, SIZE, CROP, *self.renditions):
+        if picture not in (ORIGINAL, SIZE, CROP, *self.renditions):
             return False
         if caller == MODERATOR:
-            return self.verdict is not None
+            return self._shows_moderator(picture)
+        if self.deleted:
+            return False
         withheld = self.rules.watermarked and picture in (ORIGINAL, CLEAN)
         needs_key = self.rules.signed or picture == ORIGINAL
         has_key = signed_url or self.shows_status(caller)
@@ -197,6 +211,13 @@ class Photo:
             return None if self.released_whole else False
         # An owner's token finds only that owner's photos, but the pictures are public anyway.
         return True if has_key or caller == VISITOR else None
+
+    def _shows_moderator(self, picture: str) -> bool | None:
+        if not self.deleted:
+            return self.verdict is not None or bool(self.reports) or self.preserved
+        if not self.preserved:
+            return False
+        return True if picture == ORIGINAL else None  # the evidence is the original
 
     @property
     def may_approve_blindly(self) -> bool | None:
@@ -244,7 +265,7 @@ class Photo:
         if self.verdict not in RELEASED:
             self.swapped = True
         elif self.swapped is False:
-            self.swapped = None  # see test_a_blind_approval_does_not_release_an_unseen_file
+            self.swapped = None  # the manual does not say whether a later hold looks back
 
     def change_edit(self, edit: str) -> None:
         if edit == self.edit:
@@ -259,9 +280,12 @@ class Photo:
         self.former_files += (self.file,)
         if self.verdict in RELEASED:
             self.owed_to_archive |= {self.file}
+        self.seen_file &= file == self.file
         self.file, self.edit = file, "none"
-        self.released_whole = self.seen_file = False
+        self.released_whole = False
         self._judge_again()
+        if not self.possible("verdict") & RELEASED:
+            self.swapped = True
 
     def _judge_again(self) -> None:
         self._take_down()
@@ -294,16 +318,29 @@ class Photo:
     def see(self) -> None:
         self.seen, self.seen_file = self.revision, True
 
+    def report(self, report: Report) -> None:
+        self.reports += (report,)
+        if report.hold and self.verdict in RELEASED:
+            self.verdict = "review"
+            self._take_down()
+
+    def _close_reports(self, verdict: str) -> None:
+        if self.reports or verdict != self.verdict:  # otherwise the decision changes nothing
+            self.closed = frozenset({self.reports})
+            self.reports = ()
+
     def approve(self) -> None:
+        self._close_reports("approved")
         self.verdict, self.swapped = "approved", False
         self.exempt = True
         self.blocklisted -= {self.file}
 
     def reject(self, *, blocklist: bool) -> None:
+        self._close_reports("rejected")
         if self.verdict != "rejected":
             self._take_down()
         self.verdict = "rejected"
-        if blocklist:
+        if blocklist and self.seen_file:
             self.blocklisted |= {self.file}
 
     def undo(self) -> None:
@@ -315,8 +352,25 @@ class Photo:
         self.exempt = False
         if self.file == LOOKALIKE and self.rules.detected:
             self.allow(verdict={"review"})
+        self._reopen_reports()
         if self.file == SPAM:
             self.allow(verdict={"blocked"})
+
+    def _reopen_reports(self) -> None:
+        """Close the open reports. Without any, reopen those that the decision has closed."""
+        if self.reports:
+            self.reports = ()
+            return
+        self.allow(reports=set(self.closed))
+        holds = [any(report.hold for report in reports) for reports in self.closed]
+        if all(holds):
+            self.allow(verdict={"review"})
+        elif any(holds):
+            self.allow(verdict=self.possible("verdict") | {"review"})
+
+    def preserve(self) -> None:
+        self.preserved = True
+        self.owner_may_restore = False
 
     def delete(self, *, trash: bool, by_owner: bool = False) -> None:
         """Delete the photo. Repeating that with a key ends the owner's right to restore it."""
@@ -359,6 +413,10 @@ class Photo:
         if self.gone:
             return
         self.embedded = UNKNOWN
+        # Later reports are lost. A repeated decision closes or reopens the others.
+        reports = {(), *saved.possible("reports"), *saved.closed} if saved else {()}
+        self.allow(reports=reports)
+        self.closed = frozenset(reports)
         creators = then_or_now("creator")
         self.allow(creator=creators, drawn={None, *then_or_now("drawn"), *creators})
         self.allow(caption=then_or_now("caption") if saved else {None})
@@ -456,6 +514,13 @@ class Library:
     def trash(self) -> list[Photo]:
         return [photo for photo in self.deletions if photo.trashed]
 
+    @property
+    def preserved(self) -> list[Photo]:
+        return [photo for photo in self.photos if photo.preserved]
+
+    def copies_of(self, photo: Photo) -> list[Photo]:
+        return [each for each in self.living if each.file == photo.file and each is not photo]
+
     def delete(self, photo: Photo, *, trash: bool, by_owner: bool) -> list[Photo]:
         """Delete *photo*, and return the photos for which its owner's trash has no more room."""
         if not photo.deleted:
@@ -476,7 +541,7 @@ class Library:
         elif job.action == "delete":
             self.delete(photo, trash=job.has_trash, by_owner=False)
         elif photo.deleted:
-            if photo.gone or (photo.owner and not self.has_room(photo.owner)):
+            if not photo.trashed or (photo.owner and not self.has_room(photo.owner)):
                 return "failed"
             photo.undelete()
         return "done"
@@ -520,9 +585,14 @@ class Library:
         if place.startswith("jobs/"):
             return True
         return place.startswith(("archive/", "dead_letters/")) and any(
-            photo.id in text and erased_owner in photo.former_owners and not photo.erased
+            photo.id in text and erased_owner in photo.former_owners
             for photo in self.photos
+            if photo.preserved or not photo.erased
         )
+
+    def keeps(self, word: str) -> bool:
+        """Return whether a preserved photo keeps *word*, which is its own or its owner's id."""
+        return any(word in (photo.word, photo.owner) for photo in self.preserved)
 
     def back_up(self) -> None:
         self.backup = {photo.id: deepcopy(photo) for photo in self.photos}
@@ -541,6 +611,7 @@ class Library:
         assert self.backup is not None
         return any(
             (photo.erased and not saved.erased)
+            or (photo.preserved and not saved.preserved)
             or (photo.takedowns != saved.takedowns and not (photo.gone and saved.deleted))
             for photo in self.photos
             if (saved := self.backup.get(photo.id))

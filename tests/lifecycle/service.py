@@ -312,6 +312,17 @@ class Service:
             for record in folder.glob(f"takedowns/*/{photo_id}.*.deleted.json"):
                 record.write_text(json.dumps({"restorable_until": past.isoformat()}))
 
+    def expire_preservation(self, photo_id: str) -> None:
+        """Let a preservation end, wherever its date is stored."""
+        past = datetime.now(UTC) - timedelta(seconds=1)
+        self._database.photos.update_one({"_id": photo_id}, {"$set": {"preservation.until": past}})
+        for saved in self._saved_documents.get("photos", ()):
+            if saved["_id"] == photo_id and saved.get("preservation"):
+                saved["preservation"]["until"] = past
+        for folder in (self.storage, self._saved_files):
+            for record in folder.glob(f"takedowns/*/{photo_id}.*.preserved.json"):
+                record.write_text(json.dumps({"preserve_until": past.isoformat()}))
+
     def expire_uploads(self) -> None:
         """Let a day pass for all resumable uploads, but not for those in the backup."""
         past, database = datetime.now(UTC) - timedelta(seconds=1), self._database

@@ -24,7 +24,7 @@ from hypothesis.internal.conjecture.providers import HypothesisProvider
 from hypothesis.stateful import run_state_machine_as_test
 
 from lifecycle.machine import PhotoLife
-from lifecycle.model import BACK_END, MAX_PHOTOS, MODERATOR, OPERATOR, VISITOR, WAITING
+from lifecycle.model import BACK_END, MAX_PHOTOS, OPERATOR, VISITOR, WAITING, Report
 from lifecycle.pictures import SIGN
 from lifecycle.service import Service
 from photo_pipeline.storage.blobs import _SIZES, rendition_key
@@ -229,6 +229,76 @@ def test_an_owner_cannot_prevent_a_rejection_by_typing(life):
     assert life.pick(0).verdict == "rejected"
 
 
+def test_a_blind_approval_does_not_release_an_unseen_file(life):
+    life.upload(owner=0, with_token=True, preset="screened")
+    life.replace(number=2, caller="owner", kind="lookalike")
+    life.approve(number=2)
+    assert life.pick(2).verdict == "review"
+
+
+@pytest.mark.parametrize(("kind", "blocked_files"), [("same", 1), ("new", 0)])
+def test_an_owner_cannot_prevent_a_rejection_by_replacing(life, kind, blocked_files):
+    life.replace(number=0, caller="owner", kind=kind)
+    life.reject(number=0, blocklist=True)
+    assert (life.pick(0).verdict, len(life.pick(0).blocklisted)) == ("rejected", blocked_files)
+
+
+def test_a_hold_outlasts_replacement_trash_and_restore(life):
+    life.back_up(delete=True)
+    life.report(number=0, kind="report", hold=True)
+    life.replace(number=0, caller="owner", kind="new")
+    life.delete(number=0, caller="owner")
+    life.undelete(number=0, caller="owner")
+    life.restore()
+    assert life.pick(0).verdict == "review"
+    life.finish()
+
+
+def test_detection_does_not_release_a_photo_that_was_held_during_its_run(life):
+    life.service.pause("detect")
+    life.upload(owner=0, with_token=True, preset="screened")
+    photo = life.pick(2, may_run=True)
+    life.send(OPERATOR, "POST", "/photos/{}/reports", photo, hold=True)
+    photo.report(Report("report", hold=True))
+    life.finish()
+    assert photo.verdict == "review"
+
+
+def test_undoing_a_decision_reopens_its_reports(life):
+    life.report(number=0, kind="report", hold=True)
+    life.reject(number=0, blocklist=False)
+    life.report(number=0, kind="appeal", hold=False)
+    life.reject(number=0, blocklist=False)
+    life.undo(number=0)
+    assert life.pick(0).reports == (Report("appeal", hold=False),)
+
+
+def test_rejected_copies_stay_rejected_after_a_restore(life):
+    for owner, preset in ((0, "public"), (1, "screened"), (1, "moderated")):
+        life.upload(owner=owner, with_token=True, preset=preset, copied=True)
+    life.back_up(delete=True)
+    life.reject_with_copies(number=0)
+    life.restore()
+    assert [photo.verdict for photo in life.library.photos] == [None, None, *["rejected"] * 3]
+
+
+@pytest.mark.parametrize("in_backup", [True, False], ids=["in-backup", "after-backup"])
+def test_evidence_outlasts_erasure_and_restore(life, in_backup):
+    life.back_up(delete=True)
+    life.upload(owner=0, with_token=True, preset="public")
+    if in_backup:
+        life.back_up(delete=True)
+    life.reject(number=2, blocklist=True)
+    life.preserve(number=2)
+    life.replace(number=2, caller="owner", kind="new")
+    life.erase_with_token(number=2)
+    life.erase_owner(owner=0, returns=False)
+    life.restore()
+    life.end_preservation(number=0, expires=in_backup)
+    life.restore()
+    life.finish()
+
+
 def test_a_token_keeps_the_creator_that_the_back_end_has_fixed(life):
     life.fix_creator(owner=0)
     life.upload(owner=0, with_token=True, preset="credited")
@@ -255,7 +325,7 @@ def test_restore_keeps_both_files_of_a_replaced_photo_on_the_blocklist(life):
     life.reject(number=0, blocklist=True)
     life.back_up(delete=True)
     life.replace(number=0, caller="operator", kind="new")
-    life.reject(number=0, blocklist=True)  # refused, because the moderator has not seen the file
+    life.reject(number=0, blocklist=True)  # blocks nothing, because the file is unseen
     life.reject(number=0, blocklist=True)
     life.restore()
     assert len(life.pick(0).blocklisted) == 2
@@ -338,21 +408,6 @@ def test_a_pending_crop_does_not_outlive_its_picture(life, service, step, method
 
 
 known_fault = pytest.mark.xfail(strict=True, raises=AssertionError, reason="a known fault")
-
-
-@known_fault
-def test_a_blind_approval_does_not_release_an_unseen_file(life, service):
-    life.upload(owner=0, with_token=True, preset="screened")
-    life.replace(number=2, caller="owner", kind="lookalike")
-    url = f"/review/{life.pick(2).id}"
-    assert service.request(MODERATOR, "POST", url, json={"verdict": "approve"}).status == 412
-
-
-@known_fault
-def test_an_owner_cannot_prevent_a_rejection_by_replacing(life):
-    photo = life.pick(0)
-    life.replace(number=0, caller="owner", kind="same")
-    life.judge(photo, "reject", 200, revision=photo.seen, known="spam")
 
 
 @known_fault

@@ -8,4 +8,5 @@ from photo_pipeline.http.middleware import LOG_FIELDS
 
 def log_actor(request: web.Request, actor: Actor) -> None:
     fields = {"caller": actor.name, "key_id": actor.key_id, "by_owner": actor.by_owner}
-    request[LOG_FIELDS] = {name: value for name, value in fields.items() if value}
+    known: dict[str, object] = {name: value for name, value in fields.items() if value}
+    request[LOG_FIELDS] = known
