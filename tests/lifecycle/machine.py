@@ -751,7 +751,8 @@ class PhotoLife(RuleBasedStateMachine):
     def reprocess_by_job(self, number: int, preset: str) -> None:
         """Start a job. If the photo is in a run, ``reconcile`` pauses while it waits for that."""
         photo = self.pick(number % 5, may_run=True)
-        if not photo.running:
+        # A job starts no photo while others are queued.
+        if [each for each in self.library.photos if each.running] != [photo]:
             self.resume("detect")
         job = self.create_job("reprocess", photo, preset)
         if photo.running and "reconcile" not in self.service.paused:

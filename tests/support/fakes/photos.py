@@ -125,8 +125,9 @@ class FakePhotos:
         if document["status"] not in change.allowed_photo_statuses:
             return False
         for path, value in change.expects.items():
-            parent, name = _walk(document, path)
-            found = (parent or {}).get(name)
+            found = document
+            for name in path.split("."):
+                found = (found or {}).get(name)
             if (list(found) if isinstance(found, tuple) else found) != value:
                 return False
         sets = change.all_sets(None if change.of_file is None else Photo.model_validate(document))
@@ -306,6 +307,7 @@ class FakePhotos:
             and photo.moderation.by is not None
             and selection.by in (None, photo.moderation.by)
             and selection.owner in (None, photo.owner)
+            and selection.photo_id in (None, photo.id)
             and (not selection.before or (photo.moderation.at, photo.id) < selection.before)
         ]
         return [photo for _, _, photo in sorted(found, key=itemgetter(0, 1), reverse=True)][:limit]
