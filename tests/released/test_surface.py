@@ -8,6 +8,8 @@ CORRECTED = {r'presets watermark.text: string = "\u00a9 Photo Pipeline"'}  # a f
 # The same requests and responses, described so that generated clients can use them.
 REDESCRIBED = {
     "models StatusDocument.detection: object": "models StatusDocument.detection: Detection",
+    # A status document with further fields.
+    "http POST /review/{id} -> 200 StatusDocument": "http POST /review/{id} -> 200 Reviewed",
     **{
         f"http GET {path} query metadata.KEY: string": f"http GET {path} query metadata: string"
         for path in ("/photos", "/days", "/labels")

@@ -15,7 +15,7 @@ from photo_pipeline.domain.moderation import BY_A_PERSON, WAITING, Gate, Moderat
 from photo_pipeline.domain.photo import Photo, PhotoError, Position, StageSlot, TimelineEntry
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.search.terms import SearchTerms, bands
-from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.domain.status import EventType, PhotoStatus, ReportKind, StageStatus
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.photo_changes import search_fields, short_sort_key
 from photo_pipeline.storage.mongo.photos import MongoPhotos
@@ -49,6 +49,8 @@ def _kinds(at: datetime) -> Iterator[Mapping[str, Any]]:
     yield {"status": PhotoStatus.DELETED, "found": None, "owed_since": at}
     for verdict in WAITING:
         yield {"moderation": Moderation(gate=Gate.HOLD, verdict=verdict).model_dump()}
+    for kind in ReportKind:
+        yield {"report_count": 1, "report_kinds": [kind]}
     for verdict in BY_A_PERSON:
         judged = Moderation(gate=Gate.HOLD, verdict=verdict, by="ada", at=at)
         yield {"moderation": judged.model_dump(), "uploaded_by": "shop", "owner": "owner-3"}

@@ -20,6 +20,7 @@ from photo_pipeline.domain import changes
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.owners import usage_changes
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.reports import ReviewCause
 from photo_pipeline.domain.runs.replacing import refusal
 from photo_pipeline.domain.search.index_keys import folder_key, preset_key
 from photo_pipeline.domain.search.taken_order import TakenKey
@@ -149,6 +150,7 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "some": ("get_all", lambda photo: ([photo.id, "nothing"],)),
     "same upload": ("exact_duplicates", lambda photo: (photo, PAGE)),
     "alike": ("near_duplicates", lambda photo: (photo, PAGE)),
+    "ids of those alike": ("similar_ids", lambda photo: (photo,)),
     "changed": ("changed_since", lambda _: (LATELY,)),
     "revisions": ("revisions_since", lambda _: (LATELY,)),
     "standings": ("standings", lambda _: ()),
@@ -162,6 +164,7 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "owed": ("pending_outbox", lambda _: (EVER,)),
     "review": ("waiting_for_review", lambda _: (None, PAGE)),
     "review behind": ("waiting_for_review", lambda photo: (photo.id, PAGE)),
+    "appeals": ("waiting_for_review", lambda _: (None, PAGE, [ReviewCause.APPEAL])),
     "decisions": ("decided", lambda _: (DecisionSelection(), PAGE)),
     "of a moderator": ("decided", lambda _: (DecisionSelection(by="ada"), PAGE)),
     "rejected": (
@@ -200,7 +203,7 @@ LOOKED_UP = {
 
 ALLOWED = {
     # By chance, 12 of 1000 photos share a part of their hash with another, and are to be measured.
-    "alike": MANY // 50 + 2 * RARE * BANDS,
+    **dict.fromkeys(("alike", "ids of those alike"), MANY // 50 + 2 * RARE * BANDS),
     "ended": 200,  # one photo a second
     **{name: 3 * KEYS_PER_READ * beginnings for name, beginnings in LOOKED_UP.items()},
 }

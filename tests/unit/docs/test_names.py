@@ -30,6 +30,7 @@ def test_named_metrics_exist() -> None:
 
 def test_named_endpoints_exist() -> None:
     named = set(re.findall(r"`((?:GET|POST|DELETE|PUT|PATCH) /[^`?]*)", ALL))
+    named -= {"GET /review/{id}/original"}  # `original` is a value of `{rendition}` there
     assert named <= {endpoint.call for endpoint in all_endpoints() if endpoint.tag}
 
 

@@ -140,7 +140,8 @@ async def test_subscriber_gets_only_its_event_types(
 
 
 def test_only_subscribers_that_ask_get_deletions() -> None:
-    monitored = ALL_EVENTS - {EventType.PHOTO_DELETED, EventType.PHOTO_RESTORED}
+    unmonitored = {EventType.PHOTO_DELETED, EventType.PHOTO_RESTORED, EventType.PHOTO_REPORTED}
+    monitored = ALL_EVENTS - unmonitored
     expected = {"notify": ALL_EVENTS, "archive": ALL_EVENTS, "monitor": monitored}
     assert {name: load(name).events for name in expected} == expected
 

@@ -16,7 +16,7 @@ _SUBJECT_WIDTH: Final = 11
 _VERDICT_WIDTH: Final = 8
 
 
-class Report:
+class CheckReport:
     """The output of ``photo-pipeline check``."""
 
     def __init__(self, *, as_json: bool) -> None:

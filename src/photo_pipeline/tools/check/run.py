@@ -22,7 +22,7 @@ from photo_pipeline.subscribers import load
 from photo_pipeline.tools.check import processing
 from photo_pipeline.tools.check.access import check_access, check_probes
 from photo_pipeline.tools.check.finding import Check, Finding, Severity, failed
-from photo_pipeline.tools.check.report import Report
+from photo_pipeline.tools.check.report import CheckReport
 from photo_pipeline.tools.check.servers import check_mongodb, check_rabbitmq
 from photo_pipeline.tools.check.settings_list import list_settings
 from photo_pipeline.tools.check.storages import check_archive, check_redirects, check_storage
@@ -107,7 +107,7 @@ async def run_checks(
 
     Failed checks are retried for up to *wait_s* seconds. A ``lasting`` failure ends all retries.
     """
-    report = Report(as_json=as_json)
+    report = CheckReport(as_json=as_json)
     report.settings(list_settings(settings, setting_sources(os.environ)))
     stop = asyncio.Event()
     if wait_s:

@@ -17,7 +17,8 @@ def test_json_has_the_key_and_a_line_with_its_limits(capsys: pytest.CaptureFixtu
     printed = json.loads(capsys.readouterr().out)
     (key,) = parse_keys(printed["line"])
     assert key.digest == digest_of(printed["key"])
-    assert key.caller == Caller("app", frozenset({Scope.UPLOAD}), limits=KeyLimits("community", 5))
+    limits, key_id = KeyLimits("community", 5), key.digest.hex()[:8]
+    assert key.caller == Caller("app", frozenset({Scope.UPLOAD}), limits=limits, key_id=key_id)
 
 
 @pytest.mark.parametrize("terminal", [False, True])

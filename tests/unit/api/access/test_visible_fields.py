@@ -27,12 +27,12 @@ from support.pipeline import make_photo
 OWNER, UPLOADER = EndUser("ada"), EndUser(None, {"preset": "web"})
 
 HIDDEN = {
-    "StatusDocument": "uploaded_by",
+    "StatusDocument": "uploaded_by reports report_count preserve_until",
     "StageDocument": "worker",
-    "TimelineDocument": "worker by reason",
-    "StatusEvent": "worker by reason",
-    "StatusHint": "worker by reason earlier",
-    "Moderation": "score band reason by flags blocklist_label version",
+    "TimelineDocument": "worker by key_id by_owner job reason statement",
+    "StatusEvent": "worker by key_id by_owner job reason statement",
+    "StatusHint": "worker by key_id by_owner job reason statement earlier",
+    "Moderation": "score band reason by flags blocklist_label held_by_report version",
     "PhotoError": "message",
     "StageError": "message",
     "Replacement": "run",

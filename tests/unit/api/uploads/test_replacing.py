@@ -381,7 +381,8 @@ async def test_blocklist_entry_keeps_covering_the_rejected_picture(site: Site) -
     seen = site.photo.revision
     await site.replace(NEW)
     await site.world.run()
-    await site.judge("reject", 412, known="spam", revision=seen)
+    await site.judge("reject", known="spam", revision=seen)
+    assert await blocked() == {_hash(OLD)}  # the moderator has not seen the new file
     await site.judge("reject")
     missing = MissingTakedowns(site.client.app[SERVICES].stores, site.world.blobs, shared=False)
     assert await missing.of_photo(site.id) == []

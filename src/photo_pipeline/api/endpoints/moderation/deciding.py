@@ -156,7 +156,8 @@ async def _give_verdict(request: web.Request, body: ReviewBody, by: str) -> Phot
 
     async def decide(photo: Photo) -> list[Change]:
         _require_seen(request, photo.existing(), body)
-        if photo.replaced_at and (body.known or body.verdict != "reject"):
+        blocks = body.known and _has_seen_file(request, photo)
+        if photo.replaced_at and (blocks or body.verdict != "reject"):
             await _detach_old_entry(photo, services)
         change = await _change(photo, body, by, services.stores.blocklist)
         if body.preserves:  # first, because the owner may react to the verdict at once
