@@ -69,6 +69,7 @@ FILES = [
 ]
 
 DECIDE = "/review/{gated}"
+REPORT = "/photos/{gated}/reports"
 RERUN = "/photos/{done}/reprocess"
 BLOCKED = b'{"label": "spam", "pictures": [{"hash": "9c3a5f1e07d2b648"}]}'
 
@@ -117,11 +118,18 @@ CASES = [
     Case(200, DECIDE, method="POST", body=b'{"verdict": "reject", "by": "ada"}'),
     Case(403, "/photos/{gated}/640"),
     Case(400, DECIDE, method="POST", body=b"{}"),
-    Case(413, DECIDE, method="POST", body=bytes(10_000)),
+    Case(413, DECIDE, method="POST", body=bytes(40_000)),
     Case(404, "/review/nothing", method="POST", body=b'{"verdict": "reject", "by": "ada"}'),
     Case(409, "/review/{shut}", method="POST", body=b'{"verdict": "approve", "by": "ada"}'),
     Case(412, DECIDE, {"If-Match": '"1"'}, "POST", b'{"verdict": "approve", "by": "ada"}'),
     Case(410, "/review/{deleted}", method="POST", body=b'{"verdict": "reject", "by": "ada"}'),
+    Case(200, REPORT, method="POST", body=b'{"reason": "My cat"}'),
+    Case(400, REPORT, method="POST", body=b'{"kind": "praise"}'),
+    Case(403, REPORT, FOREIGN, "POST"),
+    Case(404, "/photos/nothing/reports", method="POST", body=b"{}"),
+    Case(409, "/photos/{done}/reports", method="POST", body=b'{"kind": "appeal"}'),
+    Case(410, "/photos/{deleted}/reports", method="POST", body=b"{}"),
+    Case(413, REPORT, method="POST", body=bytes(40_000)),
     Case(200, "/known", method="POST", body=BLOCKED),
     Case(400, "/known", method="POST", body=b"{}"),
     Case(413, "/known", method="POST", body=b" " * 1_000_001),
@@ -362,6 +370,7 @@ async def _without_the_database(fleet: Fleet) -> None:
     cases += [Case(503, "/dead/discard", method="POST", body=b'{"fingerprint": "a"}')]
     body = b'{"verdict": "reject", "by": "ada"}'
     cases += [Case(503, "/review/a", method="POST", body=body)]
+    cases += [Case(503, "/photos/a/reports", method="POST", body=b"{}")]
     paths = ("/photos/a", "/known/a", "/known?label=a")
     cases += [Case(503, path, method="DELETE") for path in paths]
     cases += [Case(503, "/known", method="POST", body=BLOCKED)]

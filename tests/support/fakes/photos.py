@@ -124,12 +124,8 @@ class FakePhotos:
             return False
         if document["status"] not in change.allowed_photo_statuses:
             return False
-        for path, value in change.expects.items():
-            found = document
-            for name in path.split("."):
-                found = (found or {}).get(name)
-            if (list(found) if isinstance(found, tuple) else found) != value:
-                return False
+        if any(_read(document, path) != value for path, value in change.expects.items()):
+            return False
         sets = change.all_sets(None if change.of_file is None else Photo.model_validate(document))
         if change.stage is not None:
             parent, name = _walk(document, change.slots)
@@ -497,6 +493,13 @@ def _copy(value: Any) -> Any:
     if kind is dict:
         return {k: _copy(v) if type(v) in _CONTAINERS else v for k, v in value.items()}
     return kind(map(_copy, value)) if kind in _CONTAINERS else value
+
+
+def _read(document: Any, path: str) -> Any:
+    """Return the value at *path* as MongoDB compares it: a missing field equals None."""
+    for name in path.split("."):
+        document = (document or {}).get(name)
+    return list(document) if isinstance(document, tuple) else document
 
 
 def _walk(document: dict[str, Any], path: str) -> tuple[dict[str, Any], str]:
