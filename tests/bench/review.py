@@ -6,6 +6,7 @@ the libraries, so that other load on the machine affects them equally.
 """
 
 import asyncio
+import logging
 import sys
 import time
 from collections.abc import Sequence
@@ -15,6 +16,7 @@ from statistics import median
 from tempfile import TemporaryDirectory
 from typing import Final, NamedTuple
 
+import structlog
 from aiohttp.test_utils import TestClient, TestServer
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
@@ -63,6 +65,7 @@ async def compare(libraries: Sequence[Library], path: str) -> None:
 
 
 async def main(sizes: Sequence[int]) -> None:
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))
     binary = await find_mongod()
     assert binary
     async with AsyncExitStack() as stack:
