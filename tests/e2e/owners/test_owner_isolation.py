@@ -93,6 +93,7 @@ REFUSED = {
     *("POST /uploads", "POST /tokens", "POST /photos/{id}/reprocess"),
     *("GET /owners", "GET /owners/{owner}", "PUT /owners/{owner}", "DELETE /owners/{owner}"),
     *("GET /review", "POST /review/{id}", "GET /review/{id}/{rendition}", "GET /review/decisions"),
+    "POST /photos/{id}/reports",
     *("GET /known", "POST /known", "DELETE /known", "DELETE /known/{id}"),
     *("GET /hours", "GET /queues", "POST /queues/{stage}", "GET /metrics"),
     *("GET /jobs", "POST /jobs", "GET /jobs/{id}", "POST /jobs/{id}"),
