@@ -74,7 +74,7 @@ class ReviewBody(BaseModel, frozen=True, extra="forbid"):
         Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=MAX_BY)]
         | None
     ) = Field(None, description="Who decides; required unless the API knows the caller.")
-    reason: str | None = Field(None, max_length=MAX_REASON, description="For moderators only.")
+    reason: str | None = Field(None, max_length=MAX_REASON, description="End users never see it.")
     statement: str | None = Field(
         None,
         max_length=MAX_STATEMENT,
