@@ -39,7 +39,9 @@ async def test_photos_and_their_duplicates_are_found(fleet: Fleet, tmp_path: Pat
     api = await fleet.start_api()
     early = await fleet.upload(api, CAT)
     duplicates = await _json(fleet, api, f"/photos/{early}/duplicates")
-    assert duplicates == {"id": early, "exact": [], "near": None}, "not analysed yet"
+    assert duplicates == {"id": early, "exact": [], "exact_count": 0, "near": None}, (
+        "not analysed yet"
+    )
     await fleet.start("workers")
     again = await fleet.upload(api, CAT)
     small = await fleet.upload(api, _smaller(CAT, tmp_path))
