@@ -8,7 +8,7 @@ from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.messages import outcome_of_run, status_events
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.runs.replacing import for_candidate, in_run
+from photo_pipeline.domain.runs.replacing import for_candidate, with_candidate
 from photo_pipeline.storage.photos import Applied, Photos
 from photo_pipeline.worker.attempt import Attempt
 
@@ -60,4 +60,4 @@ class Recorder:
 
 def _seen_by(attempt: Attempt, photo: Photo) -> Photo:
     # The outcome event of an earlier run must not show the candidate of this one.
-    return in_run(photo) if photo.run == attempt.message.run else photo
+    return with_candidate(photo) if photo.run == attempt.message.run else photo

@@ -5,7 +5,7 @@ Every step can be repeated. The run ends last, so that no other run writes files
 
 from collections.abc import Awaitable, Callable
 
-from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.photo import Candidate, Photo, utc_now
 from photo_pipeline.domain.removal.takedowns import decision_time, takedowns_of
 from photo_pipeline.domain.runs import replacing
 from photo_pipeline.domain.status import PhotoStatus
@@ -34,34 +34,70 @@ async def end_replacement(
     has_archive: HasArchive,
 ) -> None:
     """Call this after the last stage, or once the candidate was given up."""
-    photo_id, run = attempt.message.photo_id, attempt.message.run
+    photo_id = attempt.message.photo_id
+    run = attempt.message.run
     # List before reading the photo, so that a late worker sees no files of a later run.
-    keys = [key for folder in photo_prefixes(photo_id) for key in await blobs.keys_under(folder)]
+    stored_keys = await _keys_without_sizes(photo_id, blobs)
     photo = await recorder.photos.get(photo_id)
+
+    # The swap is not applied if the photo has changed since it was read.
     while photo.run == run and photo.pending_candidate:
-        at = decision_time(photo)
-        new = replacing.after_swap(photo, at)
-        label = await label_to_hold(new, blocklist)
-        swap = replacing.candidate_swapped(
-            photo, new, label, has_archive=await has_archive(), at=at
-        )
-        try:
-            replacing.require_replaceable(photo)
-            photo = (await recorder.record(attempt, swap)).photo
-        except (PreservedError, QuotaExceededError) as error:  # this has changed since the request
-            failed = replacing.candidate_failed(stage_error(error), attempt.message.stage)
-            photo = (await recorder.record(attempt, failed)).photo
-    if photo.run == run and photo.status is PhotoStatus.PROCESSING and (file := photo.candidate):
-        keys = [key for key in keys if not is_size(key)]
-        if is_swapped := photo.original == file.original:
-            await remove_sizes(photo_id, blobs, None)  # also those that were made since the listing
-            await record_takedowns(takedowns_of(photo), blobs)
-            await blobs.write_all(edit_files(photo))
-            await store_vector(Results(photo, vector=file.vector), recorder.photos.vectors)
+        photo = await _swap(photo, attempt, recorder, blocklist, has_archive)
+
+    is_running = photo.run == run and photo.status is PhotoStatus.PROCESSING
+    if is_running and photo.candidate:
+        if photo.original == photo.candidate.original:
+            await _complete_swap(photo, photo.candidate, recorder, blobs)
+            error = None
+        else:
+            error = photo.candidate.earlier_error
         await remove_former_originals(photo, recorder.photos, blobs)
-        for key in sorted(set(keys) - needed_keys(photo)):
+        for key in sorted(stored_keys - needed_keys(photo)):
             await blobs.delete(key)
-        ended = replacing.replacement_ended(None if is_swapped else file.earlier_error, utc_now())
-        photo = (await recorder.record(attempt, ended)).photo
+        ended = replacing.replacement_ended(error, utc_now())
+        result = await recorder.record(attempt, ended)
+        photo = result.photo
+
     await remove_deleted(photo, recorder.photos, blobs)
     await recorder.publish_outcome(attempt, photo)
+
+
+async def _keys_without_sizes(photo_id: str, blobs: Blobs) -> set[str]:
+    """List the files of a photo. Its on-demand sizes stay valid if the candidate fails."""
+    keys = []
+    for folder in photo_prefixes(photo_id):
+        keys += await blobs.keys_under(folder)
+    return {key for key in keys if not is_size(key)}
+
+
+async def _swap(
+    photo: Photo,
+    attempt: Attempt,
+    recorder: Recorder,
+    blocklist: MongoBlocklist,
+    has_archive: HasArchive,
+) -> Photo:
+    """Try to swap the candidate in, or give it up. Return the photo as it is stored afterwards."""
+    at = decision_time(photo)
+    new = replacing.after_swap(photo, at)
+    label = await label_to_hold(new, blocklist)
+    archives = await has_archive()
+    swap = replacing.candidate_swapped(photo, new, label, has_archive=archives, at=at)
+    try:
+        replacing.require_replaceable(photo)
+        result = await recorder.record(attempt, swap)
+    except (PreservedError, QuotaExceededError) as error:  # this has changed since the request
+        failed = replacing.candidate_failed(stage_error(error), attempt.message.stage)
+        result = await recorder.record(attempt, failed)
+    return result.photo
+
+
+async def _complete_swap(
+    photo: Photo, candidate: Candidate, recorder: Recorder, blobs: Blobs
+) -> None:
+    """Update what is stored outside the status document: sizes, records and the vector."""
+    await remove_sizes(photo.id, blobs, None)
+    await record_takedowns(takedowns_of(photo), blobs)
+    await blobs.write_all(edit_files(photo))
+    results = Results(photo, vector=candidate.vector)
+    await store_vector(results, recorder.photos.vectors)

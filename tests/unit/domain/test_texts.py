@@ -8,7 +8,7 @@ import pytest
 from photo_pipeline.domain.changes import photo_edited
 from photo_pipeline.domain.photo import RESIZE, Candidate, StageSlot, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
-from photo_pipeline.domain.runs.replacing import in_run
+from photo_pipeline.domain.runs.replacing import with_candidate
 from photo_pipeline.domain.texts.capture_time import parse_capture_time, parse_device_time
 from photo_pipeline.domain.texts.fields import TextLayers
 from photo_pipeline.imaging.metadata.items import join_keywords
@@ -105,7 +105,7 @@ def test_file_name_is_the_last_source_of_the_date(name: str, taken_at: str | Non
 def test_replacement_has_the_date_of_its_own_name() -> None:
     photo = make_photo(filename="IMG-20240203-WA0001.jpg")
     candidate = Candidate(**vars(photo) | {"filename": "IMG_20190714_003000.jpg"})
-    assert in_run(photo, candidate).taken_at == LOCAL
+    assert with_candidate(photo, candidate).taken_at == LOCAL
 
 
 def test_each_layer_overrides_those_before_it() -> None:

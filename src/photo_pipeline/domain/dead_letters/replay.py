@@ -8,7 +8,7 @@ from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.dead_letters.case_file import CaseFile, CaseState
 from photo_pipeline.domain.messages import OutcomeEvent, WorkMessage
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.runs.replacing import in_run
+from photo_pipeline.domain.runs.replacing import with_candidate
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import TERMINAL, PhotoStatus, StageStatus
 from photo_pipeline.errors import (
@@ -81,7 +81,7 @@ def decide(
         raise DeadLetterObsoleteError("the photo was deleted")
     if isinstance(message, OutcomeEvent):
         return NotifyAgain(message)
-    return _decide_for_stage(message, in_run(photo), blocklist_label, at)
+    return _decide_for_stage(message, with_candidate(photo), blocklist_label, at)
 
 
 def is_of_stage(case: CaseFile) -> bool:

@@ -26,7 +26,7 @@ from photo_pipeline.domain.photo import (
     StageSlot,
     TimelineEntry,
     utc_now,
-)  # fmt: skip
+)
 from photo_pipeline.domain.runs.editing import with_new_picture
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.search.terms import SearchTerms
@@ -35,6 +35,7 @@ from photo_pipeline.domain.texts.fields import EMBEDDED, embedded_layer
 from photo_pipeline.errors import PhotoPipelineError, PreservedError
 
 _UNEDITED: Final = dict.fromkeys(("edit", "last_edit", "focal_point"))
+_FILE_FIELDS: Final = {*OriginalFile.model_fields, *changes.NO_TEXTS}
 _RESULT_FIELDS: Final = {"pipeline", "stages", "moderation", "found", "last_edit"}
 _PENDING: Final = {"replacement.status": ReplacementStatus.PENDING}
 
@@ -46,23 +47,33 @@ def refusal(error: PhotoPipelineError) -> Replacement:
 
 def replacement_requested(photo: Photo, new: Candidate) -> Change:
     """Start the run of the candidate *new*; raise PhotoDeletedError or NotFinishedError."""
-    at, bare = utc_now(), photo.model_copy(update={"stages": {}})
-    start = rerun(bare, preset=new.preset, pipeline=new.pipeline, from_stage=None, at=at)
-    sets = {name: start.sets[name] for name in ("position", "finished_at", "error")}
-    sets["candidate"] = new.model_copy(update={"earlier_error": photo.error}).model_dump()
-    sets["candidate"] |= {name: start.sets[name] for name in ("preset", "stages")}
-    sets["replacement"] = {"status": ReplacementStatus.PENDING, "at": at, "run": photo.run + 1}
+    at = utc_now()
+    without_results = photo.model_copy(update={"stages": {}})
+    start = rerun(without_results, preset=new.preset, pipeline=new.pipeline, from_stage=None, at=at)
+
+    # The candidate gets the preset and the stages of the new run. The photo keeps its own.
+    candidate = new.model_copy(update={"earlier_error": photo.error}).model_dump()
+    candidate["preset"] = start.sets["preset"]
+    candidate["stages"] = start.sets["stages"]
+    sets = {
+        "position": start.sets["position"],
+        "finished_at": None,
+        "error": None,
+        "candidate": candidate,
+        "replacement": {"status": ReplacementStatus.PENDING, "at": at, "run": photo.run + 1},
+    }
     return replace(start, sets=sets, expects={"revision": photo.revision}, purge=None)
 
 
-def in_run(photo: Photo, candidate: Candidate | None = None) -> Photo:
+def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
     """Return *photo* with the file and results of *candidate*, by default of the pending one."""
-    if (candidate := candidate or photo.pending_candidate) is None:
+    candidate = candidate or photo.pending_candidate
+    if candidate is None:
         return photo
     facts = candidate.stages.get(RESIZE, StageSlot()).facts
-    of_file = {EMBEDDED: embedded_layer(facts, candidate.embedded), "filename": candidate.filename}
-    layers = photo.layers.model_copy(update=of_file)
-    texts = layers.stored | layers.shown  # those that clients have sent stay
+    embedded = embedded_layer(facts, candidate.embedded)
+    layers = photo.layers.model_copy(update={EMBEDDED: embedded, "filename": candidate.filename})
+    texts = layers.stored | layers.shown
     return Photo(**vars(photo) | vars(candidate) | _UNEDITED | texts)
 
 
@@ -72,15 +83,23 @@ def for_candidate(change: Change) -> Change:
         return change
     sets = {f"candidate.{path}": value for path, value in change.sets.items()}
     sets["position"] = sets.pop("candidate.position")
-    counts = {f"candidate.{path}": count for path, count in change.increments.items()}
-    redirected = replace(change, slots="candidate.stages", sets=sets, increments=counts)
-    return replace(redirected, expects=_PENDING, of_file=None)
+    increments = {f"candidate.{path}": count for path, count in change.increments.items()}
+    return replace(
+        change,
+        slots="candidate.stages",
+        sets=sets,
+        increments=increments,
+        expects=_PENDING,
+        of_file=None,
+    )
 
 
 def file_fields(new: Photo, at: datetime) -> dict[str, Any]:
     """Return the stored fields that follow from the original of *new*, which it got *at*."""
-    dumped = new.model_dump(include={*OriginalFile.model_fields, *changes.NO_TEXTS})
-    return {**changes.NO_TEXTS, **_UNEDITED, **dumped, "replaced_at": at}
+    fields = {**changes.NO_TEXTS, **_UNEDITED}  # a dump omits some empty fields
+    fields |= new.model_dump(include=_FILE_FIELDS)
+    fields["replaced_at"] = at
+    return fields
 
 
 def file_since(photo: Photo) -> int:
@@ -89,7 +108,8 @@ def file_since(photo: Photo) -> int:
         return photo.file_since
     if photo.replaced_at is None:
         return 1
-    return sum(entry.at <= photo.replaced_at for entry in photo.timeline)  # by release 0.4.0
+    # Release 0.4.0 has replaced the file, and recorded only the time.
+    return sum(entry.at <= photo.replaced_at for entry in photo.timeline)
 
 
 def require_replaceable(photo: Photo) -> None:
@@ -99,7 +119,8 @@ def require_replaceable(photo: Photo) -> None:
 
 def after_swap(photo: Photo, at: datetime) -> Photo:
     """Return *photo* with its candidate swapped in, which voids its verdict as an edit does."""
-    return with_new_picture(in_run(photo), None, None, original_released=False, at=at)
+    new = with_candidate(photo)
+    return with_new_picture(new, edit=None, focal_point=None, original_released=False, at=at)
 
 
 def with_former_originals(
@@ -108,54 +129,79 @@ def with_former_originals(
     """Return the stored field that lists the former originals of *photo*, and also *files*."""
     formers = {each.original: each for each in photo.former_originals}
     for file in files:
-        formers.setdefault(
-            file.original, FormerOriginal(**vars(file), awaits_archive=awaits_archive)
-        )
+        former = FormerOriginal(**vars(file), awaits_archive=awaits_archive)
+        formers.setdefault(file.original, former)
     return {"former_originals": [each.model_dump() for each in formers.values()]}
 
 
 def candidate_swapped(
     photo: Photo, new: Photo, label: str | None, *, has_archive: bool = False, at: datetime
 ) -> Change:
-    """Turn *photo* into *new*, the result of ``after_swap``, which has the blocklist *label*.
+    """Turn *photo* into *new*, the result of ``after_swap``, which has the blocklist *label*."""
+    new = _with_verdict(photo, new, label, at)
+    awaits_archive = has_archive and _belongs_in_archive(photo)
 
-    The former original waits for the archive, unless moderation keeps it out of the archive.
-    """
-    known = label or blocklist_label_of(photo.moderation)  # a blocked photo stays held
-    verdict = awaiting(new.preset.gate, new.moderation, known=known, at=at)
-    verdict = after_detection(verdict, new.facts(DETECT), at, moves=new.moves, known=label)
-    found = SearchTerms.of(new.facts(DETECT)) if DETECT in new.pipeline else None
-    new = new.model_copy(update={"moderation": verdict, "found": found})
-    sets = file_fields(new, at) | new.model_dump(include=_RESULT_FIELDS)
-    sets |= {"preset": new.preset.document(), "replacement.status": ReplacementStatus.DONE}
-    has_failed = photo.candidate is not None and photo.candidate.earlier_error is not None
-    is_archived = has_archive and (has_failed or not photo.held)
-    sets |= with_former_originals(photo, photo, awaits_archive=is_archived)
-    sets["file_since"] = file_since(photo) if new.sha256 == photo.sha256 else photo.revision + 1
+    sets = file_fields(new, at)
+    sets |= new.model_dump(include=_RESULT_FIELDS)
+    sets |= with_former_originals(photo, photo, awaits_archive=awaits_archive)
+    sets["preset"] = new.preset.document()
+    sets["replacement.status"] = ReplacementStatus.DONE
+    if new.sha256 == photo.sha256:
+        sets["file_since"] = file_since(photo)
+    else:
+        sets["file_since"] = photo.revision + 1
     # Even if the old file was served, an approval that was meant for it must not release this one.
-    sets |= changes.swapped(photo) | changes.swapped(new)
+    sets |= changes.swapped(photo)
+    sets |= changes.swapped(new)
+
+    usage = {}
+    if photo.owner:
+        usage[photo.owner] = Usage(photos=0, bytes=new.bytes - photo.bytes)
     return Change(
         photo_status=PhotoStatus.PROCESSING,
         sets=sets,
         expects={"revision": photo.revision, **changes.same_preservation(photo)},
-        usage={photo.owner: Usage(0, new.bytes - photo.bytes)} if photo.owner else {},
+        usage=usage,
         purge=PurgeCause.TAKEDOWN,
         entry=TimelineEntry(at=at, type=EventType.PHOTO_EDITED),
     )
 
 
+def _with_verdict(photo: Photo, new: Photo, label: str | None, at: datetime) -> Photo:
+    """Return *new* with the verdict and the search terms that follow from its detection."""
+    facts = new.facts(DETECT)
+    holding_label = label or blocklist_label_of(photo.moderation)  # a blocked photo stays held
+    verdict = awaiting(new.preset.gate, new.moderation, known=holding_label, at=at)
+    verdict = after_detection(verdict, facts, at, moves=new.moves, known=label)
+    found = SearchTerms.of(facts) if DETECT in new.pipeline else None
+    return new.model_copy(update={"moderation": verdict, "found": found})
+
+
+def _belongs_in_archive(photo: Photo) -> bool:
+    """Return whether the archive gets the replaced original: not if moderation holds it."""
+    had_failed = photo.candidate is not None and photo.candidate.earlier_error is not None
+    return had_failed or not photo.held
+
+
 def candidate_failed(error: StageError, stage: str) -> Change:
     """Give the candidate up. This comes before its files are deleted, so that no swap follows."""
-    reason = PhotoError(**vars(error), stage=stage).model_dump()
-    sets = {"replacement.status": ReplacementStatus.FAILED, "replacement.error": reason}
-    entry = TimelineEntry(at=utc_now(), type=EventType.STAGE_FAILED, stage=stage, error=error)
-    return Change(photo_status=PhotoStatus.PROCESSING, sets=sets, expects=_PENDING, entry=entry)
+    reason = PhotoError(**vars(error), stage=stage)
+    return Change(
+        photo_status=PhotoStatus.PROCESSING,
+        sets={
+            "replacement.status": ReplacementStatus.FAILED,
+            "replacement.error": reason.model_dump(),
+        },
+        expects=_PENDING,
+        entry=TimelineEntry(at=utc_now(), type=EventType.STAGE_FAILED, stage=stage, error=error),
+    )
 
 
 def replacement_ended(error: PhotoError | None, at: datetime) -> Change:
     """End the run. With *error*, a photo that had failed before returns to that status."""
-    end = changes.photo_done(at=at)
-    if error:
+    if error is None:
+        end = changes.photo_done(at=at)
+    else:
         reason = StageError(**vars(error), retryable=False)
         end = changes.photo_failed(reason, error.stage or "", fingerprint=error.fingerprint, at=at)
     return replace(end, sets={**end.sets, "candidate": None})

@@ -28,7 +28,7 @@ from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, keep
 from photo_pipeline.domain.removal.trash import photo_restored, photo_trashed
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_new_picture
 from photo_pipeline.domain.runs.new_photo import new_photo
-from photo_pipeline.domain.runs.replacing import file_fields, in_run, with_former_originals
+from photo_pipeline.domain.runs.replacing import file_fields, with_candidate, with_former_originals
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import trace_of
@@ -152,7 +152,8 @@ def repeated_replacement(
     *formers* are the originals that it had between the backup and *file*.
     """
     stages = {name: slot.model_copy(update={"facts": {}}) for name, slot in photo.stages.items()}
-    new = in_run(photo, Candidate(**vars(photo) | vars(file) | {"stages": stages, "embedded": {}}))
+    unprocessed = {"stages": stages, "embedded": {}}
+    new = with_candidate(photo, Candidate(**vars(photo) | vars(file) | unprocessed))
     label = blocklist_label or blocklist_label_of(photo.moderation)  # a blocked photo stays held
     change = repeated_edit(new, record, label, at=at)
     sets = file_fields(new, record.at) | dict.fromkeys(("candidate", "replacement"))

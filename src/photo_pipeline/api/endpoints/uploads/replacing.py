@@ -53,7 +53,7 @@ async def replace_original(request: web.Request) -> web.Response:
     runs.start_processing(services, photo)
     unused = sorted({*form.used, *form.ignored, *(name for name in STRICT if getattr(form, name))})
     ignored = [runs.IgnoredField(field=name, reason="only the file is replaced") for name in unused]
-    return runs.accepted_response(request, replacing.in_run(photo), ignored)
+    return runs.accepted_response(request, replacing.with_candidate(photo), ignored)
 
 
 async def _receive(request: web.Request, photo_id: str, form: Form, sender: Sender) -> OriginalFile:
