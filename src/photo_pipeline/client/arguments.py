@@ -119,8 +119,11 @@ class Changes(TypedDict, total=False):
     caption: str | None
     keywords: Sequence[str] | None
     creator: str | None
+    credit: str | None
     copyright: str | None
+    usage_terms: str | None
     taken_at: datetime | str | None
+    folder: str | None
 
 
 class OwnerSettings(TypedDict, total=False):

@@ -57,6 +57,7 @@ from photo_pipeline.domain.status import (
 )
 from photo_pipeline.domain.texts.fields import (
     EDITABLE,
+    EDITABLE_DETAILS,
     EMBEDDED,
     SEPARATOR,
     TextLayers,
@@ -556,16 +557,27 @@ def photo_edited(
 ) -> Change:
     """Change texts or the metadata of *photo*, whatever its status is.
 
-    *edits* has new values for ``metadata`` and the EDITABLE fields. The next run embeds them.
+    *edits* has new values for ``metadata``, ``folder``, ``owner`` and the EDITABLE fields. The next
+    run embeds the texts.
     """
-    return _edited(photo, {**edits, **_edited_layers(photo, edits).stored}, by=by, at=at)
+    sets = _edited_fields(photo, edits) | _edited_layers(photo, edits).stored
+    return _edited(photo, sets, by=by, at=at)
 
 
 def has_edits(photo: Photo, edits: Mapping[str, Any]) -> bool:
     """Return whether *photo* already has these *edits*, so that applying them changes nothing."""
-    current = {name: getattr(photo, name) for name in edits}
-    same_values = json.dumps(current) == json.dumps(edits)  # as JSON, so that 1 differs from True
+    wanted = _edited_fields(photo, edits)
+    current = {name: getattr(photo, name) for name in wanted}
+    same_values = json.dumps(current) == json.dumps(wanted)  # as JSON, so that 1 differs from True
     return same_values and _edited_layers(photo, edits) == photo.layers
+
+
+def _edited_fields(photo: Photo, edits: Mapping[str, Any]) -> dict[str, Any]:
+    """Return *edits* as fields of the status document, which has some texts in ``details``."""
+    fields = {name: value for name, value in edits.items() if name not in EDITABLE_DETAILS}
+    if any(name in edits for name in EDITABLE_DETAILS):
+        fields["details"] = _edited_layers(photo, edits).shown["details"]
+    return fields
 
 
 def _edited_layers(photo: Photo, edits: Mapping[str, Any]) -> TextLayers:

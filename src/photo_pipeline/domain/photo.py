@@ -519,13 +519,17 @@ class Photo(OriginalFile):
         texts = {k: v for k, v in layers.given.items() if k not in (ALT_TEXT, TAKEN_AT)}
         if ALT_TEXT in self.texts:  # only after an edit, or stored stage hashes would change
             texts[ALT_TEXT] = self.texts[ALT_TEXT]
+        is_alt_text_of_file = self.alt_text == self.resizing.alt_text
+        if self.alt_text == layers.inherited.get(ALT_TEXT) and ALT_TEXT not in layers.given:
+            is_alt_text_of_file = True  # so that it does not override the text of the new file
         return Subject(
             focal_point=self.focal_point,
             faces=self.faces,
             edit=self.edit,
-            alt_text=None if self.alt_text == self.resizing.alt_text else self.alt_text,
+            alt_text=None if is_alt_text_of_file else self.alt_text,
             texts=texts,
             taken_at=layers.given.get(TAKEN_AT),
             sidecar=layers.sidecar,
+            inherited=layers.inherited,
             watermark_texts=tuple(self.watermarking.user_texts),
         )

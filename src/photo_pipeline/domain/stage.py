@@ -73,7 +73,8 @@ class Subject:
 
     The client sets ``focal_point``: x and y, as fractions of the displayed picture. ``faces`` were
     detected in an earlier run. ``alt_text``, ``taken_at`` and the other ``texts``, such as
-    ``copyright``, come from the client, and override the fields in ``sidecar``.
+    ``copyright``, come from the client, and override the fields in ``sidecar``. ``inherited`` has
+    the texts of replaced files, which apply where the current file has none.
     """
 
     focal_point: tuple[float, float] | None = None
@@ -84,6 +85,7 @@ class Subject:
     texts: Mapping[str, str] = field(default_factory=dict)
     taken_at: str | None = None
     sidecar: Mapping[str, str] = field(default_factory=dict)
+    inherited: Mapping[str, str] = field(default_factory=dict)
     attribution: Attribution = field(default_factory=Attribution)
     """Empty unless the stage ``needs_attribution``."""
     drawn_logo: DrawnLogo | None = None

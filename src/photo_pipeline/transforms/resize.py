@@ -263,9 +263,10 @@ class _Stills:
 def _labels(upload: Upload, wanted: MetadataParameters) -> dict[str, Any]:
     """Return the metadata fields that the status document repeats."""
     fields = upload.metadata.fields
+    default_data_mining = wanted.inherited.get(DATA_MINING, wanted.data_mining)
     labels = {
         ORIGIN: upload.origin and upload.origin.model_dump(),
-        DATA_MINING: fields.get("data_mining", wanted.data_mining),
+        DATA_MINING: fields.get("data_mining", default_data_mining),
         ALT_TEXT: fields.get("alt_text"),
         HEADLINE: fields.get("headline"),
         CAPTION: fields.get("caption"),

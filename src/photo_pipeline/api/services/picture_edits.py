@@ -15,6 +15,7 @@ from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.editing import moved_focal_point, run_edited, with_edit
 from photo_pipeline.domain.runs.reprocessing import rerun
+from photo_pipeline.errors import NotFinishedError
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.mongo.blocklist import label_to_hold
 
@@ -78,10 +79,14 @@ async def owner_change(owner: str | None, photo: Photo, services: Services) -> C
     """Return the change that starts a run for a new *owner*, or None if no watermark shows owners.
 
     Only stages whose inputs have changed do their work again. Raises NotFinishedError, because a
-    run in progress may already have drawn the former owner's name or logo.
+    run in progress may already have drawn the former owner's name or logo, and because a pending
+    replacement would give the new owner a file of the former owner.
     """
-    presets = photo.preset, (photo.pending_candidate or photo).preset
-    if owner == photo.owner or not any(map(services.plans.draws_attribution, presets)):
+    if owner == photo.owner:
+        return None
+    if photo.pending_candidate:
+        raise NotFinishedError(f"photo {photo.id} is being replaced; wait for its outcome")
+    if not services.plans.draws_attribution(photo.preset):
         return None
     return rerun(
         photo,

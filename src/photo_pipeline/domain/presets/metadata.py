@@ -146,6 +146,8 @@ class MetadataParameters(Parameters):
     """Internal: the upload's fields, which override the embedded metadata."""
     sidecar: Mapping[str, str] = Field(default_factory=dict, exclude_if=lambda value: not value)
     """Internal: the fields of the upload's sidecar, which ``texts`` override."""
+    inherited: Mapping[str, str] = Field(default_factory=dict, exclude_if=lambda value: not value)
+    """Internal: the texts of replaced files, which the embedded metadata override."""
 
     @field_validator("keep")
     @classmethod

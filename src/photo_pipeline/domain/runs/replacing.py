@@ -3,6 +3,8 @@
 The new file is a *candidate* until it has passed every stage. Its run records the results beside
 those of the photo, which is served as before. One update then swaps the candidate in, together with
 its verdict. So a run that fails or is cut off has nothing to undo.
+
+Many editors write no metadata. So the new file inherits the texts of the old file that it lacks.
 """
 
 from dataclasses import replace
@@ -72,7 +74,10 @@ def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
         return photo
     facts = candidate.stages.get(RESIZE, StageSlot()).facts
     embedded = embedded_layer(facts, candidate.embedded)
-    layers = photo.layers.model_copy(update={EMBEDDED: embedded, "filename": candidate.filename})
+    layers = photo.layers
+    if photo.embedded is not None:  # leave out the preset's default for data mining
+        layers = layers.model_copy(update={EMBEDDED: photo.embedded})
+    layers = layers.with_new_file(candidate.filename, embedded)
     texts = layers.stored | layers.shown
     return Photo(**vars(photo) | vars(candidate) | _UNEDITED | texts)
 

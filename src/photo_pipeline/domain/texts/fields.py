@@ -37,21 +37,25 @@ DIGITIZED_AT: Final = "digitized_at"
 SUBSECOND: Final = "subsecond"  # the decimals of the file's TAKEN_AT; they only order bursts
 SOURCE_TYPE: Final = "digital_source_type"
 TOLD_BY: Final = "told_by"  # whether the source type comes from XMP or Content Credentials
+AI_SYSTEM: Final = "ai_system"
+AI_SYSTEM_VERSION: Final = "ai_system_version"
+_TIME_IN_NAME: Final = "time_in_name"  # inherited from the name of a replaced file
 
 PLAIN: Final = (ALT_TEXT, TITLE, HEADLINE, CAPTION, CREATOR, "copyright", TAKEN_AT)
 """The texts that are copied unchanged to the status document."""
-EDITABLE: Final = (*PLAIN, KEYWORDS)
-SEARCHED_DETAILS: Final = (
-    *("location", "city", "state", "country", "event", "people"),
-    *("job_id", "identifier", "source", "credit"),
-)
+EDITABLE_DETAILS: Final = ("credit", "usage_terms")
+EDITABLE: Final = (*PLAIN, KEYWORDS, *EDITABLE_DETAILS)
+_PLACE: Final = ("location", "city", "state", "country")
+SEARCHED_DETAILS: Final = (*_PLACE, "event", "people", "job_id", "identifier", "source", "credit")
 DETAILS: Final = (*SEARCHED_DETAILS, "usage_terms", "web_statement", "licence", "licensor_url")
 _CAMERA: Final = {"make": "make", "model": "model", "lens": "lens_model"}
 STORED: Final = (
-    *(*EDITABLE, *DETAILS, *_CAMERA.values()),
-    *(DIGITIZED_AT, DATA_MINING, SOURCE_TYPE, "ai_system", TOLD_BY),
+    *(*PLAIN, KEYWORDS, *DETAILS, *_CAMERA.values()),
+    *(DIGITIZED_AT, DATA_MINING, "constraints", SOURCE_TYPE, AI_SYSTEM, AI_SYSTEM_VERSION, TOLD_BY),
 )
-"""The fields of a file that the status document is made from."""
+"""The fields of a file that the status document is made from, or that a replacement inherits."""
+_INHERITED: Final = frozenset(STORED).difference(_PLACE)
+"""A user may replace a file to hide where it was taken, so no place is inherited."""
 GROUPS: Final[Mapping[str, Group]] = {
     **FIELDS,
     **dict.fromkeys((TAKEN_AT, DIGITIZED_AT), Group.CAPTURE_TIME),
@@ -71,6 +75,8 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
     """The sources of a photo's texts. Later layers override earlier layers, field by field."""
 
     filename: str = Field(default="", exclude=True)  # the last resort for TAKEN_AT
+    # The metadata of the files that the current file has replaced.
+    inherited: Texts = Field(default_factory=dict, exclude_if=lambda texts: not texts)
     # The file's metadata. ``imaging/metadata/file_metadata.py`` ranks XMP, EXIF and IPTC.
     embedded: Texts = Field(default_factory=dict, exclude=True)
     sidecar: Texts = Field(default_factory=dict)  # from the sidecar file
@@ -81,8 +87,9 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
 
     @property
     def of_file(self) -> dict[str, str]:
-        """The texts of the file and its sidecar. A sidecar cannot remove an AI label."""
-        embedded, sidecar = self.embedded, self.sidecar
+        """The texts of the files and the sidecar. A sidecar cannot remove an AI label."""
+        embedded = _completed(self.embedded, self.inherited)
+        sidecar = self.sidecar
         texts = {**embedded, **sidecar}
         if TAKEN_AT in embedded and TAKEN_AT in sidecar:
             texts[TAKEN_AT] = refine(sidecar[TAKEN_AT], embedded[TAKEN_AT])
@@ -101,8 +108,10 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         """The texts that apply."""
         texts = self.of_file | self.given
         digitized_at = texts.pop(DIGITIZED_AT, "")
+        time_in_former_name = texts.pop(_TIME_IN_NAME, "")
         if TAKEN_AT not in texts:
-            texts[TAKEN_AT] = digitized_at or time_in_file_name(self.filename)
+            time_in_name = time_in_file_name(self.filename) or time_in_former_name
+            texts[TAKEN_AT] = digitized_at or time_in_name
         return {name: text for name, text in texts.items() if text}
 
     @property
@@ -112,7 +121,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         camera = {name: texts.get(field) for name, field in _CAMERA.items()}
         origin = make_origin(
             texts.get(SOURCE_TYPE),
-            texts.get("ai_system"),
+            texts.get(AI_SYSTEM),
             told_by="credentials" if texts.get(TOLD_BY) == "credentials" else "xmp",
         )
         return {
@@ -138,12 +147,21 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
     @property
     def stored(self) -> dict[str, Any]:
         """The fields of the status document that hold these layers."""
-        is_empty = not (self.sidecar or self.upload or self.edits)
+        is_empty = not (self.inherited or self.sidecar or self.upload or self.edits)
         return {"text_layers": None if is_empty else self.model_dump(), "texts": self.legacy_texts}
 
     def adding(self, *, upload: Texts | None = None, edits: Texts | None = None) -> "TextLayers":
         upload, edits = {**self.upload, **(upload or {})}, {**self.edits, **(edits or {})}
         return self.model_copy(update={"upload": upload, "edits": edits})
+
+    def with_new_file(self, filename: str, embedded: Texts) -> "TextLayers":
+        """Return these layers for a replacement, which inherits the texts of the current file."""
+        own = {name: text for name, text in self.embedded.items() if name in _INHERITED}
+        if time_in_name := time_in_file_name(self.filename):
+            own[_TIME_IN_NAME] = time_in_name
+        inherited = _completed(own, self.inherited)
+        update = {"filename": filename, "inherited": inherited, EMBEDDED: embedded}
+        return self.model_copy(update=update)
 
     def unexplained(self, texts: Texts, alt_text: str | None) -> Texts:
         """Return the values of the fields ``texts`` and ``alt_text`` that these layers lack.
@@ -153,7 +171,10 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         """
         expected = self.legacy_texts
         extra = {name: text for name, text in texts.items() if text != expected.get(name)}
-        if alt_text is not None and alt_text != extra.get(ALT_TEXT, self.resolved.get(ALT_TEXT)):
+        # During a run, the field still has the inherited text after the new file was read.
+        if alt_text is None or alt_text == self.inherited.get(ALT_TEXT):
+            return extra
+        if alt_text != extra.get(ALT_TEXT, self.resolved.get(ALT_TEXT)):
             extra[ALT_TEXT] = alt_text
         return extra
 
@@ -189,6 +210,19 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         return self.model_copy(update=update)
 
 
+def _completed(texts: Texts, former: Texts) -> dict[str, str]:
+    """Return the *texts* of a file, and those of the *former* file that it does not contradict."""
+    outdated: set[str] = set()
+    if any(name in texts for name in _CAMERA.values()):
+        outdated.update(_CAMERA.values())  # do not mix two cameras
+    if AI_SYSTEM in texts:
+        outdated.add(AI_SYSTEM_VERSION)
+    if SOURCE_TYPE in texts and texts[SOURCE_TYPE] not in AI_SOURCE_TYPES:
+        outdated.update((AI_SYSTEM, AI_SYSTEM_VERSION))  # a system alone would be an AI label
+    kept = {name: text for name, text in former.items() if name not in outdated}
+    return {**kept, **texts}
+
+
 def with_texts(metadata: MetadataParameters, subject: Subject) -> MetadataParameters:
     """Return *metadata* with the texts of *subject* that renditions keep."""
     groups = with_implied(metadata.keep)
@@ -200,6 +234,7 @@ def with_texts(metadata: MetadataParameters, subject: Subject) -> MetadataParame
         "alt_text": subject.alt_text if Group.ALT_TEXT in groups else None,
         "texts": {name: text for name, text in given.items() if name in kept},
         "sidecar": {name: text for name, text in subject.sidecar.items() if name in kept},
+        "inherited": {name: text for name, text in subject.inherited.items() if name in kept},
     }
     return metadata.model_copy(update={name: value for name, value in overrides.items() if value})
 
@@ -216,7 +251,7 @@ def embedded_layer(facts: Mapping[str, Any], stored: Texts | None) -> dict[str, 
             **{name: facts.get(name) for name in (ALT_TEXT, HEADLINE, CAPTION)},
             KEYWORDS: SEPARATOR.join(facts.get(KEYWORDS, ())),
             SOURCE_TYPE: origin.get("source_type"),
-            "ai_system": origin.get("ai_system"),
+            AI_SYSTEM: origin.get(AI_SYSTEM),
             TOLD_BY: origin.get(TOLD_BY),
         }
     return {name: text for name, text in {**default, **texts}.items() if text}

@@ -28,7 +28,12 @@ class Upload:
 
     def fields_to_write(self, wanted: MetadataParameters) -> dict[str, str]:
         given = {**wanted.texts, **({"alt_text": wanted.alt_text} if wanted.alt_text else {})}
-        layers = TextLayers(embedded=self.metadata.texts, sidecar=wanted.sidecar, upload=given)
+        layers = TextLayers(
+            inherited=wanted.inherited,
+            embedded=self.metadata.texts,
+            sidecar=wanted.sidecar,
+            upload=given,
+        )
         texts, groups = layers.resolved, with_implied(wanted.keep)
         texts["captured_at"], texts["captured_offset"] = as_exif(texts.get(TAKEN_AT, ""))
         fields = {

@@ -1,4 +1,4 @@
-"""Change the texts and the metadata of a photo, or edit its picture."""
+"""Change the texts, the folder and the metadata of a photo, or edit its picture."""
 
 import json
 from collections.abc import Mapping
@@ -28,7 +28,8 @@ from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
-from photo_pipeline.domain.texts.fields import PLAIN
+from photo_pipeline.domain.texts.fields import EDITABLE_DETAILS, PLAIN
+from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.imaging.metadata.items import unique_keywords
 from photo_pipeline.storage.sizes import remove_sizes
@@ -36,7 +37,8 @@ from photo_pipeline.storage.sizes import remove_sizes
 log = structlog.get_logger()
 
 _METADATA_BYTES: Final = 6 * fields.FIELD_BYTES  # a JSON escape turns one byte into at most 6
-_TEXT_CHARACTERS: Final = 6 * MAX_FIELD + MAX_KEYWORDS_LENGTH  # six texts and the keywords
+_TEXTS: Final = (*PLAIN, *EDITABLE_DETAILS)
+_TEXT_CHARACTERS: Final = len(_TEXTS) * MAX_FIELD + MAX_KEYWORDS_LENGTH + MAX_FOLDER_LENGTH
 _TEXT_BYTES: Final = 12 * _TEXT_CHARACTERS  # an escaped character takes at most 12 bytes
 EDITS_BYTES: Final = BODY_BYTES + _METADATA_BYTES + _TEXT_BYTES
 
@@ -58,9 +60,18 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
         None, description=f"At most {MAX_KEYWORDS}, with {MAX_KEYWORDS_LENGTH} characters together."
     )
     creator: _Text | None = Field(None, description="The photographer.")
+    credit: _Text | None = Field(None, description="The credit line, shown in `details`.")
     copyright: _Text | None = Field(None, description="The copyright notice.")
+    usage_terms: _Text | None = Field(
+        None, description="How the photo may be used, shown in `details`."
+    )
     taken_at: _Text | None = Field(
         None, description="Local time, such as `2019-07-14` or `2019-07-14T00:30:00+13:00`."
+    )
+    folder: str | None = Field(
+        None,
+        description="Moves the photo to this folder, such as `Iceland/day 1`. At most "
+        f"{MAX_FOLDER_LENGTH} characters.",
     )
     metadata: dict[str, Any] | None = Field(
         None,
@@ -71,7 +82,8 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
         None,
         description="Transfers the photo to this owner, if the owner's quota allows it. "
         "Needs `operate`. If the watermark has placeholders or the owner's logo, this starts "
-        "another run, so the photo must be `done` or `failed`.",
+        "another run, so the photo must be `done` or `failed`. A transfer is also refused while a "
+        "replacement is pending.",
     )
 
     def merged_into(self, photo: Photo) -> Self:
@@ -94,10 +106,12 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
         fields.check_metadata(metadata)
         if len(json.dumps(metadata, ensure_ascii=False).encode()) > fields.FIELD_BYTES:
             raise errors.FieldTooLargeError(f"metadata is longer than {fields.FIELD_BYTES} bytes")
+        texts = {name: fields.parse_text(name, getattr(self, name) or "") for name in _TEXTS}
         values = {
-            **{name: fields.parse_text(name, getattr(self, name) or "") or None for name in PLAIN},
+            **{name: text or None for name, text in texts.items()},
             "alt_text": fields.parse_alt_text(self.alt_text or ""),
             "keywords": words or None,
+            "folder": fields.parse_folder(self.folder or ""),
             "metadata": metadata,
             "owner": self.owner,
         }
@@ -174,9 +188,9 @@ _MERGING: Final = json_body(
 _BOTH_TYPES: Final = _REPLACING["content"] | {MERGE_PATCH: _MERGING["content"][JSON]}
 
 API_DOCS[edit_photo] = EndpointDoc(
-    "Change texts and metadata of a photo that is not deleted, without reprocessing it. Edits "
-    "override the embedded metadata, in later runs too. Renditions that contain these texts keep "
-    "the old ones until the next run.\n\n"
+    "Change texts, folder and metadata of a photo that is not deleted, without reprocessing it. "
+    "Edits override the embedded metadata, also in later runs and after a replacement. Renditions "
+    "that contain these texts keep the old ones until the next run.\n\n"
     f"`metadata` replaces the whole stored object. With `Content-Type: {MERGE_PATCH}` it is merged "
     "instead (RFC 7396): other keys stay, and `null` removes a key.\n\n"
     f"{picture_edits.PICTURE_EDITS_MEAN}\n\n"
