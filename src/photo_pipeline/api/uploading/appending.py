@@ -41,29 +41,33 @@ class Appender:
 
     def __init__(self, request: web.Request, upload: records.ResumableUpload) -> None:
         self.upload = upload
-        self._request, self._services = request, request.app[SERVICES]
-        self._blobs, self._records = self._services.blobs, self._services.stores.resumable_uploads
-        self._missing, self._last_byte = upload.length - upload.offset, b""
+        self._request = request
+        self._services = request.app[SERVICES]
+        self._blobs = self._services.blobs
+        self._records = self._services.stores.resumable_uploads
+        self._missing_bytes = upload.length - upload.offset
+        self._last_byte = b""
 
     async def settle(self) -> PhotoStatus | None:
         """Return the status of the upload's photo. If there is a photo, finish the upload."""
-        upload = self.upload  # the caller's own, even if its photo has another owner by now
-        found = (await self._services.all_stores.photos.runs([upload.id])).get(upload.id)
-        if upload.finished and not found:  # an older backup was restored
-            raise errors.UnknownUploadAddressError("the photo of this upload is lost")
-        if found and not upload.finished:
+        # Search all photos: the upload is the caller's own, but its photo may have a new owner.
+        runs = await self._services.all_stores.photos.runs([self.upload.id])
+        if self.upload.id not in runs:
+            if self.upload.finished:  # an older backup was restored
+                raise errors.UnknownUploadAddressError("the photo of this upload is lost")
+            return None
+        if not self.upload.finished:
             with suppress(errors.RetryableError):  # a later request or the expiry repeats this
-                await asyncio.gather(*map(self._blobs.delete, upload.parts))
-                await self._records.release(upload.id, upload.owner)
-                until = utc_now() + records.UPLOAD_LIFETIME
-                await self._change(**records.CLEARED, parts={}, finished=True, expires_at=until)
-        self.upload = self.upload.model_copy(update={"finished": bool(found)})
-        return found[1] if found else None
+                await self._finish()
+            self.upload = self.upload.model_copy(update={"finished": True})
+        _, status = runs[self.upload.id]
+        return status
 
     async def append(self, sender: Sender) -> None:
         """Append the body; raise WrongOffsetError if another request takes over."""
-        limiter, size = self._request.app[UPLOAD_LIMITER], self._request.content_length or 0
-        self._check_room(size)
+        limiter = self._request.app[UPLOAD_LIMITER]
+        size = self._request.content_length or 0
+        self._raise_if_too_long(size)
         async with limiter.admit(self._request.content, size, sender=sender.client) as body:
             await self._change(writer=uuid4().hex)
             try:
@@ -79,6 +83,13 @@ class Appender:
             finally:
                 with suppress(errors.RetryableError):
                     await self._change(writer=None)
+
+    async def _finish(self) -> None:
+        """Delete the parts and the fields. The record stays, so that a client finds its photo."""
+        await asyncio.gather(*map(self._blobs.delete, self.upload.parts))
+        await self._records.release(self.upload.id, self.upload.owner)
+        expires_at = utc_now() + records.UPLOAD_LIFETIME
+        await self._change(**records.CLEARED, parts={}, finished=True, expires_at=expires_at)
 
     async def _give_up(self, error: errors.PhotoPipelineError) -> None:
         """Start again if a part is lost, and discard an upload that can never be accepted."""
@@ -96,61 +107,89 @@ class Appender:
             raise errors.WrongOffsetError("another request has continued or ended the upload")
         self.upload = self.upload.model_copy(update=values)
 
-    def _check_room(self, size: int) -> None:
-        if size > self._missing:
+    def _raise_if_too_long(self, size: int) -> None:
+        if size > self._missing_bytes:
             raise errors.BodyTooLargeError("the body goes past Upload-Length")
 
     async def _read(self, body: Body) -> bytes:
         """Return the next bytes, except the file's last byte; b"" at the end or after a cut."""
-        request, chunk = self._request, b""
-        if request.transport is not None and self._missing:
-            try:
-                async with asyncio.timeout(STALL_S):
-                    with suppress(OSError), body_errors():
-                        chunk = body.read_nowait() or await body.readany()
-            except (TimeoutError, errors.StalledUploadError):  # clients would give up after 408
-                raise errors.WrongOffsetError("the request has stalled; resume it") from None
-        if not chunk and request.body_exists and self._missing:
+        if not self._missing_bytes:
+            return b""
+        chunk = b""
+        if self._request.transport is not None:
+            chunk = await _receive(body)
+        if not chunk and self._request.body_exists:
             # After a disconnect, aiohttp's public methods raise although bytes are buffered.
-            chunk = request.content._read_nowait(-1)  # noqa: SLF001
-        self._check_room(len(chunk))
-        self._missing -= len(chunk)
-        if chunk and not self._missing:
-            chunk, self._last_byte = chunk[:-1], chunk[-1:]
-        return chunk
+            chunk = self._request.content._read_nowait(-1)  # noqa: SLF001
+        self._raise_if_too_long(len(chunk))
+        self._missing_bytes -= len(chunk)
+        if self._missing_bytes:
+            return chunk
+        self._last_byte = chunk[-1:]
+        return chunk[:-1]
 
     async def _store_part(self, chunk: bytes, body: Body) -> None:
         """Store a part that begins with *chunk*, and add it to the upload."""
-        parts, merged, size, head = dict(self.upload.parts), "", 0, b""
-        if parts and [*parts.values()][-1] < MIN_PART_BYTES:
-            merged, _ = parts.popitem()
-            chunk = await self._blobs.read(merged) + chunk
-        deadline = asyncio.get_running_loop().time() + MAX_PART_S
-        async with self._blobs.upload() as file:
-            with suppress(TimeoutError):
-                while chunk:
-                    if not parts and size < HEAD_BYTES and len(head := head + chunk) >= HEAD_BYTES:
-                        sniff(head, self._services.refused_formats)
-                    await file.write(chunk)
-                    size += len(chunk)
-                    async with asyncio.timeout_at(deadline):
-                        chunk = await self._read(body) if size < MAX_PART_BYTES else b""
-            await file.commit(key := f"{UPLOAD_PARTS}{self.upload.id}-{uuid4().hex}")
+        parts = dict(self.upload.parts)
+        last_key = next(reversed(parts), None)
+        merged_key = None
+        if last_key and parts[last_key] < MIN_PART_BYTES:
+            merged_key = last_key
+            del parts[merged_key]
+            chunk = await self._blobs.read(merged_key) + chunk
+        key = f"{UPLOAD_PARTS}{self.upload.id}-{uuid4().hex}"
+        parts[key] = await self._write_part(key, chunk, body, is_first=not parts)
         try:
-            await self._change(parts={**parts, key: size})
+            await self._change(parts=parts)
         except errors.WrongOffsetError:
             await self._blobs.delete(key)
             raise
-        if merged:
-            await self._blobs.delete(merged)
+        if merged_key:
+            await self._blobs.delete(merged_key)
+
+    async def _write_part(self, key: str, chunk: bytes, body: Body, *, is_first: bool) -> int:
+        """Write *chunk* and more of *body* to the blob *key*, and return the blob's size."""
+        deadline = asyncio.get_running_loop().time() + MAX_PART_S
+        size = 0
+        head = b""
+        async with self._blobs.upload() as file:
+            while chunk:
+                if is_first and len(head) < HEAD_BYTES:
+                    head += chunk
+                    if len(head) >= HEAD_BYTES:  # refuse other files before the rest is sent
+                        sniff(head, self._services.refused_formats)
+                await file.write(chunk)
+                size += len(chunk)
+                if size >= MAX_PART_BYTES:
+                    break
+                try:
+                    async with asyncio.timeout_at(deadline):
+                        chunk = await self._read(body)
+                except TimeoutError:
+                    break
+            await file.commit(key)
+        return size
 
     async def _accept(self, sender: Sender) -> None:
         # Check daily limits first, or each refused request of one byte would copy the whole file.
-        await check_limits(sender, DailyRun(self._services, sender.owner), owner=None, size=0)
+        run = DailyRun(self._services, sender.owner)
+        await check_limits(sender, run, owner=None, size=0)
         async with self._blobs.upload() as file:
             for key in self.upload.parts:
                 async with aclosing(self._blobs.stream(key)) as chunks:
                     async for chunk in chunks:
                         await file.write(chunk)
             await file.write(self._last_byte)
-            await accept_assembled(self._request, self.upload.id, Form(**self.upload.form), file)
+            form = Form(**self.upload.form)
+            await accept_assembled(self._request, self.upload.id, form, file)
+
+
+async def _receive(body: Body) -> bytes:
+    """Wait for the next bytes of *body*. Return b"" at its end, or if the connection is cut."""
+    try:
+        async with asyncio.timeout(STALL_S):
+            with suppress(OSError), body_errors():
+                return body.read_nowait() or await body.readany()
+    except (TimeoutError, errors.StalledUploadError):
+        raise errors.WrongOffsetError("the request has stalled; resume it") from None
+    return b""

@@ -21,7 +21,7 @@ from photo_pipeline.api.uploading.acceptance import check_limits, counting_refus
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.appending import Appender
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
-from photo_pipeline.api.uploading.form import check_size, read_tus_metadata
+from photo_pipeline.api.uploading.form import Form, check_size, read_tus_metadata
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.owners import daily_counter
 from photo_pipeline.domain.photo import new_photo_id
@@ -34,99 +34,159 @@ VERSION: Final = "1.0.0"
 EXTENSIONS: Final = "creation,creation-with-upload,expiration,termination"
 CONTENT_TYPE: Final = "application/offset+octet-stream"
 MAX_ECHO_LENGTH: Final = 2048  # nginx refuses a response with more than 4 kB of headers
-MIN_POLLS, MAX_POLLS, POLL_INTERVAL_S = 3, 30, 0.15
+MIN_POLLS: Final = 3
+MAX_POLLS: Final = 30
+POLL_INTERVAL_S: Final = 0.15
 
 
 @Endpoint("OPTIONS /tus/", PUBLIC, PHOTOS)
 async def describe_tus(request: web.Request) -> web.Response:
     """Describe resumable uploads."""
-    limit = str(request.app[SERVICES].settings.http.max_upload_bytes)
-    return web.Response(status=204, headers={"Tus-Extension": EXTENSIONS, "Tus-Max-Size": limit})
+    max_bytes = request.app[SERVICES].settings.http.max_upload_bytes
+    headers = {"Tus-Extension": EXTENSIONS, "Tus-Max-Size": str(max_bytes)}
+    return web.Response(status=204, headers=headers)
 
 
 @Endpoint("POST /tus/", for_owners(UPLOAD), PHOTOS)
 async def create_resumable_upload(request: web.Request) -> web.Response:
     """Begin a resumable upload."""
-    blobs, stores = request.app[SERVICES].blobs, request.app[SERVICES].stores
+    services = request.app[SERVICES]
     with counting_refusals(request):
-        upload, ignored = await _new_upload(request)
-        await stores.resumable_uploads.add(upload)
+        _require_version(request)
+        length = _read_length(request)
+        form = await read_tus_metadata(request.headers.get("Upload-Metadata", ""))
+        upload = await _new_upload(request, length, form)
+        await services.stores.resumable_uploads.add(upload)
         try:
-            if upload.owner:
-                await stores.owners.hold(upload.owner, upload.id, upload.length, upload.expires_at)
-                if await stores.owners.revoked_since(upload.owner, received_at(request)):
-                    raise errors.OwnerErasedError  # the erasure may have missed the new record
+            await _hold_quota(request, upload)
             if request.body_exists:
-                upload = await _append(request, Appender(request, upload), 0)
+                appender = Appender(request, upload)
+                await _append(request, appender, offset=0)
+                upload = appender.upload
             if request.transport is None:
                 raise ConnectionResetError
         except (errors.PhotoPipelineError, ConnectionError):  # the client never learns the URL
-            await stores.resumable_uploads.discard(upload.id, blobs)
+            await services.stores.resumable_uploads.discard(upload.id, services.blobs)
             raise
-    url = request.app[PUBLIC_URL].http(f"/tus/{upload.id}")
-    return _progress(upload, 201, {hdrs.LOCATION: url, "Ignored-Parameters": ", ".join(ignored)})
+    headers = _progress_headers(upload)
+    headers[hdrs.LOCATION] = request.app[PUBLIC_URL].http(f"/tus/{upload.id}")
+    if form.ignored:
+        headers["Ignored-Parameters"] = _ignored_names(form)
+    return web.Response(status=201, headers=headers)
 
 
-async def _new_upload(request: web.Request) -> tuple[ResumableUpload, list[str]]:
-    """Return the upload that *request* describes and its ignored fields, or refuse it."""
-    services, caller, holder = request.app[SERVICES], caller_of(request), _holder(request)
-    length, metadata = _number(request, "Upload-Length"), request.headers.get("Upload-Metadata", "")
+def _read_length(request: web.Request) -> int:
+    """Return the size of the file that *request* announces, or refuse the request."""
+    length = _read_number(request, "Upload-Length")
     if "Upload-Concat" in request.headers:  # the first piece would become a truncated photo
         raise errors.InvalidRequestError("send a photo in one piece: switch off parallel uploads")
     if not length:
         raise errors.EmptyFileError
-    check_size(length, services.settings.http.max_upload_bytes)
-    form, sender = await read_tus_metadata(metadata), Sender.of_caller(caller)
+    check_size(length, request.app[SERVICES].settings.http.max_upload_bytes)
+    return length
+
+
+async def _new_upload(request: web.Request, length: int, form: Form) -> ResumableUpload:
+    """Return the record of a new upload, unless its fields or the caller's limits refuse it."""
+    services = request.app[SERVICES]
+    caller = caller_of(request)
+    sender = Sender.of_caller(caller)
     if caller.end_user:
         apply_fixed_fields(form, caller.end_user)
     form.preset = sender.preset(services.plans, form.preset).name
-    await check_limits(sender, run := DailyRun(services, sender.owner), form.owner, length)
+    run = DailyRun(services, sender.owner)
+    await check_limits(sender, run, form.owner, length)
     await request.app[UPLOAD_LIMITER].check_space(length)
-    # Daily limits count photos, but must also limit the uploads that never become photos.
-    limits = (sender.limits.max_per_day, await run.limit(), MAX_UNFINISHED if run.owner else None)
-    limit = min(filter(None, limits), default=None)
-    if limit and await services.stores.resumable_uploads.unfinished(holder) >= limit:
-        raise errors.DailyLimitError(f"{limit} uploads are unfinished; finish or terminate one")
+    await _limit_unfinished(request, sender, run)
+    metadata = request.headers.get("Upload-Metadata", "")
+    can_echo = metadata.isascii() and len(metadata) <= MAX_ECHO_LENGTH
     return ResumableUpload(
         id=new_photo_id(),
-        holder=holder,
+        holder=_holder(request),
         owner=form.owner,
         length=length,
         form=asdict(form) | {"received": [], "used": [], "ignored": {}},
-        metadata_header=metadata if metadata.isascii() and len(metadata) <= MAX_ECHO_LENGTH else "",
-    ), sorted({name.partition(".")[0] for name in form.ignored})
+        metadata_header=metadata if can_echo else "",
+    )
+
+
+async def _limit_unfinished(request: web.Request, sender: Sender, run: DailyRun) -> None:
+    """Apply the daily limits, which count photos, to the uploads that may never become photos."""
+    limits = [sender.limits.max_per_day, await run.limit()]
+    if sender.owner:
+        limits.append(MAX_UNFINISHED)
+    limit = min(filter(None, limits), default=None)
+    if limit is None:
+        return
+    uploads = request.app[SERVICES].stores.resumable_uploads
+    if await uploads.unfinished(_holder(request)) >= limit:
+        raise errors.DailyLimitError(f"{limit} uploads are unfinished; finish or terminate one")
+
+
+async def _hold_quota(request: web.Request, upload: ResumableUpload) -> None:
+    if not upload.owner:
+        return
+    owners = request.app[SERVICES].stores.owners
+    await owners.hold(upload.owner, upload.id, upload.length, upload.expires_at)
+    if await owners.revoked_since(upload.owner, received_at(request)):
+        raise errors.OwnerErasedError  # the erasure may have missed the new record
+
+
+def _ignored_names(form: Form) -> str:
+    names = {name.partition(".")[0] for name in form.ignored}
+    return ", ".join(sorted(names))
 
 
 @Endpoint("HEAD /tus/{id}", for_owners(UPLOAD), PHOTOS)
 async def get_upload_offset(request: web.Request) -> web.Response:
     """Read the offset of a resumable upload."""
-    # A request that was cut off may still be storing its bytes, or be about to begin. Wait for it,
-    # or the client would resume at an outdated offset, and send its next chunk in vain.
-    found, polls = await _find(request), 0
-    while not found.upload.finished and polls < (MAX_POLLS if found.upload.writer else MIN_POLLS):
-        await asyncio.sleep(POLL_INTERVAL_S)
-        found, polls = await _find(request), polls + 1
-    if await found.settle() is PhotoStatus.DELETED:  # let the client send the same file anew
+    appender = Appender(request, await _wait_for_writer(request))
+    status = await appender.settle()
+    upload = appender.upload
+    if status is PhotoStatus.DELETED:  # let the client send the same file anew
         gone = problem_of(request, errors.PhotoDeletedError())
-        gone.headers["Photo-Id"] = found.upload.id
+        gone.headers["Photo-Id"] = upload.id
         return gone
-    length, metadata = str(found.upload.length), found.upload.metadata_header
-    return _progress(found.upload, 200, {"Upload-Length": length, "Upload-Metadata": metadata})
+    headers = _progress_headers(upload)
+    headers["Upload-Length"] = str(upload.length)
+    if upload.metadata_header:
+        headers["Upload-Metadata"] = upload.metadata_header
+    return web.Response(headers=headers)
+
+
+async def _wait_for_writer(request: web.Request) -> ResumableUpload:
+    """Return the upload once a request that was cut off has had time to store its bytes.
+
+    That request may not even have begun. Without the wait, the client would resume at an outdated
+    offset, and send its next chunk in vain.
+    """
+    upload = await _find(request)
+    for polls in range(MAX_POLLS):
+        if upload.finished:
+            break
+        if polls >= MIN_POLLS and not upload.writer:
+            break
+        await asyncio.sleep(POLL_INTERVAL_S)
+        upload = await _find(request)
+    return upload
 
 
 @Endpoint("PATCH /tus/{id}", for_owners(UPLOAD), PHOTOS)
 async def continue_upload(request: web.Request) -> web.Response:
     """Continue a resumable upload."""
     with counting_refusals(request):
-        found = await _find(request)
-        return _progress(await _append(request, found, _number(request, "Upload-Offset")), 204, {})
+        appender = Appender(request, await _find(request))
+        offset = _read_number(request, "Upload-Offset")
+        await _append(request, appender, offset)
+    return web.Response(status=204, headers=_progress_headers(appender.upload))
 
 
 @Endpoint("DELETE /tus/{id}", for_owners(UPLOAD), PHOTOS)
 async def terminate_upload(request: web.Request) -> web.Response:
     """Terminate a resumable upload."""
-    services, found = request.app[SERVICES], await _find(request)
-    await services.stores.resumable_uploads.discard(found.upload.id, services.blobs)
+    services = request.app[SERVICES]
+    upload = await _find(request)
+    await services.stores.resumable_uploads.discard(upload.id, services.blobs)
     return web.Response(status=204)
 
 
@@ -148,22 +208,27 @@ async def set_tus_headers(request: web.Request, response: web.StreamResponse) ->
         response.force_close()  # this alone is too late for the header
 
 
-def _holder(request: web.Request) -> str:
-    """Check the protocol's version. Return the caller's name, which survives a new key or token."""
+def _require_version(request: web.Request) -> None:
     if request.headers.get("Tus-Resumable") != VERSION:
         raise errors.PreconditionFailedError(f"send Tus-Resumable: {VERSION}, as tus clients do")
+
+
+def _holder(request: web.Request) -> str:
+    """Return the caller's name, which survives a new key or token."""
     sender = Sender.of_caller(caller_of(request))
     return daily_counter(sender.owner) if sender.owner else sender.name
 
 
-async def _find(request: web.Request) -> Appender:
+async def _find(request: web.Request) -> ResumableUpload:
+    """Return the upload that the path names, if it is the caller's own."""
+    _require_version(request)
     uploads = request.app[SERVICES].stores.resumable_uploads
     if upload := await uploads.find(request.match_info["id"], _holder(request)):
-        return Appender(request, upload)
+        return upload
     raise errors.UnknownUploadAddressError("there is no such upload, or it has expired")
 
 
-async def _append(request: web.Request, appender: Appender, offset: int) -> ResumableUpload:
+async def _append(request: web.Request, appender: Appender, offset: int) -> None:
     if request.content_type != CONTENT_TYPE:
         raise errors.UnsupportedFormatError(f"the Content-Type must be {CONTENT_TYPE}")
     await appender.settle()
@@ -171,20 +236,22 @@ async def _append(request: web.Request, appender: Appender, offset: int) -> Resu
         raise errors.WrongOffsetError(f"the upload is at the offset {appender.upload.offset}")
     if not appender.upload.finished:
         await appender.append(Sender.of_caller(caller_of(request)))
-    return appender.upload
 
 
-def _number(request: web.Request, name: str) -> int:
-    if not re.fullmatch("[0-9]{1,30}", text := request.headers.get(name, "")):
+def _read_number(request: web.Request, name: str) -> int:
+    text = request.headers.get(name, "")
+    if not re.fullmatch("[0-9]{1,30}", text):
         raise errors.InvalidRequestError(f"{name} must be a number of bytes")
     return int(text)
 
 
-def _progress(upload: ResumableUpload, status: int, more: dict[str, str]) -> web.Response:
-    expires = formatdate(upload.expires_at.timestamp(), usegmt=True)
-    state = {"Photo-Id": upload.id} if upload.finished else {"Upload-Expires": expires}
-    headers = {"Upload-Offset": str(upload.offset), **state, **more}
-    return web.Response(status=status, headers={name: v for name, v in headers.items() if v})
+def _progress_headers(upload: ResumableUpload) -> dict[str, str]:
+    headers = {"Upload-Offset": str(upload.offset)}
+    if upload.finished:
+        headers["Photo-Id"] = upload.id
+    else:
+        headers["Upload-Expires"] = formatdate(upload.expires_at.timestamp(), usegmt=True)
+    return headers
 
 
 _REQUIRED: Final = {"required": True}
