@@ -1,5 +1,6 @@
 """Build the API with fake stores and a fake broker."""
 
+from collections.abc import Iterable
 from functools import partial
 from types import SimpleNamespace
 from typing import Any, Never, cast
@@ -66,8 +67,8 @@ SETTINGS = read_settings(
 LIMITS = SETTINGS.http
 
 
-async def _no_counts(_: object) -> dict[str, QueueCount]:
-    return {}
+async def _idle_queues(queues: Iterable[str]) -> dict[str, QueueCount]:
+    return dict.fromkeys(queues, QueueCount(ready=0, consumers=1))
 
 
 async def _no() -> bool:
@@ -147,7 +148,7 @@ def api_over(
             topology=Topology(exchanges=(), queues=()),
             has_archive=_no,
             needs_recovery=_no,
-            count_queues=_no_counts,
+            count_queues=_idle_queues,
             plans=plans or Plans(make_presets({}, STAGES), STAGES),
             health=Health(),
             metrics=world.metrics,

@@ -129,6 +129,9 @@ class Blobs(Protocol):
     async def keys_under(self, prefix: str) -> list[str]:
         """Return the keys in the folder *prefix* and its subfolders, oldest blob first."""
 
+    async def bytes_under(self, prefix: str) -> dict[str, int]:
+        """Return the keys of ``keys_under``, each with the size of its blob."""
+
     def aged(
         self, shard: str, before: datetime, after: str = ""
     ) -> AsyncGenerator[tuple[str, list[str]], None]:

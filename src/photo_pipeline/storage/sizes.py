@@ -9,29 +9,58 @@ from photo_pipeline.domain.pictures.on_demand import Size
 from photo_pipeline.storage.blobs import Blobs, is_size, photo_prefixes
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 
-MAX_CUSTOM_SIZES: Final = 100  # per photo; standard widths are few, so they need no limit
+MAX_CUSTOM_SIZES: Final = 100  # per photo; standard widths are few, so only their bytes count
+BUDGET_FACTOR: Final = 10  # times the bytes of a photo's original and renditions
+MIN_BUDGET_BYTES: Final = 20_000_000
 
 
-async def trim_sizes(photo: Photo, new_key: str, blobs: Blobs, uses: MongoSizeUses | None) -> None:
-    """Remove the oldest custom sizes, so that MAX_CUSTOM_SIZES remain, including *new_key*."""
-    others = [
-        key
-        for key in await _stored(photo.id, blobs)
-        if key != new_key
-        and (size := Size.parse(PurePosixPath(key).stem))
-        and size.is_custom(photo)
-    ]
-    excess = max(0, len(others) + 1 - MAX_CUSTOM_SIZES)
-    await _remove(others[:excess], blobs, uses)
+def budget_bytes(photo: Photo) -> int:
+    """Return how many bytes all sizes of *photo* may take."""
+    own_bytes = photo.bytes + sum(rendition.bytes for rendition in photo.renditions)
+    return max(MIN_BUDGET_BYTES, BUDGET_FACTOR * own_bytes)
+
+
+async def make_room(
+    photo: Photo, new_key: str, new_bytes: int, blobs: Blobs, uses: MongoSizeUses
+) -> None:
+    """Remove other sizes of *photo* until its limits hold with the size *new_key*.
+
+    The oldest sizes go first. For the budget, all sizes that were requested only once go before
+    those that are in use.
+    """
+    others = await stored_sizes(photo.id, blobs)
+    others.pop(new_key, None)
+    removed = []
+    if _is_custom(new_key, photo):
+        custom = [key for key in others if _is_custom(key, photo)]
+        excess_count = max(0, len(custom) + 1 - MAX_CUSTOM_SIZES)
+        removed = custom[:excess_count]
+    kept = [key for key in others if key not in removed]
+    excess_bytes = new_bytes + sum(others[key] for key in kept) - budget_bytes(photo)
+    if excess_bytes > 0:
+        in_use = await uses.used(kept)
+        for key in sorted(kept, key=lambda key: key in in_use):  # the sort is stable
+            removed.append(key)
+            excess_bytes -= others[key]
+            if excess_bytes <= 0:
+                break
+    await _remove(removed, blobs, uses)
 
 
 async def remove_sizes(photo_id: str, blobs: Blobs, uses: MongoSizeUses | None) -> None:
-    await _remove(await _stored(photo_id, blobs), blobs, uses)
+    await _remove(list(await stored_sizes(photo_id, blobs)), blobs, uses)
 
 
-async def _stored(photo_id: str, blobs: Blobs) -> list[str]:
+async def stored_sizes(photo_id: str, blobs: Blobs) -> dict[str, int]:
+    """Return the bytes of each stored size by its key, oldest first."""
     _, renditions = photo_prefixes(photo_id)
-    return list(filter(is_size, await blobs.keys_under(renditions)))
+    files = await blobs.bytes_under(renditions)
+    return {key: byte_count for key, byte_count in files.items() if is_size(key)}
+
+
+def _is_custom(key: str, photo: Photo) -> bool:
+    size = Size.parse(PurePosixPath(key).stem)
+    return size is not None and size.is_custom(photo)
 
 
 async def _remove(keys: Sequence[str], blobs: Blobs, uses: MongoSizeUses | None) -> None:

@@ -19,7 +19,7 @@ from photo_pipeline.storage.blobs import Blobs, size_key, stored_size
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.storage.sizes import trim_sizes
+from photo_pipeline.storage.sizes import make_room
 from photo_pipeline.worker.crop_watermark import watermarked_crop
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 
@@ -100,21 +100,17 @@ class Sizes:
         if await stored_size(self.blobs, key) or not await self.uses.claim(key, self.worker):
             return
         data = await self._render(picture)
-        await self._make_room(picture)
+        await make_room(photo, key, len(data), self.blobs, self.uses)
         await self.blobs.write(key, data)
         current = sized_picture(await self.photos.get(photo.id), picture.size, picture.format)
         if not current or size_key(current) != key or current.photo.last_edit != photo.last_edit:
             await self.blobs.delete(key)  # the cleanup after a deletion or edit may have missed it
-        else:
-            await self._make_room(picture)  # another worker may have stored a size meanwhile
+        else:  # another worker may have stored a size meanwhile
+            await make_room(photo, key, len(data), self.blobs, self.uses)
 
     async def _run(self, step: Step, inputs: dict[str, bytes]) -> Output:
         async with aclosing(self.executor.run_all(inputs, [step], upload=False)) as outputs:
             return await anext(outputs)
-
-    async def _make_room(self, picture: SizedPicture) -> None:
-        if picture.size.is_custom(picture.photo):
-            await trim_sizes(picture.photo, size_key(picture), self.blobs, self.uses)
 
     async def _render(self, picture: SizedPicture) -> bytes:
         crop = await watermarked_crop(picture, self._run, self.blobs, self.owners)

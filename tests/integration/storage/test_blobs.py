@@ -110,6 +110,7 @@ async def test_keys_under_includes_subfolders(blobs: Blobs) -> None:
         await blobs.write(key, b"abc")
     assert await blobs.keys_under("ids") == ["ids/a.txt", "ids/sub/b.txt"]
     assert await blobs.keys_under("none") == []
+    assert await blobs.bytes_under("ids") == {"ids/a.txt": 3, "ids/sub/b.txt": 3}
 
 
 async def test_names_lists_only_one_folder(blobs: Blobs) -> None:

@@ -100,6 +100,9 @@ class FakeBlobs:
         keys = (key for key in self.data if key.startswith(f"{prefix}/"))
         return sorted(keys, key=self.written_at.__getitem__)
 
+    async def bytes_under(self, prefix: str) -> dict[str, int]:
+        return {key: len(self.data[key]) for key in await self.keys_under(prefix)}
+
     async def aged(
         self, shard: str, before: datetime, after: str = ""
     ) -> AsyncGenerator[tuple[str, list[str]], None]:

@@ -23,7 +23,7 @@ from photo_pipeline.errors import MemoryLimitError
 from photo_pipeline.file_removal import remove_deleted
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.blobs import is_size
-from photo_pipeline.storage.sizes import MAX_CUSTOM_SIZES
+from photo_pipeline.storage.sizes import MAX_CUSTOM_SIZES, MIN_BUDGET_BYTES, budget_bytes
 from photo_pipeline.worker import on_demand
 from photo_pipeline.worker.on_demand import Sizes
 from photo_pipeline.worker.sandbox.executor import Step
@@ -41,6 +41,7 @@ class QuickSandbox:
     made: list[str] = field(default_factory=list)
     last_upload_at: float = float("-inf")
     other_work_s: float = 0
+    data: bytes = b"x"
 
     @property
     def pools(self) -> dict[str, "QuickSandbox"]:
@@ -51,7 +52,8 @@ class QuickSandbox:
         self.other_work_s += 0.5
         if self.meanwhile:
             await self.meanwhile()
-        yield Output(pictures=(Picture(name="w1", data=b"x", width=1, height=1, format="png"),))
+        picture = Picture(name="w1", data=self.data, width=1, height=1, format="png")
+        yield Output(pictures=(picture,))
 
 
 def worker(world: World, sandbox: QuickSandbox, uses: Any = None, name: str = "") -> Sizes:
@@ -177,6 +179,30 @@ async def test_new_custom_size_replaces_the_oldest_but_no_public_one(
     for name in (*public, "h50", "w161", *boxes):
         await worker(world, QuickSandbox()).make(message(photo, name))
     assert stored(world) == {*public, *boxes}
+
+
+async def test_sizes_stay_within_the_budget_and_those_in_use_stay_longest(
+    world: World, photo: Photo
+) -> None:
+    uses = FakeSizeUses()
+    sandbox = QuickSandbox(data=bytes(MIN_BUDGET_BYTES // 3))
+    await worker(world, sandbox, uses).make(message(photo, "w160"))
+    await uses.record([key for key in world.blobs.data if is_size(key)])
+    for name in ("w320", "w480", "w640", "w750"):
+        await worker(world, sandbox, uses).make(message(photo, name))
+    assert stored(world) == {"w160", "w640", "w750"}
+
+
+async def test_size_beyond_the_budget_is_the_only_one_stored(world: World, photo: Photo) -> None:
+    await worker(world, QuickSandbox()).make(message(photo, "w160"))
+    await worker(world, QuickSandbox(data=bytes(MIN_BUDGET_BYTES + 1))).make(message(photo, "w960"))
+    assert stored(world) == {"w960"}
+
+
+def test_budget_grows_with_the_files_of_a_photo(photo: Photo) -> None:
+    large = photo.model_copy(update={"bytes": MIN_BUDGET_BYTES})
+    rendition_bytes = sum(rendition.bytes for rendition in photo.renditions)
+    assert budget_bytes(large) == 10 * (MIN_BUDGET_BYTES + rendition_bytes)
 
 
 async def test_no_size_stays_if_the_photo_is_edited_meanwhile(world: World, photo: Photo) -> None:

@@ -135,6 +135,10 @@ class ConfirmedBlobs:
         await self._identity.require()
         return await self._blobs.keys_under(prefix)
 
+    async def bytes_under(self, prefix: str) -> dict[str, int]:
+        await self._identity.require()
+        return await self._blobs.bytes_under(prefix)
+
     async def aged(
         self, shard: str, before: datetime, after: str = ""
     ) -> AsyncGenerator[tuple[str, list[str]], None]:

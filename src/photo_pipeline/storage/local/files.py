@@ -124,9 +124,12 @@ class FileBlobs:
         return []
 
     async def keys_under(self, prefix: str) -> list[str]:
+        return list(await self.bytes_under(prefix))
+
+    async def bytes_under(self, prefix: str) -> dict[str, int]:
         with os_errors(prefix):
             found = await asyncio.to_thread(sorted, _written(self._root, self._path(prefix)))
-        return [key for _, key in found]
+        return {key: size for _, key, size in found}
 
     async def aged(
         self, shard: str, before: datetime, after: str = ""
@@ -236,18 +239,19 @@ def _aged(
 ) -> list[tuple[str, list[str]]]:
     found: dict[str, list[str]] = {}
     for photo_id, shard in product(photo_ids, folders):
-        for written_at, key in _written(root, shard / photo_id):
+        for written_at, key, _ in _written(root, shard / photo_id):
             if written_at < before.timestamp():
                 found.setdefault(photo_id, []).append(key)
     return list(found.items())
 
 
-def _written(root: Path, top: Path) -> Iterator[tuple[float, str]]:
-    """Yield the modification time and the key of each file below *top*."""
+def _written(root: Path, top: Path) -> Iterator[tuple[float, str, int]]:
+    """Yield the modification time, the key and the size of each file below *top*."""
     for folder, _, names in os.walk(top):
         for path in (Path(folder, name) for name in names):
             with suppress(FileNotFoundError):  # deleted since it was listed
-                yield path.stat().st_mtime, path.relative_to(root).as_posix()
+                stat = path.stat()
+                yield stat.st_mtime, path.relative_to(root).as_posix(), stat.st_size
 
 
 def _drop_stale(folder: Path, before: datetime) -> int:

@@ -253,10 +253,14 @@ class S3Blobs:
             return [found["path"].rpartition("/")[2] async for page in pages for found in page]
 
     async def keys_under(self, prefix: str) -> list[str]:
+        return list(await self.bytes_under(prefix))
+
+    async def bytes_under(self, prefix: str) -> dict[str, int]:
         with s3_errors(prefix):
             pages = obstore.list(self._store, checked_key(prefix), chunk_size=PAGE)
-            found = [(each["last_modified"], each["path"]) async for page in pages for each in page]
-        return [key for _, key in sorted(found)]
+            found = [each async for page in pages for each in page]
+        found.sort(key=lambda each: (each["last_modified"], each["path"]))
+        return {each["path"]: each["size"] for each in found}
 
     async def aged(
         self, shard: str, before: datetime, after: str = ""

@@ -99,7 +99,12 @@ async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
             await services.blobs.size(file.key)  # raises if the API uses the wrong storage
             log.error("blob.missing", key=file.key)
             raise
-        return await _send(request, current)
+        try:
+            return await _send(request, current)
+        except errors.MissingBlobError:
+            if not is_size(current.key):
+                raise
+        return await _respond(request, find)  # a worker has removed the size to make room
     if is_size(file.key):  # record the use, so that the on-demand size is not deleted as unused
         services.sizes_in_use.note(file.key, services.stores.size_uses, services.background)
     return response

@@ -122,14 +122,15 @@ async def _find_size(wanted: PictureRequest, photo: Photo, grant: Grant) -> Stor
         except errors.InvalidSignatureError:
             needs = "a height or a box needs a key, or a URL that your back end has signed"
             raise errors.InvalidSignatureError(f"{needs}; {sizing.public_crops(ratios)}") from None
-    picture = negotiated_picture(photo, size, accepted_formats(wanted.accepted))
+    accepted = accepted_formats(wanted.accepted)
+    picture = negotiated_picture(photo, size, accepted)
     if picture is None:
         return None
     # A crop moves with the focal point, so the version of its source does not identify it.
     cache = _cache_policy(request, photo, grant, None if picture.is_public_crop else picture.source)
     if photo.status not in TERMINAL:  # a later stage may watermark or blur its source
         cache = substitute_cache(cache)
-    file = await sizing.find_sized(request, picture, cache, wanted.lookup)
+    file = await sizing.find_sized(request, picture, cache, wanted.lookup, accepted)
     larger = _larger_reserved(picture, size) if SIGNATURE in request.query else None
     return replace(file, reserved_rendition=larger) if larger else file
 

@@ -1,10 +1,11 @@
 """Serve on-demand sizes, which a worker makes on the first request."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from enum import Enum, auto
 from fractions import Fraction
+from functools import partial
 from itertools import accumulate
 from typing import Final
 
@@ -13,9 +14,10 @@ from aiohttp import web
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.end_users.owner_slots import OWNER_SLOTS, SIZES
-from photo_pipeline.api.endpoints.pictures import stored_file
+from photo_pipeline.api.endpoints.pictures import stand_ins, stored_file
 from photo_pipeline.api.endpoints.pictures.caching import substitute_cache
-from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
+from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.broker.topology import SIZE_TIMEOUT_S
 from photo_pipeline.domain.messages import SizeMessage
@@ -35,7 +37,7 @@ _REPEAT_AFTER_S: Final = (2, 2, 4, 8, 8, 12, 12, 12, 12)
 So the API repeats a request for a minute."""
 _MIN_POLL_S: Final = 0.05  # hardly any size is ready sooner
 _MAX_POLL_S: Final = 2.0
-_CROP_FACTOR: Final = 14  # clients wait longer for a crop: browsers never retry a failed image
+_LONG_WAIT_FACTOR: Final = 14  # without a stand-in, because browsers never retry a failed image
 
 
 class Lookup(Enum):
@@ -43,7 +45,7 @@ class Lookup(Enum):
 
     ASSUME = auto()  #: assume that it exists, which saves a request to the storage
     WAIT = auto()  #: look for it, and wait for a worker if it is missing
-    SUBSTITUTE = auto()  #: serve the source rendition, because no worker can make the size now
+    SUBSTITUTE = auto()  #: serve a stand-in, because no worker can make the size now
 
 
 def next_step(name: str) -> str:
@@ -88,48 +90,106 @@ def public_crops(ratios: Sequence[str]) -> str:
 
 
 async def find_sized(
-    request: web.Request, picture: SizedPicture, cache: CachePolicy, lookup: Lookup
-) -> stored_file.StoredFile:
-    """Return the file of *picture*, or its larger source if no worker makes it in time."""
+    request: web.Request,
+    picture: SizedPicture,
+    cache: CachePolicy,
+    lookup: Lookup,
+    accepted: Sequence[str],
+) -> StoredFile:
+    """Return the file of *picture*, or a stand-in if no worker makes it in time.
+
+    *accepted* are the formats in the ``Accept`` header. Raises OverloadedError if there is neither.
+    """
     if picture.source_suffices:
         file = stored_file.rendition_file(picture.photo, picture.source, cache)
     elif lookup is Lookup.ASSUME:
         file = stored_file.sized_file(picture, stored_file.UNKNOWN_SIZE, cache)
-    elif lookup is Lookup.WAIT and (size := await _wait_for(picture, request.app)):
-        file = stored_file.sized_file(picture, size, cache)
-    elif picture.is_public_crop:  # its source has another shape, which would break the layout
-        raise errors.OverloadedError(f"no worker was free to make the crop {picture.size.name}")
     else:
-        larger = stored_file.rendition_file(picture.photo, picture.source, substitute_cache(cache))
-        file = replace(larger, too_large=True)
+        formats = stand_ins.allowed_formats(picture, accepted)
+        file = await _file_or_stand_in(request.app, picture, cache, lookup, formats)
     return replace(file, by_accept=picture.size.format is None)
 
 
-async def _wait_for(picture: SizedPicture, app: web.Application) -> int | None:
-    """Return the size of the picture's file in bytes, or None if it is not there in time."""
-    services, key = app[SERVICES], size_key(picture)
-    if found := await stored_size(services.blobs, key):
-        return found
-    # All clients of a picture share one request, which continues after they have gone.
-    pending, name = services.pending_sizes, (key, picture.photo.revision)
+async def _file_or_stand_in(
+    app: web.Application,
+    picture: SizedPicture,
+    cache: CachePolicy,
+    lookup: Lookup,
+    formats: Collection[str],
+) -> StoredFile:
+    """Wait briefly for *picture* if a good stand-in exists, and otherwise for long."""
+    services = app[SERVICES]
+    making = None
+    if lookup is Lookup.WAIT:
+        if byte_count := await stored_size(services.blobs, size_key(picture)):
+            return stored_file.sized_file(picture, byte_count, cache)
+        making = _shared_request(picture, app)
+
+    stand_in = None
+    timeout_s = SIZE_TIMEOUT_S
+    uncached = substitute_cache(cache)
+    if rendition := stand_ins.find_rendition(picture, formats):
+        stand_in = stored_file.rendition_file(picture.photo, rendition, uncached)
+    else:
+        other = await stand_ins.find_stored_size(picture, formats, services.blobs)
+        if other:
+            stand_in = stored_file.sized_file(other.picture, other.bytes, uncached)
+        if making and not await _has_workers(services):
+            making = None
+        elif not (other and other.covers(picture)):
+            timeout_s *= _LONG_WAIT_FACTOR
+
+    if making and (byte_count := await _wait_for(making, picture, services, timeout_s)):
+        return stored_file.sized_file(picture, byte_count, cache)
+    if stand_in is None:
+        raise errors.OverloadedError(f"no worker was free to make the size {picture.size.name}")
+    return replace(stand_in, is_stand_in=True)
+
+
+async def _has_workers(services: Services) -> bool:
+    """Return whether a worker listens for sizes. Assume so if RabbitMQ does not say."""
+    queue = services.names.sizes
+    try:
+        counts = await services.recent.share(queue, partial(services.count_queues, [queue]))
+    except errors.RetryableError:
+        return True
+    return counts[queue].consumers > 0
+
+
+def _shared_request(picture: SizedPicture, app: web.Application) -> asyncio.Task[int | None] | None:
+    """Return the task that asks the workers for *picture*, or None if too many are pending.
+
+    All clients of a picture share one task, which continues after they have gone.
+    """
+    pending = app[SERVICES].pending_sizes
+    name = size_key(picture), picture.photo.revision
     if name not in pending:
-        if len(pending) >= (MAX_PENDING if picture.size.pixels <= SMALL_PIXELS else MAX_LARGE):
+        limit = MAX_PENDING if picture.size.pixels <= SMALL_PIXELS else MAX_LARGE
+        if len(pending) >= limit:
             log.info("size.refused", photo_id=picture.photo.id, size=picture.size.name)
             return None
         pending[name] = asyncio.create_task(_request(picture, app))
         pending[name].add_done_callback(lambda _: pending.pop(name))
-    timeout_s = SIZE_TIMEOUT_S * (_CROP_FACTOR if picture.is_public_crop else 1)
+    return pending[name]
+
+
+async def _wait_for(
+    making: asyncio.Task[int | None], picture: SizedPicture, services: Services, timeout_s: float
+) -> int | None:
+    """Return the size of the picture's file in bytes, or None if it is not there in time."""
     try:
         async with asyncio.timeout(timeout_s):
-            return await asyncio.shield(pending[name])
+            return await asyncio.shield(making)
     except TimeoutError:
         log.info("size.late", photo_id=picture.photo.id, size=picture.size.name)
-        return await stored_size(services.blobs, key)
+        return await stored_size(services.blobs, size_key(picture))
 
 
 async def _request(picture: SizedPicture, app: web.Application) -> int | None:
     """Ask the workers for *picture* until it exists or its photo changes; return its file size."""
-    services, photo, key = app[SERVICES], picture.photo, size_key(picture)
+    services = app[SERVICES]
+    photo = picture.photo
+    key = size_key(picture)
     message = SizeMessage(photo_id=photo.id, size=picture.size.name, format=picture.format)
     # A custom size takes one of its owner's slots, so that no owner can keep the workers busy.
     owner = photo.owner if picture.size.is_custom(photo) else None
@@ -140,7 +200,8 @@ async def _request(picture: SizedPicture, app: web.Application) -> int | None:
             for repeat_at_s in accumulate(_REPEAT_AFTER_S):
                 await services.publisher.size(message, trace=photo.trace)
                 while waited_s < repeat_at_s:
-                    await asyncio.sleep(pause_s := min(max(waited_s / 4, _MIN_POLL_S), _MAX_POLL_S))
+                    pause_s = min(max(waited_s / 4, _MIN_POLL_S), _MAX_POLL_S)
+                    await asyncio.sleep(pause_s)
                     waited_s += pause_s
                     if found := await stored_size(services.blobs, key):
                         return found

@@ -105,7 +105,7 @@ class Zip:
         Raises a RetryableError if a server becomes unavailable.
         """
         writer, names, missing = ZipWriter(), FileNames(), list[_Missing]()
-        too_large: list[str] = []  # files that stand in for a smaller size that was not ready
+        stand_ins: list[str] = []  # for sizes that were not ready
         async with aclosing(self._members()) as found:
             async for each in found:
                 if isinstance(each, _Missing):
@@ -113,14 +113,14 @@ class Zip:
                     continue
                 with each.content:
                     name = names.add(_name(each), each.photo.folder)
-                    if each.file.too_large:
-                        too_large.append(name)
+                    if each.file.is_stand_in:
+                        stand_ins.append(name)
                     at, size = _time(each.photo), each.file.size
                     yield writer.begin(name, at, size=size, crc=each.crc)
                     while chunk := await _next_chunk(each.content):
                         yield chunk
-        if missing or too_large:
-            text = _remarks(missing, too_large, len(self.photo_ids))
+        if missing or stand_ins:
+            text = _remarks(missing, stand_ins, len(self.photo_ids))
             yield writer.begin(names.add(_REMARKS_FILE), utc_now(), size=len(text), crc=crc32(text))
             yield text
         yield writer.end()
@@ -240,9 +240,9 @@ def _name(read: _OpenFile) -> str:
     return f"{without_extension(name).rstrip('. ') or 'photo'}{extension}"
 
 
-def _remarks(missing: Sequence[_Missing], too_large: Sequence[str], total: int) -> bytes:
+def _remarks(missing: Sequence[_Missing], stand_ins: Sequence[str], total: int) -> bytes:
     lines = [f"{len(missing)} of {total} photos are missing here:"] if missing else []
     lines += [f"{each.name}: {each.reason}" for each in missing]
-    if too_large:
-        lines += ["", "Larger than asked for, because the service was busy:", *too_large]
+    if stand_ins:
+        lines += ["", "Not in the requested size, because the service was busy:", *stand_ins]
     return "\r\n".join((*lines, "")).encode("utf-8-sig")  # CRLF and BOM suit Windows editors
