@@ -6,18 +6,18 @@ the watermark is wholly inside or outside. Unless it is inside, the crop gets on
 """
 
 from collections.abc import Awaitable, Callable
-from typing import Final
+from typing import Any, Final
 
-from photo_pipeline.domain.photo import RESIZE
+from photo_pipeline.domain.photo import RESIZE, Photo
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.encoding import MAX_QUALITY, Encoding
-from photo_pipeline.domain.presets.resize import WATERMARK_SHARE, ResizeParameters
+from photo_pipeline.domain.presets.resize import WATERMARK_SHARE
 from photo_pipeline.domain.stage import ORIGINAL, Output
-from photo_pipeline.stages import resize, watermark
+from photo_pipeline.imaging.watermark.style import WatermarkStyle
+from photo_pipeline.stages import watermark
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
-from photo_pipeline.worker.execution.attribution import subject_for
 from photo_pipeline.worker.sandbox.executor import Step
 
 MAX_DENSE_STEP: Final = 0.4  # if tiles repeat within this share of the width, a crop has whole ones
@@ -28,35 +28,71 @@ async def watermarked_crop(
     picture: SizedPicture, run: Run, blobs: Blobs, owners: MongoOwners | None
 ) -> bytes | None:
     """Return *picture* at a high quality, for the final encoding; None if a plain crop will do."""
-    photo, name = picture.photo, picture.source.name.rpartition("-watermarked")[0]
+    photo = picture.photo
+    name, _, _ = picture.source.name.rpartition("-watermarked")
     box = photo.watermarking.box(name)
     if box is None or not picture.is_public_crop:
         return None
     preset = watermark.STAGE.typed(photo.preset.stages.get(WATERMARK, {}))
     style = watermark.looks(preset).get(name, preset)
-    shown = picture.size.max_width(picture.source) / picture.source.width  # little of a panorama
-    if style.tile and style.scale * (1 + style.tile.gap) <= MAX_DENSE_STEP * min(1, 2 * shown):
+    if _shows_whole_tiles(picture, style):
         return None
+
     source = picture.unwatermarked or picture.source
-    format_ = "jpeg" if source.format == "jpeg" else "png"  # only a JPEG keeps a gain map
-    encoding = {"format": format_, "quality": MAX_QUALITY, "chroma": "4:4:4"}
-    parameters = {**picture.parameters, "watermark_box": None if picture.unwatermarked else box}
-    parameters["renditions"] = [each | encoding for each in parameters["renditions"]]
-    cropped = await run(Step(RESIZE, parameters), {ORIGINAL: await blobs.read(source.key)})
-    (crop,), share = cropped.pictures, cropped.facts.get(WATERMARK_SHARE, 0)
-    if share == 1:
+    parameters = _crop_parameters(picture, source.format)
+    parameters["watermark_box"] = None if picture.unwatermarked else box
+    source_data = await blobs.read(source.key)
+    cropped = await run(Step(RESIZE, parameters), {ORIGINAL: source_data})
+    (crop,) = cropped.pictures
+    shown_share = cropped.facts.get(WATERMARK_SHARE, 0)
+    if shown_share == 1:
         return crop.data
-    fields = vars(style) | {"renditions": (crop.name,), "encoding": Encoding()}
+
+    fields = vars(style) | await _drawn_content(photo, name, style, owners)
+    fields["renditions"] = (crop.name,)
+    fields["encoding"] = Encoding()
     fields["unmarked"] = "withheld"  # so that even the smallest crop gets a watermark
-    if share:  # keep clear of the rest of the first watermark
+    if shown_share:  # keep clear of the rest of the first watermark
         fields["position"] = "top-right" if "bottom" in style.position else "bottom-right"
-    # Repeat what the rendition shows: moderation may not have seen a user's current name or logo.
-    text = photo.watermarking.drawn_texts[name]
-    fields["placeholder_values"] = {"year": (photo.taken_at or photo.created_at.isoformat())[:4]}
-    if text is None:
-        logo = (await subject_for(resize.STAGE, ResizeParameters(), photo, owners)).drawn_logo
-        fields["owner_logo_data"] = logo and logo.data
-    elif text != style.text:  # as a placeholder's value, the text is wrapped but not expanded
-        fields["text"], fields["placeholder_values"]["creator"] = "{creator}", text
     step = Step(WATERMARK, preset.model_copy(update=fields).model_dump(mode="json"))
-    return (await run(step, {crop.name: crop.data})).pictures[0].data
+    watermarked = await run(step, {crop.name: crop.data})
+    return watermarked.pictures[0].data
+
+
+def _shows_whole_tiles(picture: SizedPicture, style: WatermarkStyle) -> bool:
+    """Return whether the watermark is tiled so densely that any crop shows a whole tile."""
+    if not style.tile:
+        return False
+    tile_step = style.scale * (1 + style.tile.gap)
+    crop_share = picture.size.max_width(picture.source) / picture.source.width
+    return tile_step <= MAX_DENSE_STEP * min(1, 2 * crop_share)  # less for a part of a panorama
+
+
+def _crop_parameters(picture: SizedPicture, source_format: str) -> dict[str, Any]:
+    """Return the parameters of ``resize`` that make *picture* with hardly any loss."""
+    format_ = "jpeg" if source_format == "jpeg" else "png"  # only a JPEG keeps a gain map
+    encoding = {"format": format_, "quality": MAX_QUALITY, "chroma": "4:4:4"}
+    parameters = dict(picture.parameters)
+    parameters["renditions"] = [each | encoding for each in parameters["renditions"]]
+    return parameters
+
+
+async def _drawn_content(
+    photo: Photo, name: str, style: WatermarkStyle, owners: MongoOwners | None
+) -> dict[str, Any]:
+    """Return the parameters that repeat the watermark on the copy of the rendition *name*.
+
+    The owner's current name or logo may be another, which moderation has not seen.
+    """
+    date = photo.taken_at or photo.created_at.isoformat()
+    values = {"year": date[:4]}
+    fields: dict[str, Any] = {"placeholder_values": values}
+    text = photo.watermarking.drawn_texts[name]
+    digest = photo.watermarking.owner_logo
+    if text is None:
+        if digest and owners and photo.owner is not None:
+            fields["owner_logo_data"] = await owners.drawn_logo(photo.owner, digest)
+    elif text != style.text:  # as a placeholder's value, the text is wrapped but not expanded
+        fields["text"] = "{creator}"
+        values["creator"] = text
+    return fields

@@ -68,9 +68,10 @@ async def test_crops_follow_the_focal_point_and_show_a_whole_watermark(
         version = (await fleet.outcome(api, photo_id))["picture_version"]
         while True:  # a busy machine may need longer than the API waits
             async with fleet.http.get(f"{api.url}/photos/{photo_id}/{name}?v={version}") as got:
-                if got.status != 503:
+                if "no-store" not in got.headers["Cache-Control"]:  # a stand-in, or 503
                     assert "immutable" in got.headers["Cache-Control"], await got.text()
                     return await got.read()
+                assert got.status in {200, 503}, await got.text()
 
     # The red patch is at the left edge, and the blue one lies hidden under the watermark.
     picture = gaussian_noise((900, 600), 10).convert("RGB")
@@ -96,7 +97,8 @@ async def test_crops_follow_the_focal_point_and_show_a_whole_watermark(
 
     # No run has drawn the new logo, so no moderator has seen it.
     await send("PUT", "/owners/ada", logo(GREEN))
-    assert not extent(await crop(photo_id, "w320-1x1"), GREEN)
+    data = await crop(photo_id, "w320-1x1")
+    assert (bool(extent(data, GREEN)), has_one_whole_logo(data)) == (False, True)
 
     # The tiles of a panorama are so wide that a square cannot show both ends of one.
     ends = Image.new("RGB", (200, 50), GREEN)

@@ -23,6 +23,7 @@ from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts
 from photo_pipeline.storage.mongo.events.purges import new_purge
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.storage.mongo.jobs import listing_any
+from photo_pipeline.storage.mongo.owners.former_logos import FormerLogos
 from photo_pipeline.storage.mongo.photo_changes import search_fields
 from photo_pipeline.storage.mongo.reports import REFERENCES
 
@@ -54,9 +55,10 @@ class MongoErasures:
         await client.create_indexes(self._database["idempotency_keys"], [IndexModel("photo_id")])
 
     async def erase_owner(self, owner: str, job_id: int) -> None:
-        """Remove the owner's record and downloads, and the owner's id from jobs before *job_id*."""
+        """Remove the owner's record, logos and downloads, and the id from jobs before *job_id*."""
         with client.mongo_errors():
             await self._database["owners"].delete_one({"_id": owner})
+            await FormerLogos(self._database).erase(owner)
             await self._database["downloads"].delete_many({"owner_hash": owner_hash(owner)})
             await self._uploads.update_many({"owner": owner}, end_upload(owner=None))
             await MongoUploadCounts(self._database).erase(daily_counter(owner))

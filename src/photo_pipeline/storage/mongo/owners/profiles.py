@@ -1,12 +1,15 @@
 """Store owners in MongoDB."""
 
+from base64 import b64encode
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any, Final
 
 from photo_pipeline.domain.owners import StoredOwner, Usage, owner_hash
+from photo_pipeline.domain.pictures.personal_watermark import logo_digest
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
+from photo_pipeline.storage.mongo.owners.former_logos import FormerLogos
 from photo_pipeline.storage.mongo.owners.usage import WITHOUT_LOGO, OwnerUsage, is_busy
 
 REVOCATION_LIFETIME: Final = timedelta(days=1)  # longer than any upload takes
@@ -19,6 +22,7 @@ class MongoOwners:
         self._collection = database["owners"]
         self._revocations = database["revocations"]
         self._credentials = database["tokens"], database["upload_addresses"]
+        self._former_logos = FormerLogos(database)
         self._usage = OwnerUsage(database)
         self.reserve, self.hold = self._usage.reserve, self._usage.hold
 
@@ -48,15 +52,39 @@ class MongoOwners:
     async def put(self, owner: str, fields: Mapping[str, Any]) -> None:
         """Set these *fields* of an owner, and keep the others."""
         await self._usage.create(owner)
+        replaced_logo = await self._replaced_logo(owner, fields)
+        if replaced_logo:
+            await self._former_logos.add(owner, replaced_logo)
         if fields:
             await client.update_one(self._collection, {"_id": owner}, {"$set": dict(fields)})
+        if replaced_logo:
+            await self._former_logos.remove_unused(owner)
+
+    async def _replaced_logo(self, owner: str, fields: Mapping[str, Any]) -> bytes | None:
+        """Return the owner's logo if *fields* replace or remove it."""
+        stored = await self.get(owner) if "logo" in fields else None
+        if stored is None or stored.logo == fields["logo"]:
+            return None
+        return stored.logo
+
+    async def drawn_logo(self, owner: str, digest: str) -> str | None:
+        """Return the owner's current or former logo with this ``logo_digest``, in base64."""
+        stored = await self.get(owner)
+        if stored and stored.logo:
+            current = b64encode(stored.logo).decode()
+            if logo_digest(current) == digest:
+                return current
+        return await self._former_logos.get(owner, digest)
 
     async def max_per_day(self, owner: str) -> int | None:
         """Return the daily limit that was set for *owner*, or None."""
         return (await self._usage.read(owner) or {}).get("max_per_day")
 
     async def check_quota(self, owner: str, size: int, added: int = 1) -> None:
-        """Raise QuotaExceededError if the owner has no room for *added* photos and *size* bytes."""
+        """Raise QuotaExceededError if the owner has no room for *added* photos and *size* bytes.
+
+        Idle uploads do not count. They end only when their room is really reserved.
+        """
         if found := await self._usage.read(owner):
             await self._usage.check(found, Usage(added, size))
 

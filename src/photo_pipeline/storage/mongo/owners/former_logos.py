@@ -1,0 +1,59 @@
+"""Keep the logos that an owner has replaced, while photos still show them.
+
+A crop that is made later needs the logo of its rendition.
+"""
+
+import re
+from base64 import b64encode
+from typing import Final
+
+from photo_pipeline.domain.owners import owner_hash
+from photo_pipeline.domain.pictures.personal_watermark import logo_digest
+from photo_pipeline.domain.status import TERMINAL
+from photo_pipeline.storage.mongo import client
+
+_DRAWN_LOGO: Final = "stages.watermark.facts.owner_logo"
+_DRAWN_LOGOS: Final = (_DRAWN_LOGO, f"trash.fields.{_DRAWN_LOGO}")
+_MAY_DRAW: Final[client.Document] = {
+    "$or": [{"status": {"$nin": sorted(TERMINAL)}}, {"replacement": {"$ne": None}}]
+}
+
+
+class FormerLogos:
+    """Logos in base64, by their owner and their ``logo_digest``."""
+
+    def __init__(self, database: client.Database) -> None:
+        self._collection = database["former_logos"]
+        self._photos = database["photos"]
+
+    async def add(self, owner: str, logo: bytes) -> None:
+        encoded = b64encode(logo).decode()
+        logo_id = _logo_id(owner, logo_digest(encoded))
+        await client.upsert(self._collection, logo_id, {"$set": {"logo": encoded}})
+
+    async def get(self, owner: str, digest: str) -> str | None:
+        found = await client.find_one(self._collection, {"_id": _logo_id(owner, digest)})
+        return found["logo"] if found else None
+
+    async def remove_unused(self, owner: str) -> None:
+        """Remove the logos that no photo shows. Do nothing while a run may be drawing one."""
+        if await client.find_one(self._photos, {"owner": owner, **_MAY_DRAW}, ["_id"]):
+            return
+        with client.mongo_errors():
+            shown = []
+            for path in _DRAWN_LOGOS:
+                digests = await self._photos.distinct(path, {"owner": owner})
+                shown += [_logo_id(owner, digest) for digest in digests]
+            await self._collection.delete_many({"_id": {"$in": [_all_ids(owner)], "$nin": shown}})
+
+    async def erase(self, owner: str) -> None:
+        with client.mongo_errors():
+            await self._collection.delete_many({"_id": _all_ids(owner)})
+
+
+def _logo_id(owner: str, digest: str) -> str:
+    return f"{owner_hash(owner)} {digest}"
+
+
+def _all_ids(owner: str) -> re.Pattern[str]:
+    return re.compile(f"^{owner_hash(owner)} ")
