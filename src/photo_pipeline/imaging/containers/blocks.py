@@ -6,8 +6,12 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+from photo_pipeline.errors import UnreadableImageError
+
 MAX_DISPLAY_BYTES: Final = 1 << 20
 """Limit on the EXIF or XMP that is read to find out how a picture is displayed."""
+MAX_DEPTH: Final = 16
+"""Limit on chunks or boxes inside each other. Real files have at most five levels."""
 
 
 class BlockKind(StrEnum):
@@ -46,6 +50,13 @@ class BrokenContainerError(ValueError):
 
 DAMAGE = (BrokenContainerError, IndexError, struct.error, OverflowError)
 """The errors that reading a broken file raises."""
+
+
+def check_depth(depth: int) -> None:
+    """Refuse a file that nests its chunks or boxes deeper than MAX_DEPTH."""
+    if depth > MAX_DEPTH:
+        reason = f"its parts are nested more than {MAX_DEPTH} levels deep"
+        raise UnreadableImageError(f"The image cannot be read: {reason}.")
 
 
 def tolerant(blocks: Iterator[Block]) -> Iterator[Block]:

@@ -5,7 +5,12 @@ import zlib
 from collections.abc import Iterator
 from typing import Final
 
-from photo_pipeline.imaging.containers.blocks import Block, BlockKind, BrokenContainerError
+from photo_pipeline.imaging.containers.blocks import (
+    Block,
+    BlockKind,
+    BrokenContainerError,
+    check_depth,
+)
 
 MAX_TEXT_BYTES: Final = 1 << 20  # Limit of a compressed text, after decompression.
 MAX_WEBP_CHUNKS: Final = 100_000
@@ -123,7 +128,8 @@ def has_palette(data: bytes) -> bool:
     return data[12:16] == b"IHDR" and data[25] == 3  # noqa: PLR2004
 
 
-def _riff(data: bytes, at: int, end: int) -> Iterator[Block]:
+def _riff(data: bytes, at: int, end: int, depth: int = 1) -> Iterator[Block]:
+    check_depth(depth)
     for _ in range(MAX_WEBP_CHUNKS):
         if at >= end:
             return
@@ -133,7 +139,7 @@ def _riff(data: bytes, at: int, end: int) -> Iterator[Block]:
         if start + length > end:
             raise BrokenContainerError("a chunk is truncated")
         if kind == b"ANMF":
-            yield from _riff(data, start + WEBP_FRAME_HEAD, start + length)
+            yield from _riff(data, start + WEBP_FRAME_HEAD, start + length, depth + 1)
         elif kind in WEBP_KINDS:
             payload = data[start : start + length]
             yield Block(WEBP_KINDS[kind], payload.removeprefix(b"Exif\0\0"))

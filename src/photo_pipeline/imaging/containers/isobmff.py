@@ -6,7 +6,7 @@ Sources: ISO/IEC 14496-12 and 23008-12 (AVIF and HEIC), 15444-1, annex I (JPEG 2
 from collections.abc import Iterator
 from typing import Final
 
-from photo_pipeline.imaging.containers.blocks import Block, BlockKind
+from photo_pipeline.imaging.containers.blocks import Block, BlockKind, check_depth
 from photo_pipeline.imaging.containers.box_reader import Box, read_boxes
 from photo_pipeline.imaging.containers.heif_items import read_items, read_locations
 
@@ -98,10 +98,11 @@ def _item(kind: bytes, content_type: bytes, payload: bytes) -> Iterator[Block]:
         yield Block(BlockKind.UNKNOWN, payload, name=kind.decode("latin-1"))
 
 
-def _properties(data: bytes, box: Box) -> Iterator[Block]:
+def _properties(data: bytes, box: Box, depth: int = 1) -> Iterator[Block]:
+    check_depth(depth)
     if box.kind in CONTAINERS:
         for inner in read_boxes(data, box.start, box.end):
-            yield from _properties(data, inner)
+            yield from _properties(data, inner, depth + 1)
     elif box.kind == b"hdlr":  # the handler's name follows 24 bytes of fixed fields
         if (name := data[box.start + 24 : box.end].strip(b"\0")) not in HANDLER_NAMES:
             yield Block(BlockKind.TEXT, name)

@@ -3,11 +3,13 @@
 import io
 import struct
 import zlib
+from collections.abc import Callable
 
 import pytest
 from PIL import Image
 
 from photo_pipeline.errors import TooManyPixelsError, UnreadableImageError
+from photo_pipeline.imaging.containers.blocks import MAX_DEPTH
 from photo_pipeline.imaging.decode.animation import frame_count
 from photo_pipeline.imaging.decode.limited_reads import MAX_READS
 from photo_pipeline.imaging.decode.opening import displayed_size
@@ -15,6 +17,7 @@ from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.imaging.decode.readers.gif import MAX_FRAMES
 from photo_pipeline.imaging.decode.readers.jpeg import MAX_SCANS
 from photo_pipeline.imaging.metadata.iptc import resource_blocks
+from photo_pipeline.imaging.metadata.upload import read_upload
 from support.call_count import at_most_calls
 from support.pictures import save
 
@@ -133,3 +136,25 @@ def test_scans_are_counted_in_a_baseline_jpeg_too() -> None:
     head = grey[:frame] + colours + grey[frame + 13 : scan]
     assert accepted(head + grey[scan:-2] * 3 + grey[-2:]).width == GREY.width
     assert "scans" in refused_early(head + grey[scan:-2] * 600 + grey[-2:])
+
+
+def nested_webp(depth: int) -> bytes:
+    chunk = b""
+    for _ in range(depth):
+        chunk = b"ANMF" + struct.pack("<I", 16 + len(chunk)) + bytes(16) + chunk
+    body = save(GREY, "WEBP")[8:] + chunk
+    return b"RIFF" + struct.pack("<I", len(body)) + body
+
+
+def nested_avif(depth: int) -> bytes:
+    box = b""
+    for level in range(depth, 0, -1):
+        box = struct.pack(">I", 8 + len(box)) + (b"moov" if level == 1 else b"dinf") + box
+    return save(GREY, "AVIF") + box
+
+
+@pytest.mark.parametrize("nested", [nested_webp, nested_avif])
+def test_deep_nesting_is_refused_with_its_limit(nested: Callable[[int], bytes]) -> None:
+    read_upload(nested(MAX_DEPTH - 1))
+    with pytest.raises(UnreadableImageError, match=f"nested more than {MAX_DEPTH} levels"):
+        read_upload(nested(3000))
