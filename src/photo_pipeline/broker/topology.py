@@ -97,7 +97,7 @@ class Queue:
 
     name: str
     bindings: tuple[Binding, ...]
-    arguments: Mapping[str, Any] = field(default_factory=dict)
+    arguments: Mapping[str, Any] = field(default_factory=dict, hash=False)
 
 
 @dataclass(frozen=True, slots=True)

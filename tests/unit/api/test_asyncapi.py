@@ -189,3 +189,8 @@ def test_schemas_use_only_draft_7_keywords(document: dict[str, Any]) -> None:
         assert word not in text
     for schema in document["components"]["schemas"].values():
         Draft7Validator.check_schema(schema)
+
+
+def test_document_is_built_once() -> None:
+    first, second = (asyncapi_document(all_endpoints(), Names(), _topology(Names())) for _ in "ab")
+    assert first is second

@@ -1,7 +1,8 @@
 """Assemble ``/asyncapi.json``, the description of all messages (AsyncAPI 3.0)."""
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
+from functools import cache
 from typing import Final
 from urllib.parse import urlsplit
 
@@ -62,8 +63,12 @@ _SEARCH: Final = "search"
 _Operation = tuple[str, Json]
 
 
+@cache
 def asyncapi_document(
-    endpoints: Iterable[Endpoint], names: Names, topology: Topology, public_url: PublicUrl = UNKNOWN
+    endpoints: tuple[Endpoint, ...],
+    names: Names,
+    topology: Topology,
+    public_url: PublicUrl = UNKNOWN,
 ) -> str:
     """Return the document for *topology* and an API at *public_url* as JSON."""
     streams = stream_channels(endpoints)
