@@ -245,6 +245,8 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
     values = " ".join(parameters.placeholder_values.values())
     if "©" in values or "(c)" in values.lower() or missing_glyphs(values):
         ingredients["values"] = "1"  # Redo doubled signs, and fallbacks for names with emoji.
+    if "\u200d" in values and missing_glyphs(values):
+        ingredients["emoji"] = "1"  # Redo names that kept a part of an emoji sequence.
     texts = " ".join([*_templates(parameters), values])
     if dependencies := system_dependencies(texts):
         ingredients["lettering"] = " ".join(dependencies)

@@ -102,6 +102,11 @@ def test_reprocessing_redraws_a_name_that_earlier_releases_could_not_draw() -> N
     assert STAGE.ingredients(plain) != STAGE.ingredients(emoji)
 
 
+@pytest.mark.parametrize("emoji", ["🏄\u200d♂\ufe0f", "🏄🏽\u200d♀\ufe0f", "❤\ufe0f\u200d🔥"])
+def test_emoji_sequence_is_omitted_as_a_whole(emoji: str) -> None:
+    assert run({}, creator=f"Kai {emoji}").facts["text"] == "© Kai"
+
+
 def test_filled_text_looks_like_the_same_text_in_a_preset() -> None:
     filled = run({"scale": 0.5}, creator="Ann Lee")
     assert filled.pictures == run({"scale": 0.5, "text": "© Ann Lee"}).pictures

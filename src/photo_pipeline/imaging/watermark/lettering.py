@@ -12,6 +12,7 @@ from functools import lru_cache
 from itertools import groupby
 from typing import Final, NamedTuple
 
+from icu4py.breakers import CharacterBreaker
 from PIL import Image, ImageDraw, ImageFont, features
 from PIL.ImageFont import FreeTypeFont, Layout
 
@@ -54,6 +55,8 @@ def simplified(text: str, fonts: Sequence[str] = ()) -> str:
 
     Other letters stay, because a name would be wrong without them.
     """
+    clusters = CharacterBreaker(text, "")
+    text = "".join(" " if _is_missing_emoji(each, fonts) else each for each in clusters)
     for char in missing_glyphs(text, fonts):
         plain, category = unicodedata.normalize("NFKC", char), unicodedata.category(char)
         is_letter = category[0] in "LMN" and category != "Me"  # Me: the frame of a keycap emoji
@@ -62,6 +65,13 @@ def simplified(text: str, fonts: Sequence[str] = ()) -> str:
         elif not is_letter:
             text = re.sub(f"\u200d?{re.escape(char)}\u200d?", " ", text)  # with an emoji's joiners
     return " ".join(text.split())
+
+
+def _is_missing_emoji(cluster: str, fonts: Sequence[str]) -> bool:
+    """Return whether a grapheme *cluster* is a sequence of symbols, one of which no font has."""
+    symbols = "".join(char for char in cluster if unicodedata.category(char) in {"So", "Sk", "Sm"})
+    is_sequence = len(symbols) > 1 and cluster.startswith(symbols[0])
+    return is_sequence and bool(missing_glyphs(symbols, fonts))
 
 
 def needs_shaping(text: str) -> bool:
