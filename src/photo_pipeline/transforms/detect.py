@@ -213,7 +213,7 @@ def _blur(data: bytes, known: Iterable[KnownFaces], parameters: DetectParameters
     A transparent rendition is searched without its alpha channel, and then on each background,
     because the alpha channel alone can show a face.
     """
-    image = open_upright(data)
+    image = open_upright(data, first_frame=True)
     found = faces_to_hide(as_mode(image, "RGB"), parameters.blur_score)
     faces = found.faces
     for others in known:

@@ -3,6 +3,7 @@
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
+from functools import partial
 from math import ceil
 from typing import Any, Final
 
@@ -280,11 +281,12 @@ def _open(original: bytes, displayed: tuple[int, int], parameters: ResizeParamet
     largest = max(
         framed(parameters.wanted, displayed, Subject()), key=lambda plan: plan.longest_side
     )
+    decode = partial(open_noted, original, edit=parameters.edit, first_frame=parameters.first_frame)
     if largest.longest_side >= max(displayed):
-        return open_noted(original, edit=parameters.edit)
+        return decode()
     if largest.region == WHOLE:
-        return open_noted(original, max(largest.size), parameters.tolerance, edit=parameters.edit)
-    return open_noted(original, ceil(largest.longest_side), edit=parameters.edit)
+        return decode(max(largest.size), parameters.tolerance)
+    return decode(ceil(largest.longest_side))
 
 
 def _is_animation(original: bytes, plan: Framed, notes: list[Note]) -> bool:

@@ -69,7 +69,11 @@ class RenditionParameters(Encoding):
     proportions.
     """
     animation: Literal["first", "all"] = "first"
-    """Whether an animation keeps its first frame or all frames. `all` needs `format = "webp"`."""
+    """Whether an animation keeps one frame or all frames. `all` needs `format = "webp"`.
+
+    If the first frame has only one colour, as in a fade-in, stills show a later frame. Set `first`
+    explicitly to keep the first frame in all stills of the preset.
+    """
     # Omitted unless set, so that the versions of older presets and recipe hashes stay valid.
     credentials: Choice = Field("auto", exclude_if=lambda choice: choice == "auto")
     """Where the C2PA manifest goes if the service has a certificate: into the file (`embedded`, not

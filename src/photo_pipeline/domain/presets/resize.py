@@ -1,14 +1,16 @@
 """Parameters of the stage ``resize``: which renditions to make of a photo."""
 
+from collections.abc import Mapping
 from functools import lru_cache
-from typing import Annotated, Final, Literal, Self
+from typing import Annotated, Any, Final, Literal, Self
 
-from pydantic import Field, field_validator, model_validator
+from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from photo_pipeline.domain.pictures.edit import EditParameter, Fraction
 from photo_pipeline.domain.presets.encoding import MAX_QUALITY
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, RenditionParameters, Side
+from photo_pipeline.domain.presets.validation import IN_PRESETS_FILE
 from photo_pipeline.domain.stage import Box, Parameters
 
 MAX_FACES: Final = 100
@@ -43,6 +45,8 @@ class ResizeParameters(Parameters):
     overrides it."""
     faces: Annotated[tuple[Box, ...], Field(max_length=MAX_FACES)] = ()
     """Internal: the faces that crops show if there is no focal point."""
+    first_frame: bool = Field(default=False, exclude_if=lambda first: not first)
+    """Internal: set if a rendition in the presets file says `animation = "first"`."""
     edit: EditParameter = None
     """Internal: the photo's edit."""
     watermark_box: Box | None = Field(None, exclude_if=lambda box: box is None)
@@ -50,6 +54,18 @@ class ResizeParameters(Parameters):
     size_of: Literal["any", "graphic"] | None = Field(None, exclude_if=lambda kind: kind is None)
     """Internal: set for an on-demand size, which needs no facts. A scaled graphic looks like a
     photograph, so the worker says if the source is one."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _with_first_frame(cls, given: Any, info: ValidationInfo) -> Any:
+        """Record an explicit ``animation = "first"``, because a stored preset has all defaults."""
+        if info.context != IN_PRESETS_FILE or not isinstance(given, Mapping):
+            return given
+        renditions = given.get("renditions")
+        for rendition in renditions if isinstance(renditions, list | tuple) else ():
+            if isinstance(rendition, Mapping) and rendition.get("animation") == "first":
+                return {**given, "first_frame": True}
+        return given
 
     @field_validator("sizes")
     @classmethod

@@ -29,6 +29,7 @@ from photo_pipeline.imaging.decode.jpeg.truncation import (
 )
 from photo_pipeline.imaging.decode.readers.tiff import is_negative
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
+from photo_pipeline.imaging.decode.still_frame import is_playable, still_frame
 from photo_pipeline.imaging.modes import as_mode, plain
 from photo_pipeline.imaging.scale import Region, fit, shrink
 from photo_pipeline.moved_names import forward_moved_names
@@ -51,7 +52,12 @@ class Opened:
 
 
 def open_noted(
-    data: bytes, box: int | None = None, tolerance: float = 0.0, *, edit: PhotoEdit | None = None
+    data: bytes,
+    box: int | None = None,
+    tolerance: float = 0.0,
+    *,
+    edit: PhotoEdit | None = None,
+    first_frame: bool = False,
 ) -> Opened:
     """Decode an upload like ``open_upright``, and add notes on accepted defects.
 
@@ -59,7 +65,7 @@ def open_noted(
     only its end marker, but no pixel, is accepted. *box* applies after the *edit*.
     """
     try:
-        return _open(data, box, tolerance, edit, strict=True)
+        return _open(data, box, tolerance, edit, strict=True, first_frame=first_frame)
     except UnreadableImageError:
         if not _lacks_only_eoi(data):
             raise
@@ -68,23 +74,37 @@ def open_noted(
         return replace(opened, notes=(note, *opened.notes))
 
 
-def open_upright(data: bytes, box: int | None = None, tolerance: float = 0.0) -> Image.Image:
+def open_upright(
+    data: bytes, box: int | None = None, tolerance: float = 0.0, *, first_frame: bool = False
+) -> Image.Image:
     """Decode a picture for display: upright, in sRGB, without metadata.
 
     With *box*, its longest side is reduced to that many pixels; smaller pictures keep their size.
     With *tolerance*, it may be smaller by that share, if a JPEG can then be decoded at half the
-    cost. The mode is RGBA if a pixel is transparent, else RGB. An animation yields its first frame.
+    cost. The mode is RGBA if a pixel is transparent, else RGB.
+
+    An animation yields its first frame. If that has only one colour, it yields a later frame,
+    unless *first_frame* is set.
 
     Raises UnreadableImageError for damaged files and unknown formats, TooManyPixelsError above the
     limit set by ``limit_pixels`` (else Pillow's default), and MemoryError.
     """
-    return _open(data, box, tolerance, None, strict=False).image
+    return _open(data, box, tolerance, None, strict=False, first_frame=first_frame).image
 
 
 def _open(
-    data: bytes, box: int | None, tolerance: float, edit: PhotoEdit | None, *, strict: bool
+    data: bytes,
+    box: int | None,
+    tolerance: float,
+    edit: PhotoEdit | None,
+    *,
+    strict: bool,
+    first_frame: bool = False,
 ) -> Opened:
     source = reopened(data)
+    if not first_frame and is_playable(source):
+        with only_our_errors():
+            source.seek(still_frame(data))
     turn = orientation.orientation(source)
     deep_colour = deep_colours(source)
     crop = edit.kept_area(pixel_shape.displayed_size(source, turn)) if edit and edit.crop else None

@@ -1,0 +1,56 @@
+"""Choose the frame that stands for an animation in a still picture."""
+
+from contextlib import suppress
+from typing import Final
+
+from PIL import Image, ImageStat
+from PIL.ImageFile import ImageFile
+
+from photo_pipeline.errors import PhotoPipelineError
+from photo_pipeline.imaging.decode.animation import ANIMATED
+from photo_pipeline.imaging.decode.header import only_our_errors, reopened
+
+MAX_PLAIN_RANGE: Final = 4  # lossy formats do not keep a plain colour exactly
+MAX_SEARCHED_PIXELS: Final = 50_000_000  # of all frames together: about a second of decoding
+SAMPLE_SIZE: Final = (64, 64)
+
+
+def is_playable(source: ImageFile) -> bool:
+    """Return whether *source* has a second frame, without counting all frames."""
+    with suppress(PhotoPipelineError), only_our_errors():
+        return source.format in ANIMATED and bool(getattr(source, "is_animated", False))
+    return False
+
+
+def still_frame(data: bytes) -> int:
+    """Return the index of the first frame, unless that has only one colour, as in a fade-in.
+
+    Then return the frame with the most contrast, among those before any damage.
+    """
+    source = reopened(data)
+    best = 0
+    with suppress(PhotoPipelineError), only_our_errors():  # EOFError after the last frame, too
+        if not _is_plain(source):
+            return 0
+        best_contrast = _contrast(source)
+        for index in range(1, MAX_SEARCHED_PIXELS // (source.width * source.height) + 1):
+            source.seek(index)
+            contrast = _contrast(source)
+            if contrast > best_contrast:
+                best, best_contrast = index, contrast
+    return best
+
+
+def _is_plain(frame: Image.Image) -> bool:
+    ranges = ImageStat.Stat(_decoded(frame)).extrema
+    return all(high - low <= MAX_PLAIN_RANGE for low, high in ranges)
+
+
+def _contrast(frame: Image.Image) -> float:
+    sample = _decoded(frame).resize(SAMPLE_SIZE, Image.Resampling.NEAREST)
+    return sum(ImageStat.Stat(sample).stddev)
+
+
+def _decoded(frame: Image.Image) -> Image.Image:
+    frame.load()
+    return frame.convert("RGBA")
