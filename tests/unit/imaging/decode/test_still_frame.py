@@ -50,7 +50,7 @@ def test_preset_can_ask_for_the_first_frame(
 ) -> None:
     table = {"sizes": [], "renditions": [{"name": "still", "width": 60, **explicit}]}
     presets = make_presets({"site": {"resize": table}}, {"resize": STAGE})
-    parameters = STAGE.typed(presets["site"].stages["resize"])
+    parameters = STAGE.typed(presets.named("site").stages["resize"])
     (still,) = STAGE.transform({"original": animation(FADE_IN)}, parameters).pictures
     shown = Image.open(io.BytesIO(still.data))
     assert brightness(shown) == pytest.approx(brightness(expected), abs=4)
