@@ -21,5 +21,11 @@ FACES_TO_SHOW: Final[Detector[Session]] = replace(FACES, infer=partial(detect, e
 
 def faces_to_show(picture: Image.Image) -> tuple[Box, ...]:
     """Return the faces in an upright RGB picture; none without the model. Raises MemoryError."""
+    return search_faces(picture) or ()
+
+
+def search_faces(picture: Image.Image) -> tuple[Box, ...] | None:
+    """Return the same as ``faces_to_show``, but None if the model is missing or fails."""
     found = run_detectors(picture, {FACES_TO_SHOW.name: {"score": SCORE}}, (FACES_TO_SHOW,))
-    return tuple(tuple(face["box"]) for face in found.facts.get(FACES_TO_SHOW.name, ()))
+    faces = found.facts.get(FACES_TO_SHOW.name)
+    return None if faces is None else tuple(tuple(face["box"]) for face in faces)

@@ -11,7 +11,7 @@ from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage, Subject
 from photo_pipeline.domain.texts.fields import with_texts
 
-CROPS: Final = "5"
+CROPS: Final = "6"
 """The version of the cropping. Bump it instead of the stage's if only crops change."""
 METADATA: Final = "2"
 """The version of the metadata in METADATA_GROUPS. It affects only presets that keep a group."""
@@ -22,7 +22,10 @@ def resize(inputs: Mapping[str, bytes], parameters: ResizeParameters) -> Output:
     """Make the renditions of the original, and facts about it: see ``transforms/resize.py``."""
     from photo_pipeline.transforms import resize as work
 
-    return work.resize(inputs[ORIGINAL], parameters)
+    if parameters.framing_only:
+        return work.find_framing(inputs[ORIGINAL], parameters)
+    texts_file = inputs[parameters.texts_from] if parameters.texts_from else None
+    return work.resize(inputs[ORIGINAL], parameters, texts_file)
 
 
 def check(
@@ -31,6 +34,10 @@ def check(
     from photo_pipeline.transforms import resize as work
 
     return work.check(inputs[ORIGINAL], outputs, parameters)
+
+
+def _reads(parameters: ResizeParameters) -> tuple[str, ...]:
+    return (ORIGINAL, parameters.texts_from) if parameters.texts_from else (ORIGINAL,)
 
 
 def _warm() -> None:
@@ -83,7 +90,7 @@ STAGE: Final = Stage(
     version=14,
     parameters=ResizeParameters,
     transform=resize,
-    reads=lambda _: (ORIGINAL,),
+    reads=_reads,
     writes=lambda parameters: parameters.names,
     for_photo=_for_photo,
     ingredients=_ingredients,

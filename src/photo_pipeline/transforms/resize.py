@@ -9,8 +9,9 @@ from typing import Any, Final
 
 from PIL import Image
 
-from photo_pipeline.detectors.faces_to_show import faces_to_show
+from photo_pipeline.detectors.faces_to_show import search_faces
 from photo_pipeline.domain.pictures.edit import UNEDITED, PhotoEdit
+from photo_pipeline.domain.pictures.framing import FRAMING, Framing
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.rendition import MAX_SIDE, RenditionParameters
@@ -47,6 +48,7 @@ from photo_pipeline.imaging.modes import is_transparent, on_grey
 from photo_pipeline.imaging.resize.crop import WHOLE, shown_share, without_cutting
 from photo_pipeline.imaging.resize.framing import Framed, framed, render
 from photo_pipeline.imaging.resize.ground import on_ground
+from photo_pipeline.imaging.resize.saliency import saliency_profile
 from photo_pipeline.imaging.scale import fit, shrink
 
 PLACEHOLDER_SIDE: Final = 16
@@ -55,27 +57,34 @@ PLACEHOLDER: Final = Encoding(format="webp", quality=88, effort=9)
 """A quality of 80 would save 30 bytes, but turn small coloured areas grey."""
 EDITED_QUALITY: Final = 92
 """An edited original has a high quality, because the stage that reads it encodes it again."""
+MIN_FRAMING_SIDE: Final = 320
+"""The saliency is measured on a rendition with at least this longest side, which costs less."""
+FACE_SEARCH_SIDE: Final = 640  # the search reduces a picture further
+GRAPHIC_SIDE: Final = 2048  # a further reduced photograph can look like a graphic, and vice versa
 
 _ENCODING: Final = set(Encoding.model_fields)
 
 
-def resize(original: bytes, parameters: ResizeParameters) -> Output:
+def resize(
+    original: bytes, parameters: ResizeParameters, texts_file: bytes | None = None
+) -> Output:
     """Make the renditions of *original*, and facts about it.
 
-    Renditions are upright, in sRGB, and have only the metadata that ``metadata`` keeps. Each has a
-    receipt. The facts are:
+    Renditions are upright, in sRGB, and have only the metadata that ``metadata`` keeps: that of
+    *texts_file*, or else of the original. Each has a receipt. The facts are:
 
     - ``width`` and ``height`` in pixels, as displayed, and ``placeholder``, a tiny WebP as data URI
     - ``animated``, ``transparent`` and ``graphic``, only if true
     - ``hdr``: the highlights of renditions with a gain map, in stops above white
     - ``notes``: the code and message of each deviation from the preset
     - ``origin``, ``data_mining``, ``alt_text``, ``headline``, ``caption``, ``keywords``, if present
+    - ``framing``: what decides where crops go, also those that are made on demand
     - ``embedded``: all texts of the file
     - ``credentials``: a summary of the file's Content Credentials and their validity
 
     Raises UnreadableImageError, TooManyPixelsError, and the errors of ``certified``.
     """
-    source = _read(original, parameters)
+    source = _read(original, parameters, texts_file)
     notes = list(source.notes)
     largest = max(plan.longest_side for plan in source.plans)
     gain_maps = GainMaps(notes)
@@ -105,11 +114,13 @@ def resize(original: bytes, parameters: ResizeParameters) -> Output:
         return Output(pictures=checked)
     hdr = gain_maps.facts(pictures.values())  # may also add notes
     box = parameters.watermark_box
+    framing = _with_saliency(source.framing, stills.whole(MIN_FRAMING_SIDE))
     return Output(
         pictures=checked,
         facts=_facts(source, stills.smallest, notes)
         | ({WATERMARK_SHARE: shown_share(box, source.plans[0].region)} if box else {})
         | hdr
+        | {FRAMING: framing.model_dump(mode="json")}
         | _labels(source.upload, parameters.metadata)
         | {EMBEDDED: source.upload.embedded}
         | {CREDENTIALS: source.upload.manifests.read(source.data)},
@@ -131,6 +142,20 @@ def check(
             first_frame = source.frames(plan).images[0]
         expected[plan.rendition.name] = source.expected(data, plan, first_frame)
     return receipts(expected)
+
+
+def find_framing(rendition: bytes, parameters: ResizeParameters) -> Output:
+    """Return the fact ``framing`` of a photo whose run has recorded none, or only a part of it.
+
+    *rendition* shows the whole photo.
+    """
+    framing = parameters.framing
+    image = open_noted(rendition, FACE_SEARCH_SIDE if framing else GRAPHIC_SIDE).image
+    if framing is None:
+        size = displayed_size(rendition)
+        framing = Framing(size=size, graphic=is_graphic(image), faces=parameters.faces or None)
+    framing = _with_saliency(_with_faces(framing, image), image)
+    return Output(facts={FRAMING: framing.model_dump(mode="json")})
 
 
 def edited_original(original: bytes, edit: PhotoEdit) -> bytes:
@@ -159,7 +184,7 @@ class _Source:
     upload: Upload
     kept: Mapping[str, str]
     reference: Reference
-    is_graphic: bool
+    framing: Framing
     may_be_scaled: bool  # the source of an on-demand size may be a scaled picture already
     plans: Sequence[Framed]
 
@@ -184,20 +209,22 @@ class _Source:
         return fitted(self.kept, plan.size, is_whole=plan.region == WHOLE and not self.edit)
 
 
-def _read(original: bytes, parameters: ResizeParameters) -> _Source:
+def _read(
+    original: bytes, parameters: ResizeParameters, texts_file: bytes | None = None
+) -> _Source:
     displayed = (parameters.edit or UNEDITED).size(displayed_size(original))
     opened = _open(original, displayed, parameters)
     upload = read_upload(original)
-    wanted = parameters.wanted
-    subject = Subject(focal_point=parameters.focal_point, faces=parameters.faces)
-    graphic = parameters.size_of == "graphic" or is_graphic(opened.image)
-    # Search for faces only if some rendition is cropped or padded.
-    follows_faces = parameters.shows_faces and not graphic
-    if follows_faces and any(plan.region != WHOLE for plan in framed(wanted, displayed, subject)):
-        subject = Subject(faces=faces_to_show(on_grey(opened.image)))
-    plans = framed(wanted, displayed, subject, opened.image, uncut=graphic)
+    texts = upload if texts_file is None else read_upload(texts_file)
+    framing = parameters.framing or _measure(opened.image, displayed, parameters)
+    subject = Subject(focal_point=parameters.focal_point)
+    plans = framed(
+        parameters.wanted, displayed, subject, opened.image, framing=framing, ratio=parameters.ratio
+    )
     if box := parameters.watermark_box:
-        kept = [*subject.faces, *([(*subject.focal_point, 0, 0)] if subject.focal_point else [])]
+        kept = list(framing.faces or ())
+        if subject.focal_point:
+            kept.append((*subject.focal_point, 0, 0))
         plans = [replace(plan, region=without_cutting(box, plan.region, kept)) for plan in plans]
     return _Source(
         data=original,
@@ -207,12 +234,39 @@ def _read(original: bytes, parameters: ResizeParameters) -> _Source:
         light=opened.light,
         notes=opened.notes,
         upload=upload,
-        kept=upload.fields_to_write(parameters.metadata),
+        kept=texts.fields_to_write(parameters.metadata),
         reference=Reference(opened.image),
-        is_graphic=graphic,
+        framing=framing,
         may_be_scaled=parameters.size_of is not None,
         plans=plans,
     )
+
+
+def _measure(
+    image: Image.Image, displayed: tuple[int, int], parameters: ResizeParameters
+) -> Framing:
+    """Return as much of the framing as the renditions need.
+
+    Unless a rendition is cropped, the search for faces is left to the stage ``detect``.
+    """
+    graphic = parameters.size_of == "graphic" or is_graphic(image)
+    framing = Framing(size=displayed, graphic=graphic, faces=parameters.faces or None)
+    plans = framed(parameters.wanted, displayed, Subject())
+    if parameters.focal_point or all(plan.region == WHOLE for plan in plans):
+        return framing
+    return _with_saliency(_with_faces(framing, image), image)
+
+
+def _with_faces(framing: Framing, image: Image.Image) -> Framing:
+    if framing.graphic or framing.faces is not None:
+        return framing
+    return framing.model_copy(update={"faces": search_faces(on_grey(image))})
+
+
+def _with_saliency(framing: Framing, image: Image.Image) -> Framing:
+    if framing.graphic or framing.saliency is not None:
+        return framing
+    return framing.model_copy(update={"saliency": saliency_profile(image)})
 
 
 class _Stills:
@@ -230,6 +284,11 @@ class _Stills:
     def smallest(self) -> Image.Image:
         """The whole photo at the smallest size so far."""
         return self._images[-1]
+
+    def whole(self, min_side: int) -> Image.Image:
+        """Return the smallest picture of the whole photo whose longest side reaches *min_side*."""
+        large_enough = [image for image in self._images if max(image.size) >= min_side]
+        return large_enough[-1] if large_enough else self._images[0]
 
     def make(self, plan: Framed) -> Picture:
         """Return the rendition of *plan*. If the encoder fails, fall back to PNG and add a note."""
@@ -252,7 +311,7 @@ class _Stills:
     def _encode(self, plan: Framed, image: Image.Image) -> Picture:
         rendition, source, fields = plan.rendition, self._source, self._source.fields(plan)
         scaled = plan.region != WHOLE or image.size != source.displayed
-        if source.is_graphic:
+        if source.framing.graphic:
             soft = scaled or source.may_be_scaled
             picture = encode_graphic(rendition.name, image, rendition, fields, scaled=soft)
         else:
@@ -310,7 +369,7 @@ def _facts(source: _Source, smallest: Image.Image, notes: Sequence[Note]) -> dic
         EDITED: bool(source.edit),
         ANIMATED: animation.is_animated(source.data),
         TRANSPARENT: is_transparent(source.image),
-        GRAPHIC: source.is_graphic,
+        GRAPHIC: source.framing.graphic,
         "notes": [asdict(note) for note in notes],
     }
     return {name: value for name, value in facts.items() if value}

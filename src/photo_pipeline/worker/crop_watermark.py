@@ -5,7 +5,7 @@ visitors could combine several crops into a picture without a watermark. So the 
 the watermark is wholly inside or outside. Unless it is inside, the crop gets one of its own.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Final
 
 from photo_pipeline.domain.photo import RESIZE, Photo
@@ -13,7 +13,7 @@ from photo_pipeline.domain.pictures.on_demand import SizedPicture
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.encoding import MAX_QUALITY, Encoding
 from photo_pipeline.domain.presets.resize import WATERMARK_SHARE
-from photo_pipeline.domain.stage import ORIGINAL, Output
+from photo_pipeline.domain.stage import ORIGINAL, Box, Output
 from photo_pipeline.imaging.watermark.style import WatermarkStyle
 from photo_pipeline.stages import watermark
 from photo_pipeline.storage.blobs import Blobs
@@ -40,7 +40,7 @@ async def watermarked_crop(
 
     source = picture.unwatermarked or picture.source
     parameters = _crop_parameters(picture, source.format)
-    parameters["watermark_box"] = None if picture.unwatermarked else box
+    parameters["watermark_box"] = None if picture.unwatermarked else _common_box(photo, box)
     source_data = await blobs.read(source.key)
     cropped = await run(Step(RESIZE, parameters), {ORIGINAL: source_data})
     (crop,) = cropped.pictures
@@ -57,6 +57,31 @@ async def watermarked_crop(
     step = Step(WATERMARK, preset.model_copy(update=fields).model_dump(mode="json"))
     watermarked = await run(step, {crop.name: crop.data})
     return watermarked.pictures[0].data
+
+
+def _common_box(photo: Photo, box: Sequence[float]) -> Box:
+    """Return *box*, widened to the same watermark on other renditions, where it may be larger.
+
+    Crops of all widths then move by the same distance.
+    """
+    facts = photo.watermarking
+    boxes = [box]
+    for name in facts.drawn_texts:
+        other = facts.box(name)
+        if other and _overlap(box, other):
+            boxes.append(other)
+    left = min(x for x, _, _, _ in boxes)
+    top = min(y for _, y, _, _ in boxes)
+    right = max(x + width for x, _, width, _ in boxes)
+    bottom = max(y + height for _, y, _, height in boxes)
+    return left, top, right - left, bottom - top
+
+
+def _overlap(box: Sequence[float], other: Sequence[float]) -> bool:
+    return all(
+        box[axis] < other[axis] + other[axis + 2] and other[axis] < box[axis] + box[axis + 2]
+        for axis in (0, 1)
+    )
 
 
 def _shows_whole_tiles(picture: SizedPicture, style: WatermarkStyle) -> bool:

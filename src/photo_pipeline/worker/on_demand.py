@@ -1,18 +1,22 @@
 """Make on-demand sizes when they are first requested."""
 
 import asyncio
+import json
 import time
+from collections.abc import Mapping
 from contextlib import aclosing, suppress
-from dataclasses import dataclass, field
-from typing import Final, Never
+from dataclasses import dataclass, field, replace
+from typing import Any, Final, Never
 
 import structlog
+from cachetools import LRUCache
 
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.messages import SizeMessage
-from photo_pipeline.domain.photo import RESIZE
+from photo_pipeline.domain.photo import RESIZE, Photo
+from photo_pipeline.domain.pictures.framing import FRAMING, FRAMING_VERSION
 from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, sized_picture
-from photo_pipeline.domain.pictures.size_sources import sources
+from photo_pipeline.domain.pictures.size_sources import SizeSource, sources
 from photo_pipeline.domain.stage import ORIGINAL, Output
 from photo_pipeline.errors import MalformedMessageError, PhotoPipelineError
 from photo_pipeline.storage.blobs import Blobs, size_key, stored_size
@@ -26,6 +30,7 @@ from photo_pipeline.worker.sandbox.executor import Sandbox, Step
 log = structlog.get_logger()
 
 MAX_WAITING: Final = 1000  # beyond this, the largest size is dropped
+MAX_FRAMINGS: Final = 500  # remembered for photos whose run has recorded none
 MIN_PIXELS: Final = 150_000  # the unit of cost: smaller pictures are hardly quicker to make
 SHARE: Final = 0.25
 """During uploads, the worker pauses so that sizes get only this share of a child's time."""
@@ -51,6 +56,9 @@ class Sizes:
     worker: str = ""
     waiting: dict[SizeMessage, tuple[float, float]] = field(default_factory=dict)  # arrival, cost
     _arrival: asyncio.Event = field(default_factory=asyncio.Event)
+    _framings: LRUCache[str, Mapping[str, Any] | None] = field(
+        default_factory=lambda: LRUCache(MAX_FRAMINGS)
+    )
 
     async def __call__(self, delivery: Delivery) -> Settlement:
         with suppress(MalformedMessageError):
@@ -93,8 +101,9 @@ class Sizes:
 
     async def make(self, request: SizeMessage) -> None:
         """Make one picture, unless it exists by now or another worker is making it."""
-        size, photo = Size.parse(request.size), await self.photos.get(request.photo_id)
-        if not (picture := size and sized_picture(photo, size, request.format)):
+        photo = await self.photos.get(request.photo_id)
+        picture = _requested_picture(photo, request)
+        if picture is None:
             return
         key = size_key(picture)
         if await stored_size(self.blobs, key) or not await self.uses.claim(key, self.worker):
@@ -102,7 +111,7 @@ class Sizes:
         data = await self._render(picture)
         await make_room(photo, key, len(data), self.blobs, self.uses)
         await self.blobs.write(key, data)
-        current = sized_picture(await self.photos.get(photo.id), picture.size, picture.format)
+        current = _requested_picture(await self.photos.get(photo.id), request)
         if not current or size_key(current) != key or current.photo.last_edit != photo.last_edit:
             await self.blobs.delete(key)  # the cleanup after a deletion or edit may have missed it
         else:  # another worker may have stored a size meanwhile
@@ -112,13 +121,38 @@ class Sizes:
         async with aclosing(self.executor.run_all(inputs, [step], upload=False)) as outputs:
             return await anext(outputs)
 
+    async def _with_framing(self, picture: SizedPicture) -> SizedPicture:
+        """Add what the run has not recorded, such as the framing of a photo of release 0.4.0."""
+        source = picture.framing_source
+        if source is None:
+            return picture
+        cache_key = json.dumps([source.sha256, picture.recorded_framing, picture.photo.faces])
+        if cache_key not in self._framings:
+            step = Step(RESIZE, {**picture.parameters, "framing_only": True})
+            output = await self._run(step, {ORIGINAL: await self.blobs.read(source.key)})
+            self._framings[cache_key] = output.facts.get(FRAMING)
+        return replace(picture, found_framing=self._framings[cache_key])
+
     async def _render(self, picture: SizedPicture) -> bytes:
+        picture = await self._with_framing(picture)
         crop = await watermarked_crop(picture, self._run, self.blobs, self.owners)
-        for key, parameters in sources(picture):
-            try:
-                inputs = {ORIGINAL: crop or await self.blobs.read(key)}
-                return (await self._run(Step(RESIZE, parameters), inputs)).pictures[0].data
-            except PhotoPipelineError:  # a better source may be archived, or exceed a limit
-                if key == picture.source.key:
-                    raise
-        raise AssertionError("the picture's own source comes last")
+        *better_sources, own_source = sources(picture)
+        for source in better_sources:
+            with suppress(PhotoPipelineError):  # a better source may be archived, or exceed a limit
+                return await self._resize(source, crop)
+        return await self._resize(own_source, crop)
+
+    async def _resize(self, source: SizeSource, crop: bytes | None) -> bytes:
+        """Make a size from *source*, or from the watermarked *crop* with the same parameters."""
+        inputs = {name: crop or await self.blobs.read(key) for name, key in source.keys.items()}
+        output = await self._run(Step(RESIZE, source.parameters), inputs)
+        return output.pictures[0].data
+
+
+def _requested_picture(photo: Photo, request: SizeMessage) -> SizedPicture | None:
+    """Return the picture of *request*, with the key under which an older API expects it."""
+    size = Size.parse(request.size)
+    picture = sized_picture(photo, size, request.format) if size else None
+    if picture is None:
+        return None
+    return replace(picture, framing_version=min(request.framing_version, FRAMING_VERSION))

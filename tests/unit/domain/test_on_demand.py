@@ -9,10 +9,16 @@ from PIL.JpegImagePlugin import get_sampling
 from photo_pipeline.domain.document import status_document, unsigned
 from photo_pipeline.domain.photo import Photo, Rendition, StageSlot
 from photo_pipeline.domain.pictures.content_credentials import Credentials
-from photo_pipeline.domain.pictures.on_demand import Size, negotiated_picture, sized_picture
+from photo_pipeline.domain.pictures.on_demand import (
+    Size,
+    SizedPicture,
+    negotiated_picture,
+    sized_picture,
+)
 from photo_pipeline.domain.pictures.size_sources import sources
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.resize import ResizeParameters
+from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.imaging.containers.chunks import is_lossless_webp
 from photo_pipeline.transforms.resize import resize
@@ -81,6 +87,10 @@ def photo_of(*renditions: Rendition, **preset: object) -> Photo:
             "preset": Preset(name="p", stages={name: {} for name in stages}, **preset),
         }
     )
+
+
+def source_keys(picture: SizedPicture) -> list[str]:
+    return [source.keys[ORIGINAL] for source in sources(picture)]
 
 
 LARGE, SMALL = rendition("1280", "resize", 1280, 960), rendition("640", "resize", 640, 480)
@@ -248,7 +258,7 @@ def test_worker_prefers_a_larger_file_only_if_it_shows_the_same(
     photo = photo_of(*renditions, **preset).model_copy(update=DONE)
     picture = sized_picture(photo, Size(width), "avif")
     assert picture
-    assert [key for key, _ in sources(picture)] == keys
+    assert source_keys(picture) == keys
 
 
 def test_box_gets_no_more_detail_than_the_largest_rendition() -> None:
@@ -256,7 +266,7 @@ def test_box_gets_no_more_detail_than_the_largest_rendition() -> None:
     for size, keys in ((Size(900, 900), ["original", "1280"]), (Size(1200, 1200), ["1280"])):
         picture = sized_picture(photo, size, "avif")
         assert picture
-        assert [key for key, _ in sources(picture)] == keys
+        assert source_keys(picture) == keys
 
 
 MARK = {"box": [0.7, 0.9, 0.2, 0.05]}
@@ -284,7 +294,7 @@ def test_larger_source_must_have_the_same_watermark(
     photo = with_slot(photo, "watermark", facts={"text": "Ana", "marks": marks})
     picture = sized_picture(photo.model_copy(update={"preset": preset}), Size(480), "avif")
     assert picture
-    assert next(sources(picture))[0] == key
+    assert source_keys(picture)[0] == key
     assert served(picture.photo, Size(640))[1] == ("avif" if key.startswith("1280") else "jpeg")
 
 
@@ -304,8 +314,8 @@ def download(photo: Photo, files: dict[str, bytes], width: int, accepted: tuple[
     assert picture
     if picture.source_suffices:
         return files[picture.source.key]
-    key, parameters = next(sources(picture))
-    output = resize(files[key], ResizeParameters.model_validate(parameters))
+    keys, parameters = next(sources(picture))
+    output = resize(files[keys[ORIGINAL]], ResizeParameters.model_validate(parameters))
     assert not output.facts
     return output.pictures[0].data
 
@@ -390,7 +400,7 @@ def test_larger_source_must_not_be_coarser_or_on_another_background(
     photo = with_slot(photo_of(LARGE, big), "resize", facts=facts)
     picture = sized_picture(photo.model_copy(update={"preset": preset}), Size(960), "avif")
     assert picture
-    assert next(sources(picture))[0] == key
+    assert source_keys(picture)[0] == key
 
 
 def test_srcset_auto_is_signed_and_skips_names_of_renditions() -> None:

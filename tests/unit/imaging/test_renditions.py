@@ -249,7 +249,7 @@ def test_a_crop_shows_the_head_of_a_person() -> None:
 def test_faces_are_searched_only_for_crops(
     others: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.transforms.resize.faces_to_show", pytest.fail)
+    monkeypatch.setattr("photo_pipeline.transforms.resize.search_faces", pytest.fail)
     data = save(coloured(), "JPEG")
     run(data, SHARE if others else {"longest_side": 50}, **others)
     run(

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from photo_pipeline.domain import stage
+from photo_pipeline.domain.pictures.framing import FRAMING
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +30,11 @@ class ResizeFacts:
     @property
     def is_graphic(self) -> bool:
         return stage.GRAPHIC in self.stored
+
+    @property
+    def framing(self) -> Mapping[str, Any] | None:
+        """The stored ``Framing``. Releases up to 0.4.0 recorded none."""
+        return self.stored.get(FRAMING)
 
     @property
     def is_hdr(self) -> bool:

@@ -17,10 +17,15 @@ from typing import Any, Final, Self
 from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
 from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
 from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.pictures.framing import FRAMING_VERSION, can_be_padded
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.rendition import MAX_SIDE, RenditionParameters, scaled
 from photo_pipeline.domain.presets.resize import ResizeParameters
-from photo_pipeline.domain.presets.stored import on_demand_options, sets_quality
+from photo_pipeline.domain.presets.stored import (
+    default_focal_point,
+    on_demand_options,
+    sets_quality,
+)
 from photo_pipeline.domain.presets.visibility import Access
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
@@ -75,10 +80,20 @@ class Size:
         height = scaled(self.ratio, width, self.ratio[0])[1] if self.ratio else None
         return replace(self, width=width, height=height)
 
-    def max_width(self, rendition: Rendition) -> int:
-        """Return the width of the largest picture with this aspect ratio in *rendition*."""
-        width, height, ratio = rendition.width, min(rendition.height, MAX_SIDE), self.ratio
-        return min(width, height * ratio[0] // ratio[1] or 1) if ratio else width
+    def max_width(self, rendition: Rendition, *, padded: bool = False) -> int:
+        """Return the width of the largest picture with this aspect ratio from *rendition*."""
+        if not self.ratio:
+            return rendition.width
+        across, down = self.ratio
+        at_full_height = rendition.height * across // down
+        width = (max if padded else min)(rendition.width, at_full_height)
+        return max(1, min(width, MAX_SIDE * across // down))
+
+    def pads(self, photo: Photo) -> bool:
+        """Return whether *photo* is padded to this size, and not cropped."""
+        if not (self.width and self.height) or _focal_point(photo) or not _is_graphic(photo):
+            return False
+        return can_be_padded((photo.width, photo.height), self.ratio or (self.width, self.height))
 
     @property
     def name(self) -> str:
@@ -102,8 +117,9 @@ class Size:
 
     def is_custom(self, photo: Photo) -> bool:
         """Return whether this size is neither one of WIDTHS nor the largest from a rendition."""
-        widths = (*WIDTHS, *map(self.max_width, photo.renditions))
-        return self.step is None or self.width not in widths
+        padded = self.pads(photo)
+        largest = [self.max_width(rendition, padded=padded) for rendition in photo.renditions]
+        return self.step is None or self.width not in (*WIDTHS, *largest)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -114,6 +130,8 @@ class SizedPicture:
     size: Size
     source: Rendition
     format: str
+    framing_version: int = FRAMING_VERSION  # 0 gives a crop the key that it had up to 0.4.0
+    found_framing: Mapping[str, Any] | None = None  # what a worker has found in `framing_source`
 
     @property
     def source_suffices(self) -> bool:
@@ -131,16 +149,42 @@ class SizedPicture:
 
     @cached_property
     def is_graphic(self) -> bool:
-        """Whether the photo is a chart, a screenshot or the like.
+        """Whether the photo is a chart, a screenshot or the like."""
+        return _is_graphic(self.photo)
 
-        Up to 0.3.0, GRAPHIC was not recorded. But among opaque photos, only graphics have ``sizes``
-        that are not JPEG.
+    @property
+    def fills_box(self) -> bool:
+        return bool(self.size.width and self.size.height)
+
+    @cached_property
+    def recorded_framing(self) -> Mapping[str, Any] | None:
+        """The ``Framing`` as far as the run has recorded it.
+
+        The faces of ``resize`` override those of ``detect``, so that crops equal renditions.
         """
         photo = self.photo
-        has_only_sizes = not photo.preset.stages.get(RESIZE, {}).get("renditions")
-        has_webp = any((r.stage, r.format) == (RESIZE, "webp") for r in photo.renditions)
-        is_unrecorded = has_only_sizes and has_webp and not _is_transparent(photo)
-        return photo.resizing.is_graphic or is_unrecorded
+        recorded = photo.resizing.framing
+        if recorded is None:
+            is_known = self.is_graphic or _focal_point(photo)
+            size = photo.width, photo.height
+            known = {"size": size, "graphic": self.is_graphic, "faces": photo.faces}
+            return known if is_known else None
+        if recorded.get("faces") is None and photo.detection.face_count is not None:
+            return {**recorded, "faces": photo.faces}
+        return recorded
+
+    @cached_property
+    def framing_source(self) -> Rendition | None:
+        """The rendition in which a worker finds what the run has not recorded; None if no need.
+
+        It is the same for all sizes and formats, so that they show the same region.
+        """
+        if not self.fills_box or self.is_graphic or _focal_point(self.photo):
+            return None
+        recorded = self.recorded_framing
+        if recorded and recorded.get("faces") is not None:
+            return None
+        return max(whole_pictures(self.photo), key=_pixels)
 
     @property
     def larger_copies(self) -> list[Rendition]:
@@ -178,7 +222,12 @@ class SizedPicture:
     @property
     def parameters(self) -> Mapping[str, Any]:
         """The parameters with which ``resize`` makes the picture from its source."""
-        parameters: Mapping[str, Any] = json.loads(self._parameters_json)
+        parameters: dict[str, Any] = json.loads(self._parameters_json)
+        parameters["metadata"].pop("alt_text", None)  # the preset's would override the source's
+        if self.fills_box:
+            parameters["focal_point"] = _focal_point(self.photo)
+            parameters["framing"] = self.found_framing or self.recorded_framing
+            parameters["ratio"] = self.size.ratio
         return parameters
 
     @property
@@ -193,7 +242,15 @@ class SizedPicture:
         """A hash of all that the picture depends on; it also identifies the bytes."""
         files = self.source.sha256 + (self.unwatermarked.sha256 if self.unwatermarked else "")
         inputs_json = f'["{files}", {self._parameters_json}]'
+        if self.fills_box and self.framing_version:
+            inputs_json += json.dumps(self._framing_inputs, sort_keys=True)
         return hashlib.sha256(inputs_json.encode()).hexdigest()
+
+    @property
+    def _framing_inputs(self) -> list[object]:
+        searched_file = self.framing_source.sha256 if self.framing_source else None
+        focal_point = _focal_point(self.photo)
+        return [self.framing_version, focal_point, self.recorded_framing, searched_file]
 
     @property
     def extension(self) -> str:
@@ -235,7 +292,9 @@ def negotiated_picture(photo: Photo, size: Size, accepted: Sequence[str]) -> Siz
     if not sources:
         return None
     if size.width and size.step:
-        size = size.with_width(min(size.width, max(map(size.max_width, sources))))
+        padded = size.pads(photo)
+        largest = max(size.max_width(source, padded=padded) for source in sources)
+        size = size.with_width(min(size.width, largest))
     elif size.height and not size.width:
         size = replace(size, height=min(size.height, max(r.height for r in sources)))
     closest = _closest(sources, size)
@@ -360,6 +419,23 @@ def _is_larger_copy(other: Rendition, picture: SizedPicture) -> bool:
     boxes = (facts.box(small), facts.box(large))
     width, other_width = (box[2] if box else 1 for box in boxes)
     return bool(width < 1 and width <= MAX_WATERMARK_GROWTH * other_width)
+
+
+def _focal_point(photo: Photo) -> Sequence[float] | None:
+    return photo.focal_point or default_focal_point(photo.preset.stages)
+
+
+def _is_graphic(photo: Photo) -> bool:
+    """Return whether *photo* is a chart, a screenshot or the like.
+
+    Up to 0.3.0, GRAPHIC was not recorded. But among opaque photos, only graphics have ``sizes``
+    that are not JPEG.
+    """
+    if photo.resizing.is_graphic or photo.resizing.framing:
+        return photo.resizing.is_graphic
+    has_only_sizes = not photo.preset.stages.get(RESIZE, {}).get("renditions")
+    has_webp = any((r.stage, r.format) == (RESIZE, "webp") for r in photo.renditions)
+    return has_only_sizes and has_webp and not _is_transparent(photo)
 
 
 def _is_transparent(photo: Photo) -> bool:

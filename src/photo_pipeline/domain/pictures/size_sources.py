@@ -5,21 +5,28 @@ find each other's files.
 """
 
 from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.photo import Rendition
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
-from photo_pipeline.domain.presets.resize import ResizeParameters
-from photo_pipeline.domain.texts.fields import with_texts
+from photo_pipeline.domain.stage import ORIGINAL
 
 AVIF_QUALITY: Final = 70
 """Gives about the same SSIMULACRA2 score as the JPEG of quality 82 that the AVIF replaces."""
 MIN_REDUCTION: Final = 2  # scaling a file down by more than this removes its artefacts
 REDUCED_AVIF_QUALITY: Final = 67  # gives the same score after such a reduction
+_TEXTS: Final = "texts"  # the name of an input of ``resize``
 
 
-def sources(picture: SizedPicture) -> Iterator[tuple[str, Mapping[str, Any]]]:
-    """Yield the key of each file that *picture* can be made from, and the parameters of ``resize``.
+class SizeSource(NamedTuple):
+    """A way to make a size: the keys of the inputs of ``resize`` by name, and its parameters."""
+
+    keys: Mapping[str, str]
+    parameters: Mapping[str, Any]
+
+
+def sources(picture: SizedPicture) -> Iterator[SizeSource]:
+    """Yield each way to make *picture*, the best first.
 
     The artefacts of a barely larger rendition would cost bytes and quality. So a much larger one
     comes first, or else the original; a JPEG gains too little. ``picture.source`` comes last.
@@ -27,11 +34,10 @@ def sources(picture: SizedPicture) -> Iterator[tuple[str, Mapping[str, Any]]]:
     # If a box exceeds the source, a larger file would reveal more detail than the preset does.
     if picture.format != "jpeg" and _scale(picture) <= 1:
         yield from _better_sources(picture)
-    yield picture.source.key, _parameters(picture, picture.source.width)
+    yield _from_rendition(picture, picture.source)
 
 
-def _better_sources(picture: SizedPicture) -> Iterator[tuple[str, Mapping[str, Any]]]:
-    photo = picture.photo
+def _better_sources(picture: SizedPicture) -> Iterator[SizeSource]:
     renditions = sorted([picture.source, *picture.larger_copies], key=lambda r: r.width)
     much_larger = [r for r in renditions if _is_much_larger(r.width, picture)]
     if much_larger and not picture.is_graphic:  # a graphic is crispest at its largest size
@@ -39,10 +45,9 @@ def _better_sources(picture: SizedPicture) -> Iterator[tuple[str, Mapping[str, A
     else:
         best = renditions[-1]
         if picture.has_better_original:
-            parameters = _parameters(picture, photo.width)
-            yield photo.original, _for_original(photo, parameters)
+            yield _from_original(picture)
     if best is not picture.source:
-        yield best.key, _parameters(picture, best.width)
+        yield _from_rendition(picture, best)
 
 
 def _scale(picture: SizedPicture) -> float:
@@ -50,6 +55,8 @@ def _scale(picture: SizedPicture) -> float:
     width, height = picture.dimensions
     horizontal = width / picture.source.width
     vertical = height / picture.source.height
+    if picture.size.pads(picture.photo):
+        return min(horizontal, vertical)
     return max(horizontal, vertical)
 
 
@@ -58,15 +65,23 @@ def _is_much_larger(file_width: int, picture: SizedPicture) -> bool:
     return file_width > min_source_width
 
 
-def _for_original(photo: Photo, parameters: Mapping[str, Any]) -> dict[str, Any]:
-    """Return *parameters* with the photo's edit and texts, which the original lacks."""
-    resize = ResizeParameters.model_validate(parameters)
-    metadata = with_texts(resize.metadata, photo.subject)
-    update = {"edit": photo.edit, "metadata": metadata}
-    return resize.model_copy(update=update).model_dump(mode="json")
+def _from_rendition(picture: SizedPicture, rendition: Rendition) -> SizeSource:
+    return SizeSource({ORIGINAL: rendition.key}, _parameters(picture, rendition.width))
 
 
-def _parameters(picture: SizedPicture, file_width: int) -> Mapping[str, Any]:
+def _from_original(picture: SizedPicture) -> SizeSource:
+    """Take the pixels from the original with the photo's edit, and the texts from the rendition.
+
+    The photo's current texts may have changed since the run.
+    """
+    photo = picture.photo
+    parameters = _parameters(picture, photo.width)
+    parameters["edit"] = photo.edit.model_dump(mode="json") if photo.edit else None
+    parameters["texts_from"] = _TEXTS
+    return SizeSource({ORIGINAL: photo.original, _TEXTS: picture.source.key}, parameters)
+
+
+def _parameters(picture: SizedPicture, file_width: int) -> dict[str, Any]:
     """Return the parameters that make *picture* from a file of *file_width*."""
     parameters = picture.parameters
     (rendition,) = parameters["renditions"]

@@ -4,9 +4,10 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Annotated, Any, Final, Literal, Self
 
-from pydantic import Field, ValidationInfo, field_validator, model_validator
+from pydantic import Field, PositiveInt, ValidationInfo, field_validator, model_validator
 
 from photo_pipeline.domain.pictures.edit import EditParameter, Fraction
+from photo_pipeline.domain.pictures.framing import Framing
 from photo_pipeline.domain.presets.encoding import MAX_QUALITY
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, RenditionParameters, Side
@@ -54,6 +55,16 @@ class ResizeParameters(Parameters):
     size_of: Literal["any", "graphic"] | None = Field(None, exclude_if=lambda kind: kind is None)
     """Internal: set for an on-demand size, which needs no facts. A scaled graphic looks like a
     photograph, so the worker says if the source is one."""
+    framing: Framing | None = Field(None, exclude_if=lambda framing: framing is None)
+    """Internal: the recorded facts that an on-demand crop follows."""
+    ratio: tuple[PositiveInt, PositiveInt] | None = Field(
+        None, exclude_if=lambda ratio: ratio is None
+    )
+    """Internal: the exact aspect ratio of a public crop."""
+    framing_only: bool = Field(default=False, exclude_if=lambda only: not only)
+    """Internal: make no rendition, and only find the facts that `framing` lacks."""
+    texts_from: str | None = Field(None, exclude_if=lambda name: name is None)
+    """Internal: the input whose metadata an on-demand size keeps, if not that of the original."""
 
     @model_validator(mode="before")
     @classmethod

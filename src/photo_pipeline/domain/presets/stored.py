@@ -40,6 +40,12 @@ def on_demand_options(stages: StoredStages) -> dict[str, Any]:
     return {name: resize[name] for name in ("metadata", "hdr") if name in resize}
 
 
+def default_focal_point(stages: StoredStages) -> Sequence[float] | None:
+    """Return the point that crops keep if the photo has no focal point of its own."""
+    point: Sequence[float] | None = stages.get("resize", {}).get("focal_point")
+    return point
+
+
 def rendition_names(stages: StoredStages) -> set[str]:
     """Return the names of the renditions that ``resize`` makes."""
     resize = stages.get("resize", {})

@@ -14,6 +14,7 @@ from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.moderation import after_edit
 from photo_pipeline.domain.photo import RESIZE, Photo, StageSlot
 from photo_pipeline.domain.pictures.edit import UNEDITED, LastEdit, PhotoEdit, Point
+from photo_pipeline.domain.pictures.framing import FRAMING
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import analysed_picture
@@ -22,7 +23,7 @@ from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import EDITED, ORIGINAL, PLACEHOLDER
 from photo_pipeline.domain.views.uncropped import is_uncropped
 
-_PIXEL_FACTS: Final = ("width", "height", PLACEHOLDER, EDITED)
+_PIXEL_FACTS: Final = ("width", "height", PLACEHOLDER, EDITED, FRAMING)
 """The facts of ``resize`` that an edit makes obsolete. Its other facts describe the file."""
 _EDITED_FIELDS: Final = {"edit", "last_edit", "width", "height", "focal_point", "found"}
 

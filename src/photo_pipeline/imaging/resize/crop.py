@@ -5,8 +5,9 @@ from typing import Final
 
 import numpy as np
 
+from photo_pipeline.domain.pictures.framing import SaliencyProfile
 from photo_pipeline.domain.stage import Box
-from photo_pipeline.imaging.resize.saliency import Map
+from photo_pipeline.imaging.resize.saliency import Map, profile_of, shares_along
 from photo_pipeline.imaging.scale import Region
 from photo_pipeline.moved_names import forward_moved_names
 
@@ -26,6 +27,15 @@ the crop shows more of the body and less of the sky."""
 NEARLY: Final = 0.999  # Positions that reach this share of the best score count as equally good.
 USUAL: Final = (0.5, 0.3)
 """Where subjects usually are, from the left and from the top: heads are above the middle."""
+SUBJECT_LEVELS: Final = (0.03, 0.15)
+"""The subject reaches as far as the saliency exceeds this share of its peak. The first level keeps
+the faint parts of a product on a plain background, and the second ignores a busier background."""
+BLURRED_CELLS: Final = 1  # Blurring widens the subject by this many rows or columns on each side.
+FACE_WEIGHT: Final = 10
+"""A face counts as much as an object of the highest contrast that is this many times as large."""
+MIN_LOST_SALIENCY: Final = 0.01
+"""A subject clearly stands out if it equals an object of the highest contrast with this share of
+the picture. Clouds and hills count less, so they do not displace a distant person."""
 MAX_SHIFT: Final = 0.3  # How far a crop may move for a watermark, as a share of the crop.
 CLEARANCE: Final = 0.01  # The distance from such a crop's edge to the watermark.
 
@@ -36,23 +46,25 @@ def crop_region(
     *,
     focal_point: tuple[float, float] | None = None,
     faces: Sequence[Box] = (),
-    interest: Map | None = None,
+    interest: Map | SaliencyProfile | None = None,
 ) -> Region:
     """Return the largest region of a picture of *size* with the aspect ratio of *shape*.
 
     The region is left, top, right and bottom in fractions. With a *focal_point* (x, y in
     fractions), it is centred there as far as the picture allows. Otherwise it shows as many *faces*
-    as possible, or else as much *interest* (see ``saliency``). By default it is centred.
+    as possible, unless they are tiny beside the subject that *interest* shows (see ``saliency``).
+    By default it is centred.
     """
     width, height = _extent(size, shape)
     horizontal = width < height  # the direction in which the crop can move
     extent = width if horizontal else height
     if focal_point is not None:
         start = focal_point[0 if horizontal else 1] - extent / 2
+    elif interest is not None:
+        profile = interest if isinstance(interest, SaliencyProfile) else profile_of(interest)
+        start = _at_faces_or_subject(faces, profile, extent, horizontal=horizontal)
     elif faces:
         start = _around(faces, extent, horizontal=horizontal)
-    elif interest is not None:
-        start = _most_interesting(interest, extent, horizontal=horizontal)
     else:
         start = (1 - extent) / 2
     start = min(max(start, 0.0), 1 - extent)
@@ -64,6 +76,7 @@ def without_cutting(box: Box, region: Region, faces: Sequence[Box]) -> Region:
     axis = 0 if region[2] - region[0] < 1 else 1
     start, end = region[axis], region[axis + 2]
     heads = [(x - EAR * w, y - HAIR * h, (1 + 2 * EAR) * w, (1 + HAIR) * h) for x, y, w, h in faces]
+    heads += faces  # a head that does not fit must not trade its chin for its hair
     edges = box[axis] - CLEARANCE, box[axis] + box[axis + 2] + CLEARANCE
     shifts = [min(max(edge - side, -start), 1 - end) for edge in edges for side in (start, end)]
     for shift in sorted([0, *shifts], key=abs):
@@ -96,6 +109,22 @@ def _extent(size: tuple[int, int], shape: tuple[int, int]) -> tuple[float, float
     return (wanted / actual, 1.0) if wanted < actual else (1.0, actual / wanted)
 
 
+def _at_faces_or_subject(
+    faces: Sequence[Box], profile: SaliencyProfile, extent: float, *, horizontal: bool
+) -> float:
+    """Return the start of the region that shows the faces, unless the subject outweighs them."""
+    shares = shares_along(profile, horizontal=horizontal)
+    at_subject = _at_subject(shares, extent, horizontal=horizontal)
+    if not faces:
+        return at_subject
+    at_faces = _around(faces, extent, horizontal=horizontal)
+    with_subject, with_faces = _inside(shares, np.array([at_subject, at_faces]), extent)
+    lost_saliency = profile.strength * (with_subject - with_faces)
+    face_area = sum(width * height for _, _, width, height in faces)
+    weight_of_faces = max(FACE_WEIGHT * face_area, MIN_LOST_SALIENCY)
+    return at_subject if lost_saliency > weight_of_faces else at_faces
+
+
 def _around(faces: Sequence[Box], extent: float, *, horizontal: bool) -> float:
     """Return the start of the region of *extent* that shows the most heads.
 
@@ -108,6 +137,8 @@ def _around(faces: Sequence[Box], extent: float, *, horizontal: bool) -> float:
     face_starts, face_sizes = boxes[:, axis], boxes[:, axis + 2]
     head_starts = np.maximum(face_starts - before * face_sizes, 0)
     head_ends = np.minimum(face_starts + (1 + after) * face_sizes, 1)
+    if not horizontal:  # a head that does not fit loses its hair, and keeps its chin
+        head_starts = np.maximum(head_starts, np.minimum(head_ends - extent, face_starts))
     starts = np.linspace(0, 1 - extent, STEPS + 1)
     crop_starts = starts[:, None]  # a column, to compare every position with every head
     inside = np.minimum(head_ends, crop_starts + extent) - np.maximum(head_starts, crop_starts)
@@ -117,15 +148,27 @@ def _around(faces: Sequence[Box], extent: float, *, horizontal: bool) -> float:
     return float(good[int(len(good) * (0.5 if horizontal else UPPER))])
 
 
-def _most_interesting(interest: Map, extent: float, *, horizontal: bool) -> float:
-    """Return the start of the region of *extent* that has the highest saliency.
+def _at_subject(shares: Map, extent: float, *, horizontal: bool) -> float:
+    """Return the start of the region of *extent* that has the subject in its centre.
 
-    Regions near the usual position of subjects are preferred.
+    If the subject does not fit, the region has the highest saliency, and regions near the usual
+    position of subjects are preferred.
     """
-    shares = interest.sum(axis=0 if horizontal else 1)
+    cell = 1 / len(shares)
+    for level in SUBJECT_LEVELS:
+        salient = np.flatnonzero(shares > level * shares.max())
+        subject_start = float(salient[0]) * cell
+        subject_end = float(salient[-1] + 1) * cell
+        if subject_end - subject_start - 2 * BLURRED_CELLS * cell <= extent:
+            return (subject_start + subject_end - extent) / 2
+    starts = np.linspace(0, 1 - extent, STEPS + 1)
+    distances = starts + extent / 2 - USUAL[0 if horizontal else 1]
+    scores = _inside(shares, starts, extent) - distances**2
+    return float(starts[scores.argmax()])
+
+
+def _inside(shares: Map, starts: Map, extent: float) -> Map:
+    """Return the share of the saliency in the regions of *extent* that begin at *starts*."""
     edges = np.linspace(0, 1, len(shares) + 1)
     cumulative = np.concatenate([[0.0], np.cumsum(shares)])
-    starts = np.linspace(0, 1 - extent, STEPS + 1)
-    inside = np.interp(starts + extent, edges, cumulative) - np.interp(starts, edges, cumulative)
-    distance = starts + extent / 2 - USUAL[0 if horizontal else 1]
-    return float(starts[(inside - distance**2).argmax()])
+    return np.interp(starts + extent, edges, cumulative) - np.interp(starts, edges, cumulative)

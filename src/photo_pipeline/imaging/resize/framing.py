@@ -7,17 +7,17 @@ from typing import Final
 
 from PIL import Image
 
+from photo_pipeline.domain.pictures.edit import Point
 from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.pictures.framing import Framing, can_be_padded
 from photo_pipeline.domain.presets.encoding import AUTO
 from photo_pipeline.domain.presets.rendition import RenditionParameters
 from photo_pipeline.domain.stage import Box, Subject
 from photo_pipeline.imaging.resize.crop import WHOLE, crop_region, surrounding_region
 from photo_pipeline.imaging.resize.ground import ground, on_ground
-from photo_pipeline.imaging.resize.saliency import saliency
+from photo_pipeline.imaging.resize.saliency import saliency_profile
 from photo_pipeline.imaging.scale import Region, fit, shrink
 
-THINNEST: Final = 8
-"""Padding may make a picture this many times as wide as the photo. Thinner photos are cropped."""
 START: Final = (0.0, 0.0)  # the focal point at the top left corner
 
 
@@ -68,47 +68,54 @@ def framed(
     subject: Subject,
     image: Image.Image | None = None,
     *,
-    uncut: bool = False,
+    framing: Framing | None = None,
+    ratio: tuple[int, int] | None = None,
 ) -> list[Framed]:
     """Plan each rendition of a photo whose displayed size is *displayed*.
 
-    *image* is the photo at any size. Without it, ``gravity = "smart"`` crops the centre. With
-    *uncut*, such a rendition is padded instead of cropped, unless the subject is known. If the
-    photo is so tall that padding would leave only a strip, the rendition shows the top.
+    *image* is the photo at any size. Crops follow the focal point of *subject*, or else *framing*.
+    The default of *framing* has the faces of *subject* and the saliency of *image*. *ratio* is the
+    aspect ratio that the boxes had before they were rounded to pixels.
     """
+    if framing is None:
+        saliency = None if image is None else saliency_profile(image)
+        framing = Framing(size=displayed, faces=subject.faces, saliency=saliency)
     plans = []
-    interest = None
     # ``ground`` replaces a background colour on which a transparent photo would be invisible.
     best_background = cache(lambda colour: colour if image is None else ground(image, colour))
-    has_subject = subject.focal_point is not None or subject.faces
     for rendition in renditions:
         shape = rendition.shape(displayed)
-        region, shown = WHOLE, displayed
+        region = WHOLE
+        shown = displayed
         if shape != displayed:
-            smart = rendition.gravity == "smart" and not has_subject
-            around = surrounding_region(displayed, shape)
-            left, top, right, bottom = around
-            wants_padding = smart and uncut
-            is_too_thin = wants_padding and right - left > THINNEST
-            if wants_padding and not is_too_thin:
-                region = around
+            is_smart = rendition.gravity == "smart"
+            centre = subject.focal_point or _centre(framing, ratio or shape, is_smart=is_smart)
+            if centre is None:
+                region = surrounding_region(displayed, shape)
+                left, top, right, bottom = region
                 shown = round(displayed[0] * (right - left)), round(displayed[1] * (bottom - top))
             else:
-                if smart and not is_too_thin and image is not None and interest is None:
-                    interest = saliency(image)  # once for all renditions
-                region = crop_region(
-                    displayed,
-                    shape,
-                    focal_point=START if is_too_thin else subject.focal_point,
-                    faces=subject.faces,
-                    interest=interest if smart else None,
-                )
+                region = crop_region(displayed, shape, focal_point=centre)
         size = rendition.size(shown)
         if rendition.format != AUTO:
             size = fit(size, FORMATS[rendition.format].max_side)
         final = rendition.model_copy(update={"background": best_background(rendition.background)})
         plans.append(Framed(rendition=final, size=size, region=region))
     return plans
+
+
+def _centre(framing: Framing, ratio: tuple[int, int], *, is_smart: bool) -> Point | None:
+    """Return the point that crops with *ratio* are centred on, or None if the photo is padded.
+
+    The result depends neither on the file that is cropped nor on the size of the crop, because one
+    pixel of rounding could decide between two subjects.
+    """
+    if framing.graphic and is_smart:
+        return None if can_be_padded(framing.size, ratio) else START
+    interest = framing.saliency if is_smart else None
+    region = crop_region(framing.size, ratio, faces=framing.faces or (), interest=interest)
+    left, top, right, bottom = region
+    return (left + right) / 2, (top + bottom) / 2
 
 
 def render(frames: Sequence[Image.Image], one: Framed) -> Image.Image:

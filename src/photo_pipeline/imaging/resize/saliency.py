@@ -6,6 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image, ImageFilter
 
+from photo_pipeline.domain.pictures.framing import SaliencyProfile
 from photo_pipeline.imaging.modes import on_background
 from photo_pipeline.imaging.scale import fit
 
@@ -31,15 +32,48 @@ def saliency(image: Image.Image) -> Map:
     along a path to the edge of the picture. It is small for the background, large for objects.
     Colourful parts count more, and transparent ones not at all.
     """
+    return _normalised(_scores(image))
+
+
+def saliency_profile(image: Image.Image) -> SaliencyProfile:
+    """Return the ``saliency`` of *image* by column and by row, which is all that a crop needs."""
+    scores = _scores(image)
+    strength = round(float(scores.mean()) / 255, 4)
+    return profile_of(_normalised(scores), strength)
+
+
+def profile_of(interest: Map, strength: float = 0) -> SaliencyProfile:
+    columns = _encoded(interest.sum(axis=0))
+    rows = _encoded(interest.sum(axis=1))
+    return SaliencyProfile(columns=columns, rows=rows, strength=strength)
+
+
+def shares_along(profile: SaliencyProfile, *, horizontal: bool) -> Map:
+    """Return the share of the saliency in each column if *horizontal*, or else in each row."""
+    encoded = profile.columns if horizontal else profile.rows
+    levels = np.frombuffer(bytes.fromhex(encoded), np.uint8)
+    return _normalised(levels.astype(np.float64))
+
+
+def _encoded(sums: Map) -> str:
+    levels = np.round(255 * sums / (sums.max() or 1))
+    return levels.astype(np.uint8).tobytes().hex()
+
+
+def _normalised(scores: Map) -> Map:
+    total = scores.sum()
+    return scores / total if total > 0 else np.full(scores.shape, 1 / scores.size)
+
+
+def _scores(image: Image.Image) -> Map:
     small = image.resize(fit(image.size, SIDE), Image.Resampling.BOX, reducing_gap=2.0)
     opacity = np.ones(small.size[::-1])
     if small.mode == "RGBA":
         opacity = np.asarray(small.getchannel("A"), np.float64) / 255
         small = on_background(small, _mean_colour(small, opacity))
     pixels = np.asarray(small.filter(ImageFilter.GaussianBlur(BLUR_PX)), np.int16)
-    scores = _barriers(pixels).max(axis=2) * (BASE_WEIGHT + _colourfulness(pixels)) * opacity
-    total = scores.sum()
-    return scores / total if total > 0 else np.full(scores.shape, 1 / scores.size)
+    weights = (BASE_WEIGHT + _colourfulness(pixels)) * opacity
+    return _barriers(pixels).max(axis=2) * weights
 
 
 def _mean_colour(small: Image.Image, opacity: Map) -> tuple[int, ...]:

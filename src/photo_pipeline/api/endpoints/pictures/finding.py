@@ -25,7 +25,13 @@ from photo_pipeline.api.endpoints.pictures.stored_file import (
 )
 from photo_pipeline.api.http.accept import accepted_formats
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.document import VERSION, picture_version, sidecar_url, version
+from photo_pipeline.domain.document import (
+    VERSION,
+    legacy_picture_version,
+    picture_version,
+    sidecar_url,
+    version,
+)
 from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import EXTENSION, Credentials
 from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, negotiated_picture
@@ -210,10 +216,11 @@ def _cache_policy(
     requested = request.query.get(VERSION)
     current = version(source) if source else picture_version(photo)
     if requested not in (None, current):
-        if isinstance(source, Rendition) and requested == picture_version(photo):
+        legacy = legacy_picture_version(photo)  # applications may have stored it
+        if isinstance(source, Rendition) and requested in (picture_version(photo), legacy):
             current = requested
-        elif requested in map(version, photo.renditions):
-            requested = None  # the version of another rendition says nothing about this picture
+        elif requested in (legacy, *map(version, photo.renditions)):
+            requested = None  # such a version says nothing about this picture
     settings, moderated = request.app[SERVICES].settings.http, photo.moderated
     return rendition_cache(requested, current, grant, settings, moderated=moderated)
 

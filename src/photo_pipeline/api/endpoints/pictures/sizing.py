@@ -190,7 +190,12 @@ async def _request(picture: SizedPicture, app: web.Application) -> int | None:
     services = app[SERVICES]
     photo = picture.photo
     key = size_key(picture)
-    message = SizeMessage(photo_id=photo.id, size=picture.size.name, format=picture.format)
+    message = SizeMessage(
+        photo_id=photo.id,
+        size=picture.size.name,
+        format=picture.format,
+        framing_version=picture.framing_version,
+    )
     # A custom size takes one of its owner's slots, so that no owner can keep the workers busy.
     owner = photo.owner if picture.size.is_custom(photo) else None
     try:
