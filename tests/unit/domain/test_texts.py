@@ -108,6 +108,56 @@ def test_replacement_has_the_date_of_its_own_name() -> None:
     assert with_candidate(photo, candidate).taken_at == LOCAL
 
 
+def test_replacement_without_a_date_keeps_the_date_of_the_former_name() -> None:
+    layers = TextLayers(filename="IMG_20190714_003000.jpg")
+    layers = layers.with_new_file("export.png", {}).with_new_file("export-2.png", {})
+    assert layers.resolved == {"taken_at": LOCAL}
+
+
+def test_date_of_an_export_does_not_override_the_inherited_date_taken() -> None:
+    layers = TextLayers(embedded={"taken_at": LOCAL})
+    exported = {"digitized_at": "2024-02-03T14:05:06"}
+    assert layers.with_new_file("Screenshot 2024-02-03 140506.png", exported).resolved == {
+        "taken_at": LOCAL
+    }
+
+
+AI_LABEL = {"digital_source_type": "trainedAlgorithmicMedia", "ai_system": "Dreamer"}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "resolved"),
+    [
+        ({"title": "a", "caption": "a"}, {"caption": "b"}, {"title": "a", "caption": "b"}),
+        ({"city": "Vik", "location": "Home", "event": "Fair"}, {}, {"event": "Fair"}),
+        ({"make": "Nikon", "lens_model": "50 mm"}, {"model": "Pixel"}, {"model": "Pixel"}),
+        (AI_LABEL, {"digital_source_type": "trainedAlgorithmicMedia"}, AI_LABEL),
+        (AI_LABEL, {"digital_source_type": "print"}, {"digital_source_type": "print"}),
+        ({"ai_system": "A", "ai_system_version": "2"}, {"ai_system": "B"}, {"ai_system": "B"}),
+    ],
+    ids=["texts", "place", "camera", "still-ai", "no-longer-ai", "other-system"],
+)
+def test_replacement_inherits_what_it_does_not_contradict(
+    old: dict[str, str], new: dict[str, str], resolved: dict[str, str]
+) -> None:
+    layers = TextLayers(embedded=old).with_new_file("new.png", new)
+    assert layers.resolved == resolved
+    assert layers.with_new_file("bare.png", {}).resolved == resolved
+
+
+def test_sidecar_cannot_remove_an_inherited_ai_label() -> None:
+    layers = TextLayers(embedded=AI_LABEL, sidecar={"digital_source_type": "print"})
+    assert layers.with_new_file("new.png", {}).shown["origin"]["source_type"] in AI_LABEL.values()
+
+
+def test_replacement_does_not_inherit_the_data_mining_default_of_a_preset() -> None:
+    resized = {RESIZE: StageSlot(facts={"data_mining": "allowed"})}
+    photo = make_photo().model_copy(update={"embedded": {}, "stages": resized})
+    candidate = Candidate(**vars(photo) | {"stages": {}})
+    assert photo.layers.resolved["data_mining"] == "allowed"
+    assert with_candidate(photo, candidate).data_mining is None
+
+
 def test_each_layer_overrides_those_before_it() -> None:
     names = ("title", "caption", "creator", "copyright")
     layers = TextLayers(

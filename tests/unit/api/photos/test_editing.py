@@ -12,6 +12,7 @@ from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import Subject
 from photo_pipeline.domain.status import EventType, PhotoStatus
+from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.imaging.metadata.file_metadata import Metadata
 from photo_pipeline.imaging.metadata.manifests import find_manifests
 from photo_pipeline.imaging.metadata.upload import Upload
@@ -98,6 +99,23 @@ async def test_an_edit_is_a_revision_but_no_outcome(client: Client, world: World
     assert (await _edit(client, photo, {"metadata": None}))[1]["metadata"] == {}
 
 
+async def test_an_editor_corrects_folder_and_credit(client: Client, world: World) -> None:
+    photo = make_photo(folder="Inbox", texts={"credit": "Agncy", "usage_terms": "Editorial"})
+    await world.photos.insert(photo)
+    edits = {"folder": "\\Iceland\\day 1/", "credit": " Agency\n"}
+    status, body = await _edit(client, photo, edits)
+    assert (status, body["folder"]) == (200, "Iceland/day 1")
+    assert body["details"] == {"credit": "Agency", "usage_terms": "Editorial"}
+    assert (await _edit(client, photo, edits))[1]["revision"] == body["revision"]
+
+    async with client.patch(f"/photos/{photo.id}/upload", json={"credit": "Import"}) as response:
+        assert (await response.json())["kept"] == ["credit"]
+
+    _, body = await _edit(client, photo, {"folder": None, "credit": None, "usage_terms": None})
+    assert body["folder"] is None
+    assert not body["details"]
+
+
 async def test_an_edit_of_an_outdated_copy_is_refused(client: Client, world: World) -> None:
     photo = make_photo()
     await world.photos.insert(photo)
@@ -112,6 +130,7 @@ async def test_an_edit_of_an_outdated_copy_is_refused(client: Client, world: Wor
         ({"alt_text": "x" * (MAX_ALT_TEXT_LENGTH + 1)}, "invalid_request"),
         ({"keywords": ["x" * 99] * 2 + [f"{n:0>99}" for n in range(50)]}, "field_too_large"),
         ({"metadata": {"x": "é" * (FIELD_BYTES // 2)}}, "field_too_large"),
+        ({"folder": "x" * (MAX_FOLDER_LENGTH + 1)}, "field_too_large"),
         ({"metadata": {"$x": 1}}, "invalid_request"),
         ({"metadata": [1]}, "invalid_request"),
         ({"alttext": "x"}, "invalid_request"),
