@@ -113,9 +113,19 @@ class UploadInProgressError(RetryableError, http_status=409):
 
 
 class WrongOffsetError(RetryableError, http_status=409):
-    """The resumable upload is at another offset, or its request has stalled.
+    """The resumable upload must continue at another offset.
 
-    Remedy: Read `Upload-Offset` with `HEAD`, and continue there.
+    Remedy: Continue at the `Upload-Offset` of this response, or of `HEAD`.
+    """
+
+
+class StalledChunkError(RetryableError, http_status=423):
+    """The request has stalled, and the resumable upload has kept the bytes that arrived.
+
+    tus clients retry 423 and 5xx, but some give up after 408 or 409. A 5xx would alert the operator
+    to the bad connection of a client.
+
+    Remedy: Continue at the `Upload-Offset` of this response, or of `HEAD`.
     """
 
 
@@ -698,6 +708,10 @@ class UnsupportedFormatError(BadInputError, http_status=415):
 
     Remedy: Convert it to an input format: see docs/reference/presets.md.
     """
+
+
+class WrongContentTypeError(UnsupportedFormatError, own_code=False):
+    """The request has a Content-Type that the endpoint does not accept."""
 
 
 class KeyReusedError(BadInputError, http_status=422, code="idempotency_key_reused"):

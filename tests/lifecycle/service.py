@@ -73,6 +73,7 @@ CONSTANTS = {
     "roles.reconcile:EXPIRY_INTERVAL_S": 1.0,  # below MAX_SKIPPED_S
     "storage.identity.comparison:CHECK_INTERVAL_S": 86_400.0,  # the workers outlast a restore
     "storage.inventory:MIN_AGE": timedelta(0),  # of the files that ``recover`` looks at
+    "storage.mongo.access.resumable_uploads:IDLE_AFTER_S": 86_400.0,  # the model has no clock
     "webhooks.purge:REPEAT_AFTER_S": 0.0,  # a repeated purge could hide that a later one is missing
     "webhooks.receiver:MAX_TIMEOUTS": 10**6,  # so that every attempt reaches the receiver
 }

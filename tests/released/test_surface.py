@@ -5,6 +5,7 @@ from released.surface import promises
 
 RAISED = {"settings PHOTO_MAX_PIXELS = 100000000"}  # limits that accept more by default today
 CORRECTED = {r'presets watermark.text: string = "\u00a9 Photo Pipeline"'}  # a false copyright
+REPLACING = "access PUT /photos/{id}/original allowed to key"
 # The same requests and responses, described so that generated clients can use them.
 REDESCRIBED = {
     "models StatusDocument.detection: object": "models StatusDocument.detection: Detection",
@@ -14,6 +15,8 @@ REDESCRIBED = {
         f"http GET {path} query metadata.KEY: string": f"http GET {path} query metadata: string"
         for path in ("/photos", "/days", "/labels")
     },
+    # Replacing has always needed the scope upload too.
+    **{f"{REPLACING} {scope}": f"{REPLACING} {scope} upload" for scope in ("edit", "operate")},
 }
 RELEASED = {REDESCRIBED.get(line, line) for line in lines_of("surface.txt") - RAISED - CORRECTED}
 TODAY = set(promises())

@@ -102,10 +102,11 @@ class TusClient:
 class CuttingProxy:
     """A load balancer that cuts the connection each time that clients have sent *every* bytes.
 
-    ``on_sent`` is called with the total of these bytes.
+    It stops cutting after *max_cuts*. ``on_sent`` is called with the total of these bytes.
     """
 
-    def __init__(self, urls: Sequence[str], every: int) -> None:
+    def __init__(self, urls: Sequence[str], every: int, max_cuts: int = 1000) -> None:
+        self._max_cuts = max_cuts
         self.url, self.sent, self.cuts = "", 0, 0
         self.on_sent: Callable[[int], None] = lambda _: None
         self.current = 0  # the index of the URL that got the latest bytes
@@ -142,7 +143,7 @@ class CuttingProxy:
                 self.sent, self.current = self.sent + len(data), n
                 api.write(data)
                 self.on_sent(self.sent)
-                if self.sent // self._every > self.cuts:
+                if self.cuts < min(self.sent // self._every, self._max_cuts):
                     self.cuts += 1
                     break
                 await api.drain()

@@ -68,6 +68,9 @@ class Owner(BaseModel, frozen=True):
     max_per_day: int | None = None
     photos: int
     bytes: int
+    reserved_photos: int = 0
+    reserved_bytes: int = 0
+    unfinished_uploads: tuple[str, ...] = ()
 
 
 class Deletion(BaseModel, frozen=True):

@@ -1,11 +1,13 @@
 """Owners: the users of the platform, to whom photos belong."""
 
 from dataclasses import dataclass
+from datetime import datetime
 from hashlib import sha256
 from typing import Annotated, Final
 
 from pydantic import AfterValidator, BaseModel, Field
 
+from photo_pipeline import clock
 from photo_pipeline.errors import QuotaExceededError
 
 MAX_OWNER_BYTES: Final = 16 * 1024  # the limit of every form field
@@ -54,6 +56,14 @@ def usage_changes(size: int, before: str | None, after: str | None) -> dict[str,
     return {owner: usage for owner, usage in changes if owner is not None}
 
 
+class QuotaHold(BaseModel, frozen=True):
+    """The share of a quota that an unfinished resumable upload has reserved."""
+
+    photo: str  # the id of the upload, and of its photo
+    bytes: int
+    until: datetime
+
+
 class StoredOwner(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     """An owner's profile, quotas and usage. ``logo`` is an untrusted, undecoded PNG file."""
 
@@ -64,6 +74,13 @@ class StoredOwner(BaseModel, frozen=True, extra="ignore", populate_by_name=True)
     max_bytes: int | None = None
     max_per_day: int | None = None
     usage: Usage = Usage()
+    holds: tuple[QuotaHold, ...] = ()
+
+    @property
+    def reserved(self) -> dict[str, int]:
+        """The sizes of the unfinished uploads that have not expired, by id, the oldest first."""
+        now = clock.now()
+        return {hold.photo: hold.bytes for hold in self.holds if hold.until > now}
 
     def refusal(
         self, size: int, pending: Usage | None = None, added: int = 1

@@ -259,6 +259,7 @@ class Candidate(OriginalFile):
     preset: Preset
     pipeline: tuple[str, ...]
     stages: Mapping[str, StageSlot] = Field(default_factory=dict)
+    fixed_texts: Texts = Field(default_factory=dict)  # by the token that has sent the file
     embedded: Texts | None = None
     vector: bytes | None = None
     earlier_error: PhotoError | None = None  # why the photo had failed before

@@ -99,15 +99,12 @@ async def test_every_operation_requires_its_scopes(
         for method, path, operation in operations:
             if path == "/session":  # takes the key itself, as the tests below show
                 continue
-            needed = {
-                scope for way in operation.get("security", ()) for scope in way.get("key", ())
-            }
-            unknown = 401 if needed else None
+            ways = [way["key"] for way in operation.get("security", ()) if "key" in way]
+            unknown = 401 if ways else None
             assert await refusal(http, method, path, {}) == unknown, path
             assert await refusal(http, method, path, bearer("photo_no")) == unknown, path
             for scope, key in KEYS.items():
-                needs_two = operation["operationId"] == "replaceOriginal"  # also upload
-                expected = 403 if needs_two or (needed and scope not in needed) else None
+                expected = 403 if ways and [scope] not in ways else None
                 assert await refusal(http, method, path, bearer(key)) == expected, (path, scope)
         for path in ("/", "/docs", "/docs/init.js", "/asyncapi.json"):
             async with http.get(path) as response:

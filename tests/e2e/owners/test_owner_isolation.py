@@ -83,7 +83,7 @@ TESTED_BELOW = {
 }
 TESTED_WITH_TUS = {  # in test_tus.py
     *("OPTIONS /tus/", "POST /tus/"),
-    *(f"{method} /tus/{{id}}" for method in ("HEAD", "PATCH", "POST", "DELETE")),
+    *(f"{method} /tus/{{id}}" for method in ("HEAD", "GET", "PATCH", "POST", "DELETE")),
 }
 WITHOUT_PHOTOS = {
     *("GET /session", "POST /session", "DELETE /session", "GET /healthz", "GET /readyz"),

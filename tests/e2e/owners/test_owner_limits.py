@@ -160,6 +160,7 @@ REQUESTS: Mapping[str, list[tuple[Request, set[int]]]] = {
     "PATCH /tus/{id}": [(partial(User.send_byte, method="PATCH"), {204, 409})],
     "POST /tus/{id}": [(partial(User.send_byte, method="POST"), {204, 409})],
     "HEAD /tus/{id}": [(partial(User.ask_tus, method="HEAD"), {200})],
+    "GET /tus/{id}": [(partial(User.ask_tus, method="GET"), {200})],
     "DELETE /tus/{id}": [(partial(User.ask_tus, method="DELETE"), {204, 404})],
     "POST /upload/": [(User.upload, {202, 429})],
     "POST /photos/{id}/restore": [(restore, {202})],

@@ -124,6 +124,7 @@ async def test_put_changes_only_the_given_fields(apis: Apis, owner: str) -> None
     await apis.one.json(path, "PUT", json={"name": "Ada", "logo": logo, "max_photos": 3})
     found = await apis.two.json(path, "PUT", json={"max_bytes": "5 MB", "max_photos": None})
     kept = {"owner": owner, "name": "Ada", "logo": True, "photos": 0, "bytes": 0}
+    kept |= {"reserved_photos": 0, "reserved_bytes": 0, "unfinished_uploads": []}
     assert found == {**kept, "max_photos": None, "max_bytes": 5_000_000, "max_per_day": None}
     stored = await MongoOwners(apis.database).get(owner)
     assert b64encode(stored.logo).decode() == picture("PNG")

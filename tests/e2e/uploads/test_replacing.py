@@ -9,7 +9,7 @@ from typing import Any
 
 import bson
 import pytest
-from PIL import Image
+from PIL import ExifTags, Image
 
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.storage.mongo.client import Database
@@ -110,6 +110,30 @@ async def test_a_photo_from_its_replacement_to_its_erasure(
     left = [file.read_bytes() for file in space.takedowns()]
     left += [bson.encode(document) async for document in database["photos"].find()]
     assert not any(b"quokka" in data or new.sha256.encode() in data for data in left)
+
+
+async def test_fixed_fields_of_a_token_override_the_new_file(
+    fleet: Fleet, environment: dict[str, str]
+) -> None:
+    api = await fleet.start_api("api,resize", environment=environment)
+    operator = Client(api.url, OPERATOR)
+    id_ = (await operator.upload(OLD, name="photo.jpg", owner="eve", credit="Studio")).id
+    await operator.wait(id_)
+    token = await operator.create_token(
+        "eve", scopes=["upload", "edit"], creator="Eve", copyright="", credit="Site"
+    )
+    exif = Image.Exif()
+    exif[ExifTags.Base.Artist] = "Grace"
+    exif[ExifTags.Base.Copyright] = "(c) Grace"
+    forged = io.BytesIO()
+    Image.open(io.BytesIO(NEW)).save(forged, "JPEG", exif=exif)
+
+    await Client(api.url, token.token).replace(id_, forged.getvalue(), name="photo.jpg")
+    photo = await operator.wait(id_)
+    assert (photo.replacement.status, photo.creator, photo.copyright) == ("done", "Eve", None)
+    assert photo.details["credit"] == "Studio"  # the token cannot change what the back end has sent
+    rendition = await operator.picture(id_, photo.renditions[0].name)
+    assert (b"Eve" in rendition, b"Grace" in rendition) == (True, False)
 
 
 async def test_concurrent_replacements_respect_each_other_and_the_quota(

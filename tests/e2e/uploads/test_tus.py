@@ -7,6 +7,7 @@ from datetime import timedelta
 from email.utils import parsedate_to_datetime
 from hashlib import sha256
 from typing import Any
+from urllib.parse import unquote
 from uuid import uuid4
 
 import aiohttp
@@ -25,6 +26,7 @@ from support.waiting import until
 
 LIMIT = 2_000_000
 OTHER_KEY, READER = "photo_other", "photo_reader"
+ONLY_OPERATE = "photo_only_operate"
 ORIGIN = "https://site.example"
 
 
@@ -52,6 +54,11 @@ class Site:
     async def record(self, path: str) -> Any:
         return await self.database["resumable_uploads"].find_one({"_id": _id(path)})
 
+    async def pause(self, path: str, minutes: int = 2) -> None:
+        """Make an upload look as if it had received nothing for some *minutes*."""
+        paused = {"$set": {"active_at": utc_now() - timedelta(minutes=minutes)}}
+        await self.database["resumable_uploads"].update_one({"_id": _id(path)}, paused)
+
     async def photo(self, response: aiohttp.ClientResponse, data: bytes) -> Any:
         """Return the status document of the upload that *response* has completed with *data*."""
         assert response.headers["Upload-Offset"] == str(len(data))
@@ -76,6 +83,7 @@ async def site(
 ) -> AsyncIterator[Site]:
     space = new_space(servers, tmp_path_factory.mktemp("tus"))
     keys = (KEYS, key_line("b", {Scope.UPLOAD}, OTHER_KEY), key_line("c", {Scope.READ}, READER))
+    keys += (key_line("d", {Scope.OPERATE}, ONLY_OPERATE),)
     environment = {
         "PHOTO_API_KEYS": "\n".join(keys),
         "PHOTO_MAX_UPLOAD_BYTES": str(LIMIT),
@@ -113,7 +121,7 @@ async def test_any_process_continues_and_the_fields_apply(site: Site, tus: TusCl
     fields |= {"preset": "web", "caption": "Cats", "metadata": '{"a": 1}', "focal_point": "0.5,1"}
     created = await tus.post(len(CAT), CAT[:100], background="perhaps", **fields)
     assert (created.status, created.headers["Upload-Offset"]) == (201, "100")
-    assert created.headers["Ignored-Parameters"] == "background"
+    assert created.headers["Ignored-Parameters"] == "background, presets"
     lifetime = parsedate_to_datetime(created.headers["Upload-Expires"]) - utc_now()
     assert timedelta(hours=23) < lifetime <= timedelta(days=1)
     path, second = created.headers["Location"], site.at_second(tus)
@@ -209,7 +217,9 @@ async def test_hanging_request_cannot_write_after_a_resume(site: Site, tus: TusC
         await until(is_stored)
         assert (await second.patch(path, 5000, data[5000:9000])).status == 204
         writer.write(bytes(1000))
-        assert b" 409 " in await reader.readline()
+        head = await reader.readuntil(b"\r\n\r\n")
+        assert b" 409 " in head
+        assert b"Upload-Offset: 9000\r\n" in head
     await site.photo(await second.patch(path, 9000, data[9000:]), data)
     assert not site.parts(path)
 
@@ -239,7 +249,9 @@ async def test_tiny_chunks_share_their_parts(site: Site, tus: TusClient) -> None
 async def test_upload_starts_again_if_a_restore_lacks_its_parts(site: Site, tus: TusClient) -> None:
     path = await tus.create(len(CAT), CAT[:1000])
     site.parts(path)[0].unlink()
-    assert await problem(await tus.patch(path, 1000, CAT[1000:])) == (409, "wrong_offset")
+    lost = await tus.patch(path, 1000, CAT[1000:])
+    assert await problem(lost) == (409, "wrong_offset")
+    assert lost.headers["Upload-Offset"] == "0"
     assert await tus.offset(path) == 0
     await site.photo(await tus.patch(path, 0, CAT), CAT)
 
@@ -250,11 +262,12 @@ async def test_upload_belongs_to_its_key_or_owner(site: Site, tus: TusClient) ->
     other_key = TusClient(replace(site.back_end, secret=OTHER_KEY))
     of_key = await tus.create(len(CAT), owner=owner)
     of_ada = await ada.create(len(CAT), owner="eve", metadata='{"by": "ada"}', preset="default")
-    for path, strangers in ((of_key, (ada, other_key)), (of_ada, (eve, tus))):
+    for path, strangers in ((of_key, (ada, other_key)), (of_ada, (eve, other_key))):
         for stranger in strangers:
             responses = [await stranger.send(method, path) for method in ("HEAD", "DELETE")]
             responses.append(await stranger.patch(path, 0, CAT))
             assert [response.status for response in responses] == [404] * 3
+    assert (await tus.patch(of_ada, 0, CAT)).status == 404  # an operator can only end it
     renewed = TusClient(await site.back_end.token(owner))
     photo = await site.photo(await renewed.patch(of_ada, 0, CAT), CAT)
     assert (photo["owner"], photo["preset"], photo["metadata"]) == (owner, "web", {"by": "site"})
@@ -275,6 +288,117 @@ async def test_unfinished_uploads_count_against_the_quota(site: Site, quota: Any
     for response in await asyncio.gather(*(tus.patch(path, 0, CAT) for path in others)):
         await site.photo(response, CAT)
     assert (await site.database["owners"].find_one({"_id": owner}))["holds"] == []
+
+
+async def test_operator_sees_and_ends_an_unfinished_upload(site: Site) -> None:
+    owner, ada = await site.user(max_photos=1)
+    path = await ada.create(len(CAT), CAT[:1000])
+    names = ("photos", "reserved_photos", "reserved_bytes", "unfinished_uploads")
+    document = await site.back_end.json(f"/owners/{owner}")
+    assert [document[name] for name in names] == [0, 1, len(CAT), [_id(path)]]
+    operator = TusClient(replace(site.back_end, secret=ONLY_OPERATE))
+    assert (await operator.send("DELETE", path)).status == 204
+    document = await site.back_end.json(f"/owners/{owner}")
+    assert [document[name] for name in names] == [0, 0, 0, []]
+    assert (site.parts(path), (await ada.caller.upload(CAT))[0]) == ([], 202)
+
+
+@pytest.mark.parametrize("limit", ["max_photos", "max_bytes", "max_per_day"])
+async def test_longest_idle_upload_gives_way_to_a_new_one(site: Site, limit: str) -> None:
+    _, tus = await site.user(**{limit: 3 * len(CAT) if limit == "max_bytes" else 3})
+    paths = [await tus.create(len(CAT), CAT[:1000]) for _ in range(3)]
+    await site.pause(paths[0], minutes=2)
+    await site.pause(paths[1], minutes=3)
+    await tus.create(len(CAT))
+    assert [(await tus.send("HEAD", path)).status for path in paths] == [200, 404, 200]
+    await tus.patch(paths[0], 1000, CAT[1000:2000])  # so it is no longer idle
+    assert (await tus.post(len(CAT))).status == (429 if limit == "max_per_day" else 403)
+
+
+async def test_idle_uploads_give_way_to_concurrent_uploads_of_any_kind(site: Site) -> None:
+    owner, tus = await site.user(max_photos=3)
+    for path in [await tus.create(len(CAT)) for _ in range(3)]:
+        await site.pause(path)
+    url = (await site.back_end.json("/uploads", "POST", 201, json={"owner": owner}))["url"]
+    (by_form, _), (by_url, _), by_tus = await asyncio.gather(
+        site.back_end.upload(CAT, owner=owner),
+        replace(site.back_end, secret="").upload(CAT, path=url),
+        site.at_second(tus).post(len(CAT), CAT),
+    )
+    assert (by_form, by_url, by_tus.status) == (202, 202, 201)
+    document = await site.back_end.json(f"/owners/{owner}")
+    assert (document["photos"], document["reserved_photos"]) == (3, 0)
+
+
+async def test_idle_upload_stays_if_the_new_one_is_refused_anyway(site: Site) -> None:
+    _, tus = await site.user(max_photos=1, max_bytes=len(CAT))
+    path = await tus.create(len(CAT), CAT[:1000])
+    await site.pause(path)
+    assert await problem(await tus.post(len(CAT) + 1)) == (403, "quota_exceeded")
+    assert (await tus.caller.upload(b"%PDF" * 25))[0] == 415
+    await site.photo(await tus.patch(path, 1000, CAT[1000:]), CAT)
+
+
+async def test_upload_of_the_last_release_is_idle_from_its_creation(site: Site) -> None:
+    _, tus = await site.user(max_photos=1)
+    by_id = {"_id": _id(await tus.create(len(CAT)))}
+    uploads = site.database["resumable_uploads"]
+    await uploads.update_one(by_id, {"$unset": {"active_at": True}})
+    assert (await tus.post(len(CAT))).status == 403
+    await uploads.update_one(by_id, {"$set": {"expires_at": utc_now() + timedelta(hours=23)}})
+    assert (await tus.post(len(CAT))).status == 201
+
+
+async def test_rules_of_the_token_that_finishes_an_upload_apply(site: Site) -> None:
+    owner, ada = await site.user({"preset": "default"})
+    path = await ada.create(len(CAT), creator="Grace", caption="Cats")
+    stricter = TusClient(await site.back_end.token(owner, preset="web", creator="Ada"))
+    photo = await site.photo(await stricter.patch(path, 0, CAT), CAT)
+    assert (photo["preset"], photo["creator"], photo["caption"]) == ("web", "Ada", "Cats")
+
+
+async def test_unset_and_misspelt_keys_are_ignored_and_named(site: Site, tus: TusClient) -> None:
+    unset = {"creator": "undefined", "alt_text": "null", "preset": "undefined"}
+    misspelt = {"altText": "A cat", "focalPoint": "0,0", "Preset": "web", "größe": "1"}
+    names = {"filename": "undefined", "name": "cat.jpg", "filetype": "image/jpeg"}
+    response = await tus.post(len(CAT), CAT, **unset, **misspelt, **names)
+    ignored = response.headers["Ignored-Parameters"].split(", ")
+    assert set(map(unquote, ignored)) == {*unset, *misspelt}
+    photo = await site.photo(response, CAT)
+    assert (photo["filename"], photo["preset"]) == ("cat.jpg", "default")
+    assert (photo["creator"], photo["alt_text"]) == (None, None)
+
+
+async def test_many_unknown_keys_do_not_overflow_the_header(tus: TusClient) -> None:
+    response = await tus.post(len(CAT), **{f"{'x' * 80}{n}": "1" for n in range(200)})
+    assert response.status == 201
+    assert 0 < len(response.headers["Ignored-Parameters"]) <= 1024
+
+
+async def test_deferred_length_is_refused_by_name(tus: TusClient) -> None:
+    response = await tus.send("POST", "/tus/", {"Upload-Defer-Length": "1"})
+    assert await problem(response) == (400, "invalid_request")
+    assert "deferred length is not supported" in (await response.json())["detail"]
+
+
+async def test_conflict_says_where_to_continue(site: Site, tus: TusClient) -> None:
+    path = await tus.create(len(CAT), CAT[:1000])
+    early = await tus.patch(path, 0, CAT)
+    assert (early.status, early.headers["Upload-Offset"]) == (409, "1000")
+    assert "Photo-Id" not in early.headers
+    assert (await tus.send("GET", path)).headers["Upload-Offset"] == "1000"
+    await tus.patch(path, 1000, CAT[1000:])
+    repeated = await tus.patch(path, 1000, CAT[1000:])
+    assert repeated.status == 409
+    await site.photo(repeated, CAT)
+
+
+async def test_refused_file_reports_no_offset(tus: TusClient) -> None:
+    damaged = CAT[:4] + bytes(996)
+    path = await tus.create(len(damaged))
+    responses = [await tus.patch(path, 0, damaged) for _ in range(2)]
+    assert [response.status for response in responses] == [422, 404]
+    assert not any("Upload-Offset" in response.headers for response in responses)
 
 
 async def test_daily_limit_counts_photos_and_bounds_unfinished_uploads(site: Site) -> None:

@@ -180,7 +180,7 @@ async def test_abandoned_uploads_leave_nothing(roles: Fleet, storage: Space) -> 
     tus = TusClient(await back_end.token("ada"))
     for _ in range(125):
         await asyncio.gather(*(tus.create(len(CAT), CAT[:1000]) for _ in range(8)))
-    assert (await tus.post(len(CAT))).status == 403
+    assert (await back_end.json("/owners/ada"))["reserved_photos"] == 1000
 
     def parts() -> int:
         return sum("tus-" in file.name for file in storage.files())

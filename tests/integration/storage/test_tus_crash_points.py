@@ -16,7 +16,6 @@ from photo_pipeline.api.access.control import _CALLER
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.endpoints.uploads import tus
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
 from photo_pipeline.storage.mongo.client import Database
 from support.api import PHOTO, api_over
@@ -30,6 +29,7 @@ class Service:
 
     def __init__(self, database: Database) -> None:
         self.world, self.id = World(), ""
+        self.status = 0  # of the latest response
         self._records = MongoResumableUploads(database)
         change = self._records.change
 
@@ -56,7 +56,9 @@ class Service:
         )
         request[_CALLER] = ANYBODY
         try:
-            return (await endpoint.handler(request)).headers
+            response = await endpoint.handler(request)
+            self.status = response.status
+            return response.headers
         finally:
             await app[SERVICES].background.drain(0)
 
@@ -94,6 +96,8 @@ async def test_stalled_request_gets_a_status_that_clients_retry(
     service = Service(database)
     service.id = (await service.call(tus.create_resumable_upload))["Location"].rpartition("/")[2]
     monkeypatch.setattr(f"photo_pipeline.api.uploading.{limit}", 0)
-    with pytest.raises(PhotoPipelineError) as caught:
-        await service.call(tus.continue_upload, PHOTO[:100], stalls=True)
-    assert caught.value.http_status == 409  # tus-js-client gives up after 408
+    headers = await service.call(tus.continue_upload, PHOTO[:100], stalls=True)
+    assert service.status == 423  # tus-js-client gives up after 408, tus-java-client after 409
+    offset = int(headers["Upload-Offset"])
+    monkeypatch.undo()
+    assert "Photo-Id" in await service.call(tus.continue_upload, PHOTO[offset:], offset)

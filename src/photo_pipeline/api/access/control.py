@@ -205,6 +205,8 @@ async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> we
         caller = replace(UNKNOWN if caller.owner else caller, end_user=user)
     elif lacks_scope:
         raise signature_error or _refusal(caller, needed)
+    if rule.second_scope and rule.second_scope not in caller.scopes:
+        raise _refusal(caller, frozenset({rule.second_scope}))
     request[_CALLER] = caller
     log_fields = {} if caller.name is None else {"caller": caller.name}
     with structlog.contextvars.bound_contextvars(**log_fields):

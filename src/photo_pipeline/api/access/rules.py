@@ -14,6 +14,7 @@ class Rule:
     """A caller needs one of *scopes*; without scopes, everybody may call the endpoint."""
 
     scopes: frozenset[Scope] = frozenset()
+    second_scope: Scope | None = None  # needed besides one of *scopes*
     by_token: bool = False  # the token of the photo's upload URL is accepted instead of a scope
     by_signature: bool = False  # a signed URL is accepted instead of a scope
     for_owners: bool = False  # an owner's token is accepted if it has one of the scopes
@@ -28,6 +29,8 @@ PUBLIC: Final = Rule()
 UPLOAD: Final = Rule(frozenset({Scope.UPLOAD}))
 READ: Final = Rule(frozenset({Scope.READ}))
 EDIT: Final = Rule(frozenset({Scope.EDIT, Scope.OPERATE}))
+REPLACE: Final = Rule(EDIT.scopes, second_scope=Scope.UPLOAD)
+UPLOAD_OR_OPERATE: Final = Rule(frozenset({Scope.UPLOAD, Scope.OPERATE}))
 REVIEW: Final = Rule(frozenset({Scope.REVIEW}))
 OPERATE: Final = Rule(frozenset({Scope.OPERATE}))
 ANY_KEY: Final = Rule(frozenset(Scope))

@@ -29,6 +29,7 @@ from photo_pipeline.settings.field_types import Bytes
 from photo_pipeline.takedowns import record_owner_erasure, unless_unavailable
 
 MAX_QUOTA: Final = 2**53  # the largest integer that every JSON parser reads exactly
+MAX_LISTED_UPLOADS: Final = 100
 OWNER_BODY_BYTES: Final = 2 * MAX_LOGO_BYTES  # base64 with line breaks, and the other fields
 
 
@@ -91,12 +92,30 @@ class OwnerDocument(BaseModel):
     max_per_day: int | None = Field(description="Null if the default applies.")
     photos: int = Field(description="The number of photos.")
     bytes: int = Field(description="The total size of the originals.")
+    reserved_photos: int = Field(
+        description="The number of unfinished resumable uploads. They count against `max_photos`."
+    )
+    reserved_bytes: int = Field(description="Their total size, which counts against `max_bytes`.")
+    unfinished_uploads: list[str] = Field(
+        description=f"The ids of the oldest {MAX_LISTED_UPLOADS}, for `DELETE /tus/{{id}}`."
+    )
 
     @classmethod
     def of(cls, owner: StoredOwner) -> Self:
-        logo, usage = owner.logo is not None, owner.usage
-        fields = {**dict(owner), "logo": logo, "photos": usage.photos, "bytes": usage.bytes}
-        return cls(owner=owner.id, **fields)
+        reserved = owner.reserved
+        return cls(
+            owner=owner.id,
+            name=owner.name,
+            logo=owner.logo is not None,
+            max_photos=owner.max_photos,
+            max_bytes=owner.max_bytes,
+            max_per_day=owner.max_per_day,
+            photos=owner.usage.photos,
+            bytes=owner.usage.bytes,
+            reserved_photos=len(reserved),
+            reserved_bytes=sum(reserved.values()),
+            unfinished_uploads=list(reserved)[:MAX_LISTED_UPLOADS],
+        )
 
 
 class OwnerPage(BaseModel):
@@ -182,7 +201,7 @@ API_DOCS[list_owners] = EndpointDoc(
     responses={200: documented_page(OwnerPage, "/owners")},
 )
 API_DOCS[get_owner] = EndpointDoc(
-    "Return an owner's name, quotas and usage.",
+    "Return an owner's name, quotas and usage, and what unfinished uploads have reserved.",
     parameters=(_OWNER,),
     responses={200: Response("The owner.", OwnerDocument, NO_CACHE)},
     errors=(errors.InvalidRequestError, errors.UnknownOwnerError),

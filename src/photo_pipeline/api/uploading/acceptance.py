@@ -1,7 +1,7 @@
 """Accept an upload: store the photo durably, respond, and start its first run.
 
 1. Stream the file into temporary storage, under limits, while hashing it.
-2. Validate the preset and the picture.
+2. Apply the caller's rules, and validate the picture. A replacement shares this: ``accept_file``.
 3. Claim the idempotency key, if there is one: every retry then gets the same photo id.
 4. Reserve the photo's share of its owner's quota, and give the file its final name.
 5. Insert the status document, with the first message in its outbox. This accepts the photo.
@@ -27,6 +27,7 @@ from photo_pipeline.api.access.control import caller_of, received_at
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.owner_limits import DailyRun
+from photo_pipeline.api.services.picture_edits import preset_for_new_picture
 from photo_pipeline.api.services.runs import Ignored, IgnoredField, start_processing
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
@@ -57,6 +58,44 @@ class AlreadyAccepted:
     photo: Photo
 
 
+@dataclass(frozen=True, slots=True)
+class AcceptedFile:
+    """A file that has passed the caller's rules, with the fields and the preset that apply."""
+
+    form: Form
+    preset: Preset
+    written: Written
+    probed: Probe
+
+
+async def accept_file(
+    services: Services, sender: Sender, form: Form, upload: Upload, replaces: Photo | None = None
+) -> AcceptedFile:
+    """Apply the rules of the current caller to a complete file, or refuse the file.
+
+    Every file passes here, whether it came in a form, with tus, or as a replacement. A resumable
+    upload may have begun with another token, whose rules were weaker. Quotas and daily limits are
+    counted later, together with the write that needs them.
+    """
+    apply_fixed_fields(form, current_end_user())
+    if replaces:
+        preset = preset_for_replacement(services, sender, replaces)
+    else:
+        preset = sender.preset(services.plans, form.preset)
+    written = await upload.written()
+    max_pixels = services.settings.work.max_pixels
+    examine = partial(probe, max_pixels=max_pixels, refused=services.refused_formats)
+    probed = await upload.examine(examine)
+    return AcceptedFile(form, preset, written, probed)
+
+
+def preset_for_replacement(services: Services, sender: Sender, photo: Photo) -> Preset:
+    """Return the preset for a new file of *photo*, unless *sender* may not use that preset."""
+    preset = preset_for_new_picture(services, photo)
+    sender.check_replacement(services.plans, preset)
+    return preset
+
+
 async def accept(
     request: web.Request,
     respond: Callable[[Photo, Ignored], web.Response],
@@ -64,8 +103,9 @@ async def accept(
     url: StoredUploadUrl | None = None,
 ) -> web.Response:
     """Accept one photo, start its first run, and return the response that *respond* builds."""
+    form = Form()
     with counting_refusals(request):
-        received = await receive(request, form := Form(), sender, url)
+        received = await receive(request, form, sender, url)
     ignored = [IgnoredField(field=name, reason=reason) for name, reason in form.ignored.items()]
     response = respond(_announce(request, received), ignored)
     if isinstance(received, AlreadyAccepted):
@@ -75,10 +115,10 @@ async def accept(
 
 async def accept_assembled(request: web.Request, photo_id: str, form: Form, upload: Upload) -> None:
     """Accept the file of a resumable upload as the photo *photo_id*, unless that photo exists."""
-    services, sender = request.app[SERVICES], Sender.of_caller(caller_of(request))
-    preset = Sender().preset(services.plans, form.preset)  # the creation has checked the sender
-    written, probed = await upload.written(), await probe_upload(services, upload)
-    photo = await _new_photo(request, photo_id, form, written, probed, preset, sender)
+    services = request.app[SERVICES]
+    sender = Sender.of_caller(caller_of(request))
+    file = await accept_file(services, sender, form, upload)
+    photo = await _new_photo(request, photo_id, file, sender)
     photo = _as_direct_upload(photo)  # its id is older too, and concurrent requests may differ
     async with DailyRun(services, sender.owner) as run:
         await run.count()
@@ -109,11 +149,6 @@ def _announce(request: web.Request, photo: Photo | AlreadyAccepted) -> Photo:
     return photo
 
 
-async def probe_upload(services: Services, upload: Upload) -> Probe:
-    max_pixels, refused = services.settings.work.max_pixels, services.refused_formats
-    return await upload.examine(partial(probe, max_pixels=max_pixels, refused=refused))
-
-
 async def receive(
     request: web.Request, form: Form, sender: Sender, url: StoredUploadUrl | None = None
 ) -> Photo | AlreadyAccepted:
@@ -141,22 +176,24 @@ async def receive(
     ):
         limits = FileLimits(max_bytes, services.refused_formats)
         await read_form(request, body, form, upload, limits)
-        if user := current_end_user():
-            apply_fixed_fields(form, user)
-        written = await upload.written()
-        fingerprint = fingerprint_of(form, written.sha256) if key else ""
-        # Look for the photo before validation, because presets and limits may have changed since.
-        accepted = await _find_accepted(services, key, fingerprint, sender) if key else None
-        if accepted and (accepted.sha256 == written.sha256 or accepted.replaced_at):
-            return AlreadyAccepted(accepted)
-        preset = sender.preset(services.plans, form.preset)
-        probed = await probe_upload(services, upload)
+        if url and (form.preset or form.metadata):
+            message = "the upload URL decides preset and metadata: omit them"
+            raise errors.InvalidRequestError(message)
+        fingerprint = ""
+        if key:  # look for the photo before validation, because presets and limits may change
+            apply_fixed_fields(form, current_end_user())  # ignored values may differ in a retry
+            written = await upload.written()
+            fingerprint = fingerprint_of(form, written.sha256)
+            accepted = await _find_accepted(services, key, fingerprint, sender)
+            if accepted and (accepted.sha256 == written.sha256 or accepted.replaced_at):
+                return AlreadyAccepted(accepted)
+        file = await accept_file(services, sender, form, upload)
         photo_id = new_photo_id() if url is None else url.photo_id
         try:
             if key:  # after validation, so that a refused upload leaves its key free
-                await check_limits(sender, run, form.owner, written.size)
+                await check_limits(sender, run, form.owner, file.written.size)
                 photo_id = await stores.idempotency.claim(key, fingerprint, photo_id, sender.name)
-            photo = await _new_photo(request, photo_id, form, written, probed, preset, sender)
+            photo = await _new_photo(request, photo_id, file, sender)
             photo = photo if url is None else _as_direct_upload(photo)
             await run.count()
             if await _store(request, photo, upload, sender, repeatable=bool(key or url)):
@@ -197,15 +234,12 @@ def _as_direct_upload(photo: Photo) -> Photo:
 
 
 async def _new_photo(
-    request: web.Request,
-    photo_id: str,
-    form: Form,
-    written: Written,
-    probed: Probe,
-    preset: Preset,
-    sender: Sender,
+    request: web.Request, photo_id: str, file: AcceptedFile, sender: Sender
 ) -> Photo:
     services = request.app[SERVICES]
+    form = file.form
+    written = file.written
+    probed = file.probed
     return new_photo(
         id=photo_id,
         filename=form.filename,
@@ -226,9 +260,9 @@ async def _new_photo(
         background=form.background,
         uploaded_by=sender.shown_name,
         original=original_key(photo_id, form.filename, probed.format),
-        preset=preset,
+        preset=file.preset,
         blocklist_label=await services.stores.blocklist.label_of(Likeness(written.sha256)),
-        pipeline=services.plans.stages_of(preset),
+        pipeline=services.plans.stages_of(file.preset),
         trace=trace_of(
             {name: ",".join(request.headers.getall(name, ())) for name in TRACE_HEADERS}
         ),

@@ -69,7 +69,7 @@ class Appender:
         size = self._request.content_length or 0
         self._raise_if_too_long(size)
         async with limiter.admit(self._request.content, size, sender=sender.client) as body:
-            await self._change(writer=uuid4().hex)
+            await self._change(writer=uuid4().hex, active_at=utc_now())
             try:
                 while chunk := await self._read(body):
                     await self._store_part(chunk, body)
@@ -140,7 +140,7 @@ class Appender:
         key = f"{UPLOAD_PARTS}{self.upload.id}-{uuid4().hex}"
         parts[key] = await self._write_part(key, chunk, body, is_first=not parts)
         try:
-            await self._change(parts=parts)
+            await self._change(parts=parts, active_at=utc_now())
         except errors.WrongOffsetError:
             await self._blobs.delete(key)
             raise
@@ -191,5 +191,5 @@ async def _receive(body: Body) -> bytes:
             with suppress(OSError), body_errors():
                 return body.read_nowait() or await body.readany()
     except (TimeoutError, errors.StalledUploadError):
-        raise errors.WrongOffsetError("the request has stalled; resume it") from None
+        raise errors.StalledChunkError("the request has stalled; resume it") from None
     return b""

@@ -27,7 +27,7 @@ MIN_FIELD_SIMILARITY: Final = 0.85
 
 _AUTOMATIC: Final = re.compile(
     r"(_|dz|qq|flow|resumable|chunk).*|.*(csrf|xsrf|token|captcha|nonce).*"
-    r"|filename|name|type|size|submit|commit|utf8|max_file_size",
+    r"|filename|filetype|name|type|size|submit|commit|utf8|max_file_size",
     re.IGNORECASE,
 )
 """Fields that browsers, web frameworks and upload widgets add by themselves."""

@@ -42,10 +42,13 @@ FixedText = Annotated[
 ]
 
 
-def apply_fixed_fields(form: Form, user: EndUser) -> None:
-    """Reset each field that *user* may not write to its fixed value, or else to its default."""
-    if user.owner is None and (form.preset or form.metadata):  # the request uses an upload URL
-        raise InvalidRequestError("the upload URL decides preset and metadata: omit them")
+def apply_fixed_fields(form: Form, user: EndUser | None) -> None:
+    """Reset each field that *user* may not write to its fixed value, or else to its default.
+
+    *user* is None for the back end, which may write everything. A second call changes nothing.
+    """
+    if user is None:
+        return
     defaults = Form()
     if form.preset and (preset := user.fixed.get("preset")):
         # Another spelling of the fixed preset's name must not count as a different value below.

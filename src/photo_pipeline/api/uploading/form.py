@@ -35,6 +35,11 @@ _LENIENT: Final = ("owner", "folder", "batch", "background", SIDECAR, *SENT)
 """Fields whose unusable values are ignored, and named in the response."""
 _PATH_FIELDS: Final = ("relativePath", "resumableRelativePath", "flowRelativePath")
 """The path of the file, as Uppy, Resumable.js and Flow.js send it."""
+_TUS_NAMES: Final = ("filename", "name")
+"""The keys of ``Upload-Metadata`` that may have the name of the file, by precedence."""
+_KNOWN: Final = frozenset({*STRICT, *_LENIENT, *_PATH_FIELDS})
+_UNSET: Final = ("undefined", "null")
+"""JavaScript turns a missing value into these texts, as Uppy does with each unset field."""
 _CHUNK_COUNTS: Final = frozenset(
     {"dztotalchunkcount", "resumabletotalchunks", "flowtotalchunks", "qqtotalparts", "chunks"}
 )
@@ -100,17 +105,27 @@ async def read_form(
 
 async def read_tus_metadata(header: str) -> Form:
     """Parse ``Upload-Metadata``, which has the fields of a form. Other keys are no error."""
-    form, names = Form(), {}
-    for name, _, value in (pair.strip().partition(" ") for pair in header.split(",")):
+    form = Form()
+    paths = {}
+    for pair in header.split(","):
+        name, _, value = pair.strip().partition(" ")
         part = Part(name, "", _from_base64(value))
-        if name in ("filename", "name"):
-            names[name] = await _read_text(part)
-        elif name in (*STRICT, *_LENIENT, *_PATH_FIELDS):
-            form.received.append(name)
+        form.received.append(name)
+        if name in _TUS_NAMES:
+            paths[name] = await _read_text(part)
+        elif name in _KNOWN:
             await _read_field(part, form)
-    path = names.get("filename") or names.get("name", "")
-    form.filename, form.folder_of_file = plain_name(path), form.folder_of_file or folder_of(path)
+        elif value and len(form.received) <= MAX_PARTS:
+            _ignore_unknown(form, name)
+    sent_paths = (paths.get(name, "") for name in _TUS_NAMES)
+    path = next((each for each in sent_paths if each not in ("", *_UNSET)), "")
+    _set_path(form, path)
     return form
+
+
+def _set_path(form: Form, path: str) -> None:
+    form.filename = plain_name(path)
+    form.folder_of_file = form.folder_of_file or folder_of(path)
 
 
 async def _from_base64(value: str) -> AsyncIterator[bytes]:
@@ -138,23 +153,29 @@ async def _read_part(part: Part, form: Form, upload: Upload, limits: FileLimits)
         if form.filename:
             raise errors.InvalidRequestError("send one file per request")
         if await _receive_file(part, upload, limits):
-            form.filename = plain_name(part.filename)
-            form.folder_of_file = form.folder_of_file or folder_of(part.filename)
-    else:
+            _set_path(form, part.filename)
+    elif part.name in _KNOWN:
         await _read_field(part, form)
+    elif await _skip_field(part):
+        _ignore_unknown(form, part.name)
 
 
 async def _read_field(part: Part, form: Form) -> None:
-    if part.name in STRICT:
-        _set_strict(form, part.name, await _read_text(part))
-    elif part.name in _LENIENT:
-        _set_lenient(form, part.name, await _read_text(part))
-    elif part.name in _PATH_FIELDS:
-        form.folder_of_file = folder_of(await _read_text(part)) or form.folder_of_file
+    """Parse a known field of a form or of ``Upload-Metadata`` into *form*."""
+    value = await _read_text(part)
+    if part.name in _PATH_FIELDS:
+        form.folder_of_file = folder_of(value) or form.folder_of_file
+    elif value in _UNSET and part.name != "owner":  # any text can be the id of a user
+        form.ignore(part.name, f"the text {value!r} counts as not sent")
+    elif part.name in STRICT:
+        _set_strict(form, part.name, value)
     else:
-        had_value = await _skip_field(part)
-        if had_value and (reason := fields.explain_unknown(part.name, _LENIENT)):
-            form.ignore(part.name, reason)
+        _set_lenient(form, part.name, value)
+
+
+def _ignore_unknown(form: Form, name: str) -> None:
+    if reason := fields.explain_unknown(name, _LENIENT):
+        form.ignore(name, reason)
 
 
 async def _skip_field(part: Part) -> bool:

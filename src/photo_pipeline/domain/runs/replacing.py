@@ -78,6 +78,10 @@ def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
     if photo.embedded is not None:  # leave out the preset's default for data mining
         layers = layers.model_copy(update={EMBEDDED: photo.embedded})
     layers = layers.with_new_file(candidate.filename, embedded)
+    # A token's fixed texts override both files, but the token cannot change what others have sent.
+    sent = layers.sidecar.keys() | layers.upload.keys()
+    fixed = {name: text for name, text in candidate.fixed_texts.items() if name not in sent}
+    layers = layers.adding(upload=fixed)
     texts = layers.stored | layers.shown
     return Photo(**vars(photo) | vars(candidate) | _UNEDITED | texts)
 

@@ -57,6 +57,19 @@ async def test_the_last_value_of_a_repeated_field_is_used(
     assert getattr(await world.photos.get(accepted["id"]), field) == "two"
 
 
+@pytest.mark.parametrize("text", ["undefined", "null"])
+async def test_unset_javascript_values_count_as_not_sent(
+    client: Client, world: World, text: str
+) -> None:
+    names = ["preset", "focal_point", "metadata", "alt_text", "creator", "folder", "caption"]
+    fields = [("caption", "Ships"), *((name, text) for name in names)]
+    accepted = await _upload(client, [*fields, ("headline", f"{text} island"), ("owner", text)])
+    assert [each["field"] for each in accepted["ignored"]] == names
+    photo = await world.photos.get(accepted["id"])
+    assert photo.texts == {"caption": "Ships", "headline": f"{text} island"}
+    assert (photo.alt_text, photo.folder, photo.owner) == (None, None, text)
+
+
 async def test_fields_of_widgets_and_empty_fields_are_not_named(client: Client) -> None:
     names = ("name", "type", "dzuuid", "qqfilename", "flowIdentifier", "_charset_", "csrf_token")
     assert "ignored" not in await _upload(client, [*((n, "x") for n in names), ("rotate", "")])

@@ -14,7 +14,7 @@ from photo_pipeline.api.access.end_users.owner_slots import LIMITS
 from photo_pipeline.api.access.end_users.upload_tokens import TOKEN
 from photo_pipeline.api.contract.endpoint import SWITCHING_PROTOCOLS, Endpoint, Response
 from photo_pipeline.api.contract.openapi.json_schema import DEFAULT, QuerySchema
-from photo_pipeline.api.contract.parts import EXAMPLES, ID, JSON, TEXT, header, in_query
+from photo_pipeline.api.contract.parts import EXAMPLES, ID, JSON, PHOTO_ID, TEXT, header, in_query
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.http.origins import READING
 from photo_pipeline.http.middleware import REQUEST_ID
@@ -31,6 +31,10 @@ _HEADERS_BY_STATUS: Final = {
     503: {"Retry-After": header(_RETRY_AFTER, errors.RetryableError.retry_after_s)},
     416: {"Content-Range": header("The size of the file in bytes.", "bytes */214310")},
 }
+_RESUMING: Final = {
+    "Upload-Offset": header("Where to continue, unless the upload has ended.", 0, required=False),
+    "Photo-Id": header("The photo, if the upload is finished.", PHOTO_ID, required=False),
+}
 _HEADERS_BY_CODE: Final = {
     **{
         error.code: {
@@ -42,6 +46,8 @@ _HEADERS_BY_CODE: Final = {
         }
         for error in (errors.RequestInProgressError, errors.UploadInProgressError)
     },
+    errors.WrongOffsetError.code: _RESUMING,
+    errors.StalledChunkError.code: _RESUMING,
     errors.MissingScopeError.code: {
         "WWW-Authenticate": header(
             f"With `{errors.MissingScopeError.code}`: which credentials are needed (RFC 6750).",
@@ -109,8 +115,13 @@ def operation(endpoint: Endpoint, *, with_keys: bool) -> Json:
         described["requestBody"] = endpoint.body
     if with_keys and endpoint.access.scopes:
         scopes = [scope for scope in Scope if scope in endpoint.access.scopes]
-        described["description"] += f"\n\nScope: {' or '.join(f'`{scope}`' for scope in scopes)}."
-        described["security"] = [{_KEY: [scope]} for scope in scopes]  # one of them is enough
+        needed = " or ".join(f"`{scope}`" for scope in scopes)
+        besides = []
+        if second_scope := endpoint.access.second_scope:
+            needed += f", and also `{second_scope}`"
+            besides.append(second_scope)
+        described["description"] += f"\n\nScope: {needed}."
+        described["security"] = [{_KEY: [scope, *besides]} for scope in scopes]  # one is enough
         if endpoint.access.for_owners:
             described["description"] += " An owner's token is accepted, for that owner's photos."
         if endpoint.access.by_signature:

@@ -1,15 +1,13 @@
 """Accept a new original for a photo. ``domain/runs/replacing.py`` describes what follows."""
 
 from contextlib import suppress
-from dataclasses import asdict
 from typing import Final
 
 from aiohttp import web
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import caller_of
-from photo_pipeline.api.access.rules import EDIT, for_owners
+from photo_pipeline.api.access.rules import REPLACE, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, IF_MATCH, PHOTOS, STATUS_LOCATION
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
@@ -17,13 +15,16 @@ from photo_pipeline.api.endpoints.uploads.description import REFUSALS, form_body
 from photo_pipeline.api.http.ranges import require_match
 from photo_pipeline.api.services import SERVICES, runs
 from photo_pipeline.api.services.owner_limits import DailyRun, update_within_limits
-from photo_pipeline.api.services.picture_edits import preset_for_new_picture
-from photo_pipeline.api.uploading.acceptance import check_limits, probe_upload
+from photo_pipeline.api.uploading.acceptance import (
+    accept_file,
+    check_limits,
+    preset_for_replacement,
+)
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.form import STRICT, FileLimits, Form, read_form
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.changes import Change
-from photo_pipeline.domain.photo import Candidate, OriginalFile, Photo
+from photo_pipeline.domain.photo import Candidate, Photo
 from photo_pipeline.domain.runs import replacing, reprocessing
 from photo_pipeline.storage.blobs import replacement_key
 
@@ -33,20 +34,20 @@ _ABOUT_THE_FILE: Final = (
 )  # fmt: skip
 
 
-@Endpoint("PUT /photos/{id}/original", for_owners(EDIT), PHOTOS)
+@Endpoint("PUT /photos/{id}/original", for_owners(REPLACE), PHOTOS)
 async def replace_original(request: web.Request) -> web.Response:
     """Replace a photo's file."""
-    if Scope.UPLOAD not in caller_of(request).scopes:
-        raise errors.MissingScopeError("replacing a photo also needs the scope upload")
-    services, form, sender = request.app[SERVICES], Form(), Sender.of_caller(caller_of(request))
+    services = request.app[SERVICES]
+    sender = Sender.of_caller(caller_of(request))
     photo = await services.stores.photos.get(request.match_info["id"])
     require_match(request, photo.existing())  # before a large file is sent in vain
     replacing.require_replaceable(photo)
     reprocessing.require_finished(photo)
     await check_limits(sender, DailyRun(services, sender.owner), owner=None, size=0)  # no quota yet
+    form = Form()
     try:
-        file = await _receive(request, photo.id, form, sender)
-        photo = await _start_run(request, photo.id, file, sender)
+        candidate = await _receive(request, photo, form, sender)
+        photo = await _start_run(request, photo.id, candidate, sender)
     except _ABOUT_THE_FILE as error:
         await services.all_stores.photos.note_refusal(photo, replacing.refusal(error))
         raise
@@ -56,30 +57,45 @@ async def replace_original(request: web.Request) -> web.Response:
     return runs.accepted_response(request, replacing.with_candidate(photo), ignored)
 
 
-async def _receive(request: web.Request, photo_id: str, form: Form, sender: Sender) -> OriginalFile:
-    services, limiter = request.app[SERVICES], request.app[UPLOAD_LIMITER]
+async def _receive(request: web.Request, photo: Photo, form: Form, sender: Sender) -> Candidate:
+    """Read the request into *form*, and store its file as a candidate for *photo*."""
+    services = request.app[SERVICES]
+    limiter = request.app[UPLOAD_LIMITER]
     limits = FileLimits(services.settings.http.max_upload_bytes, services.refused_formats)
     admission = limiter.admit(request.content, request.content_length, sender=sender.client)
     async with admission as body, services.blobs.upload() as upload:
         await read_form(request, body, form, upload, limits)
-        written, probed = await upload.written(), await probe_upload(services, upload)
-        await upload.commit(key := replacement_key(photo_id, form.filename, probed.format))
-    facts = asdict(written) | asdict(probed)
-    return OriginalFile(original=key, filename=form.filename, bytes=written.size, **facts)
+        without_fields = Form(filename=form.filename)
+        file = await accept_file(services, sender, without_fields, upload, replaces=photo)
+        key = replacement_key(photo.id, form.filename, file.probed.format)
+        await upload.commit(key)
+    return Candidate(
+        original=key,
+        filename=form.filename,
+        format=file.probed.format,
+        content_type=file.probed.content_type,
+        bytes=file.written.size,
+        sha256=file.written.sha256,
+        width=file.probed.width,
+        height=file.probed.height,
+        fixed_texts=file.form.texts,
+        preset=file.preset,
+        pipeline=services.plans.stages_of(file.preset),
+    )
 
 
-async def _start_run(request: web.Request, id_: str, file: OriginalFile, sender: Sender) -> Photo:
+async def _start_run(request: web.Request, id_: str, file: Candidate, sender: Sender) -> Photo:
     services = request.app[SERVICES]
 
     async def decide(photo: Photo) -> list[Change]:
         require_match(request, photo.existing())
         replacing.require_replaceable(photo)
-        preset = preset_for_new_picture(services, photo)
-        sender.check_replacement(services.plans, preset)
+        preset = preset_for_replacement(services, sender, photo)  # it may have changed meanwhile
         if photo.owner and file.bytes > photo.bytes:  # the swap charges the owner, and checks again
             await services.stores.owners.check_quota(photo.owner, file.bytes - photo.bytes, added=0)
-        new = Candidate(**vars(file), preset=preset, pipeline=services.plans.stages_of(preset))
-        return [replacing.replacement_requested(photo, new)]
+        pipeline = services.plans.stages_of(preset)
+        candidate = file.model_copy(update={"preset": preset, "pipeline": pipeline})
+        return [replacing.replacement_requested(photo, candidate)]
 
     try:
         await sender.check_daily_limit(services.stores.upload_counts)
@@ -94,7 +110,7 @@ async def _start_run(request: web.Request, id_: str, file: OriginalFile, sender:
 
 
 API_DOCS[replace_original] = EndpointDoc(
-    "Give a photo that is `done` or `failed` a new original; this also needs the scope `upload`. "
+    "Give a photo that is `done` or `failed` a new original. "
     "The old pictures are served until the new file has passed every stage, and are then deleted. "
     "`edit` and `focal_point` are reset, and moderation judges the photo as after an edit. If the "
     "file is refused or its run fails, the photo stays as it was, and `replacement` says why.",

@@ -2,15 +2,18 @@
 
 import asyncio
 import re
-from dataclasses import asdict
+from contextlib import suppress
+from dataclasses import asdict, replace
 from email.utils import formatdate
 from typing import Final
+from urllib.parse import quote
 
 from aiohttp import hdrs, web
 
 from photo_pipeline import errors
+from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import caller_of, received_at
-from photo_pipeline.api.access.rules import PUBLIC, UPLOAD, for_owners
+from photo_pipeline.api.access.rules import PUBLIC, UPLOAD, UPLOAD_OR_OPERATE, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import PHOTO_ID, PHOTOS, header, in_header, in_path
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
@@ -28,12 +31,17 @@ from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL, public_path
 from photo_pipeline.http.problems import problem_of
-from photo_pipeline.storage.mongo.access.resumable_uploads import MAX_UNFINISHED, ResumableUpload
+from photo_pipeline.storage.mongo.access.resumable_uploads import (
+    IDLE_AFTER_S,
+    MAX_UNFINISHED,
+    ResumableUpload,
+)
 
 VERSION: Final = "1.0.0"
 EXTENSIONS: Final = "creation,creation-with-upload,expiration,termination"
 CONTENT_TYPE: Final = "application/offset+octet-stream"
 MAX_ECHO_LENGTH: Final = 2048  # nginx refuses a response with more than 4 kB of headers
+MAX_IGNORED_LENGTH: Final = 1024  # for the same reason
 MIN_POLLS: Final = 3
 MAX_POLLS: Final = 30
 POLL_INTERVAL_S: Final = 0.15
@@ -77,6 +85,8 @@ async def create_resumable_upload(request: web.Request) -> web.Response:
 
 def _read_length(request: web.Request) -> int:
     """Return the size of the file that *request* announces, or refuse the request."""
+    if "Upload-Defer-Length" in request.headers and "Upload-Length" not in request.headers:
+        raise errors.InvalidRequestError("a deferred length is not supported: send Upload-Length")
     length = _read_number(request, "Upload-Length")
     if "Upload-Concat" in request.headers:  # the first piece would become a truncated photo
         raise errors.InvalidRequestError("send a photo in one piece: switch off parallel uploads")
@@ -91,8 +101,8 @@ async def _new_upload(request: web.Request, length: int, form: Form) -> Resumabl
     services = request.app[SERVICES]
     caller = caller_of(request)
     sender = Sender.of_caller(caller)
-    if caller.end_user:
-        apply_fixed_fields(form, caller.end_user)
+    # Refuse early what ``accept_file`` would refuse after the last byte.
+    apply_fixed_fields(form, caller.end_user)
     form.preset = sender.preset(services.plans, form.preset).name
     run = DailyRun(services, sender.owner)
     await check_limits(sender, run, form.owner, length)
@@ -118,9 +128,13 @@ async def _limit_unfinished(request: web.Request, sender: Sender, run: DailyRun)
     limit = min(filter(None, limits), default=None)
     if limit is None:
         return
-    uploads = request.app[SERVICES].stores.resumable_uploads
-    if await uploads.unfinished(_holder(request)) >= limit:
-        raise errors.DailyLimitError(f"{limit} uploads are unfinished; finish or terminate one")
+    services = request.app[SERVICES]
+    uploads = services.stores.resumable_uploads
+    holder = _holder(request)
+    while await uploads.unfinished(holder) >= limit:
+        if not await uploads.discard_longest_idle(holder, services.blobs):
+            message = f"{limit} uploads are unfinished; finish or terminate one"
+            raise errors.DailyLimitError(message, retry_after_s=int(IDLE_AFTER_S))
 
 
 async def _hold_quota(request: web.Request, upload: ResumableUpload) -> None:
@@ -133,8 +147,12 @@ async def _hold_quota(request: web.Request, upload: ResumableUpload) -> None:
 
 
 def _ignored_names(form: Form) -> str:
-    names = {name.partition(".")[0] for name in form.ignored}
-    return ", ".join(sorted(names))
+    """List the ignored fields for a header. Clients choose the names, so they are escaped."""
+    names = {quote(name.partition(".")[0] or name, safe="") for name in form.ignored}
+    listed = ", ".join(sorted(names))
+    if len(listed) > MAX_IGNORED_LENGTH:
+        listed, _, _ = listed[:MAX_IGNORED_LENGTH].rpartition(", ")
+    return listed
 
 
 @Endpoint("HEAD /tus/{id}", for_owners(UPLOAD), PHOTOS)
@@ -152,6 +170,12 @@ async def get_upload_offset(request: web.Request) -> web.Response:
     if upload.metadata_header:
         headers["Upload-Metadata"] = upload.metadata_header
     return web.Response(headers=headers)
+
+
+@Endpoint("GET /tus/{id}", for_owners(UPLOAD), PHOTOS, allow_head=False)
+async def get_upload_offset_through_cache(request: web.Request) -> web.StreamResponse:
+    """Read the offset of a resumable upload with GET."""
+    return await get_upload_offset.handler(request)
 
 
 async def _wait_for_writer(request: web.Request) -> ResumableUpload:
@@ -174,18 +198,32 @@ async def _wait_for_writer(request: web.Request) -> ResumableUpload:
 @Endpoint("PATCH /tus/{id}", for_owners(UPLOAD), PHOTOS)
 async def continue_upload(request: web.Request) -> web.Response:
     """Continue a resumable upload."""
-    with counting_refusals(request):
-        appender = Appender(request, await _find(request))
-        offset = _read_number(request, "Upload-Offset")
-        await _append(request, appender, offset)
+    try:
+        with counting_refusals(request):
+            appender = Appender(request, await _find(request))
+            offset = _read_number(request, "Upload-Offset")
+            await _append(request, appender, offset)
+    except (errors.WrongOffsetError, errors.StalledChunkError) as error:
+        return await _problem_with_offset(request, error)
     return web.Response(status=204, headers=_progress_headers(appender.upload))
 
 
-@Endpoint("DELETE /tus/{id}", for_owners(UPLOAD), PHOTOS)
+async def _problem_with_offset(request: web.Request, error: Exception) -> web.Response:
+    """Report *error* with the offset at which to continue, for clients that retry without HEAD."""
+    response = problem_of(request, error)
+    with suppress(errors.UnknownUploadAddressError):  # the upload has ended, so it has no offset
+        appender = Appender(request, await _find(request))  # another request may have changed it
+        await appender.settle()
+        response.headers.update(_progress_headers(appender.upload))
+    return response
+
+
+@Endpoint("DELETE /tus/{id}", for_owners(UPLOAD_OR_OPERATE), PHOTOS)
 async def terminate_upload(request: web.Request) -> web.Response:
     """Terminate a resumable upload."""
     services = request.app[SERVICES]
-    upload = await _find(request)
+    is_operator = Scope.OPERATE in caller_of(request).scopes
+    upload = await _find(request, of_anybody=is_operator)
     await services.stores.resumable_uploads.discard(upload.id, services.blobs)
     return web.Response(status=204)
 
@@ -219,18 +257,19 @@ def _holder(request: web.Request) -> str:
     return daily_counter(sender.owner) if sender.owner else sender.name
 
 
-async def _find(request: web.Request) -> ResumableUpload:
-    """Return the upload that the path names, if it is the caller's own."""
+async def _find(request: web.Request, *, of_anybody: bool = False) -> ResumableUpload:
+    """Return the upload that the path names. By default, it must be the caller's own."""
     _require_version(request)
+    holder = None if of_anybody else _holder(request)
     uploads = request.app[SERVICES].stores.resumable_uploads
-    if upload := await uploads.find(request.match_info["id"], _holder(request)):
+    if upload := await uploads.find(request.match_info["id"], holder):
         return upload
     raise errors.UnknownUploadAddressError("there is no such upload, or it has expired")
 
 
 async def _append(request: web.Request, appender: Appender, offset: int) -> None:
     if request.content_type != CONTENT_TYPE:
-        raise errors.UnsupportedFormatError(f"the Content-Type must be {CONTENT_TYPE}")
+        raise errors.WrongContentTypeError(f"the Content-Type must be {CONTENT_TYPE}")
     await appender.settle()
     if offset != appender.upload.offset:
         raise errors.WrongOffsetError(f"the upload is at the offset {appender.upload.offset}")
@@ -262,7 +301,8 @@ _METADATA: Final = in_header("Upload-Metadata", "Values are base64.", "name YS5q
 _UPLOAD: Final = (in_path("id", "The upload's id, from its `Location`.", PHOTO_ID), _TUS)
 # Client generators refuse the type of the bodies, so only the texts describe them.
 _REFUSALS: Final = (
-    *(errors.InvalidRequestError, errors.BodyTooLargeError, errors.WrongOffsetError),
+    *(errors.InvalidRequestError, errors.BodyTooLargeError, errors.PresetNotAllowedError),
+    *(errors.WrongOffsetError, errors.StalledChunkError),
     *(each for each in REFUSALS if each is not errors.StalledUploadError),
 )
 _PROGRESS: Final = {
@@ -270,7 +310,11 @@ _PROGRESS: Final = {
     "Upload-Expires": header("The expiry.", "Tue, 10 Mar 2026 09:30:00 GMT", required=False),
     "Photo-Id": header("The photo, once it is stored durably.", PHOTO_ID, required=False),
 }
-_CREATED: Final = {"Location": header("The upload.", f"/tus/{PHOTO_ID}"), **_PROGRESS}
+_CREATED: Final = {
+    "Location": header("The upload.", f"/tus/{PHOTO_ID}"),
+    "Ignored-Parameters": header("The fields that were not used.", "altText", required=False),
+    **_PROGRESS,
+}
 _ERRORS: Final = (errors.PreconditionFailedError, errors.UnknownUploadAddressError)
 
 API_DOCS[describe_tus] = EndpointDoc(
@@ -279,10 +323,11 @@ API_DOCS[describe_tus] = EndpointDoc(
 )
 API_DOCS[create_resumable_upload] = EndpointDoc(
     "`Upload-Metadata` has `filename` (or `name`) and the fields of `POST /upload/`. The body may "
-    "begin the file, as with `PATCH`. Only the same key or owner can continue.",
+    "begin the file, as with `PATCH`. Only the same key or owner can continue. If a quota has no "
+    "room, the owner's uploads that have been idle for a minute are discarded, oldest first.",
     parameters=(_TUS, _LENGTH, _METADATA),
     responses={201: Response("Created.", None, _CREATED)},
-    errors=(errors.PreconditionFailedError, errors.PresetNotAllowedError, *_REFUSALS),
+    errors=(errors.PreconditionFailedError, *_REFUSALS),
 )
 API_DOCS[get_upload_offset] = EndpointDoc(
     "Return the offset at which to continue. A finished upload has `Photo-Id` for another day.",
@@ -290,9 +335,14 @@ API_DOCS[get_upload_offset] = EndpointDoc(
     responses={200: Response("The upload.", None, _PROGRESS)},
     errors=(*_ERRORS, errors.PhotoDeletedError),
 )
+API_DOCS[get_upload_offset_through_cache] = replace(
+    API_DOCS[get_upload_offset], text="Respond as to `HEAD`, which many caches turn into `GET`."
+)
 API_DOCS[continue_upload] = EndpointDoc(
     f"Append the body, of the type `{CONTENT_TYPE}`, even if it is cut off. The last byte creates "
-    "the photo, as `POST /upload/` does. A refused file ends the upload.",
+    "the photo, as `POST /upload/` does, with the preset and the fixed fields of the token that "
+    "sends this byte. A refused file ends the upload. After `409` or `423`, continue at the "
+    "`Upload-Offset` of the response.",
     parameters=(*_UPLOAD, _OFFSET),
     responses={204: Response("Stored.", None, _PROGRESS)},
     errors=(*_ERRORS, *_REFUSALS),
@@ -304,7 +354,8 @@ API_DOCS[override_method] = EndpointDoc(
     errors=API_DOCS[continue_upload].errors,
 )
 API_DOCS[terminate_upload] = EndpointDoc(
-    "Discard an upload, and free its share of the quota. The photo of a finished upload stays.",
+    "Discard an upload, and free its share of the quota. The photo of a finished upload stays. "
+    "With the scope `operate`, a key can discard anybody's upload.",
     parameters=_UPLOAD,
     responses={204: Response("Discarded.")},
     errors=(*_ERRORS, errors.BlobUnavailableError),

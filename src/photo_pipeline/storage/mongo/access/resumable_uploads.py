@@ -1,6 +1,7 @@
 """Keep resumable uploads between requests: a record in MongoDB, and parts in the photo storage."""
 
 import asyncio
+from collections.abc import Collection
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -14,8 +15,12 @@ from photo_pipeline.storage.mongo.client import Database, Document
 
 UPLOAD_LIFETIME: Final = timedelta(days=1)  # the sweep for orphans deletes older parts anyway
 MAX_UNFINISHED: Final = 2000  # per owner; this bounds the holds in the owner's document
+IDLE_AFTER_S: Final = 60.0
+"""An upload that has received nothing for this long gives way to a new one that needs its room."""
 EXPIRY_INTERVAL_S: Final = 10.0
 CLEARED: Final[Document] = {"form": {}, "metadata_header": "", "writer": None}
+
+_LONGEST_IDLE_FIRST: Final = [("active_at", 1), ("_id", 1)]
 
 
 class ResumableUpload(BaseModel, frozen=True, populate_by_name=True):
@@ -28,6 +33,7 @@ class ResumableUpload(BaseModel, frozen=True, populate_by_name=True):
     form: dict[str, Any]  # the fields, as they were validated at creation
     metadata_header: str
     expires_at: datetime = Field(default_factory=lambda: utc_now() + UPLOAD_LIFETIME)
+    active_at: datetime = Field(default_factory=utc_now)  # when it last received bytes
     parts: dict[str, int] = Field(default_factory=dict)  # sizes by blob key, in the file's order
     writer: str | None = None  # identifies the one request that may append
     finished: bool = False
@@ -46,7 +52,8 @@ class MongoResumableUploads:
     """The records in the collection ``resumable_uploads``."""
 
     def __init__(self, database: Database) -> None:
-        self._uploads, self._owners = database["resumable_uploads"], database["owners"]
+        self._uploads = database["resumable_uploads"]
+        self._owners = database["owners"]
 
     async def ensure_indexes(self) -> None:
         # After a rollback, no ``reconcile`` removes expired uploads. MongoDB then does, a day late.
@@ -57,13 +64,37 @@ class MongoResumableUploads:
     async def add(self, upload: ResumableUpload) -> None:
         await client.insert(self._uploads, upload.model_dump(by_alias=True))
 
-    async def find(self, upload_id: str, holder: str) -> ResumableUpload | None:
-        found = await client.find_one(self._uploads, {"_id": upload_id, **_held_by(holder)})
+    async def find(self, upload_id: str, holder: str | None) -> ResumableUpload | None:
+        """Return an upload that has not ended. Without a *holder*, it may be anybody's."""
+        held = _held_by({"$ne": None} if holder is None else holder)
+        found = await client.find_one(self._uploads, {"_id": upload_id, **held})
         return ResumableUpload.model_validate(found) if found else None
 
     async def unfinished(self, holder: str) -> int:
         with client.mongo_errors():
             return await self._uploads.count_documents({**_held_by(holder), "finished": False})
+
+    async def find_idle(self, upload_ids: Collection[str]) -> list[str]:
+        """Return those of the uploads that are idle, the longest idle first."""
+        matching = {"_id": {"$in": list(upload_ids)}, **_idle()}
+        found = await client.find_all(self._uploads, matching, ["_id"], sort=_LONGEST_IDLE_FIRST)
+        return [each["_id"] for each in found]
+
+    async def end_if_idle(self, upload_id: str, owner: str) -> None:
+        """End an upload and remove its hold, unless it has resumed. ``reconcile`` does the rest."""
+        if await client.update_one(self._uploads, {"_id": upload_id, **_idle()}, end_upload()):
+            await self.release(upload_id, owner)
+
+    async def discard_longest_idle(self, holder: str, blobs: Blobs) -> bool:
+        """Discard one idle upload of *holder*; return whether there was one."""
+        matching = {"$and": [_held_by(holder), _idle()]}
+        with client.mongo_errors():
+            ended = await self._uploads.find_one_and_update(
+                matching, end_upload(), sort=_LONGEST_IDLE_FIRST
+            )
+        if ended:
+            await self.discard(ended["_id"], blobs)
+        return ended is not None
 
     async def change(self, upload: ResumableUpload, **values: Any) -> bool:
         """Set *values*, unless the upload has ended or changed. A new writer replaces any other."""
@@ -93,5 +124,12 @@ class MongoResumableUploads:
         return 0
 
 
-def _held_by(holder: str | None) -> Document:
+def _held_by(holder: str | Document | None) -> Document:
     return {"holder": holder, "expires_at": {"$gt": utc_now()}}
+
+
+def _idle() -> Document:
+    since = utc_now() - timedelta(seconds=IDLE_AFTER_S)
+    # Release 0.4.0 stores no ``active_at``, so its uploads are idle from their creation.
+    created_before = {"active_at": None, "expires_at": {"$lte": since + UPLOAD_LIFETIME}}
+    return {"finished": False, "$or": [{"active_at": {"$lte": since}}, created_before]}

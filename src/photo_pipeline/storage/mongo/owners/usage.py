@@ -3,7 +3,8 @@
 A standalone server has no transactions. So a write that changes an owner's usage first adds an
 entry to ``pending`` in the owner's document, and afterwards replaces the entry with an increment of
 ``usage``. Quotas count both. A crash leaves its entry behind, which causes a recount.
-Quotas also count ``holds``: the unfinished resumable uploads, until they expire.
+Quotas also count ``holds``: the unfinished resumable uploads, until they expire. An idle upload
+gives way to a write that needs its room.
 """
 
 from collections.abc import AsyncIterator, Mapping
@@ -20,7 +21,10 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.errors import QuotaExceededError, StoreUnavailableError
 from photo_pipeline.storage import estimates
-from photo_pipeline.storage.mongo.access.resumable_uploads import MAX_UNFINISHED
+from photo_pipeline.storage.mongo.access.resumable_uploads import (
+    MAX_UNFINISHED,
+    MongoResumableUploads,
+)
 from photo_pipeline.storage.mongo.client import Database, Document, insert, mongo_errors
 
 PENDING_LIFETIME: Final = timedelta(seconds=30)
@@ -59,6 +63,7 @@ class OwnerUsage:
     def __init__(self, database: Database) -> None:
         self._owners = database["owners"]
         self._photos = database["photos"]
+        self._uploads = MongoResumableUploads(database)
 
     async def read(self, owner: str) -> Document | None:
         with mongo_errors():
@@ -89,23 +94,41 @@ class OwnerUsage:
         with mongo_errors(), pymongo.timeout(RECOUNT_TIMEOUT_S):
             await self._owners.update_many({}, _FORCE_RECOUNT)
 
-    async def check(self, document: Document, change: Usage, photo_id: str | None = None) -> None:
-        """Raise QuotaExceededError unless there is room for the *change*.
+    async def check(
+        self, document: Document, change: Usage, photo_id: str | None = None
+    ) -> list[str]:
+        """Return the idle uploads that must give way to *change*, or raise QuotaExceededError.
 
         With a *photo_id*, the pending uploads of other photos count too.
         """
         document = await self.verify(document)
-        if _refusal(document, change, photo_id):
-            document = await self.verify(document, recount_old=True)
-        if refusal := _refusal(document, change, photo_id):
-            raise refusal
+        if not _refusal(document, change, photo_id):
+            return []
+        document = await self.verify(document, recount_old=True)
+        owner = StoredOwner.model_validate(document)
+        others = _pending_bytes(document, photo_id)
+        held = others.keys() & owner.reserved.keys()
+        idle = await self._uploads.find_idle(held) if held else []
+        displaced = []
+        while refusal := owner.refusal(change.bytes, _total(others), change.photos):
+            if not idle:
+                raise refusal
+            upload_id = idle.pop(0)
+            displaced.append(upload_id)
+            del others[upload_id]
+        return displaced
+
+    async def _make_room(self, document: Document, change: Usage, photo_id: str) -> None:
+        """End the idle uploads that are in the way of *change*, or raise QuotaExceededError."""
+        for upload_id in await self.check(document, change, photo_id):
+            await self._uploads.end_if_idle(upload_id, document["_id"])
 
     async def hold(self, owner: str, photo_id: str, size: int, until: datetime) -> None:
         """Count an unfinished upload against the owner's quotas, or raise QuotaExceededError."""
         entry = {"photo": photo_id, "bytes": size, "until": until}
         push = {"$push": {"holds": {"$each": [entry], "$slice": -MAX_UNFINISHED}}}
         while document := await self.read(owner):  # an owner without a document has no quota
-            await self.check(document, Usage(1, size), photo_id)
+            await self._make_room(document, Usage(1, size), photo_id)
             with mongo_errors():
                 has_room = {"_id": owner, **_has_room(photo_id, Usage(1, size))}
                 if (await self._owners.update_one(has_room, push)).matched_count:
@@ -133,9 +156,9 @@ class OwnerUsage:
         if change.photos <= 0 and change.bytes <= 0:  # freeing space needs no quota check
             await self._add({"_id": owner}, entry)
         else:  # check again if a concurrent upload takes the room between check and reservation
-            await self.check(await self.create(owner), change, photo_id)
+            await self._make_room(await self.create(owner), change, photo_id)
             while not await self._add({"_id": owner, **_has_room(photo_id, change)}, entry):
-                await self.check(await self.create(owner), change, photo_id)
+                await self._make_room(await self.create(owner), change, photo_id)
         try:
             yield
         except Exception as error:
@@ -174,14 +197,22 @@ class OwnerUsage:
 
 
 def _refusal(document: Document, change: Usage, photo_id: str | None) -> QuotaExceededError | None:
-    holds = [each for each in document.get("holds", ()) if each["until"] > utc_now()]
-    pending_bytes = {  # of the other photos, by id
-        each["photo"]: each["bytes"]
-        for each in (*holds, *(document["pending"] if photo_id else ()))
-        if each["photo"] != photo_id and each["bytes"] > 0
-    }
-    pending = Usage(len(pending_bytes), sum(pending_bytes.values()))
+    pending = _total(_pending_bytes(document, photo_id))
     return StoredOwner.model_validate(document).refusal(change.bytes, pending, change.photos)
+
+
+def _pending_bytes(document: Document, photo_id: str | None) -> dict[str, int]:
+    """Return the bytes that other photos than *photo_id* are about to add, by id."""
+    now = utc_now()
+    entries = [each for each in document.get("holds", ()) if each["until"] > now]
+    if photo_id:
+        entries += document["pending"]
+    others = (each for each in entries if each["photo"] != photo_id)
+    return {each["photo"]: each["bytes"] for each in others if each["bytes"] > 0}
+
+
+def _total(sizes: Mapping[str, int]) -> Usage:
+    return Usage(len(sizes), sum(sizes.values()))
 
 
 def _has_room(photo_id: str, change: Usage) -> Document:
