@@ -30,7 +30,7 @@ _CLEARED: Final = {**NO_TEXTS, **changed_keys(NO_TEXTS)}  # empties the texts an
 
 
 class MongoTakedownSources:
-    """Reads the collections of photos, jobs and owners."""
+    """Reads the collections of photos, jobs, owners and resumable uploads."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
@@ -66,6 +66,15 @@ class MongoTakedownSources:
             with mongo_errors():
                 await photos.update_many({**these, "recovered_at_revision": None}, update)
                 await photos.update_many({**these, **BY_OWNER}, WITHDRAW_FROM_OWNER)
+
+    async def upload_parts(self) -> set[str]:
+        """Return the keys of the parts that an erasure finds through the records of uploads."""
+        uploads = self._database["resumable_uploads"]
+        keys: set[str] = set()
+        async for page in read_pages(uploads, {}, [("_id", ASCENDING)], ["parts"], size=_PAGE_SIZE):
+            for upload in page:
+                keys.update(upload["parts"])
+        return keys
 
     async def owner_erasures(self, since: datetime, until: datetime) -> list[int]:
         """Return the ids of the jobs that erase an owner, created between these times."""

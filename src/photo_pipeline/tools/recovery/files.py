@@ -14,9 +14,16 @@ from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.file_removal import may_remove_files, remove_deleted
 from photo_pipeline.imaging.decode.probe import probe
-from photo_pipeline.storage.blobs import SHARDS, Blobs, archived_original_key, photo_prefixes
+from photo_pipeline.storage.blobs import (
+    SHARDS,
+    UPLOAD_PARTS,
+    Blobs,
+    archived_original_key,
+    photo_prefixes,
+)
 from photo_pipeline.storage.edit_files import read_edit
 from photo_pipeline.storage.inventory import END_OF_TIME, aged_pages, all_photos, incomplete_files
+from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.vectors import lacking_vectors
 
@@ -134,3 +141,13 @@ async def remove_deleted_files(photos: Photos, blobs: Blobs) -> int:
         await remove_deleted(photo, photos, blobs)
         removed += 1
     return removed
+
+
+async def remove_lost_upload_parts(sources: MongoTakedownSources, blobs: Blobs) -> None:
+    """Remove the parts of resumable uploads that the database lacks: no erasure would find them."""
+    folder, _, prefix = UPLOAD_PARTS.partition("/")
+    # List before reading the records, so that a part that is added meanwhile stays.
+    names = await blobs.names(folder)
+    stored = {f"{folder}/{name}" for name in names if name.startswith(prefix)}
+    for key in stored - await sources.upload_parts():
+        await blobs.delete(key)

@@ -26,7 +26,12 @@ from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
 from photo_pipeline.takedowns import record_takedowns
 from photo_pipeline.tools.recovery.documents import create_documents, wait_for_new_files
 from photo_pipeline.tools.recovery.dry_run import describe_recovery
-from photo_pipeline.tools.recovery.files import remove_deleted_files, replace_files, replace_vectors
+from photo_pipeline.tools.recovery.files import (
+    remove_deleted_files,
+    remove_lost_upload_parts,
+    replace_files,
+    replace_vectors,
+)
 from photo_pipeline.tools.recovery.skipping import Period, stop_deleting_jobs, undoing_records
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 
@@ -106,6 +111,8 @@ async def _repair(
             f"PHOTO_MONGO_URL names {database.name}. Correct it; or, if the other database is "
             "lost and its photos belong here, run again with --yes"
         )
+    if not others:  # their uploads are unknown here
+        await remove_lost_upload_parts(takedowns.sources, blobs)
     replaced = await replace_files(photos, blobs, archive)
     without_vector = await replace_vectors(photos)
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
