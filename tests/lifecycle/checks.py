@@ -17,7 +17,6 @@ from lifecycle.model import (
     ORIGINAL,
     RELEASED,
     SPAM,
-    UNKNOWN,
     VISITOR,
     WATERMARKED,
     Library,
@@ -26,7 +25,7 @@ from lifecycle.model import (
     Upload,
 )
 from lifecycle.outside import Attempt, Response
-from lifecycle.pictures import SIGN, read_crop, read_quadrants
+from lifecycle.pictures import NOTICE, SIGN, read_crop, read_quadrants
 from lifecycle.service import Service
 from support.tus import VERSION
 
@@ -76,10 +75,21 @@ class Checks:
         others = self._all_requests(photo)
         if not thoroughly:
             others = self._turns.sample(others, SAMPLED_REQUESTS)
-        self.requests(photo, [(VISITOR, url) for url in listed or public] + others)
+        responses = self.requests(photo, [(VISITOR, url) for url in listed or public] + others)
+        self._copyright(photo, responses[: len(listed)])
         self._version(photo, document)
         self._text(photo, document)
         return document
+
+    def _copyright(self, photo: Photo, renditions: list[Response]) -> None:
+        """Check that the *renditions* have the notice that the photo had in its latest run."""
+        if photo.embedded is None:
+            return
+        expected = {photo.embedded.copyright} - {None}
+        for response in renditions:
+            if response.status == 200:
+                notices = set(re.findall(rf"{NOTICE}\d{{4}}", response.body.decode("latin-1")))
+                assert notices == expected, f"a rendition of {photo} has {notices}"
 
     def _unfinished(self, photo: Photo) -> dict[str, Any]:
         document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
@@ -161,6 +171,8 @@ class Checks:
             assert document["sha256"] == photo.file.sha256, f"{photo.word} has another original"
             photo.observe(
                 caption=document["caption"],
+                folder=document["folder"],
+                copyright=document["copyright"],
                 preset=document["preset"],
                 creator=document["creator"],
                 drawn=_drawn_creator(document),
@@ -252,8 +264,7 @@ class Checks:
         def has_no_parts() -> None:
             assert not self.service.parts_of(upload.url), f"the bytes of {upload} remain"
 
-        # See test_an_erasure_removes_the_upload_that_a_restored_database_lacks.
-        if not upload.unfinished and not upload.restored:
+        if not upload.unfinished:
             self.service.eventually(has_no_parts)
 
     def tokens(self) -> None:
@@ -329,6 +340,8 @@ class Checks:
                 assert not (is_picture and in_reach and photo.id in place), f"{place} remains"
                 has_caption = place.startswith("photos/") and f"{photo.word} " in text
                 assert not has_caption, f"the caption of {photo.word} remains in {place}"
+                has_notice = place == f"photos/{photo.id}" and NOTICE in text
+                assert not has_notice, f"the copyright of {photo.word} remains in {place}"
             for word in self.erased_at:
                 assert not self._reveals(word, place, text), f"erased {word} remains in {place}"
 
@@ -370,7 +383,7 @@ class Checks:
         for photo in self.library.photos:
             self._observe(photo)
             photo.see()
-            if photo.embedded == UNKNOWN:
+            if photo.embedded is None:
                 self._pictures.pop(photo.id, None)
         self.excused |= {
             url: photo.takedowns for url, photo in self.stale().items() if url not in owed

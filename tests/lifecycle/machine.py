@@ -242,6 +242,8 @@ class PhotoLife(RuleBasedStateMachine):
         if not self.send_file(caller, photo, file.data, 409 if photo.preserved else 202):
             self.check.photo(photo)
             return
+        if self.name_caller(caller, photo) in self.fixed:
+            photo.creator = photo.creator or FIXED_CREATOR  # it cannot change what others have sent
         photo.replace(file)
         document = self.check.photo(photo)
         if photo.running:
@@ -279,12 +281,18 @@ class PhotoLife(RuleBasedStateMachine):
     @rule(number=photos, caller=callers, remove=st.booleans())
     def change_texts(self, number: int, caller: str, remove: bool) -> None:
         photo = self.pick(number)
-        caption = None if remove else f"{photo.word} {new_word('text')}"
+        if remove:
+            texts = {"caption": None, "folder": None, "copyright": None}
+        else:
+            word = new_word("text")
+            texts = {"caption": f"{photo.word} {word}", "folder": f"{photo.word}/{word}"}
         caller, revision = self.name_caller(caller, photo), photo.revision
-        accepted = self.send(caller, "PATCH", "/photos/{}", photo, caption=caption)
+        accepted = self.send(caller, "PATCH", "/photos/{}", photo, **texts)
         if accepted:
-            self.send(caller, "PATCH", "/photos/{}", photo, caption=caption)  # an impatient user
-            photo.caption = caption
+            self.send(caller, "PATCH", "/photos/{}", photo, **texts)  # an impatient user
+            for name, text in texts.items():
+                setattr(photo, name, text)
+            photo.copyright_cleared |= remove
         self.check.photo(photo)
         assert not accepted or photo.revision <= revision + 1, "a repeated change was recorded"
 
@@ -445,6 +453,8 @@ class PhotoLife(RuleBasedStateMachine):
         refused = finishes and not self.library.has_room(upload.owner, finishing=upload)
         assert response.status == (403 if refused else 204), f"{response}; {upload}"
         if finishes and not refused:
+            if upload.holder in self.fixed:  # the token of the last byte decides
+                upload.fields = upload.fields | {"creator": FIXED_CREATOR}
             upload.photo = self.add_photo(response.headers["Photo-Id"], upload.fields)
             assert self.append(upload.holder, upload, end).status == 409  # an impatient client
         upload.offset, upload.ended = end, refused
@@ -614,9 +624,14 @@ class PhotoLife(RuleBasedStateMachine):
     @has_photos
     @rule(number=photos)
     def transfer(self, number: int) -> None:
-        photo = self.pick(number)
+        """Transfer a photo. The new owner must not get a file that the former owner has sent."""
+        photo = self.pick(number, may_run=True)
+        if photo.running and not photo.run_replaces:
+            self.resume("detect")
         owner = self.name_caller("stranger", photo)
         outcome = 200 if self.library.has_room(owner) else 403
+        if photo.running:
+            outcome = 409
         if self.send(OPERATOR, "PATCH", "/photos/{}", photo, outcome, owner=owner):
             photo.transfer(owner)
         self.check.photo(photo)

@@ -26,7 +26,7 @@ RELEASED = frozenset({None, "passed", "approved"})
 WAITING = frozenset({"review", "blocked"})
 CREATORS = ("X", "Y")  # short enough for the watermark of a tiny picture
 LISTED_WORD = "Y"  # the preset `credited` flags it
-FIXED_CREATOR, UNKNOWN = "Z", "unknown"
+FIXED_CREATOR = "Z"
 
 
 class Preset(NamedTuple):
@@ -76,6 +76,11 @@ class Report(NamedTuple):
 Reports = tuple[Report, ...]
 
 
+class Credits(NamedTuple):
+    creator: str | None
+    copyright: str | None
+
+
 @dataclass(kw_only=True)
 class Photo:
     """A photo. All its texts contain ``word``, and nothing else does."""
@@ -87,8 +92,11 @@ class Photo:
     preset: str
     caption: str | None
     creator: str | None
+    folder: str | None = None
+    copyright: str | None = None  # from the latest file that had one
+    copyright_cleared: bool = False  # by an edit, which overrides every file
     drawn: str | None = None  # the creator that the watermark shows
-    embedded: str | None = None  # the creator in the metadata of the renditions
+    embedded: Credits | None = None  # in the metadata of the renditions; None if unknown
     edit: str = "none"
     verdict: str | None = None
     blocklisted: frozenset[File] = frozenset()  # the files that its rejections have added
@@ -102,6 +110,7 @@ class Photo:
     owner_may_restore: bool = False
     erased: bool = False  # while it is preserved, the erasure waits
     running: bool = False  # its run waits for detection; the other fields describe its outcome
+    run_replaces: bool = field(default=False, compare=False)  # its latest run has a new file
     takedowns: int = 0
     presets: frozenset[str] = frozenset()  # those that it has had since its latest takedown
     moderated: bool = False  # it was held or judged at some time
@@ -238,7 +247,8 @@ class Photo:
 
     def run(self) -> None:
         """Make the pictures again. No approval covers a new text in the watermark."""
-        self.embedded = self.creator
+        self.embedded = Credits(self.creator, self.copyright)
+        self.run_replaces = False
         self.running = self.rules.detected is not None
         before, self.drawn = self.drawn, self.creator if self.rules.credited else None
         if self.drawn not in (None, before):
@@ -282,8 +292,11 @@ class Photo:
             self.owed_to_archive |= {self.file}
         self.seen_file &= file == self.file
         self.file, self.edit = file, "none"
+        if file.copyright and not self.copyright_cleared:
+            self.copyright = file.copyright
         self.released_whole = False
         self._judge_again()
+        self.run_replaces = True
         if not self.possible("verdict") & RELEASED:
             self.swapped = True
 
@@ -412,7 +425,7 @@ class Photo:
         self.allow(owner={saved_owner, self.owner})
         if self.gone:
             return
-        self.embedded = UNKNOWN
+        self.embedded = None
         # Later reports are lost. A repeated decision closes or reopens the others.
         reports = {(), *saved.possible("reports"), *saved.closed} if saved else {()}
         self.allow(reports=reports)
@@ -420,6 +433,8 @@ class Photo:
         creators = then_or_now("creator")
         self.allow(creator=creators, drawn={None, *then_or_now("drawn"), *creators})
         self.allow(caption=then_or_now("caption") if saved else {None})
+        self.allow(folder=saved.possible("folder") if saved else {None})
+        self._restore_copyright(saved)
         self.allow(preset=self.possible("preset") | self.presets)
         if saved is None:  # ``recover`` creates a document from the files
             self.reprocessings += 1
@@ -427,6 +442,18 @@ class Photo:
                 self.allowed["preset"].add(STRICTEST)
         if self.verdict != "rejected":
             self.allow(verdict=self._verdicts_after_restore(is_new=saved is None))
+
+    def _restore_copyright(self, saved: "Photo | None") -> None:
+        """The current file's notice applies, or else the one that the backup has."""
+        self.copyright_cleared = saved is not None and saved.copyright_cleared
+        if self.copyright_cleared:
+            self.allow(copyright={None})
+        elif self.file.copyright:
+            self.allow(copyright={self.file.copyright})
+        elif saved:
+            self.allow(copyright=saved.possible("copyright"))
+        else:  # the storage may still have a former file
+            self.allow(copyright={None, *(file.copyright for file in self.former_files)})
 
     def _verdicts_after_restore(self, *, is_new: bool) -> set[str | None]:
         """A held photo stays held. A released one may be held if its approval is lost."""
@@ -562,7 +589,7 @@ class Library:
         return len(self.owned_by(owner)) + len(uploads) < MAX_PHOTOS
 
     def add(self, **fields: Any) -> Photo:
-        photo = Photo(**fields)
+        photo = Photo(**fields, copyright=fields["file"].copyright)
         photo.run()
         photo.verdict = photo.rules.detected
         self.photos.append(photo)

@@ -12,6 +12,7 @@ from PIL import ExifTags, Image, ImageChops, ImageDraw
 SIDE = 64
 BLOCK = 8
 SIGN = "SALE"
+NOTICE = "Rights-of-file-"
 COLOURS = {"R": (170, 90, 90), "G": (70, 150, 70), "B": (100, 100, 200), "Y": (130, 130, 40)}
 """The colours of the quadrants. They are about equally bright."""
 LAYOUTS = ["".join(layout) for layout in permutations(COLOURS)]
@@ -36,6 +37,11 @@ class File(NamedTuple):
     def is_jpeg(self) -> bool:
         """Whether it is a JPEG that is larger than its rendition, and so the source of sizes."""
         return self.seed > 0 and self.seed % 4 == 0
+
+    @property
+    def copyright(self) -> str | None:
+        """The notice in its EXIF. A PNG has no metadata, like the export of a canvas."""
+        return f"{NOTICE}{self.seed:04}" if self.is_jpeg else None
 
     @property
     def data(self) -> bytes:
@@ -64,6 +70,7 @@ def _make_picture(seed: int, layout: str) -> bytes:
     if File(seed).is_jpeg:
         exif = Image.Exif()
         exif[ExifTags.Base.Make] = "Camera"
+        exif[ExifTags.Base.Copyright] = File(seed).copyright
         larger = picture.resize((2 * SIDE, 2 * SIDE), Image.Resampling.NEAREST)
         larger.save(file, "JPEG", quality=90, subsampling=0, exif=exif)
     else:

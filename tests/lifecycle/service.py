@@ -44,6 +44,7 @@ from photo_pipeline.roles import run_roles
 from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.tools.verify.run import verify
+from photo_pipeline.worker import on_demand
 from photo_pipeline.worker.consumer import StageConsumer
 from photo_pipeline.worker.on_demand import Sizes
 from support.models import USUAL_NSFW_MODEL
@@ -224,7 +225,7 @@ class Service:
 
     @contextmanager
     def waiting_for_size(self, url: str, step: str) -> Iterator[asyncio.Task[Response]]:
-        """Request *url* as a visitor, and hold the worker before its method *step* meanwhile."""
+        """Request *url* as a visitor, and hold the worker before ``make`` or ``make_room``."""
         reached, released, finished = asyncio.Event(), asyncio.Event(), asyncio.Event()
 
         async def make(sizes: Sizes, request: SizeMessage) -> None:
@@ -243,8 +244,9 @@ class Service:
             await asyncio.wait_for(reached.wait(), DEADLINE_S)
             return request
 
-        real = {name: getattr(Sizes, name) for name in (step, "make")}
-        with patch.multiple(Sizes, **{step: held, "make": make}):
+        real = {"make": Sizes.make, "make_room": on_demand.make_room}
+        make_room = held if step == "make_room" else real["make_room"]
+        with patch.object(Sizes, "make", make), patch.object(on_demand, "make_room", make_room):
             request = self._run(begin())
             try:
                 yield request

@@ -25,7 +25,7 @@ from hypothesis.stateful import run_state_machine_as_test
 
 from lifecycle.machine import PhotoLife
 from lifecycle.model import BACK_END, MAX_PHOTOS, OPERATOR, VISITOR, WAITING, Report
-from lifecycle.pictures import SIGN
+from lifecycle.pictures import SIGN, File
 from lifecycle.service import Service
 from photo_pipeline.storage.blobs import _SIZES, rendition_key
 
@@ -306,6 +306,17 @@ def test_a_token_keeps_the_creator_that_the_back_end_has_fixed(life):
     assert life.pick(2).drawn == "Z"
 
 
+def test_a_fixed_creator_binds_the_replacement_of_a_photo_without_one(life):
+    life.back_up(delete=True)
+    life.upload(owner=0, with_token=True, preset="public")
+    life.restore()  # the photo loses its texts and its owner
+    photo = life.pick(2)
+    life.transfer(number=2)
+    life.fix_creator(owner=0)
+    life.replace(number=2, caller="owner", kind="new")
+    assert photo.creator == "Z"
+
+
 def test_an_owner_cannot_erase_the_moderators_records(life):
     life.reject(number=0, blocklist=True)
     life.erase_with_token(number=0)
@@ -318,6 +329,36 @@ def test_replacements_survive_a_restore(life):
     life.replace(number=0, caller="owner", kind="new")
     life.replace_in_vain(number=0, caller="owner", kind="truncated")
     life.restore()
+    life.finish()
+
+
+def test_an_inherited_copyright_outlasts_trash_and_restore_until_it_is_cleared(life):
+    life.replace(number=0, caller="owner", kind="new")
+    life.replace(number=0, caller="owner", kind="new")
+    photo = life.pick(0)
+    assert photo.file == File(4)  # a JPEG with a notice; the next three files have none
+    life.back_up(delete=True)
+    life.replace(number=0, caller="owner", kind="new")
+    life.delete(number=0, caller="owner")
+    life.undelete(number=0, caller="owner")
+    life.restore()
+    life.replace(number=0, caller="owner", kind="new")
+    assert photo.copyright == File(4).copyright
+    life.change_texts(number=0, caller="owner", remove=True)
+    life.replace(number=0, caller="owner", kind="new")
+    assert photo.copyright is None
+    life.erase_with_token(number=0)
+    life.finish()
+
+
+def test_a_photo_is_not_transferred_with_a_pending_file(life):
+    life.reprocess(number=0, preset="screened")
+    life.service.pause("detect")
+    life.replace(number=0, caller="owner", kind="new")
+    life.transfer(number=0)
+    assert life.pick(0).owner == life.owners[0]
+    life.transfer(number=0)
+    assert life.pick(0).owner == life.owners[1]
     life.finish()
 
 
@@ -367,7 +408,7 @@ def test_resumable_uploads_keep_quota_and_erasure_across_a_restore(life):
     life.finish()
 
 
-@pytest.mark.parametrize("step", ["make", "_make_room"], ids=["queued", "made"])
+@pytest.mark.parametrize("step", ["make", "make_room"], ids=["queued", "made"])
 @pytest.mark.parametrize(
     ("method", "path", "body"),
     [
@@ -407,13 +448,16 @@ def test_a_pending_crop_does_not_outlive_its_picture(life, service, step, method
     assert len(crops()) <= 1
 
 
-known_fault = pytest.mark.xfail(strict=True, raises=AssertionError, reason="a known fault")
-
-
-@known_fault
 def test_an_erasure_removes_the_upload_that_a_restored_database_lacks(life, service):
     life.back_up(delete=True)
     life.begin_upload(owner=0, with_token=True, preset="public", size=100)
     life.restore()
     life.erase_owner(owner=0, returns=False)
     assert not service.parts_of(life.library.uploads[0].url)
+
+
+def test_a_restore_keeps_the_parts_that_the_backup_lists(life, service):
+    life.begin_upload(owner=0, with_token=True, preset="public", size=100)
+    life.back_up(delete=True)
+    life.restore()
+    assert service.parts_of(life.library.uploads[0].url)

@@ -255,6 +255,17 @@ async def test_only_texts_can_change_during_the_run(site: Site) -> None:
     assert site.photo.title == "Meanwhile"
 
 
+async def test_transfer_waits_for_a_pending_replacement(site: Site) -> None:
+    await site.replace(NEW)
+    transfer = {"owner": "bob", "title": "Bob's"}
+    problem = await site.call("PATCH", "/photos/{id}", 409, json=transfer)
+    assert problem["code"] == "not_finished"
+    assert (site.photo.owner, site.photo.title) == (None, "Harbour")
+    await site.call("PATCH", "/photos/{id}", 200, json={"owner": None})  # this is no transfer
+    await site.world.run()
+    assert (await site.call("PATCH", "/photos/{id}", 200, json=transfer))["owner"] == "bob"
+
+
 async def test_late_worker_of_the_former_run_shows_no_candidate(site: Site) -> None:
     late = first_message(site.photo)
     await site.replace(NEW)
