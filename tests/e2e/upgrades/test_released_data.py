@@ -119,6 +119,8 @@ async def _hash(fleet: Fleet, api: RoleProcess, path: str) -> str:
 
 def _missing(old: Any, new: Any, at: str = "") -> list[str]:
     """Return where *new* lacks or changes a value of *old*; additions are allowed."""
+    if at.endswith(".picture_version"):  # it changes when a release corrects the crops
+        return []
     if isinstance(old, dict) and isinstance(new, dict):
         return [
             line

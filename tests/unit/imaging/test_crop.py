@@ -10,7 +10,7 @@ from PIL import Image, ImageDraw
 from photo_pipeline.domain.stage import Box
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.resize.crop import WHOLE, crop_region, shown_share, without_cutting
-from photo_pipeline.imaging.resize.saliency import saliency
+from photo_pipeline.imaging.resize.saliency import saliency, saliency_profile
 from photo_pipeline.imaging.scale import Region
 from support.paths import SAMPLES
 
@@ -161,6 +161,41 @@ def test_a_crop_has_room_for_hair() -> None:
     assert (left, right) == (0, 1)
     assert top < 0.22
     assert bottom > 0.5
+
+
+@pytest.mark.parametrize("face_height", [0.3, 0.36])
+def test_a_head_that_does_not_fit_keeps_its_chin(face_height: float) -> None:
+    face = (0.25, 0.3, 0.5, face_height)
+    region = crop_region((600, 900), (16, 9), faces=(face,))
+    assert region[3] > face[1] + face_height
+    assert shown_share(face, region) > 0.95
+
+
+@pytest.mark.parametrize("colour", ["#c02020", "#606060", "#e4e4e4"])
+@pytest.mark.parametrize("top", [300, 450, 600])
+@pytest.mark.parametrize("shape", [(4, 3), (16, 9)])
+def test_a_subject_that_fits_is_centred(colour: str, top: int, shape: tuple[int, int]) -> None:
+    image = Image.new("RGB", (900, 1200), "white")
+    ImageDraw.Draw(image).ellipse((250, top, 650, top + 300), fill=colour)
+    _, start, _, end = crop_region(image.size, shape, interest=saliency_profile(image))
+    assert (start + end) / 2 == pytest.approx((top + 150) / 1200, abs=0.015)
+
+
+@pytest.mark.parametrize(
+    ("face_side", "object_colour", "shows_face"),
+    [(0.03, "#d03020", False), (0.2, "#d03020", True), (0.03, "#78937c", True), (0.01, None, True)],
+    ids=["bystander", "portrait", "faint hill", "empty landscape"],
+)
+def test_faces_count_by_their_size(
+    face_side: float, object_colour: str | None, shows_face: bool
+) -> None:
+    image = Image.new("RGB", (600, 900), "#6a8a70")
+    if object_colour:
+        ImageDraw.Draw(image).ellipse((100, 560, 500, 860), fill=object_colour)
+    face = (0.7, 0.1, face_side, face_side)
+    region = crop_region(image.size, (16, 9), faces=(face,), interest=saliency_profile(image))
+    assert shown_share(face, region) == shows_face
+    assert kept((1 / 6, 56 / 90, 4 / 6, 1 / 3), region) == pytest.approx(0 if shows_face else 1)
 
 
 def test_focal_point_overrides_faces_and_faces_override_saliency() -> None:

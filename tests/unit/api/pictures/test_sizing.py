@@ -9,7 +9,12 @@ from aiohttp.test_utils import TestClient, TestServer
 from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.pictures import sizes_in_use
-from photo_pipeline.domain.document import picture_version, status_document, version
+from photo_pipeline.domain.document import (
+    legacy_picture_version,
+    picture_version,
+    status_document,
+    version,
+)
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
@@ -137,6 +142,15 @@ async def test_any_picture_is_immutable_with_the_current_picture_version(
     ):
         async with client.get(f"/photos/{photo.id}/{name}?v={v}") as response:
             assert response.headers["Cache-Control"] == expected
+
+
+@pytest.mark.usefixtures("worker")
+async def test_version_of_0_4_0_fits_all_pictures_but_crops(photo: Photo, client: Client) -> None:
+    legacy = legacy_picture_version(photo)
+    assert legacy != picture_version(photo)
+    for name, max_age in (("w320", "31536000, immutable"), ("w320-1x1", "86400")):
+        async with client.get(f"/photos/{photo.id}/{name}?v={legacy}") as response:
+            assert response.headers["Cache-Control"] == f"public, max-age={max_age}"
 
 
 async def test_a_size_of_a_new_photo_is_not_ready(world: World, client: Client) -> None:
