@@ -17,11 +17,11 @@ from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, StageSlot, utc_no
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.pictures.framing import FRAMING, FRAMING_VERSION
 from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, negotiated_picture
-from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.preset import Preset, make_presets
 from photo_pipeline.domain.runs.editing import with_edit
 from photo_pipeline.domain.stage import Box
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
-from photo_pipeline.stages.resize import STAGE
+from photo_pipeline.stages import load
 from photo_pipeline.storage.blobs import size_key
 from photo_pipeline.transforms import resize as transform
 from photo_pipeline.worker.execution.stage_runner import with_slot
@@ -30,15 +30,16 @@ from support.fakes.stores import FakeSizeUses
 from support.pictures import gaussian_noise, save
 from support.pipeline import World, make_photo
 
+STAGES = {name: load(name) for name in (RESIZE, "watermark")}
 SQUARE = {"name": "square", "width": 120, "height": 120, "fit": "fill"}
 TOP_FACE: Box = (0.4, 0.05, 0.2, 0.15)
 
 
 class Service:
-    """The real stage ``resize``, and a worker for sizes. The face search finds ``faces``."""
+    """The real stages, and a worker for sizes. The face search finds ``faces``."""
 
     def __init__(self) -> None:
-        self.world = World(stages={RESIZE: STAGE})
+        self.world = World(stages=STAGES)
         run_all = self.world.executor.run_all
         executor = SimpleNamespace(run_all=lambda inputs, steps, **_: run_all(inputs, steps))
         stores = self.world.photos, self.world.blobs
@@ -51,12 +52,18 @@ class Service:
         return self.faces
 
     async def upload(
-        self, data: bytes, edit: PhotoEdit | None = None, **parameters: object
+        self,
+        data: bytes,
+        edit: PhotoEdit | None = None,
+        watermark: object = False,
+        **resize: object,
     ) -> Photo:
+        table = {RESIZE: {"sizes": [480, 160], **resize}, "watermark": watermark}
+        preset = make_presets({"p": table}, STAGES).named("p")
         image = Image.open(BytesIO(data))
         photo = make_photo(
-            [RESIZE],
-            preset=Preset(name="p", stages={RESIZE: {"sizes": [480, 160], **parameters}}),
+            tuple(preset.stages),
+            preset=preset,
             format=(image.format or "").lower(),
             sha256=sha256(data).hexdigest(),
             width=image.width,
@@ -216,9 +223,23 @@ async def test_crop_keeps_the_focal_point_of_the_preset_or_the_photo(service: Se
     assert np.asarray(await service.view(own, "w96-16x9")).min() < 100
 
 
+async def test_all_widths_move_equally_for_their_watermarks(service: Service) -> None:
+    ramp = Image.linear_gradient("L").rotate(90).resize((900, 600))  # a level tells the column
+    watermark = {"unmarked": "withheld", "renditions": ["900", "300"], "scale": 0.08}
+    photo = await service.upload(
+        save(ramp, "JPEG"), watermark=watermark, sizes=[900, 300], focal_point=[0.58, 0.5]
+    )
+    large, small = (photo.watermarking.box(name) or () for name in ("900", "300"))
+    assert small[0] < large[0] - 0.03, "the small watermark is enlarged to be legible"
+    crops = [await service.view(photo, name) for name in ("w128-1x1.png", "w480-1x1.png")]
+    left_edges = [np.asarray(crop)[:10, 0].mean() for crop in crops]
+    assert left_edges[0] == pytest.approx(left_edges[1], abs=3)
+
+
 async def test_version_and_key_cover_all_that_moves_a_crop(service: Service) -> None:
     photo = await service.upload(product())
-    preset = Preset(name="p", stages={RESIZE: {"focal_point": [0.5, 0]}})
+    stages = {RESIZE: {**photo.preset.stages[RESIZE], "focal_point": [0.5, 0]}}
+    preset = Preset(name="p", stages=stages)
     photos = [photo, unrecorded(photo), photo.model_copy(update={"preset": preset})]
     assert len({picture_version(each) for each in photos}) == len(photos)
     assert len({size_key(requested(each, "w96-1x1")) for each in photos}) == len(photos)
@@ -259,6 +280,7 @@ async def test_alt_text_of_the_preset_does_not_override_that_of_the_rendition(
 ) -> None:
     photo = await service.upload(product(), metadata={"keep": ["alt_text"], "alt_text": "A photo"})
     await service.store(photo.model_copy(update={"alt_text": "A vase"}))
+    service.world.stages = {RESIZE: STAGES[RESIZE]}
     await service.world.reprocess(photo.id)
     await service.world.run()
     photo = await service.world.photos.get(photo.id)

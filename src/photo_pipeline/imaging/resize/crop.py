@@ -171,4 +171,6 @@ def _inside(shares: Map, starts: Map, extent: float) -> Map:
     """Return the share of the saliency in the regions of *extent* that begin at *starts*."""
     edges = np.linspace(0, 1, len(shares) + 1)
     cumulative = np.concatenate([[0.0], np.cumsum(shares)])
-    return np.interp(starts + extent, edges, cumulative) - np.interp(starts, edges, cumulative)
+    before_start: Map = np.interp(starts, edges, cumulative)
+    before_end: Map = np.interp(starts + extent, edges, cumulative)
+    return before_end - before_start

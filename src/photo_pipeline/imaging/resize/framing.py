@@ -17,6 +17,9 @@ from photo_pipeline.imaging.resize.crop import WHOLE, crop_region, surrounding_r
 from photo_pipeline.imaging.resize.ground import ground, on_ground
 from photo_pipeline.imaging.resize.saliency import saliency_profile
 from photo_pipeline.imaging.scale import Region, fit, shrink
+from photo_pipeline.moved_names import forward_moved_names
+
+forward_moved_names(__name__)
 
 START: Final = (0.0, 0.0)  # the focal point at the top left corner
 
@@ -68,18 +71,21 @@ def framed(
     subject: Subject,
     image: Image.Image | None = None,
     *,
+    uncut: bool = False,
     framing: Framing | None = None,
     ratio: tuple[int, int] | None = None,
 ) -> list[Framed]:
     """Plan each rendition of a photo whose displayed size is *displayed*.
 
     *image* is the photo at any size. Crops follow the focal point of *subject*, or else *framing*.
-    The default of *framing* has the faces of *subject* and the saliency of *image*. *ratio* is the
-    aspect ratio that the boxes had before they were rounded to pixels.
+    The default of *framing* has the faces of *subject* and the saliency of *image*. With *uncut*
+    and no faces, it pads the photo like a graphic. *ratio* is the aspect ratio that the boxes had
+    before they were rounded to pixels.
     """
     if framing is None:
         saliency = None if image is None else saliency_profile(image)
-        framing = Framing(size=displayed, faces=subject.faces, saliency=saliency)
+        graphic = uncut and not subject.faces
+        framing = Framing(size=displayed, graphic=graphic, faces=subject.faces, saliency=saliency)
     plans = []
     # ``ground`` replaces a background colour on which a transparent photo would be invisible.
     best_background = cache(lambda colour: colour if image is None else ground(image, colour))

@@ -73,7 +73,8 @@ def _scores(image: Image.Image) -> Map:
         small = on_background(small, _mean_colour(small, opacity))
     pixels = np.asarray(small.filter(ImageFilter.GaussianBlur(BLUR_PX)), np.int16)
     weights = (BASE_WEIGHT + _colourfulness(pixels)) * opacity
-    return _barriers(pixels).max(axis=2) * weights
+    scores: Map = _barriers(pixels).max(axis=2) * weights
+    return scores
 
 
 def _mean_colour(small: Image.Image, opacity: Map) -> tuple[int, ...]:
