@@ -27,8 +27,8 @@ ARGUMENTS = (
     "--disable-component-update",
     "--disable-sync",
 )
-SHORT_LIVED_PAGES = "--js-flags=--no-opt --no-maglev --min-semi-space-size=32 --single-threaded-gc"
-"""A test closes its page before optimised code or early garbage collection pays off."""
+SHORT_LIVED_PAGES = "--js-flags=--no-opt --no-maglev"
+"""A test closes its page before optimised code pays off."""
 EXPECT_TIMEOUT_MS = 20_000
 """Long enough for a busy machine, but too short for the web UI's own refresh after 30 s."""
 
