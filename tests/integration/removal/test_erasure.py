@@ -9,6 +9,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from photo_pipeline.api.services.erasure import start_owner_erasure
+from photo_pipeline.domain.actor import NOBODY
 from photo_pipeline.domain.changes import photo_edited
 from photo_pipeline.domain.owners import Usage
 from photo_pipeline.domain.photo import Photo, utc_now
@@ -63,7 +64,7 @@ async def add_photo(stores: Stores) -> Photo:
 async def finished(erase: Erase, job: StoredJob | None = None) -> StoredJob:
     """Run *job*, by default a new erasure of the owner, to its end."""
     stores = erase.stores
-    job = job or await start_owner_erasure("ada", stores, None)
+    job = job or await start_owner_erasure("ada", stores, NOBODY)
     actions = {JobAction.ERASE: erase}
     runner = JobRunner(jobs=stores.jobs, photos=stores.photos, actions=actions, process="test")
     await asyncio.wait_for(runner.run(asyncio.Event()), 60)
@@ -97,7 +98,7 @@ async def test_archive_that_is_stopped_or_locked_fails_the_photo(erase: Erase) -
 async def test_photo_given_away_meanwhile_is_skipped(erase: Erase) -> None:
     stores = erase.stores
     photo = await add_photo(stores)
-    job = await start_owner_erasure("ada", stores, None)
+    job = await start_owner_erasure("ada", stores, NOBODY)
     change = photo_edited(photo, {"owner": "grace"}, at=utc_now())
     given = await stores.photos.apply(photo.id, photo.run, change)
     assert (await finished(erase, job)).skipped == 1
@@ -107,7 +108,7 @@ async def test_photo_given_away_meanwhile_is_skipped(erase: Erase) -> None:
 async def test_erasure_waits_for_an_upload_past_its_last_check(erase: Erase) -> None:
     stores, begin = erase.stores, utc_now()
     async with stores.owners.reserve("upload", {"ada": Usage(1, 1)}) as reservation:
-        starting = asyncio.create_task(start_owner_erasure("ada", stores, None))
+        starting = asyncio.create_task(start_owner_erasure("ada", stores, NOBODY))
         await until(lambda: stores.owners.revoked_since("ada", begin))
         reservation.applied = bool(await add_photo(stores))
     assert (await starting).total == 1

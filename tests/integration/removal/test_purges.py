@@ -10,6 +10,7 @@ import pytest
 from photo_pipeline import purging
 from photo_pipeline.api.services.erasure import start_owner_erasure
 from photo_pipeline.domain import changes
+from photo_pipeline.domain.actor import NOBODY
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Erasure, Photo, StageError, utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
@@ -265,10 +266,10 @@ async def test_a_broken_cache_delays_no_other_and_its_successor_takes_over(store
 async def test_a_repeated_erasure_waits_for_the_purges_of_the_first(stores: Stores) -> None:
     (photo,) = await deleted(stores, owner="ada")
     await deleted(stores, owner="grace")
-    first = await start_owner_erasure("ada", stores, None)
+    first = await start_owner_erasure("ada", stores, NOBODY)
     await stores.erasures.erase_photo(photo, Erasure(job=first.id))
     await stores.erasures.finish(await stores.photos.get(photo.id), complete=True)
-    second = await start_owner_erasure("ada", stores, None)
+    second = await start_owner_erasure("ada", stores, NOBODY)
     assert (second.total, second.purges_owed, second.finished_at) == (0, 1, None)
     await Cache(stores).drain()
     assert await stores.purges.owed_by(second) == 0

@@ -12,6 +12,7 @@ import pytest
 
 from photo_pipeline.api.services.erasure import start_owner_erasure, start_photo_erasure
 from photo_pipeline.domain import changes
+from photo_pipeline.domain.actor import NOBODY, Actor
 from photo_pipeline.domain.messages import verdict_events
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Erasure, Photo, utc_now
@@ -103,7 +104,7 @@ class Library:
 
     async def erase_by_owner(self, photo_id: str) -> None:
         await self.erase(
-            await start_photo_erasure(photo_id, self.stores, None, by_owner=True), photo_id
+            await start_photo_erasure(photo_id, self.stores, Actor(by_owner=True)), photo_id
         )
 
     async def evidence(self, photo_id: str) -> tuple[object, ...]:
@@ -292,7 +293,7 @@ async def test_an_erasure_that_had_only_begun_is_finished(library: Library) -> N
     await stores.owners.put("ada", {"name": "Ada"})
     async with library.lost_changes():
         unknown = await library.add(owner="ada")
-        job = await start_owner_erasure("ada", stores, None)
+        job = await start_owner_erasure("ada", stores, NOBODY)
         await library.database["photos"].update_one({"_id": spared}, {"$set": {"owner": "grace"}})
         erase = Erase(
             stores=stores,
@@ -328,7 +329,7 @@ async def test_an_erasure_by_the_owner_is_repeated_as_such(library: Library) -> 
     assert await library.evidence(late) == ("eve", ["recover"], "restored", True)
 
     async with library.lost_changes():
-        await start_owner_erasure("eve", library.stores, None)
+        await start_owner_erasure("eve", library.stores, NOBODY)
     assert (await library.evidence(early))[:3] == (None, [None], "erased")
 
 
@@ -340,12 +341,12 @@ async def test_a_full_erasure_wins_against_that_by_the_owner(
     photo_id, jobs = await add_rejected(library), {}
     for by_owner in (owner_asks_first, not owner_asks_first):
         jobs[by_owner] = await start_photo_erasure(
-            photo_id, library.stores, None, by_owner=by_owner
+            photo_id, library.stores, Actor(by_owner=by_owner)
         )
     for by_owner in (owners_job_runs_first, not owners_job_runs_first):
         await library.erase(jobs[by_owner], photo_id)
     assert (await library.evidence(photo_id))[1:] == ([None], "erased", False)
-    again = await start_photo_erasure(photo_id, library.stores, None, by_owner=True)
+    again = await start_photo_erasure(photo_id, library.stores, Actor(by_owner=True))
     assert again.id == jobs[True].id
 
 
@@ -359,7 +360,7 @@ async def test_an_erasure_by_the_owner_does_not_drop_a_waiting_rejection(library
 
 
 async def test_an_owner_who_returns_after_an_erasure_stays(library: Library) -> None:
-    await start_owner_erasure("ada", library.stores, None)
+    await start_owner_erasure("ada", library.stores, NOBODY)
     assert await library.reconcile() == 1
     async with library.lost_changes():
         pass
@@ -392,7 +393,7 @@ async def test_records_of_another_installation_on_the_storage_are_ignored(librar
     await library.blobs.write("storage-ids/other.txt", b"")
     await library.database["photos"].delete_many({})
     await mark_deleted(library.stores.photos, await library.add())
-    await start_owner_erasure("ada", library.stores, None)
+    await start_owner_erasure("ada", library.stores, NOBODY)
     assert await library.reconcile() == 2
     await library.restore(backup)
 
