@@ -1,5 +1,6 @@
 """Reports, appeals, copies, evidence and deletions in the web UI, on one real service."""
 
+import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
 from random import Random
@@ -28,6 +29,7 @@ REASON = "<img src=x onerror=alert(1)> is my cat"
 STATEMENT = "<b>Somebody else</b> took this photo."
 LAST_DAY = "2099-01-31"
 PRESERVED = "Preserved until"
+LAPTOP = {"width": 1280, "height": 850}
 PHONE = {"width": 360, "height": 740}
 WIDTH = 900
 
@@ -78,16 +80,31 @@ class Desk:
         await until(is_empty)
 
     async def open(self, route: str, caller: Caller | None = None) -> None:
-        """Sign in as the operator or as *caller*, and load the web UI at *route*."""
+        """Sign in as the operator or *caller*, load the web UI at *route*, and await its stream."""
         key = {"key": (caller or self.api).secret}
         assert (await self.page.request.post(f"{self.api.url}/session", data=key)).ok
         await self.page.goto("about:blank")
+        live = asyncio.Event()
+        self.page.once("websocket", lambda ws: ws.once("framereceived", lambda _: live.set()))
         await self.page.goto(f"{self.api.url}/#/{route}")
+        await until(live.is_set)
 
     async def look_at(self, name: str) -> None:
         """Wait until a photo can be judged in Review."""
         await expect(self.page.get_by_alt_text(name)).to_be_visible()
         await expect(self.button("Approve")).to_have_attribute("aria-disabled", "false")
+
+    async def reject_in_review(self, name: str, route: str = "review") -> str:
+        """Upload and report a photo, reject it in Review, and return its id."""
+        photo_id = await self.upload(name)
+        await self.report(photo_id)
+        await self.open(route)
+        await self.button("Show the picture").click()
+        await self.look_at(name)
+        await self.page.keyboard.type("r1")
+        await self.until_queue_is_empty()
+        await expect(self.button(f"Undo decision on {name}")).to_be_visible()
+        return photo_id
 
     async def check_view(self) -> None:
         """Check that the view is accessible, and fits a phone."""
@@ -212,6 +229,163 @@ async def test_appeal_is_decided_without_an_undo_that_publishes(desk: Desk, page
     assert (moderation["verdict"], moderation["statement"]) == ("rejected", STATEMENT)
 
 
+async def test_approval_has_a_statement_for_the_owner(desk: Desk, page: Page, seen: Seen) -> None:
+    owner = await desk.api.token(uuid4().hex)
+    bust = await replace(desk, api=owner).upload("bust.jpg")
+    await desk.decide(bust, "reject", statement="It shows nudity.")
+    await desk.report(bust, kind="appeal", reason="It is marble")
+    await desk.open("review")
+    await desk.button("Show the picture").click()
+    await desk.look_at("bust.jpg")
+    await desk.check_view()
+    await desk.button("Approve with a statement").dblclick()
+    statement = page.get_by_label("Statement for the owner")
+    await expect(statement).to_have_value("")
+    await statement.press_sequentially(STATEMENT)  # it has the letters of shortcuts
+    await desk.check_view()
+    await desk.button("Back").click()
+    await page.set_viewport_size(PHONE)
+    await page.keyboard.press("s")
+    await expect(statement).to_be_focused()
+    await statement.fill(STATEMENT)
+    await expect(desk.button("Approve")).to_be_in_viewport(ratio=0.9)
+    await desk.button("Approve").click()
+    await desk.until_queue_is_empty()
+    moderation = (await desk.status(bust))["moderation"]
+    assert (moderation["verdict"], moderation["statement"]) == ("approved", STATEMENT)
+
+    await desk.open(f"photos/{bust}", owner)
+    await expect(page.locator(".notice .quote")).to_have_text(STATEMENT)
+    await desk.check_view()
+    assert seen.complaints == []
+
+
+async def test_appeal_ends_the_offer_to_undo(desk: Desk, page: Page) -> None:
+    photo_id = await desk.reject_in_review("disputed.jpg")
+    await desk.report(photo_id, kind="appeal")
+    await desk.look_at("disputed.jpg")
+    await expect(desk.button("Undo decision on disputed.jpg")).to_have_count(0)
+
+    await desk.open(f"photos/{photo_id}")
+    await expect(desk.button("Confirm rejection")).to_be_visible()
+    await expect(desk.button("Undo rejection")).to_have_count(0)
+    await desk.open(f"review/decisions?id={photo_id}")
+    await expect(page.locator(".log li")).to_contain_text("the decision cannot be undone")
+    await expect(desk.button("Undo the decision on disputed.jpg")).to_have_count(0)
+    await desk.check_view()
+    await page.get_by_role("link", name="Review it").click()
+    await expect(page.locator(".reports")).to_contain_text("Appeal")
+
+
+async def test_undo_is_not_offered_after_an_appeal_and_a_reload(desk: Desk, page: Page) -> None:
+    photo_id = await desk.reject_in_review("reloaded.jpg", "review?cause=report")
+    await desk.report(photo_id, kind="appeal")
+    await page.reload()
+    await expect(page.get_by_role("heading", name="No photos to review")).to_be_visible()
+    await expect(page.get_by_role("button", name="Undo")).to_have_count(0)
+
+
+async def test_undo_says_that_an_unseen_appeal_prevents_it(desk: Desk, page: Page) -> None:
+    photo_id = await desk.reject_in_review("filtered.jpg", "review?cause=report")
+    await desk.report(photo_id, kind="appeal")
+    await page.keyboard.press("z")
+    await expect(page.get_by_role("heading", name="No photos to review")).to_be_visible()
+    await expect(desk.toast).to_contain_text("cannot be undone, because an appeal or a report")
+    assert (await desk.status(photo_id))["report_count"] == 1
+
+
+async def test_undo_in_the_photo_view_leaves_an_appeal_open(desk: Desk, page: Page) -> None:
+    photo_id = await desk.upload("viewed.jpg")
+    await desk.open(f"photos/{photo_id}")
+    await desk.button("Reject").click()
+    await page.get_by_role("button", name="Violence").click()
+    await expect(desk.toast).to_contain_text("1 photo rejected.")
+    await desk.report(photo_id, kind="appeal")
+    await desk.button("Undo").click()
+    await expect(desk.toast).to_contain_text("could not be undone: an appeal or a report")
+    assert (await desk.status(photo_id))["report_count"] == 1
+
+
+@pytest.mark.parametrize("view", ["review", "photos"])
+async def test_buttons_of_the_rejection_form_are_in_view(desk: Desk, page: Page, view: str) -> None:
+    name = f"fold-in-{view}.jpg"
+    photo_id = await desk.upload(name)
+    await desk.report(photo_id, reason="A long story. " * 30)
+    await page.set_viewport_size(LAPTOP)
+    await desk.open(f"{view}/{photo_id}")
+    if view == "review":
+        await desk.button("Show the picture").click()
+        await desk.look_at(name)
+    await desk.button("Reject").click()
+    await expect(page.get_by_text("None found")).to_be_visible()
+    form = page.locator(".reasons")
+    for control in await form.locator("button, input, textarea").all():
+        await expect(control).to_be_in_viewport(ratio=0.9)
+    await desk.check_view()
+    await page.set_viewport_size(LAPTOP | {"height": 600})
+    await form.get_by_label("Add to the blocklist").check()
+    await expect(desk.button("Reject and block")).to_be_in_viewport(ratio=0.9)
+
+
+async def test_report_on_a_similar_photo_links_to_the_rejected_one(desk: Desk, page: Page) -> None:
+    rejected = await desk.upload("source.jpg")
+    similar = await desk.upload("resized.jpg", new_picture("source.jpg", 600))
+    await desk.decide(rejected, "reject", copies=True)
+
+    async def is_reported() -> bool:
+        return bool((await desk.status(similar)).get("report_count"))
+
+    await until(is_reported)
+    await desk.open("review")
+    link = page.get_by_role("link", name="Similar to a rejected photo")
+    await expect(link).to_be_visible()
+    await expect(page.locator(".why")).not_to_contain_text(rejected)
+    await desk.check_view()
+    await link.click()
+    await expect(page.get_by_role("heading", name="source.jpg")).to_be_visible()
+
+    imitation = f"similar to the rejected photo {rejected}"
+    await desk.report(similar, reason=imitation)
+    await desk.open(f"photos/{similar}")
+    await page.get_by_role("heading", name="History").click()
+    await expect(link).to_have_count(2)  # in the reports and in the history
+    await expect(page.locator(".quote")).to_have_text([imitation] * 2)
+
+
+async def test_preserved_photo_keeps_its_owner_and_history_until_it_is_erased(
+    desk: Desk, page: Page, seen: Seen
+) -> None:
+    owner = uuid4().hex
+    photo_id = await desk.upload("evidence.jpg", owner=owner)
+    await desk.decide(photo_id, "reject", reason=REASON, preserve_until=LAST_DAY)
+    await desk.api.json(f"/photos/{photo_id}?erase=true", "DELETE", 202)
+    await desk.open("review/decisions")
+    await page.get_by_role("link", name=owner).click()
+    await expect(page.locator(".log b")).to_have_text(["evidence.jpg"])
+    await desk.check_view()
+    await page.get_by_role("link", name="evidence.jpg").click()
+    await expect(page.locator(".credits dd")).to_have_text(owner)
+    await page.get_by_role("heading", name="History").click()
+    await expect(page.locator(".history .quote")).to_have_text(REASON)
+    await desk.check_view()
+
+    await desk.button("Preserve").click()
+    await desk.button("End now").click()
+    await expect(page.locator(".empty")).not_to_contain_text(PRESERVED)
+    await expect(page.locator(".history")).to_have_attribute("open", "")
+
+    async def is_erased() -> bool:
+        status = await desk.status(photo_id)
+        return not status.get("owner") and not status["filename"]
+
+    await until(is_erased)
+    await page.reload()
+    await expect(page.locator(".history")).to_be_visible()
+    for erased in (owner, "evidence.jpg"):
+        await expect(page.locator("article")).not_to_contain_text(erased)
+    assert seen.complaints == []
+
+
 async def test_one_rejection_takes_down_copies_and_keeps_evidence(
     desk: Desk, page: Page, seen: Seen
 ) -> None:
@@ -253,7 +427,7 @@ async def test_one_rejection_takes_down_copies_and_keeps_evidence(
     await page.get_by_role("link", name="Operations").click()
     jobs = page.locator(".jobs li")
     await expect(jobs.filter(has_text="Take down copies: 3 photos")).to_contain_text("by operator")
-    await expect(jobs.filter(has_text="Erase")).to_contain_text("1 preserved")
+    await expect(jobs.filter(has_text="Owner user-0")).to_contain_text("1 preserved")
     await desk.check_view()
     assert seen.complaints == []
 

@@ -29,7 +29,7 @@ async def _verdict(fleet: Fleet, api: RoleProcess, photo_id: str, expected: str)
 async def _shown(page: Page, name: str) -> None:
     """Wait until a photo can be judged."""
     await expect(page.get_by_alt_text(name)).to_be_visible()
-    approve = page.get_by_role("button", name="Approve")
+    approve = page.get_by_role("button", name="Approve", exact=True)
     await expect(approve).to_have_attribute("aria-disabled", "false")
 
 

@@ -92,7 +92,8 @@ async def test_undo_withdraws_only_the_own_decision(review: Review, page: Page) 
     assert await _press(page, "a") == 200
     await review.reject_elsewhere()
     assert await _press(page, "z") == 412
-    await expect(page.locator("#toast")).to_contain_text(STALE)
+    await expect(page.get_by_role("heading", name="1 photo to review")).to_be_visible()
+    await expect(page.locator("#toast")).to_have_text(f"{STALE}, so the decision cannot be undone.")
     assert await review.verdicts() == ["rejected", "review"]
 
 

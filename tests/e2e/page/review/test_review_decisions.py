@@ -28,7 +28,7 @@ async def held() -> AsyncIterator[PageService]:
 async def _shown(page: Page, photo: str) -> None:
     """Wait until a photo can be judged."""
     await expect(page.get_by_alt_text(f"{photo}.jpg")).to_be_in_viewport(ratio=1)
-    approve = page.get_by_role("button", name="Approve")
+    approve = page.get_by_role("button", name="Approve", exact=True)
     await expect(approve).to_have_attribute("aria-disabled", "false")
 
 

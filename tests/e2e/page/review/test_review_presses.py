@@ -21,7 +21,7 @@ async def held() -> AsyncIterator[PageService]:
 
 
 def _approve(page: Page) -> Locator:
-    return page.get_by_role("button", name="Approve")
+    return page.get_by_role("button", name="Approve", exact=True)
 
 
 async def _waiting(page: Page, number: int) -> None:

@@ -3,7 +3,7 @@
 import { actorName } from "../../parts/messages.js";
 import { t, textAt } from "../../parts/text.js";
 import { dayAndTime, el } from "../../parts/ui.js";
-import { quote, statementNode } from "../review/reports.js";
+import { quote, similarPhotoId, similarPhotoNode, statementNode } from "../review/reports.js";
 
 /** @param {Api.TimelineDocument} entry */
 function eventName({ type, revision }) {
@@ -14,6 +14,7 @@ function eventName({ type, revision }) {
 /** @param {Api.TimelineDocument} entry */
 function row(entry) {
   const actor = actorName(entry);
+  const similarId = entry.type === "photo.reported" && entry.job && similarPhotoId(entry.reason);
   return el(
     "li",
     {},
@@ -24,7 +25,7 @@ function row(entry) {
       actor && ` · ${t("photo.history.by", { actor })}`,
       ` · ${dayAndTime(entry.at)}`,
     ),
-    entry.reason && quote(entry.reason),
+    similarId ? similarPhotoNode(similarId) : entry.reason && quote(entry.reason),
     statementNode(entry.statement),
   );
 }

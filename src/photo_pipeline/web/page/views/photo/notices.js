@@ -12,6 +12,8 @@ import { moderatorName } from "../review/facts.js";
 import { openPreserveDialog, originalLink, preservedText } from "../review/preservation.js";
 import { confirmRejection, undoRejections } from "../review/rejections.js";
 import { quote, reportList, statementNode } from "../review/reports.js";
+import { credits } from "./credits.js";
+import { historyNode } from "./history.js";
 
 /** The dead letter of a failed photo with its traceback, as far as the caller may see it. */
 export async function details(photo) {
@@ -86,6 +88,20 @@ export function waiting(state) {
   );
 }
 
+/**
+ * The statement that came with an approval.
+ * @param {Api.StatusDocument} photo
+ */
+export const approved = ({ moderation }) =>
+  moderation?.verdict === "approved" &&
+  moderation.statement &&
+  el(
+    "section",
+    { class: "notice" },
+    el("h2", {}, icon("check"), t("photo.approved")),
+    tokenOwner() ? quote(moderation.statement) : statementNode(moderation.statement),
+  );
+
 const reviewLink = ({ id }) =>
   may("review") && el("p", { class: "row" }, linkButton(t("photo.review"), `#/review/${id}`));
 
@@ -104,7 +120,7 @@ function rejectionActions(state) {
     button(text, { "data-name": "reveal", onclick: toggle }, iconName),
     state.isRevealed && originalLink(photo),
     button(t("review.confirm.open"), { "data-name": "confirm", onclick: confirm }),
-    undoButton(photo),
+    !photo.report_count && undoButton(photo), // an appeal is decided in Review
   );
 }
 
@@ -129,7 +145,7 @@ function undoButton(photo) {
 }
 
 /**
- * The view of a deleted photo: who has deleted it, and whether it is in the trash or preserved.
+ * The view of a deleted photo: who has deleted it, whether it is in the trash or preserved, its owner and history.
  * @param {import("./state.js").PhotoState} state
  */
 export function deleted(state) {
@@ -146,7 +162,7 @@ export function deleted(state) {
   ];
   const restore = ({ detail }) => detail < 2 && restoreEach([photo.id]);
   const preserve = () => openPreserveDialog(photo, (document) => state.accept(document));
-  return emptyView("trash", photo.filename || t("trash.deletedPhoto"), texts.filter(Boolean).join(" "), [
+  const view = emptyView("trash", photo.filename || t("trash.deletedPhoto"), texts.filter(Boolean).join(" "), [
     inTrash &&
       mayEdit() &&
       button(t("trash.restore"), { kind: "main", "data-name": "restore", onclick: restore }, "undo"),
@@ -156,6 +172,8 @@ export function deleted(state) {
     ],
     inTrash ? linkButton(t("trash.open"), "#/trash") : linkButton(t("common.allPhotos"), "#/photos"),
   ]);
+  if (!tokenOwner()) view.append(el("div", { class: "record" }, credits(photo), historyNode(photo)));
+  return view;
 }
 
 export function privacy(photo) {

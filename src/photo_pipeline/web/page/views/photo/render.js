@@ -13,7 +13,7 @@ import { credits } from "./credits.js";
 import { shows } from "./detection.js";
 import { alikeNode } from "./duplicates.js";
 import { historyNode } from "./history.js";
-import { broken, deleted, preserved, privacy, reported, waiting } from "./notices.js";
+import { approved, broken, deleted, preserved, privacy, reported, waiting } from "./notices.js";
 import { picture, revealedPicture } from "./picture.js";
 import { renditions } from "./renditions.js";
 import { replacement } from "./replace.js";
@@ -132,6 +132,7 @@ export class PhotoRenderer {
         photo.status === "failed" && broken(photo, state.letter),
         replacement(photo),
         held(photo) && waiting(state),
+        approved(photo),
         reported(photo),
         preserved(photo),
       );
@@ -152,7 +153,7 @@ export class PhotoRenderer {
       if (!this.#above.parentNode) this.#facts.append(this.#above);
       if (!this.#below.parentNode)
         this.#facts.append(...present([this.#texts?.sections, this.#below, this.#texts?.metadata, this.#folded]));
-      for (const fold of this.#folds()) fold.open = unfolded.has(fold.dataset.fold);
+      this.#restoreFolds();
     });
     this.#texts?.show(photo);
     if (isBack && hadFocus) this.focus("name");
@@ -161,11 +162,17 @@ export class PhotoRenderer {
   #drawDeleted(photo) {
     if (tokenOwner() && !this.#state.inTrash) return this.node.replaceChildren(notFound());
     setTitle(photo.filename);
+    this.#rememberFolds();
     this.#keepingFocus(() => this.node.replaceChildren(deleted(this.#state)));
+    this.#restoreFolds();
   }
 
   #folds() {
-    return this.#facts.querySelectorAll("details");
+    return this.node.querySelectorAll("details");
+  }
+
+  #restoreFolds() {
+    for (const fold of this.#folds()) fold.open = unfolded.has(fold.dataset.fold);
   }
 
   #rememberFolds() {

@@ -83,6 +83,7 @@ export function decisionsView(query) {
   /** @param {Api.DecisionPage["items"][number]} entry */
   function row({ photo, reason, statement, ...decision }) {
     const item = el("li", { class: decision.verdict });
+    const isReported = photo.report_count > 0 && !photo.deleted_at;
     const action = (name, text, onclick) =>
       button(text, { "aria-label": `${text}: ${photo.filename}`, "data-name": name, onclick });
 
@@ -113,10 +114,12 @@ export function decisionsView(query) {
         "div",
         {},
         el("b", {}, may("read") ? el("a", { href: `#/photos/${photo.id}` }, photo.filename) : photo.filename),
+        photo.owner && ownerNode(photo.owner),
         el("p", {}, decisionText(decision)),
         reason && el("p", { class: "soft" }, reason),
         statementNode(statement),
         fileNotices(photo),
+        isReported && el("p", { class: "file-notice" }, t("review.log.reported")),
         ![by, ANONYMOUS].includes(decision.by) &&
           el(
             "a",
@@ -132,7 +135,7 @@ export function decisionsView(query) {
         !photo.deleted_at && [
           isRejected(photo) &&
             action("confirm", t("review.confirm.open"), () => confirmRejection(photo, () => renewRow("confirm"))),
-          back,
+          isReported ? linkButton(t("photo.review"), `#/review/${photo.id}`) : back,
         ],
       ),
     );
@@ -142,6 +145,10 @@ export function decisionsView(query) {
   read();
   return { title: t("review.ways.decisions"), node };
 }
+
+/** An owner, with a link to the decisions about their photos. */
+const ownerNode = (owner) =>
+  el("p", {}, `${t("review.facts.owner")}: `, el("a", { href: decisionsUrl({ owner }) }, el("bdi", {}, owner)));
 
 /** The form that adds a photo's id or an owner to the *filters*. */
 function searchForm(filters) {

@@ -39,7 +39,7 @@ export function why(item) {
     el("h2", {}, t(held(item) ? "review.why.title" : "review.why.titlePublic")),
     reported > 0 && moderation.held_by_report && el("p", {}, t("review.why.heldByReport")),
     reported > 0 && !held(item) && el("p", {}, t("review.why.public")),
-    reportList(item),
+    reportList(item, (href, text) => detour(item.id, href, text)),
     reported > 0 && moderation.by && decisionInForce(moderation),
     (causes.includes("detection") || !reported) && findings(item),
     watermark(item),

@@ -6,9 +6,9 @@ import { button, el } from "../../parts/ui.js";
 import { isRejected } from "../../service/photos.js";
 import { copiesOption } from "./copies.js";
 import { preservationField } from "./preservation.js";
+import { statementField } from "./reports.js";
 
-const MAX_LABEL_LENGTH = 100; // the API's limits
-const MAX_STATEMENT_LENGTH = 2000;
+const MAX_LABEL_LENGTH = 100; // the API's limit
 
 /**
  * The form with *own* reasons, or the default ones. *settle* gets the request body; *stay* cancels.
@@ -27,7 +27,7 @@ export function rejectForm(photo, own, settle, stay) {
   const keep = el("input", { type: "checkbox", id: "keep-out", onchange: showSubmit });
   const copies = photo && copiesOption(photo.id);
   const earlierStatement = photo && isRejected(photo) ? photo.moderation.statement : null;
-  const statement = el("textarea", { rows: 2, maxlength: MAX_STATEMENT_LENGTH, dir: "auto" }, earlierStatement);
+  const statement = statementField(earlierStatement);
   const preservation = preservationField(photo?.preserve_until);
   const submit = el("button", { type: "submit", class: "main" });
   showSubmit();
@@ -41,7 +41,8 @@ export function rejectForm(photo, own, settle, stay) {
     const body = { verdict: "reject", reason, preserve_until: preservation.chosen() };
     if (keep.checked) body.known = (reason ?? t("review.unwanted")).slice(0, MAX_LABEL_LENGTH);
     if (copies?.checkbox.checked) body.copies = true;
-    if (statement.value.trim() || earlierStatement) body.statement = statement.value.trim();
+    const written = statement.input.value.trim();
+    if (written || earlierStatement) body.statement = written;
     settle(body);
     return true;
   }
@@ -77,7 +78,7 @@ export function rejectForm(photo, own, settle, stay) {
       el("kbd", { "aria-hidden": "true" }, "K"),
     ),
     copies && option(copies.checkbox, copies.label),
-    el("label", { class: "detail-field" }, t("review.statement"), statement),
+    statement.node,
     preservation.node,
     el("h2", {}, t("review.rejectBecause"), el("small", {}, t("review.internal"))),
     el("ul", {}, reasons.map(row)),

@@ -95,7 +95,9 @@ async function undoBlocked(photos, blocked) {
   latest = null;
   const { done, errors } = await sendEach(photos, t("review.rejection.progress"), async (photo) => {
     if (!blocked.includes(photo)) return photo;
-    if (hasSameRejection(await refresh(photo.id), photo)) await fetchJson(`/known/${photo.id}`, { method: "DELETE" });
+    const current = await refresh(photo.id);
+    const isUndoable = hasSameRejection(current, photo) && !current.report_count;
+    if (isUndoable) await fetchJson(`/known/${photo.id}`, { method: "DELETE" });
     return photo;
   });
   await undoRejections([...done, ...errors.keys()]); // without those that Stop has left
@@ -105,7 +107,7 @@ const hasSameRejection = (current, { moderation }) => isRejected(current) && cur
 
 /**
  * Give rejected *photos* their earlier state. Resolve to the status documents of those that have it.
- * @param {Pick<Api.StatusDocument, "id" | "revision" | "moderation">[]} photos
+ * @param {Pick<Api.StatusDocument, "id" | "revision" | "moderation" | "report_count">[]} photos
  */
 export async function undoRejections(photos) {
   latest = null;
@@ -114,6 +116,7 @@ export async function undoRejections(photos) {
     // Without the status document, an earlier approval cannot be checked, and is not restored.
     const current = may("read") ? await refresh(id) : { ...photo, timeline: [] };
     if (!hasSameRejection(current, photo)) throw new Error(t("review.rejection.overruled"));
+    if (current.report_count) throw new Error(t("review.rejection.reported")); // Undo would close it unseen
     const verdict = wasApproved(current) ? "approve" : "undecided";
     const document = await postVerdict(id, { verdict }, current.revision);
     merge(document);

@@ -59,6 +59,15 @@ export function forget({ id }) {
   keep(decided.map((items) => items.filter((item) => item.id !== id)).filter((items) => items.length));
 }
 
+/** Stop offering to undo the decisions about those *items* that have a new report, which Undo would close unseen. */
+export function forgetReported(items) {
+  const reported = new Set(items.filter((item) => item.report_count).map(({ id }) => id));
+  if (!decided.flat().some(({ id }) => reported.has(id))) return;
+  const rest = decided.map((group) => group.filter(({ id }) => !reported.has(id)));
+  const emptied = rest.findLastIndex((group) => !group.length);
+  keep(rest.slice(emptied + 1)); // else Undo would hit the decision before
+}
+
 function send(items, body, decides) {
   const marks = items.map(({ id }) => {
     const mark = { at: Infinity };
@@ -70,12 +79,21 @@ function send(items, body, decides) {
   last = last.then(async () => {
     const results = await Promise.all(items.map((item, n) => sendOne(item, body, marks[n])));
     const stale = items.filter((_, n) => results[n].error?.status === STALE);
-    if (stale.length) toast(t("review.stale", { n: stale.length, name: stale[0].filename }));
+    if (stale.length) toast(decides ? staleText("review.stale", stale) : await notUndoneText(stale));
     unsent -= 1;
     recount();
     return results.some(({ error }) => error) ? null : results.map(({ photo }) => photo);
   });
   return last;
+}
+
+const staleText = (path, items) => t(path, { n: items.length, name: items[0].filename });
+
+/** Why the API has refused to undo the decisions about *items*. */
+async function notUndoneText(items) {
+  const page = await fetchJson(`/review/decisions?id=${items[0].id}`, { quiet: true }).catch(() => null);
+  const isReported = items.length === 1 && page?.items[0]?.photo.report_count > 0;
+  return staleText(isReported ? "review.undoReported" : "review.undoStale", items);
 }
 
 /** @returns {Promise<Api.Reviewed>} The photo after a verdict, which applies only to *revision* if given. */
@@ -142,4 +160,5 @@ async function findEarlier() {
     ids.filter((id) => inForce.has(id) && !since.has(id)).map((id) => inForce.get(id)),
   );
   keep([...earlier.filter((items) => items.length), ...decided]);
+  forgetReported(earlier.flat());
 }

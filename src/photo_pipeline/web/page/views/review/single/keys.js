@@ -6,7 +6,7 @@ const DIGITS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
  * @param {import("./state.js").ReviewState} state
  * @param {import("./render.js").ReviewRenderer} renderer
  */
-export function reviewKeys(state, renderer, { unveil, approve, reject, undoDecision, cancel }) {
+export function reviewKeys(state, renderer, { unveil, approve, approveWithStatement, reject, undoDecision, cancel }) {
   const pan = (x, y) => renderer.shown?.zoom.move(x, y);
   const zoom = (on) => () => {
     if (state.form || !state.unveiled || !renderer.shown) return false;
@@ -23,9 +23,10 @@ export function reviewKeys(state, renderer, { unveil, approve, reject, undoDecis
   return {
     " ": () => !state.unveiled && renderer.shown && unveil(),
     a: approve,
+    s: approveWithStatement,
     r: reject,
     z: undoDecision,
-    k: () => state.form?.toggleBlocklist(),
+    k: () => state.form?.toggleBlocklist?.(),
     "+": zoom(true),
     "=": zoom(true), // the same key without Shift
     "-": zoom(false),
@@ -34,6 +35,6 @@ export function reviewKeys(state, renderer, { unveil, approve, reject, undoDecis
     ArrowLeft: (event) => turn(-1, event),
     ArrowDown: () => pan(0, 1),
     ArrowUp: () => pan(0, -1),
-    ...Object.fromEntries(DIGITS.map((n) => [n, () => state.form?.choose(n - 1)])),
+    ...Object.fromEntries(DIGITS.map((n) => [n, () => state.form?.choose?.(n - 1)])),
   };
 }

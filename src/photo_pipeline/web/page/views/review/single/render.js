@@ -20,7 +20,7 @@ export class ReviewRenderer {
 
   /**
    * @param {import("./state.js").ReviewState} state
-   * @param {Record<"unveil" | "approve" | "reject" | "undoDecision", (event) => boolean>} actions
+   * @param {Record<"unveil" | "approve" | "approveWithStatement" | "reject" | "undoDecision", (event) => boolean>} actions
    */
   constructor(state, actions) {
     this.#state = state;
@@ -77,7 +77,7 @@ export class ReviewRenderer {
 
   #panel(item) {
     const { complete, items, form } = this.#state;
-    const { approve, reject, undoDecision } = this.#actions;
+    const { approve, approveWithStatement, reject, undoDecision } = this.#actions;
     const title = complete ? t("review.waiting", { n: items.length }) : t("review.moreThan", { n: PAGE });
     const choices = [
       el(
@@ -85,6 +85,7 @@ export class ReviewRenderer {
         { class: "decide" },
         choice("reject", "cross", "R", reject),
         choice("approve", "check", "A", approve, "main"),
+        choice("approveWithStatement", "statement", "S", approveWithStatement, "quiet with-statement"),
       ),
       el("p", {}, t("review.effect")),
       latest() && button(undoText(), { kind: "plain", "data-name": "undo", onclick: undoDecision }),
@@ -132,8 +133,8 @@ export class ReviewRenderer {
 const choice = (name, iconName, key, onclick, kind) =>
   el(
     "button",
-    { type: "button", class: kind, "data-name": name, onclick },
+    { type: "button", class: kind, "aria-label": t(`review.${name}`), "data-name": name, onclick },
     icon(iconName),
-    t(`review.${name}`),
+    el("span", {}, t(`review.${name}`)),
     el("kbd", { "aria-hidden": "true" }, key),
   );

@@ -2,6 +2,7 @@
 
 import { t } from "../../../parts/text.js";
 import { toast } from "../../../parts/ui.js";
+import { approveForm } from "../approve-form.js";
 import { hasBlocked, hasIgnored, sentences, sideEffects } from "../outcome.js";
 import { rejectForm } from "../reject-form.js";
 import { reject as rejectPhotos } from "../rejections.js";
@@ -17,15 +18,16 @@ import { ReviewState } from "./state.js";
 export function singleView(query, id) {
   const cause = CAUSES.find((one) => one === query.get("cause")) ?? null;
   const state = new ReviewState(cause, id);
-  const actions = { unveil, approve, reject, undoDecision, cancel };
+  const actions = { unveil, approve, approveWithStatement, reject, undoDecision, cancel };
   const renderer = new ReviewRenderer(state, actions);
   const { node } = renderer;
+  let unconfirmed = []; // the items of an Undo that the API has not confirmed; its message must stay
 
   async function read() {
     try {
       await state.read(({ changed, stays, gone }) => {
         if (!changed && renderer.isDrawn) return;
-        if (gone) toast(t("review.gone", { name: gone.filename }));
+        if (gone && !unconfirmed.includes(gone)) toast(t("review.gone", { name: gone.filename }));
         if (!stays || !state.form) renderer.draw(); // else the moderator may be typing a reason
       });
     } catch (error) {
@@ -48,15 +50,27 @@ export function singleView(query, id) {
     return true;
   }
 
+  function approveWithStatement(event) {
+    if (state.form || !renderer.shown) return false;
+    if (!state.unveiled) return unveil();
+    if (renderer.shown.judged(event)) openForm(approveForm(settle, cancel), ".approval textarea");
+    return true;
+  }
+
   function reject(event) {
     if (state.form || !renderer.shown) return false;
     if (!state.unveiled) return unveil();
     if (!renderer.shown.broken && !renderer.shown.judged(event)) return true;
-    state.form = rejectForm(renderer.shown.item, state.reasons, settle, cancel);
-    renderer.draw();
-    renderer.focus(".reasons button");
-    state.form.node.querySelector("ul").scrollIntoView({ block: "nearest" });
+    openForm(rejectForm(renderer.shown.item, state.reasons, settle, cancel), ".reasons button");
     return true;
+  }
+
+  /** Show as much of *form* as fits, and focus the control that *selector* matches. */
+  function openForm(form, selector) {
+    state.form = form;
+    renderer.draw();
+    form.node.scrollIntoView({ block: "end" });
+    renderer.focus(selector);
   }
 
   /** Send the verdict about the shown photo, and show the next one. */
@@ -91,6 +105,10 @@ export function singleView(query, id) {
     if (!latest() || event?.detail > 1) return false; // a double click undoes only one
     const { items, sent } = undo();
     state.restore(items);
+    unconfirmed = items;
+    sent.then((confirmed) => {
+      if (confirmed && unconfirmed === items) unconfirmed = [];
+    });
     showResult(sent);
     return true;
   }

@@ -10,7 +10,7 @@ export class ReviewState {
   complete = false; // whether these are all
   reasons = []; // for rejecting, as the service has configured them
   unveiled = isOpen();
-  form = null; // while the moderator chooses a reason
+  form = null; // while the moderator chooses a reason or writes a statement
   #at = 0;
   #firstId;
   #reads = 0;
