@@ -133,7 +133,7 @@ export class ReviewRenderer {
 const choice = (name, iconName, key, onclick, kind) =>
   el(
     "button",
-    { type: "button", class: kind, "aria-label": t(`review.${name}`), "data-name": name, onclick },
+    { type: "button", class: kind, "data-name": name, onclick },
     icon(iconName),
     el("span", {}, t(`review.${name}`)),
     el("kbd", { "aria-hidden": "true" }, key),
