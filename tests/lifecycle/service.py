@@ -38,6 +38,7 @@ from PIL import Image
 
 from lifecycle.model import BACK_END, MODERATOR, OPERATOR, VISITOR
 from lifecycle.outside import Cache, Receiver, Response
+from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.domain.messages import SizeMessage
 from photo_pipeline.roles import run_roles
@@ -246,7 +247,11 @@ class Service:
 
         real = {"make": Sizes.make, "make_room": on_demand.make_room}
         make_room = held if step == "make_room" else real["make_room"]
-        with patch.object(Sizes, "make", make), patch.object(on_demand, "make_room", make_room):
+        with (
+            patch.object(Sizes, "make", make),
+            patch.object(on_demand, "make_room", make_room),
+            patch.object(sizing, "SIZE_TIMEOUT_S", DEADLINE_S),  # so that it gets no stand-in
+        ):
             request = self._run(begin())
             try:
                 yield request
