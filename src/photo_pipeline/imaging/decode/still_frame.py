@@ -12,6 +12,7 @@ from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 
 MAX_PLAIN_RANGE: Final = 4  # lossy formats do not keep a plain colour exactly
 MAX_SEARCHED_PIXELS: Final = 50_000_000  # of all frames together: about a second of decoding
+MIN_CONTRAST: Final = 10.0  # the channels' standard deviations in sum; less is compression noise
 SAMPLE_SIZE: Final = (64, 64)
 
 
@@ -25,19 +26,21 @@ def is_playable(source: ImageFile) -> bool:
 def still_frame(data: bytes) -> int:
     """Return the index of the first frame, unless that has only one colour, as in a fade-in.
 
-    Then return the frame with the most contrast, among those before any damage.
+    Then return the frame with the most contrast, among those before any damage. If all
+    frames are plain, the first one stays.
     """
     source = reopened(data)
     best = 0
     with suppress(PhotoPipelineError), only_our_errors():  # EOFError after the last frame, too
         if not _is_plain(source):
             return 0
-        best_contrast = _contrast(source)
+        best_contrast = MIN_CONTRAST
         for index in range(1, MAX_SEARCHED_PIXELS // (source.width * source.height) + 1):
             source.seek(index)
             contrast = _contrast(source)
             if contrast > best_contrast:
-                best, best_contrast = index, contrast
+                best = index
+                best_contrast = contrast
     return best
 
 
