@@ -9,6 +9,7 @@ from PIL import ExifTags, Image, ImageChops, ImageStat
 from photo_pipeline.urls.signed_urls import Signer
 from support.paths import SAMPLES
 from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
+from support.sizes import fetch_size
 from support.waiting import until
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
@@ -32,11 +33,8 @@ async def test_on_demand_sizes_are_served_by_url(
     api = await fleet.start_api("api,workers", environment=environment | DEBUG)
 
     async def fetch(url: str, accept: str = "*/*") -> tuple[bytes, Image.Image]:
-        async with fleet.http.get(api.url + url, headers={"Accept": accept}) as response:
-            assert response.status == 200, await response.text()
-            assert "no-store" not in response.headers["Cache-Control"]
-            data = await response.read()
-            return data, Image.open(BytesIO(data))
+        data = await fetch_size(fleet.http, api.url + url, accept)
+        return data, Image.open(BytesIO(data))
 
     photo_id = await fleet.upload(api, PHOTO)
     document = await fleet.outcome(api, photo_id)
@@ -90,7 +88,7 @@ async def _sizes_outlast_their_clients(
     fleet: Fleet, space: Space, api: RoleProcess, photo_id: str, signer: Signer
 ) -> None:
     """Request 24 sizes at once, and stall the worker until every client has its fallback."""
-    names = {f"{width}x9.jpg" for width in range(10, 34)}
+    names = {f"h{height}.jpg" for height in range(10, 34)}
     (child,) = api.sandbox()
     child.suspend()
     try:

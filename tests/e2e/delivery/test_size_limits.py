@@ -13,6 +13,7 @@ from photo_pipeline.storage.blobs import is_size
 from photo_pipeline.storage.sizes import BUDGET_FACTOR, MIN_BUDGET_BYTES
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, Space
+from support.sizes import fetch_size
 from support.waiting import until
 
 FORMATS = {"jpg": "JPEG", "png": "PNG", "webp": "WEBP", "avif": "AVIF"}
@@ -25,15 +26,6 @@ def environment(tmp_path: Path) -> dict[str, str]:
     return {"PHOTO_PRESETS_FILE": str(tmp_path / "presets.toml")}
 
 
-async def fetch_size(fleet: Fleet, url: str) -> bytes:
-    """Return the size itself. A busy machine may need longer than the API waits."""
-    while True:
-        async with fleet.http.get(url) as response:
-            assert response.status in {200, 503}, await response.text()
-            if "no-store" not in response.headers["Cache-Control"]:
-                return await response.read()
-
-
 async def test_stored_crop_stands_in_while_no_worker_runs(
     fleet: Fleet, environment: dict[str, str]
 ) -> None:
@@ -42,7 +34,7 @@ async def test_stored_crop_stands_in_while_no_worker_runs(
     photo_id = await fleet.upload(api, SAMPLES / "cat-small.jpg")
     await fleet.outcome(api, photo_id)
     photo_url = f"{api.url}/photos/{photo_id}"
-    stored = await fetch_size(fleet, f"{photo_url}/w256-16x9.jpg")
+    stored = await fetch_size(fleet.http, f"{photo_url}/w256-16x9.jpg")
     await worker.terminate()
     async with fleet.http.get(f"{photo_url}/w160-16x9") as response:
         assert (await response.read(), response.headers["Cache-Control"]) == (stored, "no-store")
@@ -66,7 +58,7 @@ async def test_every_public_size_is_served_within_the_budget(
     async def view(width: int, ratio: str, extension: str) -> int:
         async with connections:
             data = await fetch_size(
-                fleet, f"{api.url}/photos/{photo_id}/w{width}{ratio}.{extension}"
+                fleet.http, f"{api.url}/photos/{photo_id}/w{width}{ratio}.{extension}"
             )
         assert Image.open(BytesIO(data)).format == FORMATS[extension]
         return len(data)
