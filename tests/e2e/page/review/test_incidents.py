@@ -216,8 +216,8 @@ async def test_appeal_is_decided_without_an_undo_that_publishes(desk: Desk, page
     await page.keyboard.press("r")
     await expect(page.get_by_label("Statement for the owner")).to_have_value(STATEMENT)
     await page.keyboard.press("1")
-    await desk.until_queue_is_empty()
     await expect(desk.toast).to_have_text("statue.jpg rejected.")
+    await desk.until_queue_is_empty()
     await expect(page.get_by_role("button", name="Undo")).to_have_count(0)
 
     await desk.report(statue, kind="appeal")
