@@ -55,7 +55,7 @@ async def test_replace_a_file_and_embed_it(fleet: Fleet, browser: Browser, tmp_p
         await expect(page.get_by_role("heading", name="retouched.jpg")).to_be_visible()
         await expect(page.locator(f'.picture img[src$="{new}"]')).to_be_visible()
         await expect(page.locator(".facts .notice")).to_have_count(0)
-        await expect(page.get_by_label("Caption")).not_to_have_value(re.compile("Coffee"))
+        await expect(page.get_by_label("Caption")).to_have_value(re.compile("Coffee"))  # inherited
         await expect(page.get_by_text("is being processed")).to_have_count(0)
 
         await page.get_by_label("Alt text").fill('A "cat" <3')
