@@ -51,7 +51,7 @@ async def test_every_public_size_is_served_within_the_budget(
     api = await fleet.start_api("api,resize,watermark", environment=environment)
     photo_id = await fleet.upload(api, SAMPLES / "dandelion-16mp.jpg")
     await fleet.outcome(api, photo_id)
-    own_bytes = sum(file.stat().st_size for file in space.files if isinstance(file, Path))
+    own_bytes = sum(file.stat().st_size for file in space.files() if isinstance(file, Path))
     budget = max(MIN_BUDGET_BYTES, BUDGET_FACTOR * own_bytes)
     connections = asyncio.Semaphore(6)  # as a browser has
 
@@ -67,7 +67,7 @@ async def test_every_public_size_is_served_within_the_budget(
     assert sum(served) > 2 * budget
 
     def is_within_budget() -> bool:
-        files = [file for file in space.files if isinstance(file, Path)]
+        files = [file for file in space.files() if isinstance(file, Path)]
         sizes = [file for file in files if is_size(file.relative_to(space.storage).as_posix())]
         return 0 < sum(file.stat().st_size for file in sizes) <= budget
 
