@@ -52,6 +52,14 @@ async def test_logos_are_kept_while_a_run_may_draw_them(database: Database) -> N
     assert await kept(database) == list(LOGOS)
 
 
+async def test_finished_replacement_keeps_no_unused_logo(database: Database) -> None:
+    await MongoPhotos(database).insert(make_photo(owner="ada"))
+    finished = {"status": "done", "replacement": {"status": "done", "at": utc_now()}}
+    await database["photos"].update_one({}, {"$set": finished})
+    await replace_logos(database)
+    assert await kept(database) == [b"third"]
+
+
 async def test_erasure_removes_former_logos(database: Database) -> None:
     await MongoPhotos(database).insert(make_photo(owner="ada"))
     await replace_logos(database)

@@ -13,10 +13,12 @@ from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.storage.mongo import client
 
 _DRAWN_LOGO: Final = "stages.watermark.facts.owner_logo"
-_DRAWN_LOGOS: Final = (_DRAWN_LOGO, f"trash.fields.{_DRAWN_LOGO}")
-_MAY_DRAW: Final[client.Document] = {
-    "$or": [{"status": {"$nin": sorted(TERMINAL)}}, {"replacement": {"$ne": None}}]
-}
+_DRAWN_LOGOS: Final = (
+    _DRAWN_LOGO,
+    f"trash.fields.{_DRAWN_LOGO}",
+    f"trash.fields.candidate.{_DRAWN_LOGO}",  # a replacement resumes after a restore
+)
+_MAY_DRAW: Final[client.Document] = {"status": {"$nin": sorted(TERMINAL)}}
 
 
 class FormerLogos:
