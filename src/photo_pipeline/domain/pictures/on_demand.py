@@ -86,7 +86,10 @@ class Size:
             return rendition.width
         across, down = self.ratio
         at_full_height = rendition.height * across // down
-        width = (max if padded else min)(rendition.width, at_full_height)
+        if padded:
+            width = max(rendition.width, at_full_height)
+        else:
+            width = min(rendition.width, at_full_height)
         return max(1, min(width, MAX_SIDE * across // down))
 
     def pads(self, photo: Photo) -> bool:
@@ -143,8 +146,16 @@ class SizedPicture:
 
     @property
     def is_public_crop(self) -> bool:
+        """Whether the size names an aspect ratio, and that differs from the source's."""
+        return self.size.ratio is not None and self.changes_ratio
+
+    @property
+    def changes_ratio(self) -> bool:
         """Whether the size has an aspect ratio that cuts more than a pixel off the source."""
-        across, down = self.size.ratio or (0, 0)
+        size = self.size
+        if not (size.width and size.height):
+            return False
+        across, down = size.ratio or (size.width, size.height)
         return abs(self.source.width * down - self.source.height * across) > max(across, down)
 
     @cached_property

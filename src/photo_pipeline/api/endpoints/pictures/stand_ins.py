@@ -41,7 +41,7 @@ def allowed_formats(picture: SizedPicture, accepted: Sequence[str]) -> set[str]:
 
 def find_rendition(picture: SizedPicture, formats: Collection[str]) -> Rendition | None:
     """Return a rendition that shows the same as *picture* in one of *formats*, or None."""
-    if _changes_ratio(picture):
+    if picture.changes_ratio:
         return None
     source = picture.source
     same_size = [
@@ -71,16 +71,6 @@ async def find_stored_size(
     candidates.sort(key=lambda each: each.width)
     covering = (each for each in candidates if each.covers(picture))
     return next(covering, candidates[-1] if candidates else None)
-
-
-def _changes_ratio(picture: SizedPicture) -> bool:
-    """Return whether *picture* lacks more than a pixel at an edge of its source."""
-    box = _box(picture.size)
-    if box is None:
-        return picture.is_public_crop
-    across, down = box.as_integer_ratio()
-    source = picture.source
-    return abs(source.width * down - source.height * across) > max(across, down)
 
 
 def _has_same_shape(size: Size, other: Size) -> bool:
