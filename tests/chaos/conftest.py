@@ -1,11 +1,13 @@
 """Servers that tests may kill."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
+from pathlib import Path
 
 import pytest
 
 from photo_pipeline.errors import EmbeddedServerError
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
+from support.servers.memory_folder import memory_folder
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -18,8 +20,16 @@ async def own_servers(
     tmp_path_factory: pytest.TempPathFactory,
 ) -> AsyncIterator[EmbeddedServers]:
     """Servers for the tests of one file, so that they cannot affect other files."""
-    async with embedded_servers(tmp_path_factory.mktemp("servers")) as servers:
-        yield servers
+    with memory_folder(tmp_path_factory.mktemp("servers")) as folder:
+        async with embedded_servers(folder) as servers:
+            yield servers
+
+
+@pytest.fixture
+def data_folder(tmp_path: Path) -> Iterator[Path]:
+    """A new folder for the servers that one test starts."""
+    with memory_folder(tmp_path / "servers") as folder:
+        yield folder
 
 
 @pytest.fixture

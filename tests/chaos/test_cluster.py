@@ -70,8 +70,8 @@ async def _burst(fleet: Fleet, api: Served, ids: list[str]) -> int:
 
 
 @pytest.fixture
-async def cluster(tmp_path: Path) -> AsyncIterator[EmbeddedCluster]:
-    async with embedded_cluster(tmp_path / "cluster") as cluster:
+async def cluster(data_folder: Path) -> AsyncIterator[EmbeddedCluster]:
+    async with embedded_cluster(data_folder) as cluster:
         yield cluster
         # Without its quorum a node takes ten seconds to stop.
         await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))
@@ -117,10 +117,10 @@ async def test_losing_queue_leader_and_primary_loses_no_photo(
 
 
 @pytest.fixture
-async def cluster_4(tmp_path: Path) -> AsyncIterator[EmbeddedCluster]:
+async def cluster_4(data_folder: Path) -> AsyncIterator[EmbeddedCluster]:
     """RabbitMQ 3 cannot declare a queue while a node is frozen."""
     program = await install_program("rabbitmq-server", "rabbitmq-server=4.2")
-    async with embedded_cluster(tmp_path / "cluster", program.parent) as cluster:
+    async with embedded_cluster(data_folder, program.parent) as cluster:
         assert any(cluster.rabbitmq[0].launch.database.iterdir()), "the data is in another folder"
         yield cluster
         await asyncio.gather(*(node.kill() for node in cluster.rabbitmq))

@@ -98,10 +98,10 @@ async def _published(fleet: Fleet, api: RoleProcess, preset: str = "default") ->
     return f"/photos/{photo_id}"
 
 
-async def test_no_public_picture_fails_during_a_failover(tmp_path: Path) -> None:
+async def test_no_public_picture_fails_during_a_failover(tmp_path: Path, data_folder: Path) -> None:
     presets = tmp_path / "presets.toml"
     presets.write_text('[default]\n[gated]\ngate = "hold"\n')
-    async with embedded_cluster(tmp_path / "cluster") as cluster:
+    async with embedded_cluster(data_folder) as cluster:
         space = Space.on(cluster, name="failover", storage=tmp_path / "photos")
         async with Fleet(space) as fleet:
             environment = {"PHOTO_PRESETS_FILE": str(presets)}

@@ -15,9 +15,9 @@ from support.waiting import until
 
 
 @pytest.fixture
-async def servers(tmp_path: Path) -> AsyncIterator[EmbeddedServers]:
+async def servers(data_folder: Path) -> AsyncIterator[EmbeddedServers]:
     """Servers for this test alone, because it wipes one."""
-    async with embedded_servers(tmp_path / "servers") as servers:
+    async with embedded_servers(data_folder) as servers:
         yield servers
 
 
@@ -46,7 +46,7 @@ async def test_every_owed_purge_arrives(
         notify.kill()
         await api.json(f"/photos/{unseen}", "DELETE", 202)  # its event is lost with the others
         await servers.rabbitmq.kill()
-        shutil.rmtree(tmp_path / "servers" / "rabbitmq" / "mnesia")
+        shutil.rmtree(data_folder / "rabbitmq" / "mnesia")
         await servers.rabbitmq.start()
         cdn.down = False
         await fleet.start("notify", environment=purging)

@@ -1,8 +1,6 @@
 """Fixtures for tests on real servers."""
 
 import os
-import shutil
-import tempfile
 from collections.abc import AsyncIterator, Iterator
 from contextlib import AsyncExitStack
 from pathlib import Path
@@ -15,6 +13,7 @@ from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.tools.embedded import rabbitmq_node
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 from support.servers.external_broker import BROKER_VARIABLE, servers_with_broker
+from support.servers.memory_folder import memory_folder
 from support.servers.processes import Fleet, Space, new_space
 from support.servers.s3 import S3Server, s3_server
 
@@ -22,24 +21,12 @@ LONG_TICK_INTERVAL = "[{rabbit, [{quorum_tick_interval, 120000}]}].\n"
 """Each test leaves 17 queues, and by default each of them costs RabbitMQ CPU time every 5 s."""
 NO_SPINNING = {"ERL_ZFLAGS": "+sbwtdio none +S 1:1 +SDio 2"}
 """Spinning and many threads speed up RabbitMQ on an idle machine, but here they only cost CPU."""
-MEMORY = Path("/dev/shm")  # noqa: S108  # only for a private folder
-FREE_BYTES = 8 * 2**30  # several times what the servers of all test processes write
 
 
 @pytest.fixture(scope="session")
 def servers_folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """Keep the servers' files in memory if there is room, and only their logs on disk.
-
-    Each test creates dozens of queues and indexes, and the servers flush each of them.
-    """
-    on_disk = tmp_path_factory.mktemp("servers")
-    if not os.access(MEMORY, os.W_OK) or shutil.disk_usage(MEMORY).free < FREE_BYTES:
-        yield on_disk
-        return
-    with tempfile.TemporaryDirectory(prefix="photo-pipeline-tests-", dir=MEMORY) as folder:
-        yield Path(folder)
-        databases = shutil.ignore_patterns("db", "mnesia")
-        shutil.copytree(folder, on_disk, ignore=databases, dirs_exist_ok=True)
+    with memory_folder(tmp_path_factory.mktemp("servers")) as folder:
+        yield folder
 
 
 @pytest.fixture(scope="session")
