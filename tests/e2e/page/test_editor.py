@@ -83,6 +83,8 @@ async def test_editor_with_mouse_keyboard_and_touch(fleet: Fleet, browser: Brows
         assert photo["edit"] == {"flip": True, "rotate": 270, "crop": crop}
         assert photo["focal_point"] == pytest.approx([0.25, 0.25], abs=0.02)
 
+        # The new picture appears before the run ends, and the shortcut works only after the run.
+        await expect(page.get_by_role("button", name="Edit", exact=True)).to_be_visible()
         await page.keyboard.press("e")
         await page.keyboard.press("Enter")  # rotates right
         await page.get_by_role("application", name="Crop.").focus()
